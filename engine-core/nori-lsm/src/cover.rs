@@ -3,19 +3,22 @@
 //! **Invariant: between two calls with keys of one span nothing is searched.** A span is the range
 //! of a fragment, or the gap between two.
 
+use alloc::vec::Vec;
+
 use bytes::Bytes;
 use nori_sstable::{RangeTombstones, SeqNo};
 
-/// A set of range tombstones as of one moment, with the span that was found last.
+/// Range tombstones as of one moment, with the span that was found last.
 #[derive(Debug)]
 pub(crate) struct Cover {
-    set: RangeTombstones,
+    /// Each set is newer than those after it.
+    sets: Vec<RangeTombstones>,
     at: SeqNo,
     span: Option<Span>,
 }
 
 /// A range of keys with the same newest tombstone, or with none.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 struct Span {
     /// The first key; `None`: no lower bound.
     start: Option<Bytes>,
@@ -25,13 +28,12 @@ struct Span {
 }
 
 impl Cover {
-    /// `None` when there is nothing in `set`.
-    pub(crate) fn new(set: RangeTombstones, at: SeqNo) -> Option<Self> {
-        (!set.is_empty()).then_some(Self {
-            set,
+    pub(crate) const fn new(sets: Vec<RangeTombstones>, at: SeqNo) -> Self {
+        Self {
+            sets,
             at,
             span: None,
-        })
+        }
     }
 
     /// The newest tombstone over `key`.
@@ -49,16 +51,35 @@ impl Cover {
         Some((span.start.clone()?, span.end.clone()?))
     }
 
+    /// The span of `key` in the newest set that covers it, less what newer sets cover.
     fn find(&self, key: &[u8]) -> Span {
-        let fragments = self.set.fragments();
+        let mut span = Span::default();
+        for set in &self.sets {
+            let within = Span::around(key, set, self.at);
+            span = Span {
+                start: span.start.max(within.start),
+                end: span.end.into_iter().chain(within.end).min(),
+                newest: within.newest,
+            };
+            if span.newest.is_some() {
+                break;
+            }
+        }
+        span
+    }
+}
+
+impl Span {
+    fn around(key: &[u8], set: &RangeTombstones, at: SeqNo) -> Self {
+        let fragments = set.fragments();
         let index = fragments.partition_point(|fragment| **fragment.end() <= *key);
         match fragments.get(index) {
-            Some(over) if **over.start() <= *key => Span {
+            Some(over) if **over.start() <= *key => Self {
                 start: Some(over.start().clone()),
                 end: Some(over.end().clone()),
-                newest: over.newest(self.at),
+                newest: over.newest(at),
             },
-            next => Span {
+            next => Self {
                 start: index
                     .checked_sub(1)
                     .map(|before| fragments[before].end().clone()),
@@ -67,9 +88,7 @@ impl Cover {
             },
         }
     }
-}
 
-impl Span {
     fn holds(&self, key: &[u8]) -> bool {
         self.start.as_ref().is_none_or(|start| **start <= *key)
             && self.end.as_ref().is_none_or(|end| *key < **end)

@@ -320,10 +320,10 @@ impl Cursor {
                         false => self.at,
                     };
                     source.pass_by(&covering);
-                    let set = source.range_tombstones();
-                    if let Some(cover) = Cover::new(set.clone(), at) {
-                        self.covers.push((index, cover));
-                        covering.push((set, at));
+                    let sets = source.range_tombstones(at);
+                    if !sets.is_empty() {
+                        covering.extend(sets.iter().map(|set| (set.clone(), at)));
+                        self.covers.push((index, Cover::new(sets, at)));
                     }
                 }
                 self.merge.insert(Merge::new(sources))

@@ -39,11 +39,11 @@ impl Flush {
     pub(crate) fn new(memtable: Arc<Memtable>, levels: &Levels, options: &Options) -> Self {
         let base = Shape::of(levels, options).base;
         let bits = filter_bits(levels, memtable.bytes(), options);
-        let ranges = memtable.ranges().all();
+        let ranges = memtable.ranges().newest();
         let out = RunWriter::new(u64::MAX)
             .above_level(levels, base, options)
             .with_filter(bits)
-            .with_ranges(RangeTombstones::newest(ranges.iter()));
+            .with_ranges(ranges.clone());
         Self {
             next: memtable.list().first(),
             memtable,

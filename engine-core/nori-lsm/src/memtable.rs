@@ -10,7 +10,7 @@ use core::fmt;
 use bytes::Bytes;
 use nori_env::sync::{AtomicU64, Ordering};
 use nori_skiplist::{Position, SkipList};
-use nori_sstable::{Found, InternalKeyRef, RangeTombstone, SeqNo, ValueKind};
+use nori_sstable::{Found, InternalKeyRef, RangeTombstone, RangeTombstones, SeqNo, ValueKind};
 use nori_wal::Lsn;
 
 use crate::batch::{self, WriteKind};
@@ -114,9 +114,12 @@ impl Memtable {
             }
             position = self.list.next(at);
         }
-        self.ranges.all().iter().any(|tombstone| {
-            tombstone.seqno > since && *tombstone.start < *end && *start < *tombstone.end
-        })
+        let sets = self.ranges.at(SeqNo::MAX);
+        sets.iter()
+            .flat_map(RangeTombstones::iter)
+            .any(|tombstone| {
+                tombstone.seqno > since && *tombstone.start < *end && *start < *tombstone.end
+            })
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -211,7 +214,7 @@ fn split(tag: u64) -> (SeqNo, ValueKind) {
     InternalKeyRef::split_trailer(tag).expect("the memtable was filled with known kinds")
 }
 
-/// Range tombstones at which a memtable is rotated: if they overlap, their cost is quadratic.
+/// Range tombstones at which a memtable is rotated, so that what they cover is freed soon.
 const RANGES_MAX: u64 = 1 << 10;
 /// Values from this size on are shared. Smaller ones are copied, which is cheaper, and so that a
 /// caller who keeps a few bytes does not keep a whole memtable.

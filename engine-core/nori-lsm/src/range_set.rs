@@ -1,11 +1,15 @@
 //! The range tombstones of a memtable.
 //!
 //! **Invariant: a tombstone that was added covers its keys for every read that begins later.**
-//! Most reads meet an empty set, which costs them one flag. New tombstones go to a short list; when
-//! it is full, it is merged with the sorted set into a new one.
+//!
+//! A reader needs only the newest tombstone over a key, among the first n that its seqno sees. So
+//! the tombstones form a Fenwick tree: node n holds the newest of the last `lowbit(n)` tombstones
+//! over each key, and at most log n nodes make up any prefix. However the ranges overlap, a read
+//! costs log² n and the tree takes n log n memory. Most reads meet an empty set, which costs them
+//! one flag.
 
 use alloc::vec::Vec;
-use core::fmt;
+use core::{fmt, iter};
 
 use nori_env::sync::{AtomicU64, Ordering, RwLock};
 use nori_sstable::{RangeTombstone, RangeTombstones, SeqNo};
@@ -15,23 +19,26 @@ use nori_sstable::{RangeTombstone, RangeTombstones, SeqNo};
 pub(crate) struct RangeSet {
     len: AtomicU64,
     bytes: AtomicU64,
-    tiers: RwLock<Tiers>,
+    nodes: RwLock<Vec<Node>>,
 }
 
-#[derive(Default)]
-struct Tiers {
-    sorted: RangeTombstones,
-    recent: Vec<RangeTombstone>,
+struct Node {
+    /// The seqno of the tombstone that made this node.
+    seqno: SeqNo,
+    newest: RangeTombstones,
 }
 
 impl RangeSet {
+    /// Adds a tombstone that is newer than all others.
     pub(crate) fn add(&self, tombstone: RangeTombstone) {
         let bytes = (tombstone.start.len() + tombstone.end.len()) as u64 + OVERHEAD_BYTES;
-        let mut tiers = self.tiers.write();
-        tiers.recent.push(tombstone);
-        if tiers.recent.len() >= RECENT_MAX {
-            tiers.sort();
-        }
+        let seqno = tombstone.seqno;
+        let newest = {
+            let nodes = self.nodes.read();
+            let children = prefix(&nodes).take(nodes.len().trailing_ones() as usize);
+            RangeTombstones::newest(children.flat_map(RangeTombstones::iter).chain([tombstone]))
+        };
+        self.nodes.write().push(Node { seqno, newest });
         self.bytes.fetch_add(bytes, Ordering::Relaxed);
         self.len.fetch_add(1, Ordering::Release);
     }
@@ -41,27 +48,20 @@ impl RangeSet {
         if self.is_empty() {
             return None;
         }
-        let tiers = self.tiers.read();
-        let over = |tombstone: &&RangeTombstone| {
-            tombstone.seqno <= at && *tombstone.start <= *key && *key < *tombstone.end
-        };
-        let recent = tiers.recent.iter().filter(over).map(|over| over.seqno);
-        recent.max().max(tiers.sorted.covering(key, at))
+        prefix(up_to(&self.nodes.read(), at)).find_map(|set| set.covering(key, at))
     }
 
-    /// All of them, as they are now.
-    pub(crate) fn all(&self) -> RangeTombstones {
+    /// The tombstones that a reader at `at` needs. Each set is newer than those after it.
+    pub(crate) fn at(&self, at: SeqNo) -> Vec<RangeTombstones> {
         if self.is_empty() {
-            return RangeTombstones::default();
+            return Vec::new();
         }
-        let tiers = self.tiers.read();
-        if tiers.recent.is_empty() {
-            return tiers.sorted.clone();
-        }
-        drop(tiers);
-        let mut tiers = self.tiers.write();
-        tiers.sort();
-        tiers.sorted.clone()
+        prefix(up_to(&self.nodes.read(), at)).cloned().collect()
+    }
+
+    /// The newest tombstone over each key.
+    pub(crate) fn newest(&self) -> RangeTombstones {
+        RangeTombstones::newest(self.at(SeqNo::MAX).iter().flat_map(RangeTombstones::iter))
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -78,13 +78,6 @@ impl RangeSet {
     }
 }
 
-impl Tiers {
-    fn sort(&mut self) {
-        let recent: RangeTombstones = self.recent.drain(..).collect();
-        self.sorted = RangeTombstones::merge([&self.sorted, &recent]);
-    }
-}
-
 impl fmt::Debug for RangeSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("RangeSet")
@@ -93,7 +86,18 @@ impl fmt::Debug for RangeSet {
     }
 }
 
+fn up_to(nodes: &[Node], at: SeqNo) -> &[Node] {
+    &nodes[..nodes.partition_point(|node| node.seqno <= at)]
+}
+
+/// The sets that together hold the tombstones of `nodes`, the newest first.
+fn prefix(nodes: &[Node]) -> impl Iterator<Item = &RangeTombstones> {
+    let ends = iter::successors(Some(nodes.len()), |end| Some(end & end.checked_sub(1)?));
+    ends.filter_map(|end| Some(&nodes[end.checked_sub(1)?].newest))
+}
+
 /// What a tombstone costs beside its keys.
 const OVERHEAD_BYTES: u64 = 64;
-/// Most tombstones that a read checks one by one.
-const RECENT_MAX: usize = 32;
+
+#[cfg(test)]
+mod tests;

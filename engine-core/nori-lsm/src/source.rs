@@ -72,11 +72,13 @@ impl Source {
         }
     }
 
-    /// The range tombstones of the source.
-    pub(crate) fn range_tombstones(&self) -> RangeTombstones {
+    /// The range tombstones of the source that a reader at `at` needs. Each set is newer than those
+    /// after it.
+    pub(crate) fn range_tombstones(&self, at: SeqNo) -> Vec<RangeTombstones> {
         match self {
-            Self::Memtable { memtable, .. } => memtable.ranges().all(),
-            Self::Run(run) => run.run.range_tombstones.clone(),
+            Self::Memtable { memtable, .. } => memtable.ranges().at(at),
+            Self::Run(run) if run.run.range_tombstones.is_empty() => Vec::new(),
+            Self::Run(run) => [run.run.range_tombstones.clone()].into(),
         }
     }
 
