@@ -348,7 +348,7 @@ impl Cursor {
 
     /// Goes forward to the next key that exists; versions of `key` are skipped.
     fn find_next(&mut self) -> Result<Option<Value>, Error> {
-        let mut passed = 0;
+        let (mut passed, mut unseen) = (0, 0);
         while let Some(source) = self.merge().current() {
             let key = source.key();
             let (seqno, kind) = (key.seqno, key.kind);
@@ -361,7 +361,8 @@ impl Cursor {
                 return Ok(None);
             }
             if !self.sees(seqno) {
-                self.merge_mut().next()?;
+                unseen += 1;
+                self.pass_unseen(unseen % PASSED_STEPS_MAX == 0)?;
                 continue;
             }
             if !self.covers.is_empty() && self.pass_covered()? {
@@ -413,6 +414,22 @@ impl Cursor {
         passed
     }
 
+    /// Skips a version that was written after the snapshot, or with `all` every such version of its
+    /// key in its source.
+    fn pass_unseen(&mut self, all: bool) -> Result<(), Error> {
+        let merge = self.merge.as_mut().expect("the cursor was positioned");
+        if !all {
+            return merge.next();
+        }
+        let key = merge.current().expect("it did not move").key();
+        let seen = match key.seqno >= OWN_SEQNO_MIN {
+            true => self.own,
+            false => self.at,
+        };
+        let user = Vec::from(key.user);
+        merge.jump_to_version(&user, seen)
+    }
+
     /// Reads `key`. The merge stands on its newest visible version, which is an operand.
     fn fold_forward(&mut self) -> Result<Option<Stored>, Error> {
         let mut resolve = Resolve::default();
@@ -454,30 +471,59 @@ impl Cursor {
             let source = merge.current().expect("it did not move");
             self.key.clear();
             self.key.extend_from_slice(source.key().user);
-            self.versions.clear();
-            while let Some(source) = self.merge().current()
-                && *source.key().user == *self.key
-            {
-                let (seqno, kind) = (source.key().seqno, source.key().kind);
-                if self.sees(seqno) && !self.is_covered(seqno) {
-                    if kind != ValueKind::Merge {
-                        // It shadows the older ones.
-                        self.versions.clear();
-                    }
-                    let raw = raw(self.merge().current().expect("it did not move"))?;
-                    self.versions.push(raw);
-                }
-                self.merge_mut().prev()?;
-            }
-            if let Some(value) = self.fold_backward()? {
+            let read = match self.gather_versions()? {
+                true => self.fold_backward()?,
+                false => self.search_backward()?,
+            };
+            if let Some((version, value)) = read {
+                self.version = version;
                 return Ok(Some(Value::Held(value)));
             }
         }
         Ok(None)
     }
 
+    /// Goes backward over the versions of `key` and gathers those that matter; false when there are
+    /// too many to visit.
+    fn gather_versions(&mut self) -> Result<bool, Error> {
+        self.versions.clear();
+        let mut passed = 0;
+        while let Some(source) = self.merge().current()
+            && *source.key().user == *self.key
+        {
+            passed += 1;
+            if passed > 2 * PASSED_STEPS_MAX {
+                return Ok(false);
+            }
+            let (seqno, kind) = (source.key().seqno, source.key().kind);
+            if self.sees(seqno) && !self.is_covered(seqno) {
+                if kind != ValueKind::Merge {
+                    // It shadows the older ones.
+                    self.versions.clear();
+                }
+                let raw = raw(self.merge().current().expect("it did not move"))?;
+                self.versions.push(raw);
+            }
+            self.merge_mut().prev()?;
+        }
+        Ok(true)
+    }
+
+    /// Reads `key` by a look-up, which begins with its newest version, and moves the merge before
+    /// it.
+    fn search_backward(&mut self) -> Result<Option<(SeqNo, Stored)>, Error> {
+        let merge = self.merge.as_mut().expect("the cursor was positioned");
+        while merge
+            .current()
+            .is_some_and(|source| *source.key().user == *self.key)
+        {
+            merge.jump(&self.key)?;
+        }
+        self.view.find(&self.key, self.at, self.own, || self.now)
+    }
+
     /// Reads `key`, whose visible versions were gathered.
-    fn fold_backward(&mut self) -> Result<Option<Stored>, Error> {
+    fn fold_backward(&mut self) -> Result<Option<(SeqNo, Stored)>, Error> {
         let mut resolve = Resolve::default();
         let mut base = Base::Nothing;
         let now = self.now;
@@ -487,11 +533,7 @@ impl Cursor {
                 break;
             }
         }
-        let read = resolve.finish(&self.view.rules, &self.key, base)?;
-        Ok(read.map(|(version, value)| {
-            self.version = version;
-            value
-        }))
+        resolve.finish(&self.view.rules, &self.key, base)
     }
 
     /// Whether a range tombstone covers the entry under the merge. If so, the merge has moved on:
@@ -572,7 +614,7 @@ impl fmt::Debug for Cursor {
     }
 }
 
-/// Versions of the last key to skip one by one before a search for the next key is worth it.
+/// Versions to skip one by one before a search is worth it.
 const PASSED_STEPS_MAX: u32 = 8;
 /// Covered entries to skip one by one before a search for the tombstone's end is worth it.
 const COVERED_STEPS_MAX: u32 = 4;
@@ -581,3 +623,6 @@ const _: () = assert!(
     ID_BYTES == 2,
     "bounds are put together from the two bytes of a number"
 );
+
+#[cfg(test)]
+mod tests;

@@ -7,6 +7,8 @@
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
+use nori_sstable::SeqNo;
+
 use crate::Error;
 use crate::source::Source;
 
@@ -18,6 +20,8 @@ pub(crate) struct Merge {
     /// The valid sources; the first stands on the current entry.
     heap: Vec<Head>,
     is_forward: bool,
+    #[cfg(test)]
+    pub(crate) moves: u64,
 }
 
 /// A source in the heap.
@@ -35,6 +39,8 @@ impl Merge {
             sources,
             heap: Vec::new(),
             is_forward: true,
+            #[cfg(test)]
+            moves: 0,
         }
     }
 
@@ -54,7 +60,7 @@ impl Merge {
         self.is_forward = true;
         for source in &mut self.sources {
             match from {
-                Some(user) => source.seek(user)?,
+                Some(user) => source.seek(user, SeqNo::MAX)?,
                 None => source.seek_to_first()?,
             }
         }
@@ -93,12 +99,22 @@ impl Merge {
     pub(crate) fn jump(&mut self, user: &[u8]) -> Result<(), Error> {
         let is_forward = self.is_forward;
         self.step(|source| match is_forward {
-            true => source.seek(user),
+            true => source.seek(user, SeqNo::MAX),
             false => source.seek_before(user),
         })
     }
 
+    /// Moves the current source alone, forward over the versions of `user` above `seqno`.
+    pub(crate) fn jump_to_version(&mut self, user: &[u8], seqno: SeqNo) -> Result<(), Error> {
+        debug_assert!(self.is_forward, "the merge goes forward");
+        self.step(|source| source.seek(user, seqno))
+    }
+
     fn step(&mut self, by: impl FnOnce(&mut Source) -> Result<(), Error>) -> Result<(), Error> {
+        #[cfg(test)]
+        {
+            self.moves += 1;
+        }
         let Some(first) = self.heap.first_mut() else {
             return Ok(());
         };

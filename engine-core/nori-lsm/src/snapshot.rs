@@ -28,7 +28,7 @@ impl Snapshot {
 
     /// The version of `key`, a key of the tree, if the key exists.
     pub(crate) fn version(&self, key: &[u8]) -> Result<Option<SeqNo>, Error> {
-        let found = self.view.find(key, self.seqno, || self.now)?;
+        let found = self.view.find(key, self.seqno, self.own, || self.now)?;
         Ok(found.map(|(version, _)| version))
     }
 

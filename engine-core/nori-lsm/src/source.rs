@@ -125,14 +125,14 @@ impl Source {
         }
     }
 
-    /// Moves to the first entry whose user key is at or after `user`.
-    pub(crate) fn seek(&mut self, user: &[u8]) -> Result<(), Error> {
+    /// Moves to the newest version of `user` at or below `seqno`, or else to the next user key.
+    pub(crate) fn seek(&mut self, user: &[u8], seqno: SeqNo) -> Result<(), Error> {
         match self {
             Self::Memtable { memtable, at } => {
-                *at = memtable.list().lower_bound(user, tag_bound(SeqNo::MAX));
+                *at = memtable.list().lower_bound(user, tag_bound(seqno));
                 Ok(())
             }
-            Self::Run(run) => run.seek(user),
+            Self::Run(run) => run.seek(user, seqno),
         }
     }
 
@@ -225,7 +225,7 @@ impl RunCursor {
 
     // A table may reach beyond its entries, or have none: range tombstones count for its bounds.
 
-    fn seek(&mut self, user: &[u8]) -> Result<(), Error> {
+    fn seek(&mut self, user: &[u8], seqno: SeqNo) -> Result<(), Error> {
         let index = self.run.locate(user);
         if self.is_outside(index) || self.is_passed_by(index) {
             return self.first_from(index);
@@ -233,7 +233,7 @@ impl RunCursor {
         let Some(iter) = self.enter(index) else {
             return Ok(());
         };
-        iter.seek(user, SeqNo::MAX)?;
+        iter.seek(user, seqno)?;
         match iter.is_valid() {
             true => Ok(()),
             false => self.first_from(index + 1),

@@ -40,18 +40,20 @@ impl View {
         at: SeqNo,
         now: impl Fn() -> WallMs,
     ) -> Result<Option<Versioned>, Error> {
-        let Some((version, value)) = self.find(key, at, now)? else {
+        let Some((version, value)) = self.find(key, at, SeqNo::MAX, now)? else {
             return Ok(None);
         };
         let value = value.read()?;
         Ok(Some(Versioned { version, value }))
     }
 
-    /// As [`get`](Self::get), but a value that lies in a file is not read yet.
+    /// As [`get`](Self::get), but a value that lies in a file is not read yet, and a
+    /// transaction's own writes count only up to `own`.
     pub(crate) fn find(
         &self,
         key: &[u8],
         at: SeqNo,
+        own: SeqNo,
         now: impl Fn() -> WallMs,
     ) -> Result<Option<(SeqNo, Stored)>, Error> {
         let at = match breaks(Mutant::SnapshotSeesLater) {
@@ -59,7 +61,7 @@ impl View {
             false => at,
         };
         let mut resolve = Resolve::default();
-        let own = self.own.iter().map(|own| (own, SeqNo::MAX));
+        let own = self.own.iter().map(|memtable| (memtable, own));
         for (memtable, at) in own.chain(self.memtables().map(|memtable| (memtable, at))) {
             if breaks(Mutant::WaitingMemtablesNotSearched) && memtable.id < self.active.id {
                 continue;

@@ -1,0 +1,62 @@
+//! What reads cost, counted in moves of the merge.
+
+use alloc::sync::Arc;
+
+use nori_env::{MemStore, OsEntropy, SystemClock};
+
+use super::Cursor;
+use crate::{Log, Lsm, Options};
+
+fn store() -> Lsm {
+    let options = Options {
+        log: Log::External,
+        ..Options::default()
+    };
+    let store = Arc::new(MemStore::new());
+    Lsm::open_in(store, Arc::new(SystemClock), Arc::new(OsEntropy), options).unwrap()
+}
+
+fn key(number: u32) -> [u8; 4] {
+    number.to_be_bytes()
+}
+
+fn moves(cursor: &Cursor) -> u64 {
+    cursor.merge().moves
+}
+
+#[test]
+fn a_key_with_many_versions_is_found_in_few_moves() {
+    let lsm = store();
+    for key in [b"a", b"b", b"c"] {
+        lsm.put(key, b"old").unwrap();
+    }
+    let old = lsm.snapshot();
+    for version in 0..5_000 {
+        lsm.put(b"b", &key(version)).unwrap();
+    }
+    for (snapshot, value) in [(old, &b"old"[..]), (lsm.snapshot(), &key(4_999))] {
+        let mut cursor = lsm.cursor(&snapshot);
+        assert!(cursor.seek(b"b").unwrap());
+        assert_eq!(cursor.value().unwrap(), value);
+        assert!(cursor.next().unwrap() && cursor.prev().unwrap());
+        assert_eq!(cursor.value().unwrap(), value);
+        assert!(cursor.prev().unwrap() && cursor.key() == b"a");
+        assert!(moves(&cursor) < 60, "{}", moves(&cursor));
+    }
+}
+
+#[test]
+fn a_cursor_of_a_transaction_skips_the_writes_that_followed_it() {
+    let lsm = store();
+    let mut transaction = lsm.transaction();
+    transaction.put(b"a", b"seen");
+    let mut cursor = transaction.cursor(..);
+    for version in 0..1_000 {
+        transaction.put(b"a", &key(version));
+    }
+    for to_end in [Cursor::first, Cursor::last] {
+        assert!(to_end(&mut cursor).unwrap());
+        assert_eq!(cursor.value().unwrap(), b"seen");
+    }
+    assert!(moves(&cursor) < 60, "{}", moves(&cursor));
+}
