@@ -8,23 +8,26 @@
 //! key is copied. Going backward, the versions of a key come from the oldest to the newest, so the
 //! merge has passed all of them when the value is known.
 
+mod find;
+
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 
 use bytes::Bytes;
-use nori_sstable::{InternalKeyRef, IterOptions, SeqNo, ValueKind};
-use norikv_types::{Mutant, WallMs, breaks};
+use nori_sstable::{IterOptions, SeqNo};
+use norikv_types::WallMs;
 
+use crate::Error;
 use crate::cover::Cover;
+use crate::gaps::Gap;
 use crate::keyspace::{self, ID_BYTES};
 use crate::merge::Merge;
-use crate::resolve::{Base, Raw, Resolve};
+use crate::resolve::Raw;
 use crate::snapshot::Snapshot;
-use crate::source::{Source, Within};
+use crate::source::Within;
 use crate::values::{Stored, ValueReaders};
-use crate::view::{OWN_SEQNO_MIN, View};
-use crate::{Error, expiry};
+use crate::view::View;
 
 /// Moves through a range of a keyspace in a snapshot, in both directions. It stands nowhere until
 /// it is positioned, and again once it has left the range at either end.
@@ -54,6 +57,8 @@ pub struct Cursor {
     covered_steps: u32,
     /// The versions of the key that is being read backward, the oldest first.
     versions: Vec<Raw>,
+    /// The stretch without keys that the current move is crossing, once it is long.
+    gap: Option<Gap>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -93,6 +98,7 @@ impl Cursor {
             values: ValueReaders::new(IterOptions::default()),
             covered_steps: 0,
             versions: Vec::new(),
+            gap: None,
         }
     }
 
@@ -340,247 +346,14 @@ impl Cursor {
         find: impl FnOnce(&mut Self) -> Result<Option<Value>, Error>,
     ) -> Result<bool, Error> {
         self.value = Value::None;
+        self.gap = None;
         if let Some(value) = find(self)? {
             self.value = value;
         }
+        if self.gap.is_some() {
+            self.remember_gap();
+        }
         Ok(self.is_valid())
-    }
-
-    /// Goes forward to the next key that exists; versions of `key` are skipped.
-    fn find_next(&mut self) -> Result<Option<Value>, Error> {
-        let (mut passed, mut unseen) = (0, 0);
-        while let Some(source) = self.merge().current() {
-            let key = source.key();
-            let (seqno, kind) = (key.seqno, key.kind);
-            if *key.user == *self.key {
-                passed += 1;
-                self.pass_version(passed > PASSED_STEPS_MAX)?;
-                continue;
-            }
-            if *key.user >= *self.upper {
-                return Ok(None);
-            }
-            if !self.sees(seqno) {
-                unseen += 1;
-                self.pass_unseen(unseen % PASSED_STEPS_MAX == 0)?;
-                continue;
-            }
-            if !self.covers.is_empty() && self.pass_covered()? {
-                continue;
-            }
-            let merge = self.merge.as_ref().expect("the cursor was positioned");
-            let source = merge.current().expect("it did not move");
-            self.key.clear();
-            self.key.extend_from_slice(source.key().user);
-            self.version = seqno;
-            match kind {
-                ValueKind::Put => return Ok(Some(Value::Current(0))),
-                ValueKind::Pointer => return Ok(Some(Value::Pointed(0))),
-                ValueKind::Expiring | ValueKind::ExpiringPointer
-                    if !expiry::is_expired(source.value_ref(), self.now) =>
-                {
-                    return Ok(Some(match kind {
-                        ValueKind::Expiring => Value::Current(expiry::TIME_BYTES),
-                        _ => Value::Pointed(expiry::TIME_BYTES),
-                    }));
-                }
-                ValueKind::Tombstone if breaks(Mutant::IterGivesDeleted) => {
-                    return Ok(Some(Value::Current(0)));
-                }
-                ValueKind::Tombstone | ValueKind::Expiring | ValueKind::ExpiringPointer => {
-                    self.merge_mut().next()?;
-                }
-                ValueKind::Merge => {
-                    if let Some(value) = self.fold_forward()? {
-                        return Ok(Some(Value::Held(value)));
-                    }
-                }
-            }
-        }
-        Ok(None)
-    }
-
-    /// Skips one version of `key`, or with `all` every version that its source has: a key that is
-    /// written often has thousands in a memtable.
-    fn pass_version(&mut self, all: bool) -> Result<(), Error> {
-        let merge = self.merge.as_mut().expect("the cursor was positioned");
-        if !all {
-            return merge.next();
-        }
-        // No key lies between this one and itself with a zero behind it.
-        self.key.push(0);
-        let passed = merge.jump(&self.key);
-        self.key.pop();
-        passed
-    }
-
-    /// Skips a version that was written after the snapshot, or with `all` every such version of its
-    /// key in its source.
-    fn pass_unseen(&mut self, all: bool) -> Result<(), Error> {
-        let merge = self.merge.as_mut().expect("the cursor was positioned");
-        if !all {
-            return merge.next();
-        }
-        let key = merge.current().expect("it did not move").key();
-        let seen = match key.seqno >= OWN_SEQNO_MIN {
-            true => self.own,
-            false => self.at,
-        };
-        let user = Vec::from(key.user);
-        merge.jump_to_version(&user, seen)
-    }
-
-    /// Reads `key`. The merge stands on its newest visible version, which is an operand.
-    fn fold_forward(&mut self) -> Result<Option<Stored>, Error> {
-        let mut resolve = Resolve::default();
-        let mut base = None;
-        while let Some(source) = self.merge().current()
-            && *source.key().user == *self.key
-        {
-            let (seqno, now) = (source.key().seqno, self.now);
-            if self.sees(seqno) {
-                let raw = raw(source)?;
-                resolve.cover(self.covering());
-                base = resolve.offer(raw, || now);
-                if base.is_some() {
-                    break;
-                }
-            }
-            self.merge_mut().next()?;
-        }
-        let base = base.unwrap_or(Base::Nothing);
-        let read = resolve.finish(&self.view.rules, &self.key, base)?;
-        Ok(read.map(|(_, value)| value))
-    }
-
-    /// Goes backward to the next key that exists.
-    fn find_prev(&mut self) -> Result<Option<Value>, Error> {
-        while let Some(source) = self.merge().current() {
-            let user = source.key().user;
-            if *user < *self.lower {
-                return Ok(None);
-            }
-            if !self.covers.is_empty() {
-                // Before any version is read: a jump must not skip only some versions of a key.
-                let seqno = source.key().seqno;
-                if self.sees(seqno) && self.pass_covered()? {
-                    continue;
-                }
-            }
-            let merge = self.merge.as_ref().expect("the cursor was positioned");
-            let source = merge.current().expect("it did not move");
-            self.key.clear();
-            self.key.extend_from_slice(source.key().user);
-            let read = match self.gather_versions()? {
-                true => self.fold_backward()?,
-                false => self.search_backward()?,
-            };
-            if let Some((version, value)) = read {
-                self.version = version;
-                return Ok(Some(Value::Held(value)));
-            }
-        }
-        Ok(None)
-    }
-
-    /// Goes backward over the versions of `key` and gathers those that matter; false when there are
-    /// too many to visit.
-    fn gather_versions(&mut self) -> Result<bool, Error> {
-        self.versions.clear();
-        let mut passed = 0;
-        while let Some(source) = self.merge().current()
-            && *source.key().user == *self.key
-        {
-            passed += 1;
-            if passed > 2 * PASSED_STEPS_MAX {
-                return Ok(false);
-            }
-            let (seqno, kind) = (source.key().seqno, source.key().kind);
-            if self.sees(seqno) && !self.is_covered(seqno) {
-                if kind != ValueKind::Merge {
-                    // It shadows the older ones.
-                    self.versions.clear();
-                }
-                let raw = raw(self.merge().current().expect("it did not move"))?;
-                self.versions.push(raw);
-            }
-            self.merge_mut().prev()?;
-        }
-        Ok(true)
-    }
-
-    /// Reads `key` by a look-up, which begins with its newest version, and moves the merge before
-    /// it.
-    fn search_backward(&mut self) -> Result<Option<(SeqNo, Stored)>, Error> {
-        let merge = self.merge.as_mut().expect("the cursor was positioned");
-        while merge
-            .current()
-            .is_some_and(|source| *source.key().user == *self.key)
-        {
-            merge.jump(&self.key)?;
-        }
-        self.view.find(&self.key, self.at, self.own, || self.now)
-    }
-
-    /// Reads `key`, whose visible versions were gathered.
-    fn fold_backward(&mut self) -> Result<Option<(SeqNo, Stored)>, Error> {
-        let mut resolve = Resolve::default();
-        let mut base = Base::Nothing;
-        let now = self.now;
-        while let Some(raw) = self.versions.pop() {
-            if let Some(found) = resolve.offer(raw, || now) {
-                base = found;
-                break;
-            }
-        }
-        resolve.finish(&self.view.rules, &self.key, base)
-    }
-
-    /// Whether a range tombstone covers the entry under the merge. If so, the merge has moved on:
-    /// by one entry, or, if the tombstone is of a newer source, over all that it covers in the
-    /// entry's source.
-    fn pass_covered(&mut self) -> Result<bool, Error> {
-        let merge = self.merge.as_mut().expect("the cursor was positioned");
-        let (Some(source), Some(index)) = (merge.current(), merge.current_index()) else {
-            return Ok(false);
-        };
-        let key = source.key();
-        let covering = self.covers.iter_mut().find_map(|(over, cover)| {
-            let newest = cover.newest(key.user)?;
-            (key.seqno < newest).then_some((*over, cover))
-        });
-        let Some((over, cover)) = covering else {
-            self.covered_steps = 0;
-            return Ok(false);
-        };
-        self.covered_steps += 1;
-        // Everything of an older source is older than a tombstone over it.
-        let bounds = match over < index && self.covered_steps > COVERED_STEPS_MAX {
-            true => cover.bounds(),
-            false => None,
-        };
-        match (bounds, self.direction) {
-            (Some((_, end)), Direction::Forward) => merge.jump(&end)?,
-            (Some((start, _)), Direction::Backward) => merge.jump(&start)?,
-            (None, Direction::Forward) => merge.next()?,
-            (None, Direction::Backward) => merge.prev()?,
-        }
-        Ok(true)
-    }
-
-    /// The newest range tombstone over `key`.
-    fn covering(&mut self) -> Option<SeqNo> {
-        let key = &self.key;
-        let newest = |(_, cover): &mut (usize, Cover)| cover.newest(key);
-        self.covers.iter_mut().filter_map(newest).max()
-    }
-
-    fn is_covered(&mut self, seqno: SeqNo) -> bool {
-        self.covering().is_some_and(|covering| seqno < covering)
-    }
-
-    fn sees(&self, seqno: SeqNo) -> bool {
-        seqno <= self.at || (OWN_SEQNO_MIN <= seqno && seqno <= self.own)
     }
 
     fn merge(&self) -> &Merge {
@@ -590,17 +363,6 @@ impl Cursor {
     fn merge_mut(&mut self) -> &mut Merge {
         self.merge.as_mut().expect("the cursor was positioned")
     }
-}
-
-/// The version that `source` stands on.
-fn raw(source: &Source) -> Result<Raw, Error> {
-    let (InternalKeyRef { seqno, kind, .. }, value) = (source.key(), source.value());
-    Ok(Raw {
-        seqno,
-        kind,
-        values: source.file_of(kind, &value)?,
-        value,
-    })
 }
 
 impl fmt::Debug for Cursor {
@@ -613,11 +375,6 @@ impl fmt::Debug for Cursor {
             .finish_non_exhaustive()
     }
 }
-
-/// Versions to skip one by one before a search is worth it.
-const PASSED_STEPS_MAX: u32 = 8;
-/// Covered entries to skip one by one before a search for the tombstone's end is worth it.
-const COVERED_STEPS_MAX: u32 = 4;
 
 const _: () = assert!(
     ID_BYTES == 2,

@@ -275,6 +275,10 @@ impl Engine {
             edit.guards = guards::changes(&levels, *level, range, self.options.table_bytes);
             levels.set_guards(&edit.guards);
         }
+        if change.flushed.is_none() && change.written.is_none() {
+            // Ingested tables may have a seqno below that of a gap which they fill.
+            levels.gaps = Arc::default();
+        }
         if cfg!(debug_assertions) {
             levels.check();
         }

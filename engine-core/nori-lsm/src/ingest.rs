@@ -213,8 +213,7 @@ fn reach(tables: &[Arc<TableFile>]) -> ReadSet {
     let mut reach = ReadSet::default();
     for table in tables {
         let meta = table.meta();
-        let end = [&meta.largest[..], &[0]].concat();
-        reach.add_range(meta.smallest.clone(), end.into());
+        reach.add_range(meta.smallest.clone(), keyspace::successor(&meta.largest));
     }
     reach
 }

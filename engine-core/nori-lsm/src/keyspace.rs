@@ -182,6 +182,11 @@ pub(crate) fn tree_key(id: u16, key: &[u8]) -> Bytes {
     [&id.to_be_bytes(), key].concat().into()
 }
 
+/// The lowest key above `key`.
+pub(crate) fn successor(key: &[u8]) -> Bytes {
+    [key, &[0]].concat().into()
+}
+
 /// The first key of the tree behind a keyspace.
 pub(crate) fn end_of(id: u16) -> Bytes {
     tree_key(id.saturating_add(1), &[])

@@ -14,6 +14,7 @@ use bytes::Bytes;
 use nori_sstable::{RangeTombstones, TableMeta};
 use norikv_types::{Mutant, WallMs, breaks};
 
+use crate::gaps::Gaps;
 use crate::guards::{self, KeyRange, Slots};
 use crate::heat::HeatMap;
 use crate::shape;
@@ -38,6 +39,7 @@ pub(crate) struct Levels {
     born: Arc<BTreeMap<u64, WallMs>>,
     slots: [Arc<Slots>; LEVEL_COUNT - 1],
     pub(crate) heat: Arc<HeatMap>,
+    pub(crate) gaps: Arc<Gaps>,
     /// The value files that the tables point into.
     pub(crate) values: Arc<ValueUse>,
 }
@@ -125,6 +127,7 @@ impl Levels {
             born: Arc::default(),
             slots,
             heat: Arc::new(heat),
+            gaps: Arc::default(),
             values: Arc::default(),
         }
     }

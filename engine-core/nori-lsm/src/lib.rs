@@ -30,6 +30,7 @@ mod fifo;
 mod flush;
 #[cfg(feature = "fuzzing")]
 pub mod fuzz;
+mod gaps;
 mod guards;
 mod heat;
 mod ingest;

@@ -5,10 +5,11 @@
 //! holds it any more.
 
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 use core::fmt;
 
 use bytes::Bytes;
-use nori_env::sync::{AtomicU64, Ordering};
+use nori_env::sync::{AtomicBool, AtomicU64, Mutex, Ordering};
 use nori_skiplist::{Position, SkipList};
 use nori_sstable::{Found, InternalKeyRef, RangeTombstone, RangeTombstones, SeqNo, ValueKind};
 use nori_wal::Lsn;
@@ -27,6 +28,15 @@ pub(crate) struct Memtable {
     last: AtomicU64,
     /// Where the log's record of the last batch ends.
     log_end: AtomicU64,
+    /// Readers need `puts`. Most stores never do, and then writes do not pay for it.
+    lists_puts: AtomicBool,
+    puts: Mutex<Option<Puts>>,
+}
+
+/// The versions after `since` that are not tombstones, in the order of their seqnos.
+struct Puts {
+    since: SeqNo,
+    positions: Vec<Position>,
 }
 
 impl Memtable {
@@ -37,7 +47,10 @@ impl Memtable {
 
     /// The next memtable. Its list is fastest with keys that have the common prefix of this one.
     pub(crate) fn successor(&self, seed: u64) -> Self {
-        Self::with_prefix(self.id + 1, seed, self.list.common_prefix())
+        Self {
+            lists_puts: self.lists_puts.load(Ordering::Relaxed).into(),
+            ..Self::with_prefix(self.id + 1, seed, self.list.common_prefix())
+        }
     }
 
     fn with_prefix(id: u64, seed: u64, prefix: &[u8]) -> Self {
@@ -48,6 +61,8 @@ impl Memtable {
             first: AtomicU64::new(u64::MAX),
             last: AtomicU64::new(0),
             log_end: AtomicU64::new(0),
+            lists_puts: AtomicBool::new(false),
+            puts: Mutex::new(None),
         }
     }
 
@@ -58,6 +73,11 @@ impl Memtable {
     pub(crate) fn add(&self, sealed: &[u8], log_end: Lsn) -> SeqNo {
         let mut last = SeqNo(self.last.load(Ordering::Relaxed));
         let mut list = self.list.writer();
+        let mut listed = (self.lists_puts.load(Ordering::Relaxed)).then(|| self.puts.lock());
+        let mut puts = listed.as_mut().map(|puts| {
+            let (since, positions) = (last, Vec::new());
+            puts.get_or_insert(Puts { since, positions })
+        });
         batch::for_each(sealed, |seqno, kind, key, value| {
             assert!(last < seqno, "seqnos grow");
             last = seqno;
@@ -66,6 +86,9 @@ impl Memtable {
                 WriteKind::Version(kind) => {
                     let tag = InternalKeyRef::new(key, seqno, kind).trailer();
                     list.insert(key, tag, value);
+                    if let Some(puts) = puts.as_mut().filter(|_| kind != ValueKind::Tombstone) {
+                        puts.positions.extend(list.inserted());
+                    }
                 }
                 WriteKind::RangeDelete => self.ranges.add(RangeTombstone {
                     start: Bytes::copy_from_slice(key),
@@ -92,6 +115,32 @@ impl Memtable {
             kind,
             value: self.value_bytes(position),
         })
+    }
+
+    /// From now on, this memtable and its successors list their puts.
+    pub(crate) fn list_puts(&self) {
+        self.lists_puts.store(true, Ordering::Relaxed);
+    }
+
+    /// Calls `each` with the key of each put or operand after `since` and up to `at`; `None` when
+    /// they were not listed.
+    pub(crate) fn puts_between(
+        &self,
+        since: SeqNo,
+        at: SeqNo,
+        mut each: impl FnMut(&[u8]),
+    ) -> Option<()> {
+        if self.last().min(at) <= since {
+            return Some(());
+        }
+        let puts = self.puts.lock();
+        let positions = &puts.as_ref().filter(|puts| puts.since <= since)?.positions;
+        let first = positions.partition_point(|put| self.key(*put).seqno <= since);
+        let later = positions[first..].iter().map(|put| self.key(*put));
+        later
+            .take_while(|put| put.seqno <= at)
+            .for_each(|put| each(put.user));
+        Some(())
     }
 
     /// The number of the newest version of `key`.

@@ -207,7 +207,7 @@ impl RunWriter {
     fn cut_if_full(&mut self, last: &[u8]) -> Result<(), Error> {
         let size = self.builder.as_ref().map(|builder| builder.size_estimate());
         match size.is_some_and(|size| size >= self.cut_bytes) {
-            true => self.cut(Some(&[last, &[0]].concat())),
+            true => self.cut(Some(&keyspace::successor(last))),
             false => Ok(()),
         }
     }

@@ -256,7 +256,7 @@ impl SkipList {
         Position { node, list }
     }
 
-    fn not_head(&self, node: Node<'_>) -> Option<Position> {
+    pub(crate) fn not_head(&self, node: Node<'_>) -> Option<Position> {
         (node != self.head()).then(|| self.position(node))
     }
 }

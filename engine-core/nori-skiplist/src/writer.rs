@@ -12,7 +12,7 @@ use core::fmt;
 
 use spin::MutexGuard;
 
-use crate::list::{HEIGHT_MAX, SkipList};
+use crate::list::{HEIGHT_MAX, Position, SkipList};
 use crate::sync::Ordering;
 use crate::tower::{Kept, Memory, Node, Rung, Target};
 
@@ -69,6 +69,12 @@ impl<'a> Writer<'a> {
         let bytes = list.bytes.load(Ordering::Relaxed) + bytes_of(key, value, height);
         list.bytes.store(bytes, Ordering::Relaxed);
         list.len.store(index + 1, Ordering::Release);
+    }
+
+    /// Where the entry stands that the last [`insert`](Self::insert) added.
+    #[must_use]
+    pub fn inserted(&self) -> Option<Position> {
+        self.list.not_head(self.place().node())
     }
 
     /// Finds the neighbours of `target` on the left.

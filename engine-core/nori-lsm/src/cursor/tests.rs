@@ -60,3 +60,46 @@ fn a_cursor_of_a_transaction_skips_the_writes_that_followed_it() {
     }
     assert!(moves(&cursor) < 60, "{}", moves(&cursor));
 }
+
+#[test]
+fn the_head_of_a_queue_is_found_in_few_moves_however_it_is_removed() {
+    let removals: [fn(&Lsm, u32); 3] = [
+        |lsm, head| _ = lsm.delete(&key(head)).unwrap(),
+        |lsm, head| _ = lsm.delete_range(b"", &key(head + 1)).unwrap(),
+        |lsm, head| _ = lsm.delete_range(&key(head), &key(head + 1)).unwrap(),
+    ];
+    for remove in removals {
+        let lsm = store();
+        let mut all = 0;
+        for tail in 0..3_000 {
+            lsm.put(&key(tail), b"job").unwrap();
+            let Some(head) = tail.checked_sub(10) else {
+                continue;
+            };
+            remove(&lsm, head);
+            if tail % 1_000 == 0 {
+                lsm.flush().unwrap();
+            }
+            let mut cursor = lsm.cursor(&lsm.snapshot());
+            assert!(cursor.first().unwrap() && cursor.key() == key(head + 1));
+            all += moves(&cursor);
+        }
+        assert!(all < 3_000 * 50, "{all}");
+    }
+}
+
+#[test]
+fn the_last_key_is_found_in_few_moves_below_deleted_ones() {
+    let lsm = store();
+    for number in 0..2_000 {
+        lsm.put(&key(number), b"job").unwrap();
+    }
+    let mut all = 0;
+    for last in (0..2_000).rev() {
+        let mut cursor = lsm.cursor(&lsm.snapshot());
+        assert!(cursor.last().unwrap() && cursor.key() == key(last));
+        all += moves(&cursor);
+        lsm.delete(&key(last)).unwrap();
+    }
+    assert!(all < 2_000 * 50, "{all}");
+}

@@ -18,6 +18,7 @@ mod fifo;
 mod flips;
 mod format_page;
 mod fuzz;
+mod gaps;
 mod ingest;
 mod limits;
 mod merging;
