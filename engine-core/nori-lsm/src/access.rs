@@ -9,8 +9,6 @@ use nori_env::sync::Ordering;
 use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
-use crate::batch::WriteBatch;
-use crate::conflict::ReadSet;
 use crate::cursor::Cursor;
 use crate::expiry::Expiry;
 use crate::iter::Iter;
@@ -187,31 +185,5 @@ impl Lsm {
             "the time is the host's"
         );
         engine.stamp.fetch_max(now.0, Ordering::AcqRel);
-    }
-
-    /// Writes `batch` if nothing of `reads` has changed since `snapshot`.
-    pub(crate) fn write_if(
-        &self,
-        batch: WriteBatch,
-        snapshot: Snapshot,
-        reads: &ReadSet,
-    ) -> Result<SeqNo, Error> {
-        if batch.is_empty() {
-            return self.write(batch);
-        }
-        let engine = &self.engine;
-        engine.make_room(batch.bytes())?;
-        // Read tables here: under the staging lock that would hold up every writer.
-        let now = Snapshot {
-            now: snapshot.now,
-            ..self.snapshot()
-        };
-        if reads.differs(&snapshot, &now)? {
-            return Err(Error::Conflict);
-        }
-        engine.write_checked(
-            batch,
-            Some(&|staging| engine.check_unchanged(staging, &now, reads)),
-        )
     }
 }

@@ -1,186 +1,99 @@
 //! Conflict checks: whether what was read is unchanged when a write depends on it.
 //!
-//! **Invariant: no other batch gets a place in the order of writes between the last check of a
-//! batch and its own place.** The last check runs under the staging lock, and includes batches that
-//! are staged but not visible yet. Reading blocks there would hold up every writer. So a first
-//! check without the lock covers what is visible, and the last one only the batches since.
+//! **Invariant: each write between a snapshot and the batch that depends on it is compared with
+//! what was read, and nothing is read from the tree while writers wait.** A [`Watch`] divides the
+//! work. Writers compare their own batches with it from the moment that it is set. Its owner checks
+//! the earlier writes without a lock. Under the staging lock only a flag is left to test.
 //!
 //! Tables that are installed directly are not batches. Their ranges are announced under that lock,
 //! and until they are installed, a check of reads in these ranges fails. A write that was checked
 //! before the announcement counts as older than the tables.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::ops::Bound::{Excluded, Included, Unbounded};
 
-use bytes::Bytes;
+use nori_env::sync::{AtomicBool, Ordering};
 use nori_sstable::SeqNo;
 
 use crate::Error;
-use crate::batch::{self, WriteKind};
-use crate::cursor::Cursor;
+use crate::batch::WriteBatch;
 use crate::engine::Engine;
+use crate::lsm::Lsm;
+use crate::read_set::ReadSet;
 use crate::snapshot::Snapshot;
-use crate::view::{OWN_SEQNO_MIN, View};
 use crate::write::Staging;
 
-/// The keys and ranges of the tree that were read.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct ReadSet {
-    keys: BTreeSet<Bytes>,
-    /// The end of each range by its start; disjoint.
-    ranges: BTreeMap<Bytes, Bytes>,
+/// Reads that a batch depends on, while that batch is being checked.
+#[derive(Debug)]
+pub(crate) struct Watch {
+    reads: ReadSet,
+    /// Something that was read has changed. The staging lock orders all accesses that decide.
+    is_hit: AtomicBool,
 }
 
-impl ReadSet {
-    pub(crate) fn add_key(&mut self, key: Bytes) {
-        if !self.is_in_range(&key) {
-            self.keys.insert(key);
+impl Watch {
+    pub(crate) fn is_hit(&self) -> bool {
+        self.is_hit.load(Ordering::Relaxed)
+    }
+
+    fn hit_if(&self, changes: impl FnOnce(&ReadSet) -> bool) {
+        if !self.is_hit() && changes(&self.reads) {
+            self.is_hit.store(true, Ordering::Relaxed);
         }
     }
+}
 
-    /// Adds the keys from `start` on and before `end`.
-    pub(crate) fn add_range(&mut self, mut start: Bytes, mut end: Bytes) {
-        if start >= end {
-            return;
-        }
-        // Merge it with the ranges that it touches.
-        while let Some((from, to)) = self.ranges.range(..=end.clone()).next_back()
-            && *to >= start
-        {
-            let from = from.clone();
-            let to = self.ranges.remove(&from).expect("it was just found");
-            start = start.min(from);
-            end = end.max(to);
-        }
-        self.ranges.insert(start, end);
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        self.keys.is_empty() && self.ranges.is_empty()
-    }
-
-    fn is_in_range(&self, key: &[u8]) -> bool {
-        let mut before = self.ranges.range::<[u8], _>((Unbounded, Included(key)));
-        before.next_back().is_some_and(|(_, end)| *key < **end)
-    }
-
-    fn holds(&self, key: &[u8]) -> bool {
-        self.keys.contains(key) || self.is_in_range(key)
-    }
-
-    /// Whether any key of it lies at or behind `start` and before `end`.
-    fn meets(&self, start: &[u8], end: &[u8]) -> bool {
-        let key = self
-            .keys
-            .range::<[u8], _>((Included(start), Unbounded))
-            .next();
-        let range = self
-            .ranges
-            .range::<[u8], _>((Unbounded, Excluded(end)))
-            .next_back();
-        key.is_some_and(|key| **key < *end) || range.is_some_and(|(_, to)| *start < **to)
-    }
-
-    /// Whether `later` reads something else here than `earlier`.
-    pub(crate) fn differs(&self, earlier: &Snapshot, later: &Snapshot) -> Result<bool, Error> {
-        // While no table came or went, everything new lies in memtables. Seqnos do not tell:
-        // ingested tables may have an older one.
-        if is_in_memtables(earlier, later) {
-            return Ok(self.is_written_in(&later.view, earlier.seqno));
-        }
-        for key in &self.keys {
-            if earlier.version(key)? != later.version(key)? {
-                return Ok(true);
-            }
-        }
-        for (start, end) in &self.ranges {
-            let range = || (start.clone(), end.clone());
-            let mut before = Cursor::new(earlier, range());
-            let mut after = Cursor::new(later, range());
-            let (mut is_before, mut is_after) = (before.first()?, after.first()?);
-            while is_before && is_after {
-                if before.tree_key() != after.tree_key() || before.version() != after.version() {
-                    return Ok(true);
-                }
-                (is_before, is_after) = (before.next()?, after.next()?);
-            }
-            if is_before || is_after {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
-    /// Whether a range of `ranges` holds any key of this set.
-    fn meets_any(&self, ranges: &Self) -> bool {
-        let mut ranges = ranges.ranges.iter();
-        ranges.any(|(start, end)| self.meets(start, end))
-    }
-
-    /// Whether the memtables of `view` hold a write to this set after `since`.
-    fn is_written_in(&self, view: &View, since: SeqNo) -> bool {
-        let memtables = || view.memtables().filter(|memtable| memtable.last() > since);
-        let is_new = |seqno: Option<SeqNo>| seqno.is_some_and(|seqno| seqno > since);
-        memtables().any(|memtable| {
-            let covering = |key: &[u8]| memtable.ranges().covering(key, SeqNo::MAX);
-            let newest = |key: &[u8]| memtable.newest(key);
-            self.keys
-                .iter()
-                .any(|key| is_new(newest(key)) || is_new(covering(key)))
-                || self
-                    .ranges
-                    .iter()
-                    .any(|(start, end)| memtable.is_written_in(start, end, since))
-        })
-    }
-
-    /// Whether a staged batch writes to this set.
-    fn is_written_by(&self, sealed: &Bytes) -> bool {
-        let mut is_written = false;
-        batch::for_each(sealed, |_, kind, key, value| {
-            is_written |= match kind {
-                WriteKind::Version(_) => self.holds(key),
-                WriteKind::RangeDelete => self.meets(key, value),
-            };
+impl Staging {
+    /// Compares a change that takes its place among the writes with all watches.
+    pub(crate) fn tell_watches(&mut self, changes: impl Fn(&ReadSet) -> bool) {
+        self.watches.retain(|watch| {
+            let watch = watch.upgrade();
+            watch.inspect(|watch| watch.hit_if(&changes)).is_some()
         });
-        is_written
+    }
+}
+
+impl Lsm {
+    /// Writes `batch` if nothing of `reads` has changed since `snapshot`.
+    pub(crate) fn write_if(
+        &self,
+        batch: WriteBatch,
+        snapshot: &Snapshot,
+        reads: ReadSet,
+    ) -> Result<SeqNo, Error> {
+        if batch.is_empty() {
+            return self.write(batch);
+        }
+        let engine = &self.engine;
+        engine.make_room(batch.bytes())?;
+        let watch = engine.watch(reads);
+        let now = Snapshot {
+            now: snapshot.now,
+            ..self.snapshot()
+        };
+        if watch.reads.differs(snapshot, &now)? {
+            return Err(Error::Conflict);
+        }
+        engine.write_checked(batch, Some(&watch))
     }
 }
 
 impl Engine {
-    /// The last check, under the staging lock: that nothing in `reads` was written after
-    /// `snapshot`, visible or not.
-    ///
-    /// # Errors
-    /// `Conflict`, or a failed read.
-    pub(crate) fn check_unchanged(
-        &self,
-        staging: &Staging,
-        snapshot: &Snapshot,
-        reads: &ReadSet,
-    ) -> Result<(), Error> {
-        let mut announced = staging.announced.iter();
-        if announced.any(|ranges| reads.meets_any(ranges)) {
-            return Err(Error::Conflict);
+    /// Watches `reads` for all changes that a snapshot taken after this call may lack.
+    fn watch(&self, reads: ReadSet) -> Arc<Watch> {
+        let is_hit = AtomicBool::new(false);
+        let watch = Arc::new(Watch { reads, is_hit });
+        let mut staging = self.staging.lock();
+        for ranges in &staging.announced {
+            watch.hit_if(|reads| reads.meets_any(ranges));
         }
-        // A batch is in a memtable before it leaves the staged ones, so a search in this order
-        // finds it.
-        let is_staged = self
-            .staged
-            .lock()
-            .iter()
-            .any(|staged| reads.is_written_by(&staged.sealed));
-        let latest = Snapshot {
-            view: self.view(),
-            seqno: SeqNo(OWN_SEQNO_MIN.0 - 1),
-            ..snapshot.clone()
-        };
-        if is_staged || reads.differs(snapshot, &latest)? {
-            return Err(Error::Conflict);
+        // A batch is visible before it leaves the staged ones.
+        for staged in self.staged.lock().iter() {
+            watch.hit_if(|reads| reads.is_written_by(&staged.sealed));
         }
-        Ok(())
+        staging.watches.retain(|watch| watch.strong_count() > 0);
+        staging.watches.push(Arc::downgrade(&watch));
+        watch
     }
 
     /// Announces that tables with the seqno `seqno`, which are in no batch, are about to change
@@ -211,6 +124,7 @@ impl Engine {
                 return Ok(None);
             }
         }
+        staging.tell_watches(|reads| reads.meets_any(&ranges));
         staging.announced.push(Arc::clone(&ranges));
         drop(staging);
         Ok(Some(Announced {
@@ -232,10 +146,4 @@ impl Drop for Announced<'_> {
         let announced = &mut staging.announced;
         announced.retain(|ranges| !Arc::ptr_eq(ranges, &self.ranges));
     }
-}
-
-/// Whether all that was written between the snapshots lies in memtables of the later.
-fn is_in_memtables(earlier: &Snapshot, later: &Snapshot) -> bool {
-    // Both the flush of a memtable and an ingestion change the levels.
-    Arc::ptr_eq(&earlier.view.levels, &later.view.levels)
 }

@@ -11,9 +11,9 @@ use alloc::vec::Vec;
 
 use nori_sstable::{InternalKeyRef, IterOptions, SeqNo, VALUE_BYTES_MAX, ValueKind};
 
-use crate::conflict::ReadSet;
 use crate::engine::{Engine, Install};
 use crate::levels::Levels;
+use crate::read_set::ReadSet;
 use crate::run_writer::RunWriter;
 use crate::space::Space;
 use crate::table_file::TableFile;

@@ -52,6 +52,7 @@ mod pool;
 mod pressure;
 mod range_set;
 mod rate;
+mod read_set;
 mod reconcile;
 mod replace;
 mod resolve;

@@ -150,6 +150,14 @@ impl Memtable {
         (newest.user == key).then_some(newest.seqno)
     }
 
+    /// Its first and its last key from `start` (included) to `end` (excluded).
+    pub(crate) fn keys_in(&self, start: &[u8], end: &[u8]) -> Option<(&[u8], &[u8])> {
+        let first = self.list.lower_bound(start, tag_bound(SeqNo::MAX))?;
+        let last = self.list.before(end, tag_bound(SeqNo::MAX))?;
+        let (first, last) = (self.key(first).user, self.key(last).user);
+        (first <= last).then_some((first, last))
+    }
+
     /// Whether a key from `start` (included) to `end` (excluded) was written after `since`.
     pub(crate) fn is_written_in(&self, start: &[u8], end: &[u8], since: SeqNo) -> bool {
         let mut position = self.list.lower_bound(start, tag_bound(SeqNo::MAX));

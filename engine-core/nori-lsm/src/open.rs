@@ -168,6 +168,7 @@ pub(crate) fn open(
             behind: false,
             last_checked: SeqNo(0),
             announced: Vec::new(),
+            watches: Vec::new(),
         }),
         staged: Mutex::default(),
         writer: Mutex::new(()),

@@ -11,8 +11,8 @@ use bytes::Bytes;
 use nori_sstable::{InternalKeyRef, RangeTombstone, SeqNo, ValueKind};
 use norikv_types::{Mutant, breaks};
 
-use crate::conflict::ReadSet;
 use crate::engine::{Engine, Install};
+use crate::read_set::ReadSet;
 use crate::run_writer::RunWriter;
 use crate::{Error, keyspace};
 

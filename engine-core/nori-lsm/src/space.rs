@@ -8,11 +8,11 @@ use nori_sstable::{SeqNo, ValueKind};
 use norikv_types::WallMs;
 
 use crate::batch::WriteBatch;
-use crate::conflict::ReadSet;
 use crate::cursor::Cursor;
 use crate::guards::KeyRange;
 use crate::iter::Iter;
 use crate::lsm::Lsm;
+use crate::read_set::ReadSet;
 use crate::snapshot::Snapshot;
 use crate::{Error, Versioned, expiry, keyspace};
 
@@ -91,7 +91,7 @@ impl<'a> Space<'a> {
         };
         let mut reads = ReadSet::default();
         reads.add_key(tree_key);
-        self.lsm.write_if(batch, snapshot, &reads)
+        self.lsm.write_if(batch, &snapshot, reads)
     }
 
     pub(crate) fn iter(self, range: &impl RangeBounds<Bytes>, snapshot: &Snapshot) -> Iter {

@@ -15,12 +15,12 @@ use nori_wal::Lsn;
 use norikv_types::WallMs;
 
 use crate::batch::WriteBatch;
-use crate::conflict::ReadSet;
 use crate::cursor::Cursor;
 use crate::iter::Iter;
 use crate::keyspace::{self, DEFAULT, Keyspace};
 use crate::lsm::Lsm;
 use crate::memtable::Memtable;
+use crate::read_set::ReadSet;
 use crate::snapshot::Snapshot;
 use crate::view::{OWN_SEQNO_MIN, View};
 use crate::writes::writing_methods;
@@ -118,7 +118,7 @@ impl Transaction {
     pub fn commit(self) -> Result<SeqNo, Error> {
         match self.reads.is_empty() {
             true => self.lsm.write(self.batch),
-            false => self.lsm.write_if(self.batch, self.base, &self.reads),
+            false => self.lsm.write_if(self.batch, &self.base, self.reads),
         }
     }
 

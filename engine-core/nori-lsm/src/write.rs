@@ -6,7 +6,7 @@
 //! commit runs outside this lock, so waiting writers share a sync. After its commit a writer moves
 //! all committed batches into the memtable, in order.
 
-use alloc::sync::Arc;
+use alloc::sync::{Arc, Weak};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -16,12 +16,13 @@ use nori_wal::{Lsn, Wal};
 
 use crate::Error;
 use crate::batch::WriteBatch;
-use crate::conflict::ReadSet;
+use crate::conflict::Watch;
 use crate::engine::Engine;
 use crate::guards::KeyRange;
 use crate::jobs::{self, Helped, JobState, Reserved};
 use crate::options::Compaction;
 use crate::picking::Wanted;
+use crate::read_set::ReadSet;
 use crate::view::{OWN_SEQNO_MIN, View};
 
 /// Numbers batches.
@@ -35,6 +36,8 @@ pub(crate) struct Staging {
     pub(crate) last_checked: SeqNo,
     /// Ranges that directly installed tables are about to change.
     pub(crate) announced: Vec<Arc<ReadSet>>,
+    /// Reads of batches that are being checked.
+    pub(crate) watches: Vec<Weak<Watch>>,
 }
 
 /// A batch on its way from the log to the memtable.
@@ -45,21 +48,17 @@ pub(crate) struct Staged {
     pub(crate) sealed: Bytes,
 }
 
-/// A check that runs once no other batch can be numbered before the checked one.
-type Check<'a> = &'a dyn Fn(&Staging) -> Result<(), Error>;
-
 impl Engine {
     /// Writes `batch`; returns the seqno of its last write.
     pub(crate) fn write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
         self.write_checked(batch, None)
     }
 
-    /// As [`write`](Self::write), but only if `check` succeeds. It runs once no other batch can be
-    /// numbered before this one.
+    /// As [`write`](Self::write), but fails with `Conflict` if `watch` was hit.
     pub(crate) fn write_checked(
         &self,
         mut batch: WriteBatch,
-        check: Option<Check<'_>>,
+        watch: Option<&Watch>,
     ) -> Result<SeqNo, Error> {
         self.check_writable()?;
         if self.has_ttl {
@@ -71,17 +70,17 @@ impl Engine {
         }
         let bytes = batch.bytes();
         let last = match &self.wal {
-            Some(wal) => self.write_logged(wal, batch, check)?,
+            Some(wal) => self.write_logged(wal, batch, watch)?,
             None => {
                 let mut staging = self.staging.lock();
                 batch.check_keyspaces(|| Arc::clone(&self.view().rules))?;
-                let (first, last) = staging.numbers(&batch);
-                if let Some(check) = check {
-                    check(&staging)?;
-                    staging.last_checked = last;
+                if watch.is_some_and(Watch::is_hit) {
+                    return Err(Error::Conflict);
                 }
-                staging.last = last;
-                self.add(&batch.seal(first), Lsn(0));
+                let (first, last) = staging.numbers(&batch);
+                let sealed = batch.seal(first);
+                staging.admit(&sealed, last, watch.is_some());
+                self.add(&sealed, Lsn(0));
                 last
             }
         };
@@ -93,7 +92,7 @@ impl Engine {
         &self,
         wal: &Wal,
         batch: WriteBatch,
-        check: Option<Check<'_>>,
+        watch: Option<&Watch>,
     ) -> Result<SeqNo, Error> {
         let (end, last) = {
             let mut staging = self.staging.lock();
@@ -103,19 +102,16 @@ impl Engine {
                 staging.behind = false;
             }
             batch.check_keyspaces(|| Arc::clone(&self.view().rules))?;
-            if let Some(Err(error)) = check.map(|check| check(&staging)) {
+            if watch.is_some_and(Watch::is_hit) {
                 drop(staging);
                 // Make the conflicting write visible, so that a retry reads it.
                 self.add_committed(wal.commit()?);
-                return Err(error);
+                return Err(Error::Conflict);
             }
             let (first, last) = staging.numbers(&batch);
             let sealed = batch.seal(first);
             let end = wal.stage(&[&sealed])?;
-            staging.last = last;
-            if check.is_some() {
-                staging.last_checked = last;
-            }
+            staging.admit(&sealed, last, watch.is_some());
             self.staged.lock().push_back(Staged { end, sealed });
             (end, last)
         };
@@ -271,6 +267,15 @@ impl Staging {
         let last = SeqNo(self.last.0 + u64::from(batch.len()));
         assert!(last < OWN_SEQNO_MIN, "seqnos are used up");
         (SeqNo(self.last.0 + 1), last)
+    }
+
+    /// Gives a batch that ends with `last` its place among the writes.
+    fn admit(&mut self, sealed: &Bytes, last: SeqNo, was_checked: bool) {
+        self.last = last;
+        if was_checked {
+            self.last_checked = last;
+        }
+        self.tell_watches(|reads| reads.is_written_by(sealed));
     }
 }
 

@@ -1,13 +1,13 @@
 //! Writes that depend on reads, beside tables that are installed directly.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::thread;
 
 use bytes::Bytes;
 use nori_env::sync::Mutex;
 use nori_env::{MemStore, ObjectKind};
-use nori_lsm::{Error, JobState, Log, Lsm, Options};
+use nori_lsm::{Error, JobState, Keyspace, Log, Lsm, Options, Transaction};
 use norikv_testkit::{StoreStep, WatchedStore};
 
 use crate::support::{entries, mem, open, tiny};
@@ -142,4 +142,89 @@ fn a_snapshot_shows_every_write_up_to_the_one_that_it_names() {
         }
         ended.store(true, Ordering::Relaxed);
     });
+}
+
+/// A store without a cache whose keyspace `jobs` fills several tables, and a function to call at
+/// each read of a table.
+fn with_jobs(reading: impl Fn() + Send + Sync + 'static) -> (Lsm, Keyspace) {
+    let store = WatchedStore::new(MemStore::new(), move |step| {
+        if matches!(step, StoreStep::Reading(id) if id.kind == ObjectKind::Table) {
+            reading();
+        }
+    });
+    let options = Options {
+        log: Log::External,
+        table_bytes: 8 << 10,
+        cache_bytes: 0,
+        ..Options::default()
+    };
+    let store: Arc<dyn nori_env::BlockStore> = store;
+    let lsm = open(&store, options, 1).unwrap();
+    let jobs = lsm.keyspace("jobs").unwrap();
+    let mut ingestion = jobs.ingest().unwrap();
+    for number in 0..20_000_u32 {
+        ingestion.put(&number.to_be_bytes(), b"job").unwrap();
+    }
+    ingestion.finish().unwrap();
+    (lsm, jobs)
+}
+
+fn take_first(lsm: &Lsm, jobs: &Keyspace) -> Transaction {
+    let mut transaction = lsm.transaction();
+    let (first, _) = transaction.iter_in(jobs, ..).next().unwrap().unwrap();
+    transaction.delete_in(jobs, &first);
+    transaction
+}
+
+#[test]
+fn a_commit_reads_no_table_that_is_unchanged() {
+    let reads = Arc::new(AtomicU32::new(0));
+    let counted = Arc::clone(&reads);
+    let (lsm, jobs) = with_jobs(move || _ = counted.fetch_add(1, Ordering::Relaxed));
+    let transaction = take_first(&lsm, &jobs);
+    lsm.put(b"other", b"keyspace").unwrap();
+    lsm.flush().unwrap();
+    reads.store(0, Ordering::Relaxed);
+    transaction.commit().unwrap();
+    assert_eq!(reads.load(Ordering::Relaxed), 0);
+}
+
+#[test]
+fn writers_go_on_while_a_commit_reads_tables_and_are_not_missed() {
+    for (written, expected) in [("other", Ok(())), ("jobs", Err(Error::Conflict))] {
+        let each = Arc::new(Mutex::new(None::<(Lsm, Keyspace)>));
+        let called = Arc::clone(&each);
+        let (lsm, jobs) = with_jobs(move || {
+            // The flush reads tables too. The put would wait for ever if the reader held a lock.
+            let taken = called.lock().take();
+            if let Some((lsm, keyspace)) = taken {
+                keyspace.put(b"late", b"write").unwrap();
+                if lsm.stats().flushes < 3 {
+                    lsm.flush().unwrap();
+                }
+                *called.lock() = Some((lsm, keyspace));
+            }
+        });
+        let transaction = take_first(&lsm, &jobs);
+        // These writes change nothing that the transaction sees, but a table comes over the range.
+        jobs.delete(b"absent").unwrap();
+        jobs.delete(b"").unwrap();
+        lsm.flush().unwrap();
+        *each.lock() = Some((lsm.clone(), lsm.keyspace(written).unwrap()));
+        assert_eq!(transaction.commit().map(drop), expected);
+        assert!(each.lock().take().is_some() && lsm.stats().flushes == 3);
+    }
+}
+
+#[test]
+fn a_key_that_was_read_conflicts_when_no_trace_of_it_is_left() {
+    let lsm = open(&mem(), tiny(Log::External), 1).unwrap();
+    lsm.put(b"job", b"1").unwrap();
+    let mut transaction = lsm.transaction();
+    assert!(transaction.iter(..).next().unwrap().is_some());
+    transaction.put(b"taken", b"job");
+    lsm.delete(b"job").unwrap();
+    lsm.compact_range(b"", None).unwrap();
+    assert!(lsm.stats().levels.iter().all(|level| level.tables == 0));
+    assert_eq!(transaction.commit(), Err(Error::Conflict));
 }
