@@ -114,7 +114,7 @@ impl Lsm {
         let engine = &self.engine;
         let (view, seqno) = engine.view_and_visible();
         Snapshot {
-            view,
+            pin: engine.pins.pin(view),
             seqno,
             own: SeqNo(0),
             now: engine.now(),

@@ -82,7 +82,7 @@ impl Cursor {
     /// Over the keys of the tree from `lower` (included) to `upper` (excluded), of one keyspace.
     pub(crate) fn new(snapshot: &Snapshot, (lower, upper): (Bytes, Bytes)) -> Self {
         Self {
-            view: Arc::clone(&snapshot.view),
+            view: snapshot.pin.view(),
             at: snapshot.seqno,
             own: snapshot.own,
             now: snapshot.now,

@@ -8,8 +8,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use nori_env::sync::{AtomicBool, AtomicU64, Mutex, MutexGuard, Ordering, Park, RwLock};
-use nori_env::{BlockStore, Clock, Entropy};
-use nori_sstable::{BlockCache, SeqNo, TableMeta, ValueFileMeta};
+use nori_env::{BlockStore, Clock, Entropy, ObjectId};
+use nori_sstable::{BlockCache, SeqNo, TableBuilder, TableMeta, ValueFileMeta};
 use nori_wal::{Lsn, Wal};
 use norikv_types::{Mutant, WallMs, breaks};
 
@@ -20,10 +20,12 @@ use crate::expiry::Expiry;
 use crate::fifo;
 use crate::guards::{self, KeyRange};
 use crate::jobs::Jobs;
+use crate::keyspace;
 use crate::levels::Levels;
 use crate::manifest::Manifest;
 use crate::memtable::Memtable;
 use crate::options::{OpenMode, Options};
+use crate::pins::Pins;
 use crate::rate::Rate;
 use crate::reconcile::{By, Reconcile};
 use crate::scrub::Scrub;
@@ -47,6 +49,7 @@ pub(crate) struct Engine {
     /// Seeds the memtables.
     pub(crate) seed: u64,
     pub(crate) view: RwLock<Arc<View>>,
+    pub(crate) pins: Pins,
     /// The last write that readers see.
     pub(crate) visible: AtomicU64,
     /// The latest time seen, in milliseconds: the host's with [`Expiry::Stamp`], else the wall
@@ -156,6 +159,20 @@ impl Engine {
         Reconcile::new(rules, self.now(), by, Arc::clone(files))
     }
 
+    /// Begins table `number`; `filter_bits` replace those of the options.
+    pub(crate) fn build_table(
+        &self,
+        number: u64,
+        filter_bits: Option<u32>,
+    ) -> Result<TableBuilder, Error> {
+        let object = self.store.create(ObjectId::table(number), None)?;
+        let mut table = self.options.table.clone();
+        table.bits_per_key = filter_bits.unwrap_or(table.bits_per_key);
+        let extractor = table.prefix_extractor;
+        table.prefix_extractor = extractor.map(|it| it.behind(keyspace::ID_LENGTH));
+        Ok(TableBuilder::new(object, self.entropy.draw(), table))
+    }
+
     pub(crate) fn open_table(
         &self,
         number: u64,
@@ -261,7 +278,7 @@ impl Engine {
             let moved = |number| change.added.iter().any(|(_, table)| table.number == number);
             let gone = change.removed.iter().map(|(_, table)| table.number);
             for number in gone.filter(|number| !moved(*number)) {
-                self.store.delete(nori_env::ObjectId::table(number))?;
+                self.store.delete(ObjectId::table(number))?;
             }
         }
         // Levels change only under the manifest's lock, so this needs no other.
@@ -321,7 +338,8 @@ impl Engine {
         for (_, table) in change.added.iter().filter(|(level, _)| *level == 0) {
             heat.written(table.meta());
         }
-        if change.flushed.is_some() {
+        if let Some(flushed) = &change.flushed {
+            self.pins.note_flushed(flushed);
             heat.flushed();
         }
         Ok(true)

@@ -20,6 +20,7 @@ use crate::event::Event;
 use crate::fifo;
 use crate::flush::Flush;
 use crate::picking::{Picking, Wanted};
+use crate::spill::Spill;
 
 /// A piece of background work: a flush, a compaction or the deletion of tables. Step it until
 /// it is done. Dropping it gives it up; the store will hand it out again.
@@ -41,7 +42,7 @@ pub enum JobState {
 /// What a job does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JobKind {
-    /// Writes a memtable to level 0.
+    /// Writes a memtable to level 0, or to a table for the snapshots that hold it.
     Flush,
     /// Merges tables into the level below.
     Compaction,
@@ -60,6 +61,9 @@ pub(crate) struct Jobs {
     running: BTreeMap<u64, Arc<Slot>>,
     next_id: u64,
     flushing: bool,
+    spilling: bool,
+    /// A memtable was flushed since the last spill failed or none was due.
+    may_spill: bool,
     collecting: bool,
     syncing: bool,
     scrubbing: bool,
@@ -90,6 +94,7 @@ enum SlotState {
 #[derive(Debug)]
 enum Work {
     Flush(Box<Flush>),
+    Spill(Box<Spill>),
     Compaction(Compaction),
     Collect(Collect),
     Sync,
@@ -180,6 +185,7 @@ impl Slot {
         let budget = budget.max(1);
         let stepped = match &mut **work {
             Work::Flush(flush) => flush.step(engine, budget),
+            Work::Spill(spill) => spill.step(engine, budget),
             Work::Compaction(compaction) => compaction.step(engine, budget),
             Work::Collect(collect) => collect.step(engine),
             Work::Sync => engine.do_log_work().map(|()| true),
@@ -212,7 +218,12 @@ impl Slot {
         // The end of a job may make more work necessary, or possible.
         engine.work.wake();
         match work {
-            Work::Flush(_) => jobs.flushing = false,
+            Work::Flush(_) => (jobs.flushing, jobs.may_spill) = (false, true),
+            // A failure leaves the memtable in memory and holds back no other job.
+            Work::Spill(_) => {
+                (jobs.spilling, jobs.may_spill) = (false, well);
+                return;
+            }
             Work::Compaction(compaction) => jobs.picking.release(compaction),
             Work::Collect(_) => jobs.collecting = false,
             // The log handles a failed sync itself.
@@ -255,6 +266,15 @@ impl Jobs {
         slot
     }
 
+    fn spill(&mut self, engine: &Engine) -> Option<Spill> {
+        if self.spilling || !self.may_spill {
+            return None;
+        }
+        let spill = Spill::due(engine);
+        (self.spilling, self.may_spill) = (spill.is_some(), false);
+        spill
+    }
+
     fn collect(&mut self, engine: &Engine) -> (JobKind, Work) {
         self.collecting = true;
         self.collect_first = false;
@@ -269,6 +289,7 @@ impl Work {
     fn give_up(&self, engine: &Engine) {
         let objects = match self {
             Self::Flush(flush) => flush.outputs(),
+            Self::Spill(spill) => spill.outputs(),
             Self::Compaction(compaction) => compaction.outputs(),
             Self::Collect(collect) => collect.rest(),
             Self::Sync | Self::Scrub => return,
@@ -323,6 +344,10 @@ pub(crate) fn reserve(engine: &Engine, urgent: bool) -> Reserved {
             jobs.flushing = true;
             let flush = Flush::new(Arc::clone(oldest), &view.levels, &engine.options);
             (JobKind::Flush, Work::Flush(Box::new(flush)))
+        }
+        // Callers that wait need flushes and compactions, and no error of a spill.
+        _ if !urgent && let Some(spill) = jobs.spill(engine) => {
+            (JobKind::Flush, Work::Spill(Box::new(spill)))
         }
         _ => match may_compact(engine, urgent)
             .then(|| {

@@ -47,6 +47,7 @@ mod merge_operator;
 mod open;
 mod options;
 mod picking;
+mod pins;
 #[cfg(unix)]
 mod pool;
 mod pressure;
@@ -64,6 +65,7 @@ mod size;
 mod snapshot;
 mod source;
 mod space;
+mod spill;
 mod stats;
 mod table_file;
 mod transaction;

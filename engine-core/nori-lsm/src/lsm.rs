@@ -18,6 +18,7 @@ use crate::batch::WriteBatch;
 use crate::engine::Engine;
 use crate::event::Event;
 use crate::jobs::{self, Job};
+use crate::memtable::Memtable;
 use crate::open;
 #[cfg(unix)]
 use crate::options::OpenMode;
@@ -256,6 +257,9 @@ impl Lsm {
     #[must_use]
     pub fn stats(&self) -> Stats {
         let flushed_seqno = self.flushed_seqno();
+        let bytes = |memtable: &Arc<Memtable>| memtable.bytes();
+        // Before the view is taken, so that no memtable counts twice.
+        let memtable_held_bytes = self.engine.pins.flushed().iter().map(bytes).sum();
         let view = self.engine.view();
         let counters = &self.engine.counters;
         let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
@@ -273,7 +277,8 @@ impl Lsm {
         let (sampled_gets, sampled_runs) = view.levels.heat.sampled();
         Stats {
             levels: levels.collect(),
-            memtable_bytes: view.memtables().map(|memtable| memtable.bytes()).sum(),
+            memtable_bytes: view.memtables().map(bytes).sum::<u64>() + memtable_held_bytes,
+            memtable_held_bytes,
             cache_bytes: {
                 let cache = self.engine.cache.stats();
                 cache.bytes + cache.pinned

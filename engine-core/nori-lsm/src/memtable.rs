@@ -272,7 +272,7 @@ fn split(tag: u64) -> (SeqNo, ValueKind) {
 }
 
 /// Range tombstones at which a memtable is rotated, so that what they cover is freed soon.
-const RANGES_MAX: u64 = 1 << 10;
+pub(crate) const RANGES_MAX: u64 = 1 << 10;
 /// Values from this size on are shared. Smaller ones are copied, which is cheaper, and so that a
 /// caller who keeps a few bytes does not keep a whole memtable.
 const SHARED_BYTES_MIN: usize = 4 << 10;

@@ -24,6 +24,7 @@ use crate::levels::Levels;
 use crate::manifest::{self, Manifest};
 use crate::memtable::Memtable;
 use crate::options::{Log, OpenMode, Options};
+use crate::pins::Pins;
 use crate::rate::Rate;
 use crate::scrub::Scrub;
 use crate::stats::Counters;
@@ -158,6 +159,7 @@ pub(crate) fn open(
         garbage,
         seed,
         view: RwLock::new(Arc::new(view)),
+        pins: Pins::default(),
         visible: AtomicU64::new(last.0),
         stamp: AtomicU64::new(0),
         has_ttl,

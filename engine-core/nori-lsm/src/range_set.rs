@@ -23,8 +23,8 @@ pub(crate) struct RangeSet {
 }
 
 struct Node {
-    /// The seqno of the tombstone that made this node.
-    seqno: SeqNo,
+    /// The tombstone that made this node.
+    last: RangeTombstone,
     newest: RangeTombstones,
 }
 
@@ -32,13 +32,13 @@ impl RangeSet {
     /// Adds a tombstone that is newer than all others.
     pub(crate) fn add(&self, tombstone: RangeTombstone) {
         let bytes = (tombstone.start.len() + tombstone.end.len()) as u64 + OVERHEAD_BYTES;
-        let seqno = tombstone.seqno;
+        let last = tombstone.clone();
         let newest = {
             let nodes = self.nodes.read();
             let children = prefix(&nodes).take(nodes.len().trailing_ones() as usize);
             RangeTombstones::newest(children.flat_map(RangeTombstones::iter).chain([tombstone]))
         };
-        self.nodes.write().push(Node { seqno, newest });
+        self.nodes.write().push(Node { last, newest });
         self.bytes.fetch_add(bytes, Ordering::Relaxed);
         self.len.fetch_add(1, Ordering::Release);
     }
@@ -64,6 +64,12 @@ impl RangeSet {
         RangeTombstones::newest(self.at(SeqNo::MAX).iter().flat_map(RangeTombstones::iter))
     }
 
+    /// Every tombstone as it was added.
+    pub(crate) fn all(&self) -> Vec<RangeTombstone> {
+        let nodes = self.nodes.read();
+        nodes.iter().map(|node| node.last.clone()).collect()
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -87,7 +93,7 @@ impl fmt::Debug for RangeSet {
 }
 
 fn up_to(nodes: &[Node], at: SeqNo) -> &[Node] {
-    &nodes[..nodes.partition_point(|node| node.seqno <= at)]
+    &nodes[..nodes.partition_point(|node| node.last.seqno <= at)]
 }
 
 /// The sets that together hold the tombstones of `nodes`, the newest first.

@@ -76,7 +76,7 @@ impl ReadSet {
     /// tables or memtables came or went. Seqnos would not tell: ingested tables may have an older
     /// one, and compactions drop tombstones.
     pub(crate) fn differs(&self, earlier: &Snapshot, later: &Snapshot) -> Result<bool, Error> {
-        let (old, new) = (&earlier.view, &later.view);
+        let (old, new) = (&earlier.pin.view(), &later.pin.view());
         if self.is_written_in(new, earlier.seqno) {
             return Ok(true);
         }

@@ -219,13 +219,7 @@ impl RunWriter {
             None => {
                 let number = engine.next_table_number();
                 self.numbers.push(number);
-                let object = engine.store.create(ObjectId::table(number), None)?;
-                let uid = engine.entropy.draw();
-                let mut table = engine.options.table.clone();
-                table.bits_per_key = self.filter_bits.unwrap_or(table.bits_per_key);
-                let extractor = table.prefix_extractor;
-                table.prefix_extractor = extractor.map(|it| it.behind(keyspace::ID_LENGTH));
-                Box::new(TableBuilder::new(object, uid, table))
+                Box::new(engine.build_table(number, self.filter_bits)?)
             }
         };
         Ok(self.builder.insert(builder))

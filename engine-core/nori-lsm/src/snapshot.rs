@@ -5,15 +5,15 @@ use alloc::sync::Arc;
 use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
-use crate::view::View;
+use crate::pins::Pin;
 use crate::{Error, Versioned};
 
 /// The store as it was at one moment, in all keyspaces. Values that had not expired then do not
-/// expire in it. A snapshot holds its memtables and tables: their space is freed only after it is
-/// dropped.
+/// expire in it. A snapshot holds its tables: their space is freed only after it is dropped.
+/// Snapshots together hold about two flushed memtables at most; older ones move to the disk.
 #[derive(Debug, Clone)]
 pub struct Snapshot {
-    pub(crate) view: Arc<View>,
+    pub(crate) pin: Arc<Pin>,
     pub(crate) seqno: SeqNo,
     /// The last of a transaction's own writes that it shows.
     pub(crate) own: SeqNo,
@@ -23,12 +23,15 @@ pub struct Snapshot {
 impl Snapshot {
     /// The value of `key`, a key of the tree.
     pub(crate) fn get(&self, key: &[u8]) -> Result<Option<Versioned>, Error> {
-        self.view.get(key, self.seqno, || self.now)
+        self.pin.view().get(key, self.seqno, || self.now)
     }
 
     /// The version of `key`, a key of the tree, if the key exists.
     pub(crate) fn version(&self, key: &[u8]) -> Result<Option<SeqNo>, Error> {
-        let found = self.view.find(key, self.seqno, self.own, || self.now)?;
+        let found = self
+            .pin
+            .view()
+            .find(key, self.seqno, self.own, || self.now)?;
         Ok(found.map(|(version, _)| version))
     }
 

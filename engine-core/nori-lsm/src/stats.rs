@@ -15,6 +15,8 @@ pub struct Stats {
     pub levels: Vec<LevelStats>,
     /// Bytes of all memtables: keys, values and a constant an entry.
     pub memtable_bytes: u64,
+    /// Of these, the bytes of flushed memtables that snapshots, iterators or large values hold.
+    pub memtable_held_bytes: u64,
     /// Bytes of the cache: blocks, filters and indexes.
     pub cache_bytes: u64,
     /// Rotated memtables that wait for their flush.

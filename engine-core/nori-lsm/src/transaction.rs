@@ -20,6 +20,7 @@ use crate::iter::Iter;
 use crate::keyspace::{self, DEFAULT, Keyspace};
 use crate::lsm::Lsm;
 use crate::memtable::Memtable;
+use crate::pins::Pin;
 use crate::read_set::ReadSet;
 use crate::snapshot::Snapshot;
 use crate::view::{OWN_SEQNO_MIN, View};
@@ -36,7 +37,7 @@ pub struct Transaction {
     /// The snapshot that it began with.
     base: Snapshot,
     /// The view of `base` with the transaction's own writes.
-    view: Arc<View>,
+    pin: Arc<Pin>,
     own: Arc<Memtable>,
     /// The number of its last write.
     last: SeqNo,
@@ -50,12 +51,12 @@ impl Transaction {
         let own = Arc::new(Memtable::new(u64::MAX, lsm.engine.seed));
         let view = View {
             own: Some(Arc::clone(&own)),
-            ..View::clone(&base.view)
+            ..View::clone(&base.pin.view())
         };
         Self {
             lsm,
             base,
-            view: Arc::new(view),
+            pin: Pin::new(Arc::new(view)),
             own,
             last: OWN_SEQNO_MIN,
             batch: WriteBatch::new(),
@@ -179,7 +180,7 @@ impl Transaction {
     /// The store as the transaction sees it now.
     fn now(&self) -> Snapshot {
         Snapshot {
-            view: Arc::clone(&self.view),
+            pin: Arc::clone(&self.pin),
             own: self.last,
             ..self.base
         }

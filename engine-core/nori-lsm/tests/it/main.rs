@@ -29,6 +29,7 @@ mod read_only;
 mod replace;
 mod semantics;
 mod skips;
+mod snapshots;
 mod support;
 mod threads;
 mod values;

@@ -24,7 +24,9 @@ pub(in crate::storage) fn check(
         u64::from(config.batch_bytes_max()) + 2 * ENTRY_BYTES * u64::from(config.batch_max + 1);
     let each = config.engine.memtable_bytes + batch;
     let max = (u64::from(config.engine.memtables_waiting_max.max(1)) + 1) * each + late * batch;
-    bounded("bytes in memtables", stats.memtable_bytes, max)
+    // Readers decide how long flushed memtables stay.
+    let unflushed = stats.memtable_bytes - stats.memtable_held_bytes;
+    bounded("bytes in memtables", unflushed, max)
 }
 
 fn bounded(what: &'static str, got: u64, max: u64) -> Result<(), StorageViolation> {
