@@ -391,7 +391,7 @@ pub(crate) fn settle(engine: &Engine, settling: bool) {
 }
 
 /// Asks for `wanted` to be compacted.
-pub(crate) fn want(engine: &Engine, wanted: Wanted) {
+pub(crate) fn want(engine: &Engine, wanted: Arc<Wanted>) {
     engine.jobs.lock().picking.want(wanted);
     engine.work.wake();
 }

@@ -11,6 +11,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use nori_env::sync::{AtomicBool, Ordering};
 use nori_sstable::SeqNo;
 use norikv_types::{Mutant, WallMs, breaks};
 
@@ -29,7 +30,7 @@ use crate::value_use;
 pub(crate) struct Picking {
     busy: Vec<Busy>,
     next_id: u64,
-    wanted: Vec<Wanted>,
+    wanted: Vec<Arc<Wanted>>,
     /// A caller waits for the store to settle: compactions then save space, not rewriting.
     settling: bool,
     /// The state of the levels in which nothing was due: while it lasts, nothing is searched.
@@ -37,11 +38,12 @@ pub(crate) struct Picking {
 }
 
 /// Keys that a caller wants in the last level.
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(crate) struct Wanted {
-    pub(crate) range: KeyRange,
+    range: KeyRange,
     /// Only what was written up to this seqno.
-    pub(crate) at: SeqNo,
+    at: SeqNo,
+    was_done: AtomicBool,
 }
 
 /// What one compaction has reserved.
@@ -91,12 +93,27 @@ pub(crate) enum How {
 }
 
 impl Wanted {
+    pub(crate) const fn new(range: KeyRange, at: SeqNo) -> Self {
+        let was_done = AtomicBool::new(false);
+        Self {
+            range,
+            at,
+            was_done,
+        }
+    }
+
+    /// Whether nothing of it was left, now or at an earlier call. An ingestion may bring an old
+    /// seqno back to level 0, after the picker has forgotten the request.
+    pub(crate) fn is_done(&self, levels: &Levels) -> bool {
+        if self.left(levels).next().is_none() {
+            self.was_done.store(true, Ordering::Release);
+        }
+        self.was_done.load(Ordering::Acquire)
+    }
+
     /// The tables above the last level that hold some of it, the uppermost first, each with its
     /// level.
-    pub(crate) fn left<'a>(
-        &'a self,
-        levels: &'a Levels,
-    ) -> impl Iterator<Item = (u8, &'a Arc<TableFile>)> {
+    fn left<'a>(&'a self, levels: &'a Levels) -> impl Iterator<Item = (u8, &'a Arc<TableFile>)> {
         (0..LEVEL_MAX).flat_map(|level| {
             let tables = levels.touching(level, &self.range);
             let tables = tables.filter(|table| table.meta().seqno_min <= self.at);
@@ -133,8 +150,7 @@ impl Picking {
         });
         let options = settled.as_ref().unwrap_or(options);
         let shape = Shape::of(levels, options);
-        self.wanted
-            .retain(|wanted| wanted.left(levels).next().is_some());
+        self.wanted.retain(|wanted| !wanted.is_done(levels));
         if let Some((level, plan)) = self.pick_wanted(levels, options, &shape) {
             return Some(self.reserve(levels, options, level, plan));
         }
@@ -185,7 +201,7 @@ impl Picking {
     }
 
     /// Asks for `wanted` to be compacted before anything else.
-    pub(crate) fn want(&mut self, wanted: Wanted) {
+    pub(crate) fn want(&mut self, wanted: Arc<Wanted>) {
         self.wanted.push(wanted);
         self.calm = None;
     }

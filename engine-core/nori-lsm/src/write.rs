@@ -203,17 +203,16 @@ impl Engine {
     /// Compacts everything in `range` that was written before the call into the last level. This
     /// applies compaction filters and drops deleted entries.
     pub(crate) fn compact(self: &Arc<Self>, range: KeyRange) -> Result<(), Error> {
+        // Before the flush: later writes may stay in memtables.
+        let at = self.visible();
         self.flush_all()?;
         if matches!(self.options.compaction, Compaction::Fifo { .. }) {
             // FIFO drops the lowest level first: new entries there would go before older ones.
             return self.settle();
         }
-        let wanted = Wanted {
-            range,
-            at: self.visible(),
-        };
-        jobs::want(self, wanted.clone());
-        self.work_until(|view| wanted.left(&view.levels).next().is_none())
+        let wanted = Arc::new(Wanted::new(range, at));
+        jobs::want(self, Arc::clone(&wanted));
+        self.work_until(|view| wanted.is_done(&view.levels))
     }
 
     /// Does background work, or waits for the threads that do, until `done` holds.

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use nori_env::WorkerPool;
-use nori_lsm::{JobState, Log, Lsm, WriteBatch};
+use nori_lsm::{Error, JobState, Log, Lsm, Options, WriteBatch};
 
 use crate::support::{dump, mem, open, small};
 
@@ -134,4 +134,40 @@ fn jobs_run_on_a_pool_while_replacements_and_writes_share_the_store() {
         let replaced = (0..50).filter(|number| number % 3 == round % 3).count();
         assert_eq!(all.len(), 100 + replaced, "round {round}");
     }
+}
+
+#[test]
+fn a_range_is_compacted_while_others_write_and_ingest() {
+    let options = Options {
+        memtable_bytes: 4 << 10,
+        table_bytes: 4 << 10,
+        log: Log::External,
+        ..Options::default()
+    };
+    let lsm = Lsm::open_on(mem(), options).unwrap();
+    let ended = AtomicBool::new(false);
+    let failed = thread::scope(|scope| {
+        let numbers = || (0_u32..).take_while(|_| !ended.load(Ordering::Relaxed));
+        let lsm = &lsm;
+        scope.spawn(move || {
+            for number in numbers() {
+                lsm.put(&(number % 199).to_be_bytes(), &[3; 200]).unwrap();
+            }
+        });
+        scope.spawn(move || {
+            for number in numbers() {
+                let mut ingestion = lsm.ingest().unwrap();
+                let key = (1_000 + number % 50).to_be_bytes();
+                ingestion.put(&key, b"ingested").unwrap();
+                assert!(matches!(ingestion.finish(), Ok(_) | Err(Error::Overtaken)));
+            }
+        });
+        let failed = (0..600).find_map(|_| {
+            lsm.put(b"own", b"write").unwrap();
+            lsm.compact_range(b"", None).err()
+        });
+        ended.store(true, Ordering::Relaxed);
+        failed
+    });
+    assert_eq!(failed, None);
 }
