@@ -324,8 +324,9 @@ impl Engine {
         };
         let replaced = core::mem::replace(&mut *view, Arc::new(next));
         drop(view);
+        let kept: BTreeSet<u64> = opened.iter().map(|table| table.number).collect();
         for (_, table) in &change.removed {
-            if !opened.iter().any(|kept| kept.number == table.number) {
+            if !kept.contains(&table.number) {
                 table.retire();
             }
             // Retire the value files that no live table points into any more.

@@ -150,14 +150,19 @@ impl Levels {
 
     /// These levels after `edit`. `opened` holds the tables it adds, moved ones included.
     pub(crate) fn apply(&self, edit: &VersionEdit, opened: &[Arc<TableFile>]) -> Self {
+        let by_number: BTreeMap<_, _> = opened.iter().map(|table| (table.number, table)).collect();
         let find = |number: u64| {
-            let table = opened.iter().find(|table| table.number == number);
-            Arc::clone(table.expect("every table that is added is open"))
+            Arc::clone(
+                by_number
+                    .get(&number)
+                    .expect("every table that is added is open"),
+            )
         };
-        let removed = |level: u8, table: &TableFile| edit.removed.contains(&(level, table.number));
+        let gone: BTreeSet<_> = edit.removed.iter().copied().collect();
+        let removed = |level: u8, table: &TableFile| gone.contains(&(level, table.number));
         let mut next = self.clone();
         next.generation += 1;
-        next.values = self.values_after(edit, opened);
+        next.values = self.values_after(&gone, opened);
 
         for run in &mut next.fresh {
             if run.tables.iter().any(|table| removed(0, table)) {
@@ -222,10 +227,10 @@ impl Levels {
         next
     }
 
-    fn values_after(&self, edit: &VersionEdit, opened: &[Arc<TableFile>]) -> Arc<ValueUse> {
-        let removed = edit.removed.iter().filter_map(|(level, number)| {
-            let mut tables = self.tables(*level);
-            tables.find(|table| table.number == *number)
+    fn values_after(&self, gone: &BTreeSet<(u8, u64)>, opened: &[Arc<TableFile>]) -> Arc<ValueUse> {
+        let removed = (0..=LEVEL_MAX).flat_map(|level| {
+            let tables = self.tables(level);
+            tables.filter(move |table| gone.contains(&(level, table.number)))
         });
         let points = |table: &&Arc<TableFile>| !table.refs.is_empty();
         let removed: Vec<_> = removed.filter(points).collect();

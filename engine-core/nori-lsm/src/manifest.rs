@@ -43,6 +43,9 @@ pub(crate) struct Manifest {
     /// Bytes of the head and the base: about what a new manifest would take.
     base_end: u64,
     live: LiveSet,
+    /// A copy of `live` on which each edit is tried before it is written. It is kept, since a new
+    /// copy would make each edit cost as much as the whole set.
+    trial: Option<LiveSet>,
     rollover_bytes: u64,
     /// The highest number that was tried.
     number_max: u64,
@@ -99,6 +102,7 @@ impl Manifest {
             watermark: current.watermark,
             base_end: current.watermark,
             live: recovered.live,
+            trial: None,
             rollover_bytes: u64::MAX,
             number_max: recovered.number_max,
             superseded: Vec::new(),
@@ -138,6 +142,7 @@ impl Manifest {
             watermark: base_end,
             base_end,
             live,
+            trial: None,
             rollover_bytes,
             number_max: number,
             superseded: Vec::new(),
@@ -163,11 +168,12 @@ impl Manifest {
                 done => done?,
             }
         }
-        let mut live = self.live.clone();
-        live.apply(edit)
-            .expect("an edit of our own fits the live set");
+        let fits = "an edit of our own fits the live set";
+        let mut trial = self.trial.take().unwrap_or_else(|| self.live.clone());
+        trial.apply(edit).expect(fits);
         self.append_synced(Kind::Edit, &edit.encode())?;
-        self.live = live;
+        self.live.apply(edit).expect(fits);
+        self.trial = Some(trial);
         // The edit is durable. The seal only lets damage to the edit be told from a torn tail, and
         // the next record does so too. If the sync fails here, the next edit reports it.
         if let Err(error) = self.seal() {

@@ -18,7 +18,7 @@ use crate::guards;
 use crate::keyspace::{DEFAULT, ID_MAX};
 use crate::keyspaces::NAME_BYTES_MAX;
 use crate::varint::{self, Reader};
-use crate::{Damage, LANES_MAX, LEVEL_COUNT};
+use crate::{Damage, LANES_MAX, LEVEL_COUNT, LEVEL_MAX};
 
 /// What one installed job changes: the payload of a manifest record.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -399,7 +399,9 @@ impl LiveSet {
     /// Whether `id` is a table or value file of it.
     pub(crate) fn names(&self, id: ObjectId) -> bool {
         match id.kind {
-            ObjectKind::Table => self.tables.keys().any(|(_, number)| *number == id.number),
+            ObjectKind::Table => {
+                (0..=LEVEL_MAX).any(|level| self.tables.contains_key(&(level, id.number)))
+            }
             ObjectKind::Values => self.values.contains_key(&id.number),
             _ => false,
         }
