@@ -17,7 +17,7 @@ use crate::lsm::Lsm;
 use crate::snapshot::Snapshot;
 use crate::space::Space;
 use crate::transaction::Transaction;
-use crate::{Error, Versioned};
+use crate::{Error, KeyspaceOptions, Versioned};
 
 impl Lsm {
     const fn space(&self) -> Space<'_> {
@@ -111,14 +111,7 @@ impl Lsm {
     /// A snapshot of all keyspaces as they are now.
     #[must_use]
     pub fn snapshot(&self) -> Snapshot {
-        let engine = &self.engine;
-        let (view, seqno) = engine.view_and_visible();
-        Snapshot {
-            pin: engine.pins.pin(view),
-            seqno,
-            own: SeqNo(0),
-            now: engine.now(),
-        }
+        self.engine.snapshot()
     }
 
     /// The keys of `range` in `snapshot`, in order.
@@ -148,14 +141,26 @@ impl Lsm {
     /// The keyspace `name`; makes it if there is none.
     ///
     /// # Errors
-    /// `KeyspaceName` when the name is empty or longer than 255 bytes, `KeyspacesFull` when all
-    /// numbers are used up, or a failed write of the manifest: no keyspace was made.
+    /// `KeyspaceName` when the name is empty or longer than 255 bytes, `KeyspacesFull` when
+    /// 65,534 exist, or a failed write: no keyspace was made. A dropped keyspace counts until its
+    /// handles and the snapshots that show it are gone.
     pub fn keyspace(&self, name: &str) -> Result<Keyspace, Error> {
-        let id = self.engine.keyspace(name)?;
-        Ok(Keyspace::new(self.clone(), id, name.into()))
+        let lease = self.engine.keyspace(name, None)?;
+        Ok(Keyspace::new(self.clone(), lease, name.into()))
     }
 
-    /// The names of all keyspaces, in the order in which they were made.
+    /// As [`keyspace`](Self::keyspace), and gives it `options` until the store is closed, in place
+    /// of those in [`Options::keyspaces`](crate::Options::keyspaces). Earlier snapshots keep the
+    /// earlier options.
+    ///
+    /// # Errors
+    /// As there.
+    pub fn keyspace_with(&self, name: &str, options: KeyspaceOptions) -> Result<Keyspace, Error> {
+        let lease = self.engine.keyspace(name, Some(options))?;
+        Ok(Keyspace::new(self.clone(), lease, name.into()))
+    }
+
+    /// The names of all keyspaces, in the order of their numbers.
     #[must_use]
     pub fn keyspaces(&self) -> Vec<Arc<str>> {
         self.engine.keyspaces()

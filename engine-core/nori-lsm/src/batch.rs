@@ -13,7 +13,8 @@ use norikv_types::WallMs;
 
 use crate::expiry;
 use crate::keyspace::{self, DEFAULT, ID_BYTES, Keyspace};
-use crate::rules::Rules;
+use crate::keyspaces::Lease;
+use crate::rules::{Rules, State};
 use crate::varint::{self, Reader};
 use crate::writes::writing_methods;
 use crate::{Error, KEY_BYTES_MAX};
@@ -27,6 +28,8 @@ pub struct WriteBatch {
     count: u32,
     /// The keyspaces that it writes to, except the default one; may hold duplicates.
     keyspaces: Vec<u16>,
+    /// Keeps their numbers from being given to other keyspaces.
+    leases: Vec<Lease>,
     /// The first limit that was crossed while filling; `write` reports it.
     refused: Option<Error>,
 }
@@ -78,6 +81,7 @@ impl WriteBatch {
             encoded,
             count: 0,
             keyspaces: Vec::new(),
+            leases: Vec::new(),
             refused: None,
         }
     }
@@ -100,6 +104,14 @@ impl WriteBatch {
     #[must_use]
     pub const fn bytes(&self) -> u64 {
         self.encoded.len() as u64
+    }
+
+    /// The number of `keyspace`, which stays its number while the batch exists.
+    pub(crate) fn hold(&mut self, keyspace: &Keyspace) -> u16 {
+        if self.leases.last() != Some(keyspace.lease()) {
+            self.leases.push(Arc::clone(keyspace.lease()));
+        }
+        keyspace.id()
     }
 
     /// Adds a version of a key; its value comes in parts.
@@ -201,7 +213,10 @@ impl WriteBatch {
             return Ok(());
         }
         let rules = rules();
-        let gone = self.keyspaces.iter().find(|id| rules.closing.contains(id));
+        let gone = self
+            .keyspaces
+            .iter()
+            .find(|id| rules.state(**id) != State::Open);
         gone.map_or(Ok(()), |id| Err(Error::KeyspaceDropped { keyspace: *id }))
     }
 
@@ -210,6 +225,7 @@ impl WriteBatch {
         let mut ended = Self::with_capacity(self.encoded.len());
         ended.refused.clone_from(&self.refused);
         ended.keyspaces.clone_from(&self.keyspaces);
+        ended.leases.clone_from(&self.leases);
         let mut reader = Reader::new(&self.encoded);
         let head = reader.take(HEAD_BYTES as u64);
         assert!(head.is_some(), "a batch has a head");

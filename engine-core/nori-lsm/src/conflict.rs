@@ -20,6 +20,7 @@ use crate::batch::WriteBatch;
 use crate::engine::Engine;
 use crate::lsm::Lsm;
 use crate::read_set::ReadSet;
+use crate::rules::State;
 use crate::snapshot::Snapshot;
 use crate::write::Staging;
 
@@ -112,7 +113,7 @@ impl Engine {
         let ranges = Arc::new(ranges);
         let mut staging = self.staging.lock();
         // A later seqno would stand above the range tombstone of the dropped keyspace.
-        if self.view().rules.closing.contains(&keyspace) {
+        if self.view().rules.state(keyspace) != State::Open {
             return Err(Error::KeyspaceDropped { keyspace });
         }
         if staging.last_checked > seqno {

@@ -21,6 +21,7 @@ use crate::fifo;
 use crate::guards::{self, KeyRange};
 use crate::jobs::Jobs;
 use crate::keyspace;
+use crate::keyspaces::Numbers;
 use crate::levels::Levels;
 use crate::manifest::Manifest;
 use crate::memtable::Memtable;
@@ -29,6 +30,7 @@ use crate::pins::Pins;
 use crate::rate::Rate;
 use crate::reconcile::{By, Reconcile};
 use crate::scrub::Scrub;
+use crate::snapshot::Snapshot;
 use crate::stats::Counters;
 use crate::table_file::{Garbage, TableFile};
 use crate::values::{ValueFiles, ValueRef, Values};
@@ -57,7 +59,9 @@ pub(crate) struct Engine {
     pub(crate) stamp: AtomicU64,
     pub(crate) durability: Durability,
     /// Whether any keyspace has a time to live for its values.
-    pub(crate) has_ttl: bool,
+    pub(crate) has_ttl: AtomicBool,
+    /// Locked before all others.
+    pub(crate) keyspace_numbers: Mutex<Numbers>,
     /// Numbers writes. Locked before `writer`.
     pub(crate) staging: Mutex<Staging>,
     /// Batches that are numbered and staged, but not in a memtable yet.
@@ -101,9 +105,19 @@ impl Engine {
         Arc::clone(&self.view.read())
     }
 
+    pub(crate) fn snapshot(&self) -> Snapshot {
+        let (view, seqno) = self.view_and_visible();
+        Snapshot {
+            pin: self.pins.pin(view, seqno),
+            seqno,
+            own: SeqNo(0),
+            now: self.now(),
+        }
+    }
+
     /// A view, and a seqno up to which the view holds every write. If the view were older than the
     /// seqno, a reader would miss writes at or below its seqno.
-    pub(crate) fn view_and_visible(&self) -> (Arc<View>, SeqNo) {
+    fn view_and_visible(&self) -> (Arc<View>, SeqNo) {
         let mut view = self.view();
         loop {
             let visible = self.visible();

@@ -117,7 +117,9 @@ pub enum Error {
         bytes: u64,
     },
     /// No more keyspaces can be made. Nothing changed.
-    #[error("all numbers of keyspaces are used up")]
+    #[error(
+        "a store has 65,534 keyspaces at most; a dropped one counts until its handles and older snapshots are gone"
+    )]
     KeyspacesFull,
     /// An entry given to an ingestion does not ascend: it was not taken. Or an entry given to
     /// `replace_ranges` does not ascend or lies outside the ranges: nothing was replaced.

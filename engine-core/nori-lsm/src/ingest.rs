@@ -12,6 +12,7 @@ use alloc::vec::Vec;
 use nori_sstable::{InternalKeyRef, IterOptions, SeqNo, VALUE_BYTES_MAX, ValueKind};
 
 use crate::engine::{Engine, Install};
+use crate::keyspaces::Lease;
 use crate::levels::Levels;
 use crate::read_set::ReadSet;
 use crate::run_writer::RunWriter;
@@ -25,6 +26,7 @@ use crate::{Error, KEY_BYTES_MAX, Keyspace, Lsm, keyspace};
 pub struct Ingestion {
     lsm: Lsm,
     keyspace: u16,
+    _lease: Option<Lease>,
     place: Place,
     out: RunWriter,
     last: Option<Vec<u8>>,
@@ -49,7 +51,7 @@ impl Lsm {
     /// # Errors
     /// `Log`, `ReadOnly`; nothing happened.
     pub fn ingest(&self) -> Result<Ingestion, Error> {
-        Space::new(self, keyspace::DEFAULT).ingest()
+        Space::new(self, keyspace::DEFAULT).ingest(None)
     }
 }
 
@@ -59,16 +61,17 @@ impl Keyspace {
     /// # Errors
     /// As there.
     pub fn ingest(&self) -> Result<Ingestion, Error> {
-        self.space().ingest()
+        self.space().ingest(Some(Arc::clone(self.lease())))
     }
 }
 
 impl Space<'_> {
-    fn ingest(self) -> Result<Ingestion, Error> {
+    fn ingest(self, lease: Option<Lease>) -> Result<Ingestion, Error> {
         let engine = &self.lsm.engine;
         Ok(Ingestion {
             lsm: self.lsm.clone(),
             keyspace: self.id,
+            _lease: lease,
             place: engine.place()?,
             out: RunWriter::new(engine.options.table_bytes),
             last: None,

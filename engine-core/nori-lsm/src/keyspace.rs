@@ -2,8 +2,7 @@
 //!
 //! **Invariant: a keyspace is a prefix.** A key of the tree is the keyspace's number (u16,
 //! big-endian) and then the key as its writer named it. So all keyspaces share one order of
-//! writes, one log and one manifest, and a batch across them is one batch. Numbers are never used
-//! again.
+//! writes, one log and one manifest, and a batch across them is one batch.
 
 use alloc::sync::Arc;
 use core::fmt;
@@ -16,6 +15,7 @@ use norikv_types::WallMs;
 
 use crate::cursor::Cursor;
 use crate::iter::Iter;
+use crate::keyspaces::Lease;
 use crate::lsm::Lsm;
 use crate::snapshot::Snapshot;
 use crate::space::Space;
@@ -29,12 +29,23 @@ use crate::{Error, Versioned};
 pub struct Keyspace {
     lsm: Lsm,
     id: u16,
+    lease: Lease,
     name: Arc<str>,
 }
 
 impl Keyspace {
-    pub(crate) const fn new(lsm: Lsm, id: u16, name: Arc<str>) -> Self {
-        Self { lsm, id, name }
+    pub(crate) fn new(lsm: Lsm, lease: Lease, name: Arc<str>) -> Self {
+        let id = *lease;
+        Self {
+            lsm,
+            id,
+            lease,
+            name,
+        }
+    }
+
+    pub(crate) const fn lease(&self) -> &Lease {
+        &self.lease
     }
 
     /// Its name.
@@ -43,7 +54,7 @@ impl Keyspace {
         &self.name
     }
 
-    /// Its number, which no other keyspace of the store has or had.
+    /// Its number, which no other keyspace of the store has while this handle exists.
     #[must_use]
     pub const fn id(&self) -> u16 {
         self.id

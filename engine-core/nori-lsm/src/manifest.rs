@@ -16,6 +16,7 @@ mod inspect;
 mod record;
 mod recovery;
 
+use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -162,7 +163,7 @@ impl Manifest {
             return Err(Error::Failed);
         }
         if self.end > self.rollover_bytes {
-            match self.rollover() {
+            match self.rollover(self.live.clone()) {
                 // There may still be room for an edit.
                 Err(error) if error.kind() == Some(IoErrorKind::NoSpace) && !self.failed => {}
                 done => done?,
@@ -182,6 +183,19 @@ impl Manifest {
         Ok(())
     }
 
+    /// Frees the numbers of dropped keyspaces, by a rollover to a base that does not list them.
+    ///
+    /// # Errors
+    /// As [`commit`](Self::commit).
+    pub(crate) fn forget_dropped(&mut self, ids: &BTreeSet<u16>) -> Result<(), Error> {
+        if self.failed {
+            return Err(Error::Failed);
+        }
+        let mut live = self.live.clone();
+        live.dropped_keyspaces.retain(|id| !ids.contains(id));
+        self.rollover(live)
+    }
+
     /// The live tables as of the last edit.
     pub(crate) const fn live(&self) -> &LiveSet {
         &self.live
@@ -197,16 +211,17 @@ impl Manifest {
         self.failed
     }
 
-    fn rollover(&mut self) -> Result<(), Error> {
+    /// Replaces the manifest by one whose base is `live`.
+    fn rollover(&mut self, live: LiveSet) -> Result<(), Error> {
         // Each number is tried once: a failed attempt may have left an object behind.
         self.number_max += 1;
         let number = self.number_max;
-        let named = self.write_and_name(number);
+        let named = self.write_and_name(number, live);
         let next = match named {
             Ok(next) => next,
             Err(error) => {
                 // Delete the new manifest, which no other names. After a failed sync this one may
-                // name it; then the next open decides, and both have the same content.
+                // name it; then the next open decides, and both have the same tables.
                 if !self.failed {
                     let _ = self.forget(number);
                 }
@@ -232,11 +247,11 @@ impl Manifest {
     }
 
     /// Writes manifest `number` and makes this one name it.
-    fn write_and_name(&mut self, number: u64) -> Result<Self, Error> {
+    fn write_and_name(&mut self, number: u64, live: LiveSet) -> Result<Self, Error> {
         let next = Self::create(
             Arc::clone(&self.store),
             Arc::clone(&self.entropy),
-            self.live.clone(),
+            live,
             number,
             self.rollover_bytes,
         )?;

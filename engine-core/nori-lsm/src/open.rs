@@ -19,13 +19,13 @@ use crate::engine::Engine;
 use crate::event::Events;
 use crate::fifo;
 use crate::jobs::Jobs;
-use crate::keyspaces;
 use crate::levels::Levels;
 use crate::manifest::{self, Manifest};
 use crate::memtable::Memtable;
 use crate::options::{Log, OpenMode, Options};
 use crate::pins::Pins;
 use crate::rate::Rate;
+use crate::rules::Rules;
 use crate::scrub::Scrub;
 use crate::stats::Counters;
 use crate::table_file::{Garbage, TableFile};
@@ -85,7 +85,7 @@ pub(crate) fn open(
     let log_from = live.log_from;
     let orphans: Vec<ObjectId> = stored.into_iter().filter(|id| !live.names(*id)).collect();
 
-    let rules = keyspaces::rules(live, &options.keyspaces);
+    let rules = Rules::new(live, &options.keyspaces);
     let seed = entropy.draw();
     let mut replay = Replay {
         flushed,
@@ -162,7 +162,8 @@ pub(crate) fn open(
         pins: Pins::default(),
         visible: AtomicU64::new(last.0),
         stamp: AtomicU64::new(0),
-        has_ttl,
+        has_ttl: AtomicBool::new(has_ttl),
+        keyspace_numbers: Mutex::default(),
         // What was replayed is durable.
         durability: Durability::new(last),
         staging: Mutex::new(Staging {

@@ -8,8 +8,11 @@ use alloc::sync::{Arc, Weak};
 use alloc::vec::Vec;
 
 use nori_env::sync::{Mutex, RwLock};
+use nori_sstable::SeqNo;
+use norikv_types::WallMs;
 
 use crate::memtable::Memtable;
+use crate::snapshot::Snapshot;
 use crate::view::View;
 
 /// The view of some snapshots.
@@ -19,7 +22,8 @@ pub(crate) struct Pin(RwLock<Arc<View>>);
 /// What readers hold of a store.
 #[derive(Debug, Default)]
 pub(crate) struct Pins {
-    pins: Mutex<Vec<Weak<Pin>>>,
+    /// Each with the lowest seqno of its snapshots.
+    pins: Mutex<Vec<(Weak<Pin>, SeqNo)>>,
     /// Memtables that are in tables, the oldest first.
     flushed: Mutex<Vec<Weak<Memtable>>>,
 }
@@ -41,27 +45,44 @@ impl Pin {
 }
 
 impl Pins {
-    /// A pin on `view`. Snapshots in a row share one.
-    pub(crate) fn pin(&self, view: Arc<View>) -> Arc<Pin> {
+    /// A pin on `view` for a snapshot at `seqno`. Snapshots in a row share one.
+    pub(crate) fn pin(&self, view: Arc<View>, seqno: SeqNo) -> Arc<Pin> {
         let mut pins = self.pins.lock();
-        while pins.pop_if(|pin| pin.strong_count() == 0).is_some() {}
-        let last = pins.last().and_then(Weak::upgrade);
-        if let Some(last) = last.filter(|last| Arc::ptr_eq(&last.0.read(), &view)) {
+        while pins.pop_if(|(pin, _)| pin.strong_count() == 0).is_some() {}
+        if let Some((last, lowest)) = pins.last_mut()
+            && let Some(last) = last.upgrade()
+            && Arc::ptr_eq(&last.0.read(), &view)
+        {
+            *lowest = seqno.min(*lowest);
             return last;
         }
         let pin = Pin::new(view);
-        pins.push(Arc::downgrade(&pin));
+        pins.push((Arc::downgrade(&pin), seqno));
         pin
+    }
+
+    /// The oldest snapshot of each pin that is held now.
+    pub(crate) fn oldest_snapshots(&self) -> Vec<Snapshot> {
+        let snapshot = |(pin, seqno): &(Weak<Pin>, SeqNo)| {
+            Some(Snapshot {
+                pin: pin.upgrade()?,
+                seqno: *seqno,
+                own: SeqNo(0),
+                now: WallMs(0),
+            })
+        };
+        self.pins.lock().iter().filter_map(snapshot).collect()
     }
 
     /// The pins that snapshots hold now.
     pub(crate) fn held(&self) -> Vec<Arc<Pin>> {
-        alive(&mut self.pins.lock())
+        let pins = self.pins.lock();
+        pins.iter().filter_map(|(pin, _)| pin.upgrade()).collect()
     }
 
     /// Notes that the store itself no longer needs `memtable`.
     pub(crate) fn note_flushed(&self, memtable: &Arc<Memtable>) {
-        self.pins.lock().retain(|pin| pin.strong_count() > 0);
+        self.pins.lock().retain(|(pin, _)| pin.strong_count() > 0);
         let mut flushed = self.flushed.lock();
         flushed.retain(|memtable| memtable.strong_count() > 0);
         flushed.push(Arc::downgrade(memtable));
@@ -69,11 +90,7 @@ impl Pins {
 
     /// The flushed memtables that snapshots, cursors or large values hold, the oldest first.
     pub(crate) fn flushed(&self) -> Vec<Arc<Memtable>> {
-        alive(&mut self.flushed.lock())
+        let flushed = self.flushed.lock();
+        flushed.iter().filter_map(Weak::upgrade).collect()
     }
-}
-
-fn alive<T>(all: &mut Vec<Weak<T>>) -> Vec<Arc<T>> {
-    all.retain(|one| one.strong_count() > 0);
-    all.iter().filter_map(Weak::upgrade).collect()
 }

@@ -26,7 +26,7 @@ use crate::Error;
 use crate::compaction_filter::FilterDecision;
 use crate::expiry;
 use crate::keyspace;
-use crate::rules::Rules;
+use crate::rules::{Rules, State};
 use crate::values::{ValueFiles, time_bytes};
 
 /// One version of the key.
@@ -118,7 +118,7 @@ impl Reconcile {
         self.covering = covering;
         self.versions.clear();
         self.values.clear();
-        self.settled = self.rules.dropped.contains(&keyspace::id_of(key));
+        self.settled = self.rules.state(keyspace::id_of(key)) == State::Dropped;
     }
 
     /// The key that is being decided.

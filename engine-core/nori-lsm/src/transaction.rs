@@ -123,6 +123,10 @@ impl Transaction {
         }
     }
 
+    fn hold(&mut self, keyspace: &Keyspace) -> u16 {
+        self.batch.hold(keyspace)
+    }
+
     fn version(
         &mut self,
         keyspace: u16,

@@ -88,7 +88,9 @@ pub(crate) struct LiveSet {
     pub(crate) taken: Option<WallMs>,
     /// Names by number; the default keyspace is not among them.
     pub(crate) keyspaces: BTreeMap<u16, Arc<str>>,
-    /// Numbers that are not to be given again.
+    /// The same keyspaces by name.
+    pub(crate) numbers: BTreeMap<Arc<str>, u16>,
+    /// Numbers that must not be given to a new keyspace.
     pub(crate) dropped_keyspaces: BTreeSet<u16>,
 }
 
@@ -334,14 +336,16 @@ impl LiveSet {
                 || name.is_empty()
                 || name.len() > NAME_BYTES_MAX
                 || self.dropped_keyspaces.contains(id)
-                || self.keyspaces.values().any(|known| known == name);
+                || self.numbers.insert(Arc::clone(name), *id).is_some();
             if is_bad || self.keyspaces.insert(*id, Arc::clone(name)).is_some() {
                 return Err(Damage::Edit);
             }
         }
         for id in &edit.dropped_keyspaces {
             // A base lists dropped keyspaces without having added them.
-            self.keyspaces.remove(id);
+            if let Some(name) = self.keyspaces.remove(id) {
+                self.numbers.remove(&name);
+            }
             if *id == DEFAULT || *id > ID_MAX || !self.dropped_keyspaces.insert(*id) {
                 return Err(Damage::Edit);
             }

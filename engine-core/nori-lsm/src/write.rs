@@ -61,7 +61,7 @@ impl Engine {
         watch: Option<&Watch>,
     ) -> Result<SeqNo, Error> {
         self.check_writable()?;
-        if self.has_ttl {
+        if self.has_ttl.load(Ordering::Acquire) {
             batch = batch.with_ttl(&self.view().rules, self.now());
         }
         batch.check(self.options.batch_bytes_max)?;

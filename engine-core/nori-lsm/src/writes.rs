@@ -2,9 +2,9 @@
 //!
 //! **Invariant: a batch and a transaction have the same writing methods, with the same meaning.**
 //! They are methods of both types instead of a trait, so that callers need not import one. Each
-//! type implements `version` and `range`, which take the writes.
+//! type implements `version` and `range`, which take the writes, and `hold`.
 
-/// The writing methods of a type that has `version` and `range`.
+/// The writing methods of a type that has `version`, `range` and `hold`.
 macro_rules! writing_methods {
     () => {
         /// Sets `key` to `value`. If the key or the value is over the limit, the whole batch or
@@ -15,7 +15,8 @@ macro_rules! writing_methods {
 
         /// As [`put`](Self::put), in a keyspace.
         pub fn put_in(&mut self, keyspace: &Keyspace, key: &[u8], value: &[u8]) -> &mut Self {
-            self.version(keyspace.id(), ValueKind::Put, key, &[value])
+            let id = self.hold(keyspace);
+            self.version(id, ValueKind::Put, key, &[value])
         }
 
         /// Sets `key` to `value` until `at`; from then on it reads as deleted. The longest value is
@@ -34,7 +35,8 @@ macro_rules! writing_methods {
             at: WallMs,
         ) -> &mut Self {
             let parts = [&expiry::time(at), value];
-            self.version(keyspace.id(), ValueKind::Expiring, key, &parts)
+            let id = self.hold(keyspace);
+            self.version(id, ValueKind::Expiring, key, &parts)
         }
 
         /// Merges `operand` onto the value of `key`, by the merge operator of the keyspace. An
@@ -45,7 +47,8 @@ macro_rules! writing_methods {
 
         /// As [`merge`](Self::merge), in a keyspace.
         pub fn merge_in(&mut self, keyspace: &Keyspace, key: &[u8], operand: &[u8]) -> &mut Self {
-            self.version(keyspace.id(), ValueKind::Merge, key, &[operand])
+            let id = self.hold(keyspace);
+            self.version(id, ValueKind::Merge, key, &[operand])
         }
 
         /// Removes `key`, whether it is there or not.
@@ -55,7 +58,8 @@ macro_rules! writing_methods {
 
         /// As [`delete`](Self::delete), in a keyspace.
         pub fn delete_in(&mut self, keyspace: &Keyspace, key: &[u8]) -> &mut Self {
-            self.version(keyspace.id(), ValueKind::Tombstone, key, &[])
+            let id = self.hold(keyspace);
+            self.version(id, ValueKind::Tombstone, key, &[])
         }
 
         /// Removes the keys at or behind `start` and before `end`, as one write whatever their
@@ -71,7 +75,8 @@ macro_rules! writing_methods {
             start: &[u8],
             end: &[u8],
         ) -> &mut Self {
-            self.range(keyspace.id(), start, end)
+            let id = self.hold(keyspace);
+            self.range(id, start, end)
         }
     };
 }

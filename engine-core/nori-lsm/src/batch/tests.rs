@@ -105,10 +105,8 @@ fn a_keyspace_where_values_end_gives_puts_an_end_and_leaves_the_rest() {
         ttl: Some(Duration::from_millis(30)),
         ..KeyspaceOptions::default()
     };
-    let rules = Rules {
-        keyspaces: [(DEFAULT, options)].into(),
-        ..Rules::default()
-    };
+    let mut rules = Rules::default();
+    rules.set_options(DEFAULT, options);
     let mut batch = WriteBatch::new();
     batch
         .put(b"a", b"1")

@@ -1,4 +1,3 @@
-use alloc::collections::BTreeMap;
 use alloc::vec;
 
 use super::*;
@@ -49,11 +48,10 @@ fn rules() -> Arc<Rules> {
         compaction_filter: Some(Arc::new(Letters)),
         ttl: None,
     };
-    Arc::new(Rules {
-        keyspaces: BTreeMap::from([(0, options)]),
-        closing: [7].into(),
-        dropped: [7].into(),
-    })
+    let mut rules = Rules::default();
+    rules.set_options(0, options);
+    rules.set_state(7, State::Dropped);
+    Arc::new(rules)
 }
 
 fn decide(

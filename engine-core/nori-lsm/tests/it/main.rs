@@ -20,6 +20,7 @@ mod format_page;
 mod fuzz;
 mod gaps;
 mod ingest;
+mod keyspaces;
 mod limits;
 mod merging;
 mod model;

@@ -1,0 +1,105 @@
+//! More keyspaces in the life of a store than there are numbers.
+
+use std::time::Duration;
+
+use nori_lsm::{Error, Expiry, KeyspaceOptions, Log, Lsm, Options, WriteBatch};
+use norikv_types::WallMs;
+
+use crate::support::{forward, mem, open};
+
+const NUMBERS: u32 = 65_534;
+
+fn options() -> Options {
+    Options {
+        log: Log::Own(mem()),
+        expiry: Expiry::Stamp,
+        owner: Some(nori_env::Owner(1)),
+        ..Options::default()
+    }
+}
+
+fn make_and_drop(lsm: &Lsm, name: &str) -> u16 {
+    let keyspace = lsm.keyspace(name).unwrap();
+    keyspace.put(b"key", name.as_bytes()).unwrap();
+    assert!(lsm.drop_keyspace(name).unwrap());
+    keyspace.id()
+}
+
+#[test]
+fn a_number_is_given_again_once_nothing_can_reach_its_old_keys() {
+    let (store, options) = (mem(), options());
+    let lsm = open(&store, options.clone(), 1).unwrap();
+    let free = make_and_drop(&lsm, "free");
+    let handle = lsm.keyspace("handle").unwrap();
+    let mut batch = WriteBatch::new();
+    batch.put_in(&lsm.keyspace("batch").unwrap(), b"key", b"stale");
+    let ingestion = lsm.keyspace("ingestion").unwrap().ingest().unwrap();
+    for name in ["handle", "batch", "ingestion"] {
+        assert!(lsm.drop_keyspace(name).unwrap());
+    }
+    let shown = lsm.keyspace("snapshot").unwrap();
+    shown.put(b"key", b"old").unwrap();
+    let (shown_id, snapshot) = (shown.id(), lsm.snapshot());
+    drop(shown);
+    assert!(lsm.drop_keyspace("snapshot").unwrap());
+    for number in 5..NUMBERS {
+        lsm.keyspace(&format!("tenant {number}")).unwrap();
+    }
+
+    let new = lsm.keyspace("new").unwrap();
+    assert_eq!(new.id(), free);
+    assert_eq!(new.get(b"key").unwrap(), None);
+    assert_eq!(new.get_at(b"key", &snapshot).unwrap(), None);
+    new.put(b"other", b"new").unwrap();
+    assert_eq!(lsm.keyspace("more").unwrap_err(), Error::KeyspacesFull);
+    let is_refused = |written| matches!(written, Err(Error::KeyspaceDropped { .. }));
+    assert!(is_refused(handle.put(b"key", b"stale")) && is_refused(lsm.write(batch.clone())));
+    drop(snapshot);
+    assert_eq!(lsm.keyspace("more").unwrap().id(), shown_id);
+
+    drop((handle, batch, ingestion, new, lsm));
+    let lsm = open(&store, options, 2).unwrap();
+    for name in ["a", "b", "c"] {
+        assert_eq!(lsm.keyspace(name).unwrap().get(b"key").unwrap(), None);
+    }
+    assert_eq!(lsm.keyspace("d").unwrap_err(), Error::KeyspacesFull);
+    lsm.compact_range(b"", None).unwrap();
+    let all = forward(lsm.keyspace("new").unwrap().iter(.., &lsm.snapshot()));
+    assert_eq!(all.unwrap(), [("other".into(), "new".into())]);
+}
+
+#[test]
+fn keys_whose_range_tombstone_a_crash_took_do_not_appear_in_a_new_keyspace() {
+    let store = mem();
+    let options = Options {
+        log: Log::External,
+        ..options()
+    };
+    let lsm = open(&store, options.clone(), 1).unwrap();
+    lsm.keyspace("old").unwrap().put(b"key", b"old").unwrap();
+    lsm.flush().unwrap();
+    assert!(lsm.drop_keyspace("old").unwrap());
+    drop(lsm);
+    let lsm = open(&store, options, 2).unwrap();
+    for number in 1..NUMBERS {
+        lsm.keyspace(&format!("tenant {number}")).unwrap();
+    }
+    let snapshot = lsm.snapshot();
+    assert_eq!(lsm.keyspace("new").unwrap_err(), Error::KeyspacesFull);
+    drop(snapshot);
+    assert_eq!(lsm.keyspace("new").unwrap().get(b"key").unwrap(), None);
+}
+
+#[test]
+fn a_keyspace_gets_its_options_when_it_is_made() {
+    let lsm = open(&mem(), options(), 1).unwrap();
+    let ends = KeyspaceOptions {
+        ttl: Some(Duration::from_millis(5)),
+        ..KeyspaceOptions::default()
+    };
+    let sessions = lsm.keyspace_with("sessions", ends).unwrap();
+    lsm.keyspace("sessions").unwrap().put(b"a", b"1").unwrap();
+    assert!(sessions.get(b"a").unwrap().is_some());
+    lsm.advance_expiry(WallMs(5));
+    assert_eq!(sessions.get(b"a").unwrap(), None);
+}
