@@ -3,110 +3,32 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::RangeBounds;
+use core::time::Duration;
 
 use bytes::Bytes;
 use nori_env::sync::Ordering;
 use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
+use crate::bounds::{self, KeyBounds};
 use crate::cursor::Cursor;
+use crate::entries::Entries;
 use crate::expiry::Expiry;
 use crate::iter::Iter;
 use crate::keyspace::{self, Keyspace};
 use crate::lsm::Lsm;
+use crate::methods::keyspace_methods;
 use crate::snapshot::Snapshot;
 use crate::space::Space;
 use crate::transaction::Transaction;
-use crate::{Error, KeyspaceOptions, Versioned};
+use crate::{Error, KeyspaceOptions, Versioned, expiry};
 
 impl Lsm {
     const fn space(&self) -> Space<'_> {
         Space::new(self, keyspace::DEFAULT)
     }
 
-    /// Sets `key` to `value`: a batch of one.
-    ///
-    /// # Errors
-    /// As [`write`](Self::write).
-    pub fn put(&self, key: &[u8], value: &[u8]) -> Result<SeqNo, Error> {
-        self.space().put(key, value)
-    }
-
-    /// Sets `key` to `value` until `at`; from then on it reads as deleted. A batch of one.
-    ///
-    /// # Errors
-    /// As [`write`](Self::write).
-    pub fn put_expiring(&self, key: &[u8], value: &[u8], at: WallMs) -> Result<SeqNo, Error> {
-        self.space().put_expiring(key, value, at)
-    }
-
-    /// Merges `operand` onto the value of `key`, by the keyspace's
-    /// [merge operator](crate::MergeOperator): a batch of one. Nothing is read.
-    ///
-    /// # Errors
-    /// As [`write`](Self::write).
-    pub fn merge(&self, key: &[u8], operand: &[u8]) -> Result<SeqNo, Error> {
-        self.space().merge(key, operand)
-    }
-
-    /// Removes `key`: a batch of one.
-    ///
-    /// # Errors
-    /// As [`write`](Self::write).
-    pub fn delete(&self, key: &[u8]) -> Result<SeqNo, Error> {
-        self.space().delete(key)
-    }
-
-    /// Removes the keys at or behind `start` and before `end`: a batch of one, at the same cost for
-    /// any number of keys. An empty range removes nothing.
-    ///
-    /// # Errors
-    /// As [`write`](Self::write).
-    pub fn delete_range(&self, start: &[u8], end: &[u8]) -> Result<SeqNo, Error> {
-        self.space().delete_range(start, end)
-    }
-
-    /// Sets `key` to `value`, or removes the key if `value` is `None`, provided that its version is
-    /// `expected`: the version that [`get_versioned`](Self::get_versioned) returned, or `None` for
-    /// an absent key. Of several threads that expect the same version, one succeeds. Returns the
-    /// new version.
-    ///
-    /// # Errors
-    /// `Conflict`: the key has another version, or another write to it is under way; nothing was
-    /// written. Otherwise as [`write`](Self::write) and [`get`](Self::get).
-    pub fn compare_and_set(
-        &self,
-        key: &[u8],
-        expected: Option<SeqNo>,
-        value: Option<&[u8]>,
-    ) -> Result<SeqNo, Error> {
-        self.space().compare_and_set(key, expected, value)
-    }
-
-    /// The value of `key` now.
-    ///
-    /// # Errors
-    /// `Table` when a block that may hold the key cannot be read: whether the key exists is
-    /// unknown. `Merge` or `NoMergeOperator` when the key has operands that cannot be merged.
-    pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        self.space().get(key)
-    }
-
-    /// The value of `key` now, and its version.
-    ///
-    /// # Errors
-    /// As [`get`](Self::get).
-    pub fn get_versioned(&self, key: &[u8]) -> Result<Option<Versioned>, Error> {
-        self.space().get_versioned(key)
-    }
-
-    /// The value of `key` in `snapshot`.
-    ///
-    /// # Errors
-    /// As [`get`](Self::get).
-    pub fn get_at(&self, key: &[u8], snapshot: &Snapshot) -> Result<Option<Bytes>, Error> {
-        self.space().get_at(key, snapshot)
-    }
+    keyspace_methods!();
 
     /// A snapshot of all keyspaces as they are now.
     #[must_use]
@@ -114,28 +36,30 @@ impl Lsm {
         self.engine.snapshot()
     }
 
-    /// The keys of `range` in `snapshot`, in order.
-    #[must_use]
-    pub fn iter(&self, range: impl RangeBounds<Bytes>, snapshot: &Snapshot) -> Iter {
-        self.space().iter(&range, snapshot)
-    }
-
-    /// The keys of `snapshot` that begin with `prefix`, in order.
-    #[must_use]
-    pub fn iter_prefix(&self, prefix: &[u8], snapshot: &Snapshot) -> Iter {
-        self.space().iter_prefix(prefix, snapshot)
-    }
-
-    /// A cursor over `snapshot`.
-    #[must_use]
-    pub fn cursor(&self, snapshot: &Snapshot) -> Cursor {
-        self.space().cursor(snapshot)
-    }
-
     /// Begins a transaction, which may read and write all keyspaces.
     #[must_use]
     pub fn transaction(&self) -> Transaction {
         Transaction::new(self.clone())
+    }
+
+    /// Runs `body` in a transaction and commits it; begins again for as long as others change what
+    /// it read. So `body` may run several times, and should have no other effect.
+    ///
+    /// # Errors
+    /// That of `body`, which ends the transaction without a write, or that of
+    /// [`Transaction::commit`] except for `Conflict`.
+    pub fn update<T, E: From<Error>>(
+        &self,
+        mut body: impl FnMut(&mut Transaction) -> Result<T, E>,
+    ) -> Result<T, E> {
+        loop {
+            let mut transaction = self.transaction();
+            let result = body(&mut transaction)?;
+            match transaction.commit() {
+                Err(Error::Conflict) => {}
+                committed => return Ok(committed.map(|_| result)?),
+            }
+        }
     }
 
     /// The keyspace `name`; makes it if there is none.

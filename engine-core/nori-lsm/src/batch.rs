@@ -5,12 +5,13 @@
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::ops::Range;
+use core::ops::{Bound, Range};
 
 use bytes::Bytes;
 use nori_sstable::{SeqNo, VALUE_BYTES_MAX, ValueKind};
 use norikv_types::WallMs;
 
+use crate::bounds::KeyBounds;
 use crate::expiry;
 use crate::keyspace::{self, DEFAULT, ID_BYTES, Keyspace};
 use crate::keyspaces::Lease;
@@ -137,21 +138,24 @@ impl WriteBatch {
         self
     }
 
-    pub(crate) fn range(&mut self, keyspace: u16, start: &[u8], end: &[u8]) -> &mut Self {
-        if end.len() as u64 > u64::from(KEY_BYTES_MAX) {
-            self.refuse_key(end);
-        } else if start < end && self.start(keyspace, RANGE_DELETE, start) {
-            varint::put(&mut self.encoded, (ID_BYTES + end.len()) as u64);
-            self.encoded.extend_from_slice(&keyspace.to_be_bytes());
-            self.encoded.extend_from_slice(end);
+    /// Adds a range tombstone. An excluded start or an included end takes one byte more.
+    pub(crate) fn tombstone(
+        &mut self,
+        keyspace: u16,
+        bounds: (Bound<&[u8]>, Bound<&[u8]>),
+    ) -> &mut Self {
+        let (start, end) = keyspace::tree_range(keyspace, &bounds);
+        if end.len() as u64 > TREE_KEY_BYTES_MAX {
+            self.refuse_key(keyspace::user_key(&end));
+        } else if start < end && self.start(keyspace, RANGE_DELETE, keyspace::user_key(&start)) {
+            varint::put_slice(&mut self.encoded, &end);
         }
         self
     }
 
     /// Removes everything in a keyspace.
     pub(crate) fn delete_keyspace(&mut self, keyspace: u16) {
-        self.start(keyspace, RANGE_DELETE, &[]);
-        varint::put_slice(&mut self.encoded, &(keyspace + 1).to_be_bytes());
+        self.tombstone(keyspace, (..).bounds());
         // The keyspace is closing already: `check_keyspaces` must not refuse this batch.
         self.keyspaces.clear();
     }
@@ -236,8 +240,7 @@ impl WriteBatch {
             let ttl = rules.of(keyspace::id_of(key)).and_then(|rules| rules.ttl);
             match ttl {
                 Some(ttl) if record.kind == WriteKind::Version(ValueKind::Put) => {
-                    let ttl = u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX);
-                    let time = expiry::time(WallMs(now.0.saturating_add(ttl)));
+                    let time = expiry::time(expiry::after(now, ttl));
                     let value = [&time, &self.encoded[record.value]];
                     let (id, key) = (keyspace::id_of(key), keyspace::user_key(key));
                     ended.version(id, ValueKind::Expiring, key, &value);

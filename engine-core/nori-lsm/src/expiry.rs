@@ -3,6 +3,8 @@
 //! **Invariant: an expired value reads as deleted; it never uncovers an older one.** The time is
 //! part of the value, so it survives the log, flushes, compactions and restarts.
 
+use core::time::Duration;
+
 use norikv_types::WallMs;
 
 /// Which clock decides whether a value has expired.
@@ -14,6 +16,12 @@ pub enum Expiry {
     /// The time that the host last gave to [`Lsm::advance_expiry`](crate::Lsm::advance_expiry); 0
     /// after an open.
     Stamp,
+}
+
+/// The time `ttl` after `now`.
+pub(crate) fn after(now: WallMs, ttl: Duration) -> WallMs {
+    let ttl = u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX);
+    WallMs(now.0.saturating_add(ttl))
 }
 
 /// The expiry time as it is stored in front of the value.

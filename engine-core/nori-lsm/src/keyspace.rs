@@ -5,26 +5,28 @@
 //! writes, one log and one manifest, and a batch across them is one batch.
 
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 use core::fmt;
 use core::ops::{Bound, RangeBounds};
+use core::time::Duration;
 
-use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
+use crate::bounds::{self, KeyBounds};
 use crate::cursor::Cursor;
+use crate::entries::Entries;
 use crate::iter::Iter;
 use crate::keyspaces::Lease;
 use crate::lsm::Lsm;
+use crate::methods::keyspace_methods;
 use crate::snapshot::Snapshot;
 use crate::space::Space;
-use crate::{Error, Versioned};
+use crate::{Error, Versioned, expiry};
 
 /// A handle on a keyspace. Clones are handles on the same one; any thread may use any. A keyspace
 /// that was dropped reads as empty and refuses writes.
-///
-/// Every method works like the method of [`Lsm`] with the same name, in this keyspace.
 #[derive(Clone)]
 pub struct Keyspace {
     lsm: Lsm,
@@ -64,108 +66,7 @@ impl Keyspace {
         Space::new(&self.lsm, self.id)
     }
 
-    /// Sets `key` to `value`: a batch of one.
-    ///
-    /// # Errors
-    /// As [`Lsm::write`].
-    pub fn put(&self, key: &[u8], value: &[u8]) -> Result<SeqNo, Error> {
-        self.space().put(key, value)
-    }
-
-    /// Sets `key` to `value` until `at`: a batch of one.
-    ///
-    /// # Errors
-    /// As [`Lsm::write`].
-    pub fn put_expiring(&self, key: &[u8], value: &[u8], at: WallMs) -> Result<SeqNo, Error> {
-        self.space().put_expiring(key, value, at)
-    }
-
-    /// Merges `operand` onto the value of `key`: a batch of one.
-    ///
-    /// # Errors
-    /// As [`Lsm::write`].
-    pub fn merge(&self, key: &[u8], operand: &[u8]) -> Result<SeqNo, Error> {
-        self.space().merge(key, operand)
-    }
-
-    /// Removes `key`: a batch of one.
-    ///
-    /// # Errors
-    /// As [`Lsm::write`].
-    pub fn delete(&self, key: &[u8]) -> Result<SeqNo, Error> {
-        self.space().delete(key)
-    }
-
-    /// Removes the keys at or behind `start` and before `end`: a batch of one.
-    ///
-    /// # Errors
-    /// As [`Lsm::write`].
-    pub fn delete_range(&self, start: &[u8], end: &[u8]) -> Result<SeqNo, Error> {
-        self.space().delete_range(start, end)
-    }
-
-    /// As [`Lsm::compare_and_set`].
-    ///
-    /// # Errors
-    /// As there.
-    pub fn compare_and_set(
-        &self,
-        key: &[u8],
-        expected: Option<SeqNo>,
-        value: Option<&[u8]>,
-    ) -> Result<SeqNo, Error> {
-        self.space().compare_and_set(key, expected, value)
-    }
-
-    /// The value of `key` now.
-    ///
-    /// # Errors
-    /// As [`Lsm::get`].
-    pub fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        self.space().get(key)
-    }
-
-    /// The value of `key` now, and its version.
-    ///
-    /// # Errors
-    /// As [`Lsm::get`].
-    pub fn get_versioned(&self, key: &[u8]) -> Result<Option<Versioned>, Error> {
-        self.space().get_versioned(key)
-    }
-
-    /// The value of `key` in `snapshot`.
-    ///
-    /// # Errors
-    /// As [`Lsm::get`].
-    pub fn get_at(&self, key: &[u8], snapshot: &Snapshot) -> Result<Option<Bytes>, Error> {
-        self.space().get_at(key, snapshot)
-    }
-
-    /// The keys of `range` in `snapshot`, in order.
-    #[must_use]
-    pub fn iter(&self, range: impl RangeBounds<Bytes>, snapshot: &Snapshot) -> Iter {
-        self.space().iter(&range, snapshot)
-    }
-
-    /// The keys of `snapshot` that begin with `prefix`, in order.
-    #[must_use]
-    pub fn iter_prefix(&self, prefix: &[u8], snapshot: &Snapshot) -> Iter {
-        self.space().iter_prefix(prefix, snapshot)
-    }
-
-    /// As [`Lsm::compact_range`].
-    ///
-    /// # Errors
-    /// As there.
-    pub fn compact_range(&self, from: &[u8], to: Option<&[u8]>) -> Result<(), Error> {
-        self.space().compact_range(from, to)
-    }
-
-    /// A cursor over the keyspace in `snapshot`.
-    #[must_use]
-    pub fn cursor(&self, snapshot: &Snapshot) -> Cursor {
-        self.space().cursor(snapshot)
-    }
+    keyspace_methods!();
 }
 
 impl fmt::Debug for Keyspace {
@@ -218,14 +119,15 @@ pub(crate) fn with_tree_key<R>(id: u16, key: &[u8], with: impl FnOnce(&[u8]) -> 
 }
 
 /// The range of the tree for a range of a keyspace: the first key, and the end (excluded).
-pub(crate) fn tree_range(id: u16, range: &impl RangeBounds<Bytes>) -> (Bytes, Bytes) {
+pub(crate) fn tree_range(id: u16, range: &impl KeyBounds) -> (Bytes, Bytes) {
+    let (start, end) = range.bounds();
     let behind = |key: &[u8]| Bytes::from([&id.to_be_bytes(), key, &[0]].concat());
-    let from = match range.start_bound() {
+    let from = match start {
         Bound::Included(from) => tree_key(id, from),
         Bound::Excluded(from) => behind(from),
         Bound::Unbounded => tree_key(id, &[]),
     };
-    let to = match range.end_bound() {
+    let to = match end {
         Bound::Included(to) => behind(to),
         Bound::Excluded(to) => tree_key(id, to),
         Bound::Unbounded => tree_key(id + 1, &[]),

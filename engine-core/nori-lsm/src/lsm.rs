@@ -26,10 +26,9 @@ use crate::options::Options;
 #[cfg(unix)]
 use crate::pool::Pool;
 use crate::pressure::{Pressure, PressureLevel};
-use crate::space::Space;
 use crate::stats::{LevelStats, Stats, ValueStats};
 use crate::write::count;
-use crate::{Error, LEVEL_MAX, keyspace};
+use crate::{Error, LEVEL_MAX};
 
 /// An ordered key-value store. Clones are handles on the same store; any thread may use any.
 #[derive(Debug, Clone)]
@@ -126,6 +125,20 @@ impl Lsm {
         self.engine.write(batch)
     }
 
+    /// As [`write`](Self::write), and durable when it returns, with all writes before it, whatever
+    /// [`Options::sync`] says. To choose for each write, open the store with `Interval` or `Never`.
+    /// Without a log of the store's own this flushes.
+    ///
+    /// # Errors
+    /// Also those of [`sync`](Self::sync): the batch is visible, and may or may not be durable.
+    pub fn write_synced(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
+        let last = self.write(batch)?;
+        if self.sync()? < last {
+            self.flush()?;
+        }
+        Ok(last)
+    }
+
     /// As [`write`](Self::write), but never does background work nor waits for it.
     ///
     /// # Errors
@@ -175,17 +188,6 @@ impl Lsm {
     /// Whatever failed; what is not flushed stays in memory and in the log.
     pub fn flush(&self) -> Result<(), Error> {
         self.engine.flush_all()
-    }
-
-    /// Compacts the default keyspace from `from` (included) to `to` (excluded) into the last level,
-    /// as far as it was written before the call. Deleted and expired entries are gone then, and
-    /// each key lies in a single run. With [`Compaction::Fifo`](crate::Compaction::Fifo) nothing
-    /// changes its level. Does the work, or waits for the threads that do.
-    ///
-    /// # Errors
-    /// Whatever failed; nothing is lost.
-    pub fn compact_range(&self, from: &[u8], to: Option<&[u8]>) -> Result<(), Error> {
-        Space::new(self, keyspace::DEFAULT).compact_range(from, to)
     }
 
     /// Every write at or below this seqno is in tables and survives a crash without any log.
@@ -316,3 +318,6 @@ impl Lsm {
         }
     }
 }
+
+/// Another name of [`Lsm`].
+pub type LsmEngine = Lsm;

@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use crate::space::Space;
 use crate::table_file::TableFile;
-use crate::{Error, Keyspace, Lsm, keyspace};
+use crate::{Error, Keyspace, Lsm, bounds, keyspace};
 
 impl Lsm {
     /// About how many bytes of tables and value files the keys of `range` take in the default
@@ -32,7 +32,7 @@ impl Keyspace {
 
 impl Space<'_> {
     fn approximate_size(self, range: &impl RangeBounds<Bytes>) -> Result<u64, Error> {
-        let (start, end) = keyspace::tree_range(self.id, range);
+        let (start, end) = keyspace::tree_range(self.id, &bounds::of(range));
         let levels = &self.lsm.engine.view().levels;
         let mut bytes = 0;
         for table in levels.runs().flat_map(|run| &run.tables) {

@@ -1,13 +1,14 @@
 //! The operations on one keyspace: [`Lsm`] offers them for the default keyspace,
 //! [`Keyspace`](crate::Keyspace) for any.
 
-use core::ops::{Bound, RangeBounds};
+use core::ops::Bound;
 
 use bytes::Bytes;
 use nori_sstable::{SeqNo, ValueKind};
 use norikv_types::WallMs;
 
 use crate::batch::WriteBatch;
+use crate::bounds::KeyBounds;
 use crate::cursor::Cursor;
 use crate::guards::KeyRange;
 use crate::iter::Iter;
@@ -51,10 +52,17 @@ impl<'a> Space<'a> {
         self.lsm.write(batch)
     }
 
-    pub(crate) fn delete_range(self, start: &[u8], end: &[u8]) -> Result<SeqNo, Error> {
-        let mut batch = WriteBatch::with_capacity(start.len() + end.len());
-        batch.range(self.id, start, end);
+    pub(crate) fn clear(self, range: &impl KeyBounds) -> Result<SeqNo, Error> {
+        let mut batch = WriteBatch::new();
+        batch.tombstone(self.id, range.bounds());
         self.lsm.write(batch)
+    }
+
+    pub(crate) fn contains_key(self, key: &[u8]) -> Result<bool, Error> {
+        let engine = &self.lsm.engine;
+        let (view, at) = (engine.view(), engine.visible());
+        let find = |key: &[u8]| view.find(key, at, SeqNo(0), || engine.now());
+        Ok(keyspace::with_tree_key(self.id, key, find)?.is_some())
     }
 
     pub(crate) fn get(self, key: &[u8]) -> Result<Option<Bytes>, Error> {
@@ -94,7 +102,7 @@ impl<'a> Space<'a> {
         self.lsm.write_if(batch, &snapshot, reads)
     }
 
-    pub(crate) fn iter(self, range: &impl RangeBounds<Bytes>, snapshot: &Snapshot) -> Iter {
+    pub(crate) fn iter(self, range: &impl KeyBounds, snapshot: &Snapshot) -> Iter {
         Iter::new(snapshot, keyspace::tree_range(self.id, range))
     }
 
@@ -103,11 +111,8 @@ impl<'a> Space<'a> {
     }
 
     pub(crate) fn compact_range(self, from: &[u8], to: Option<&[u8]>) -> Result<(), Error> {
-        let to = to.map_or(Bound::Unbounded, |to| {
-            Bound::Excluded(Bytes::copy_from_slice(to))
-        });
-        let from = Bound::Included(Bytes::copy_from_slice(from));
-        let (from, to) = keyspace::tree_range(self.id, &(from, to));
+        let to = to.map_or(Bound::Unbounded, Bound::Excluded);
+        let (from, to) = keyspace::tree_range(self.id, &(Bound::Included(from), to));
         self.lsm.engine.compact(KeyRange { from, to: Some(to) })
     }
 

@@ -7,7 +7,7 @@
 
 use alloc::sync::Arc;
 use core::fmt;
-use core::ops::RangeBounds;
+use core::ops::{Bound, RangeBounds};
 
 use bytes::Bytes;
 use nori_sstable::{SeqNo, ValueKind};
@@ -15,7 +15,9 @@ use nori_wal::Lsn;
 use norikv_types::WallMs;
 
 use crate::batch::WriteBatch;
+use crate::bounds::{self, KeyBounds};
 use crate::cursor::Cursor;
+use crate::entries::Entries;
 use crate::iter::Iter;
 use crate::keyspace::{self, DEFAULT, Keyspace};
 use crate::lsm::Lsm;
@@ -91,20 +93,34 @@ impl Transaction {
     /// counts as read, however far the iterator goes.
     #[must_use]
     pub fn iter(&mut self, range: impl RangeBounds<Bytes>) -> Iter {
-        self.read_range(keyspace::tree_range(DEFAULT, &range))
+        self.read_range(keyspace::tree_range(DEFAULT, &bounds::of(&range)))
     }
 
     /// As [`iter`](Self::iter), in a keyspace.
     #[must_use]
     pub fn iter_in(&mut self, keyspace: &Keyspace, range: impl RangeBounds<Bytes>) -> Iter {
+        self.read_range(keyspace::tree_range(keyspace.id(), &bounds::of(&range)))
+    }
+
+    /// As [`iter`](Self::iter), with keys of any type and as an [`Iterator`].
+    #[must_use]
+    pub fn range(&mut self, range: impl KeyBounds) -> Entries {
+        self.read_range(keyspace::tree_range(DEFAULT, &range))
+            .into_iter()
+    }
+
+    /// As [`range`](Self::range), in a keyspace.
+    #[must_use]
+    pub fn range_in(&mut self, keyspace: &Keyspace, range: impl KeyBounds) -> Entries {
         self.read_range(keyspace::tree_range(keyspace.id(), &range))
+            .into_iter()
     }
 
     /// A cursor over `range` with the transaction's own writes so far. All of the range counts as
     /// read.
     #[must_use]
     pub fn cursor(&mut self, range: impl RangeBounds<Bytes>) -> Cursor {
-        let range = keyspace::tree_range(DEFAULT, &range);
+        let range = keyspace::tree_range(DEFAULT, &bounds::of(&range));
         self.reads.add_range(range.0.clone(), range.1.clone());
         Cursor::new(&self.now(), range)
     }
@@ -139,9 +155,9 @@ impl Transaction {
         self.add(one)
     }
 
-    fn range(&mut self, keyspace: u16, start: &[u8], end: &[u8]) -> &mut Self {
+    fn tombstone(&mut self, keyspace: u16, bounds: (Bound<&[u8]>, Bound<&[u8]>)) -> &mut Self {
         let mut one = WriteBatch::new();
-        one.range(keyspace, start, end);
+        one.tombstone(keyspace, bounds);
         self.add(one)
     }
 

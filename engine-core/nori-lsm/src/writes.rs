@@ -2,9 +2,9 @@
 //!
 //! **Invariant: a batch and a transaction have the same writing methods, with the same meaning.**
 //! They are methods of both types instead of a trait, so that callers need not import one. Each
-//! type implements `version` and `range`, which take the writes, and `hold`.
+//! type implements `version` and `tombstone`, which take the writes, and `hold`.
 
-/// The writing methods of a type that has `version`, `range` and `hold`.
+/// The writing methods of a type that has `version`, `tombstone` and `hold`.
 macro_rules! writing_methods {
     () => {
         /// Sets `key` to `value`. If the key or the value is over the limit, the whole batch or
@@ -65,7 +65,7 @@ macro_rules! writing_methods {
         /// Removes the keys at or behind `start` and before `end`, as one write whatever their
         /// number. An empty range is no write.
         pub fn delete_range(&mut self, start: &[u8], end: &[u8]) -> &mut Self {
-            self.range(keyspace::DEFAULT, start, end)
+            self.clear(start..end)
         }
 
         /// As [`delete_range`](Self::delete_range), in a keyspace.
@@ -75,8 +75,19 @@ macro_rules! writing_methods {
             start: &[u8],
             end: &[u8],
         ) -> &mut Self {
+            self.clear_in(keyspace, start..end)
+        }
+
+        /// As [`delete_range`](Self::delete_range), with any bounds: `clear("job:"..)` removes the
+        /// keys from there to the end.
+        pub fn clear(&mut self, range: impl KeyBounds) -> &mut Self {
+            self.tombstone(keyspace::DEFAULT, range.bounds())
+        }
+
+        /// As [`clear`](Self::clear), in a keyspace.
+        pub fn clear_in(&mut self, keyspace: &Keyspace, range: impl KeyBounds) -> &mut Self {
             let id = self.hold(keyspace);
-            self.range(id, start, end)
+            self.tombstone(id, range.bounds())
         }
     };
 }

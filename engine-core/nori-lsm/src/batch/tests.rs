@@ -44,7 +44,7 @@ fn the_worked_example_is_what_is_written() {
         .merge(b"a", b"+2")
         .put_expiring(b"b", b"x", WallMs(1000))
         .delete(b"c")
-        .range(1, b"d", b"f");
+        .tombstone(1, (b"d"..b"f").bounds());
     assert_eq!(batch.seal(SeqNo(1))[..], documented());
     assert_eq!(decode(&documented()).unwrap().records.len(), 5);
 }

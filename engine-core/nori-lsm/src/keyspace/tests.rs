@@ -1,6 +1,6 @@
 use super::*;
 
-fn range(range: impl RangeBounds<Bytes>) -> (Bytes, Bytes) {
+fn range(range: impl KeyBounds) -> (Bytes, Bytes) {
     tree_range(3, &range)
 }
 
