@@ -134,3 +134,7 @@ const LEVEL_MAX: u8 = 6;
 const LANES_MAX: u64 = 8;
 
 const _: () = assert!(LEVEL_MAX as usize + 1 == LEVEL_COUNT);
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/crates/nori-lsm.md")]
+struct Manual;

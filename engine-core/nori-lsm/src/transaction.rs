@@ -116,6 +116,27 @@ impl Transaction {
             .into_iter()
     }
 
+    /// The first key of `range` and its value. Only the keys up to it count as read, so writes
+    /// behind it do not conflict.
+    ///
+    /// # Errors
+    /// As [`Iter::next`].
+    pub fn first(&mut self, range: impl KeyBounds) -> Result<Option<(Bytes, Bytes)>, Error> {
+        self.read_first(DEFAULT, &range)
+    }
+
+    /// As [`first`](Self::first), in a keyspace.
+    ///
+    /// # Errors
+    /// As there.
+    pub fn first_in(
+        &mut self,
+        keyspace: &Keyspace,
+        range: impl KeyBounds,
+    ) -> Result<Option<(Bytes, Bytes)>, Error> {
+        self.read_first(keyspace.id(), &range)
+    }
+
     /// A cursor over `range` with the transaction's own writes so far. All of the range counts as
     /// read.
     #[must_use]
@@ -190,6 +211,20 @@ impl Transaction {
             at = SeqNo(found.seqno.0 - 1);
         }
         covering.is_some()
+    }
+
+    fn read_first(
+        &mut self,
+        keyspace: u16,
+        range: &impl KeyBounds,
+    ) -> Result<Option<(Bytes, Bytes)>, Error> {
+        let (start, mut end) = keyspace::tree_range(keyspace, range);
+        let first = Iter::new(&self.now(), (start.clone(), end.clone())).next()?;
+        if let Some((key, _)) = &first {
+            end = keyspace::successor(&keyspace::tree_key(keyspace, key));
+        }
+        self.reads.add_range(start, end);
+        Ok(first)
     }
 
     fn read_range(&mut self, range: (Bytes, Bytes)) -> Iter {

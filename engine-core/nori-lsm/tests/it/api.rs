@@ -123,3 +123,15 @@ fn a_synced_write_is_durable_in_a_store_that_does_not_sync() {
         assert_eq!(lsm.write_synced(batch).unwrap(), lsm.durable_seqno());
     }
 }
+
+#[test]
+fn only_writes_up_to_the_first_key_conflict_with_reading_it() {
+    for (written, expected) in [("a0", false), ("b", false), ("b0", true), ("a", true)] {
+        let lsm = letters();
+        let mut transaction = lsm.transaction();
+        assert_eq!(transaction.first("a0"..).unwrap().unwrap().0, "b");
+        transaction.delete(b"b");
+        lsm.put(written.as_bytes(), b"2").unwrap();
+        assert_eq!(transaction.commit().is_ok(), expected, "{written}");
+    }
+}
