@@ -15,6 +15,7 @@
 //! several restart points, 255 if there is no such key.
 
 use alloc::vec::Vec;
+use core::hint;
 use core::ops::Range;
 
 use bytes::Bytes;
@@ -50,6 +51,9 @@ enum Heads {
 }
 
 const FEW: usize = 4;
+const CACHE_LINE_BYTES: usize = 64;
+/// About what lies between two restart points.
+const PRELOAD_BYTES: usize = 2 << 10;
 
 /// One entry, located.
 #[derive(Debug, Clone, Copy)]
@@ -220,7 +224,21 @@ impl Block {
             BUCKET_COLLISION => self.guess_restarts_before(user, bound)?.saturating_sub(1),
             restart => u32::from(restart),
         };
-        self.find_from(self.restart_offset(restart)?, user, bound)
+        let start = self.restart_offset(restart)?;
+        self.preload(start);
+        self.find_from(start, user, bound)
+    }
+
+    /// Loads the entries from byte `start` on into the processor's cache. A search finds each entry
+    /// only through the one before it, and would wait for memory at each; these loads overlap.
+    #[inline]
+    pub(crate) fn preload(&self, start: usize) {
+        // With one restart point the block has few entries, and the rest would be values.
+        if self.restart_count > 1 {
+            let end = self.entries_end().min(start + PRELOAD_BYTES);
+            let lines = self.bytes(start..end).iter().step_by(CACHE_LINE_BYTES);
+            hint::black_box(lines.fold(0, |all, byte| all | byte));
+        }
     }
 
     #[inline]

@@ -127,6 +127,7 @@ impl Cursor {
         };
         let restart = block.last_restart_before(user, bound)?;
         let start = block.restart(restart)? as usize;
+        block.preload(start);
         self.step_to(start)?;
         while let Some(entry) = self.entry {
             if key::compare(&self.key, entry.trailer, user, bound).is_ge() {
