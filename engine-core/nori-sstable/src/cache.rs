@@ -14,7 +14,10 @@ use nori_env::sync::{AtomicU64, Ordering, RwLock};
 
 use crate::{block::Block, cache::shard::Shard, filter::Filter};
 
+mod links;
 mod shard;
+
+pub(crate) use links::Links;
 
 /// A sharded S3-FIFO cache weighted by bytes. A block that is read only once never displaces blocks
 /// that were read again, so a scan uses only a tenth of the space.
@@ -23,6 +26,7 @@ pub struct BlockCache {
     capacity: u64,
     /// Bytes that open tables hold outside: filters, indexes.
     pinned: AtomicU64,
+    linked_hits: AtomicU64,
 }
 
 /// What a cache did so far.
@@ -78,6 +82,7 @@ impl BlockCache {
             shards,
             capacity: bytes,
             pinned: AtomicU64::new(0),
+            linked_hits: AtomicU64::new(0),
         })
     }
 
@@ -92,6 +97,7 @@ impl BlockCache {
     pub fn stats(&self) -> CacheStats {
         let mut sum = CacheStats {
             pinned: self.pinned.load(Ordering::Relaxed),
+            hits: self.linked_hits.load(Ordering::Relaxed),
             ..CacheStats::default()
         };
         for shard in &self.shards {
@@ -110,6 +116,22 @@ impl BlockCache {
     pub(crate) fn find(&self, key: CacheKey) -> Option<Cached> {
         let hash = key.hash();
         self.shard(hash)?.read().find(key, hash)
+    }
+
+    /// The block that a link leads to, and its offset.
+    #[inline]
+    pub(crate) fn follow(&self, links: &Links, slot: u32) -> Option<(Arc<Block>, u64)> {
+        let found = links.follow(slot)?;
+        self.linked_hits.fetch_add(1, Ordering::Relaxed);
+        Some(found)
+    }
+
+    /// Makes a link lead to the block `key` for as long as it is cached.
+    pub(crate) fn link(&self, key: CacheKey, links: &Links, slot: u32) {
+        let hash = key.hash();
+        if let Some(shard) = self.shard(hash) {
+            shard.write().link(key, hash, links, slot);
+        }
     }
 
     /// Puts a block in; if another thread was first, its block stays.

@@ -12,7 +12,7 @@ use bytes::Bytes;
 
 use crate::{
     Damage, Error, InternalKeyRef, SeqNo, Table, ValueKind, block::Block, cursor::Cursor,
-    handle::BlockHandle,
+    handle::BlockHandle, table::top::Partition,
 };
 
 /// How an iterator treats the cache and the device.
@@ -313,31 +313,49 @@ impl TableIter {
 
     /// Enters the data block under an entry of the partition; false if there is none of this number.
     fn enter_slot(&mut self, slot: u32, direction: Direction) -> Result<bool, Error> {
-        let Some(index) = &self.index else {
-            return Ok(false);
+        let linked = (self.current_partition()).and_then(|it| self.table.linked_block(it, slot));
+        let (block, offset) = match linked {
+            Some(linked) => linked,
+            None => match self.load_slot(slot, direction)? {
+                Some(loaded) => loaded,
+                None => return Ok(false),
+            },
         };
-        let handle = self
-            .table
-            .child(index, slot)
-            .map_err(|what| self.index_damage(what))?;
-        let Some(handle) = handle else {
-            return Ok(false);
+        self.slot = slot;
+        self.data_offset = offset;
+        self.data.enter(block);
+        Ok(true)
+    }
+
+    /// The data block under an entry of the partition, and its offset.
+    fn load_slot(
+        &mut self,
+        slot: u32,
+        direction: Direction,
+    ) -> Result<Option<(Arc<Block>, u64)>, Error> {
+        let Some(index) = &self.index else {
+            return Ok(None);
+        };
+        let handle = self.table.child(index, slot);
+        let Some(handle) = handle.map_err(|what| self.index_damage(what))? else {
+            return Ok(None);
         };
         let block = match self.table.cached_block(handle) {
             Some(block) => block,
             None => self.read_block(handle, direction)?,
         };
-        self.slot = slot;
-        self.data_offset = handle.offset;
-        self.data.enter(block);
-        Ok(true)
+        if let Some(partition) = self.current_partition().filter(|_| self.options.fill_cache) {
+            self.table.link(partition, slot, handle);
+        }
+        Ok(Some((block, handle.offset)))
+    }
+
+    fn current_partition(&self) -> Option<&Partition> {
+        self.table.top()?.partition(self.partition)
     }
 
     fn index_damage(&self, what: Damage) -> Error {
-        let partition = self
-            .table
-            .top()
-            .and_then(|top| top.partition(self.partition));
+        let partition = self.current_partition();
         let offset = partition.map_or(0, |partition| partition.index.offset);
         self.table.corrupt(offset, what)
     }

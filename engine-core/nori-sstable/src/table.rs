@@ -164,23 +164,28 @@ impl Table {
         };
         let fill_cache = true;
         let index = self.partition_block(partition, fill_cache)?;
-        let handle = index
-            .search_index(user_key, boundary)
-            .and_then(|slot| self.child(&index, slot))
-            .map_err(|what| self.corrupt(partition.index.offset, what))?;
-        let Some(handle) = handle else {
-            return Ok(None);
+        let in_index = |what| self.corrupt(partition.index.offset, what);
+        let slot = index.search_index(user_key, boundary).map_err(in_index)?;
+        let (block, offset) = match self.linked_block(partition, slot) {
+            Some(linked) => linked,
+            None => {
+                let Some(handle) = self.child(&index, slot).map_err(in_index)? else {
+                    return Ok(None);
+                };
+                let block = self.data_block(handle, fill_cache)?;
+                self.link(partition, slot, handle);
+                (block, handle.offset)
+            }
         };
-        let block = self.data_block(handle, fill_cache)?;
         // A block's separator may lie behind its last key: then the key is in no block.
         let entry = block
             .find(user_key, hash, bound)
-            .map_err(|what| self.corrupt(handle.offset, what))?;
+            .map_err(|what| self.corrupt(offset, what))?;
         let Some(entry) = entry else {
             return Ok(None);
         };
         let (seqno, kind) = InternalKeyRef::split_trailer(entry.trailer)
-            .ok_or_else(|| self.corrupt(handle.offset, Damage::Entry))?;
+            .ok_or_else(|| self.corrupt(offset, Damage::Entry))?;
         Ok(Some(Found {
             seqno,
             kind,

@@ -4,11 +4,13 @@
 //! to at most the capacity after each call.**
 
 use alloc::collections::VecDeque;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use hashbrown::HashTable;
 use nori_env::sync::{AtomicU32, AtomicU64, Ordering};
 
+use crate::cache::links::{Linked, Links};
 use crate::cache::{CacheKey, CacheStats, Cached};
 
 #[derive(Debug)]
@@ -34,6 +36,7 @@ struct Resident {
     slot: u32,
     /// Look-ups since it entered its queue, up to [`FREQUENCY_MAX`].
     frequency: AtomicU32,
+    linked: Option<Linked>,
 }
 
 /// What the queues store about a block.
@@ -115,11 +118,21 @@ impl Shard {
             cached,
             slot: number,
             frequency: AtomicU32::new(0),
+            linked: None,
         };
         self.resident.insert_unique(hash, resident, |resident| {
             slots.get(resident.slot as usize).map_or(0, |s| s.hash)
         });
         debug_assert!(self.small.weight + self.main.weight <= self.capacity);
+    }
+
+    pub(super) fn link(&mut self, key: CacheKey, hash: u64, links: &Links, slot: u32) {
+        if let Some(resident) = self.resident.find_mut(hash, |resident| resident.key == key)
+            && let Cached::Block(block) = &resident.cached
+            && resident.linked.is_none()
+        {
+            resident.linked = links.set(slot, (Arc::clone(block), key.offset));
+        }
     }
 
     pub(super) fn stats(&self) -> CacheStats {
@@ -213,7 +226,10 @@ impl Shard {
         let resident = self
             .resident
             .find_mut(hash, |resident| resident.slot == number)?;
-        Some(resident.frequency.get_mut())
+        let reads = resident.linked.as_ref().map_or(0, Linked::take_reads);
+        let frequency = resident.frequency.get_mut();
+        *frequency = frequency.saturating_add(reads).min(FREQUENCY_MAX);
+        Some(frequency)
     }
 
     fn drop_slot(&mut self, number: u32) {

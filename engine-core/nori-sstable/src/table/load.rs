@@ -10,7 +10,7 @@ use nori_env::sync::Ordering;
 use crate::{
     Damage, Error, Table, TableMeta,
     block::Block,
-    cache::Cached,
+    cache::{Cached, Links},
     error,
     filter::Filter,
     footer::{FOOTER_BYTES, Footer, Refused},
@@ -38,7 +38,7 @@ impl Table {
         fill_cache: bool,
     ) -> Result<Arc<Block>, Error> {
         match partition.pinned.get() {
-            Some(block) => Ok(Arc::clone(block)),
+            Some((block, _)) => Ok(Arc::clone(block)),
             None => self.load_partition(partition, fill_cache),
         }
     }
@@ -50,12 +50,12 @@ impl Table {
             return Ok(block);
         }
         let block = self.parse(handle, self.fetch(handle, BlockKind::Index))?;
-        let weight = block.weight();
+        let weight = block.weight() + Links::weight(block.restart_count());
         if fill_cache && self.cache.try_pin(weight) {
             let mut is_first = false;
             partition.pinned.call_once(|| {
                 is_first = true;
-                Arc::clone(&block)
+                (Arc::clone(&block), Links::new(block.restart_count()))
             });
             match is_first {
                 true => {
@@ -68,6 +68,23 @@ impl Table {
             self.cache.insert(self.cache_key(handle), cached);
         }
         Ok(block)
+    }
+
+    /// The data block under entry `slot` of a partition, and its offset, if a link leads there.
+    #[inline]
+    pub(crate) fn linked_block(
+        &self,
+        partition: &Partition,
+        slot: u32,
+    ) -> Option<(Arc<Block>, u64)> {
+        self.cache.follow(&partition.pinned.get()?.1, slot)
+    }
+
+    /// Links entry `slot` of a pinned partition to its block, if that is cached.
+    pub(crate) fn link(&self, partition: &Partition, slot: u32, handle: BlockHandle) {
+        if let Some((_, links)) = partition.pinned.get() {
+            self.cache.link(self.cache_key(handle), links, slot);
+        }
     }
 
     /// A data block: cached, or else read, verified and cached.

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 
 use spin::Once;
 
-use crate::{Damage, block::Block, handle::BlockHandle};
+use crate::{Damage, block::Block, cache::Links, handle::BlockHandle};
 
 #[derive(Debug)]
 pub(crate) struct TopIndex {
@@ -24,7 +24,7 @@ pub(crate) struct TopIndex {
 pub(crate) struct Partition {
     pub(crate) index: BlockHandle,
     pub(crate) filter: Option<BlockHandle>,
-    pub(crate) pinned: Once<Arc<Block>>,
+    pub(crate) pinned: Once<(Arc<Block>, Links)>,
 }
 
 impl TopIndex {
