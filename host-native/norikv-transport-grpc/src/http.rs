@@ -72,10 +72,14 @@ async fn refuse_operators(request: Request, next: Next) -> Response<Body> {
     }
     let why =
         "this socket serves no operators; ask the address of `operators` in the node's norikv.toml";
-    reply::refused(ErrorKind::Forbidden, why)
+    let refused = reply::refused(ErrorKind::Forbidden, why);
+    match grpc::is_asked(request.headers()) {
+        true => grpc::refusal(refused).await,
+        false => refused,
+    }
 }
 
-/// Checks every request: origin, token and TLS.
+/// Checks every request: origin, token, TLS and rate.
 async fn every<S: Service>(
     State(service): State<Arc<S>>,
     mut request: Request,
