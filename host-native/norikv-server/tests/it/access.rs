@@ -6,23 +6,32 @@ use std::path::Path;
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use rustls::RootCertStore;
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::cluster::{Cluster, Started, start};
 use crate::members::address;
 use crate::{http, norikv, said, wait_for};
 
-const PAGE: &str = include_str!("../../../../docs/security.md");
-
 /// A cluster of one node that `norikv init` made, and the operator's folder.
 pub(crate) struct Closed {
     folder: TempDir,
     pub(crate) http: String,
+    /// Where the operator's commands go.
+    operators: String,
     _node: Started,
 }
 
 impl Closed {
     pub(crate) fn start(host: u8) -> Self {
+        Self::start_with(host, |text| text)
+    }
+
+    /// The same, after `edit` has changed the node's `norikv.toml`.
+    pub(crate) fn start_with(host: u8, edit: impl FnOnce(String) -> String) -> Self {
         let (folder, http) = (tempfile::tempdir().unwrap(), address(host));
         let made = norikv()
             .args(["init", "--groups", "1", "--nodes", &http, "--out"])
@@ -31,14 +40,18 @@ impl Closed {
             .unwrap();
         assert!(made.status.success(), "{}", said(&made));
         let config = folder.path().join("cluster/node-1/norikv.toml");
-        let text = fs::read_to_string(&config).unwrap();
+        let text = edit(fs::read_to_string(&config).unwrap());
         let redis = http.replace(":7000", ":6379");
         fs::write(&config, format!("redis = \"{redis}\"\n{text}")).unwrap();
+        let file: toml::Table = text.parse().unwrap();
+        let operators = file.get("operators").and_then(toml::Value::as_str);
+        let operators = operators.unwrap_or(&http).to_owned();
         let node = start(&config);
         wait_until_ready(&http);
         Self {
             folder,
             http,
+            operators,
             _node: node,
         }
     }
@@ -47,8 +60,28 @@ impl Closed {
         self.folder.path().join("cluster")
     }
 
-    fn run(&self, args: &[&str]) -> Output {
+    /// What a client trusts: the cluster's authority.
+    pub(crate) fn roots(&self) -> RootCertStore {
+        let authority = CertificateDer::from_pem_file(self.operator().join("authority/ca.crt"));
+        let mut roots = RootCertStore::empty();
+        roots.add(authority.unwrap()).unwrap();
+        roots
+    }
+
+    /// The cluster's map, as its operator reads it.
+    pub(crate) fn map(&self) -> Value {
+        let token = fs::read_to_string(self.operator().join("token")).unwrap();
+        let mut curl = Command::new("curl");
+        curl.args(["-s", "-k", "-f", "--oauth2-bearer", token.trim()]);
+        curl.arg(format!("https://{}/admin/map", self.http));
+        wait_for("the map", || {
+            serde_json::from_slice(&curl.output().unwrap().stdout).ok()
+        })
+    }
+
+    pub(crate) fn run(&self, args: &[&str]) -> Output {
         let mut command = norikv();
+        command.args(["--endpoint", &self.operators]);
         command.arg("--data-dir").arg(self.operator()).args(args);
         command.output().unwrap()
     }
@@ -96,7 +129,8 @@ fn status(address: &str, request: &str, token: Option<&str>) -> u16 {
     status_at(&format!("https://{address}"), request, token)
 }
 
-fn status_at(origin: &str, request: &str, token: Option<&str>) -> u16 {
+/// The status of the answer to a request as the manual writes it.
+pub(crate) fn status_at(origin: &str, request: &str, token: Option<&str>) -> u16 {
     let mut parts = request.split('`').filter(|part| !part.trim().is_empty());
     let (method, path) = parts.next().unwrap().split_once(' ').unwrap();
     let mut curl = Command::new("curl");
@@ -115,39 +149,6 @@ fn status_at(origin: &str, request: &str, token: Option<&str>) -> u16 {
         .unwrap()
         .parse()
         .unwrap()
-}
-
-/// The rows of the page's table of sockets that are about `socket`: the request, and one answer per
-/// column.
-pub(crate) fn cells(socket: &str) -> Vec<(&'static str, Vec<&'static str>)> {
-    let rows = PAGE.lines().filter_map(|line| line.strip_prefix("| "));
-    let rows = rows.map(|row| row.split(" | ").collect::<Vec<_>>());
-    let rows = rows.filter(|row| row.len() > 2 && row[0] == socket);
-    rows.map(|row| {
-        let statuses = row[2..].iter().map(|cell| cell.trim_end_matches(" |"));
-        (row[1], statuses.collect())
-    })
-    .collect()
-}
-
-#[test]
-fn every_cell_of_the_manual_is_what_a_node_answers() {
-    let cluster = Closed::start(110);
-    let tokens = cluster.create_all();
-    for (socket, scheme, least) in [("`http`", "https", 10), ("`http` without TLS", "http", 2)] {
-        let (rows, origin) = (cells(socket), format!("{scheme}://{}", cluster.http));
-        assert!(rows.len() > least, "{rows:?}");
-        for (request, expected) in rows {
-            let answered = tokens
-                .iter()
-                .map(|token| status_at(&origin, request, token.as_deref()).to_string());
-            assert_eq!(
-                answered.collect::<Vec<_>>(),
-                expected,
-                "{socket}: {request}"
-            );
-        }
-    }
 }
 
 #[test]

@@ -36,6 +36,7 @@ mod recover;
 mod redis;
 mod sim;
 mod snapshot;
+mod sockets;
 mod status;
 mod stopping;
 mod telemetry;

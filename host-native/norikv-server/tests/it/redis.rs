@@ -5,36 +5,35 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject;
-use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+use rustls::{ClientConfig, ClientConnection, StreamOwned};
 
-use crate::access::{Closed, cells};
+use crate::access::Closed;
 use crate::cluster::Cluster;
+use crate::sockets::cells;
 use crate::{http, wait_for};
 
 /// A connection that sends each request as a line.
-struct Client<S: Read + Write>(BufReader<S>);
+pub(crate) struct Client<S: Read + Write>(BufReader<S>);
 
 impl Client<TcpStream> {
-    fn connect(address: &str) -> Self {
+    pub(crate) fn connect(address: &str) -> Self {
         Self(BufReader::new(connect(address)))
     }
 }
 
 impl<S: Read + Write> Client<S> {
-    fn send(&mut self, request: &[u8]) {
+    pub(crate) fn send(&mut self, request: &[u8]) {
         self.0.get_mut().write_all(request).unwrap();
         self.0.get_mut().flush().unwrap();
     }
 
-    fn ask(&mut self, request: &str) -> String {
+    pub(crate) fn ask(&mut self, request: &str) -> String {
         self.send(format!("{request}\r\n").as_bytes());
         self.next()
     }
 
     /// The next answer, in one line.
-    fn next(&mut self) -> String {
+    pub(crate) fn next(&mut self) -> String {
         let mut line = String::new();
         self.0.read_line(&mut line).unwrap();
         let line = line.trim_end().to_owned();
@@ -174,14 +173,12 @@ fn what_is_no_request_is_refused_and_the_node_serves_on() {
 }
 
 /// Over TLS, as a client that trusts the cluster's authority.
-fn secured(cluster: &Closed, address: &str) -> Client<StreamOwned<ClientConnection, TcpStream>> {
-    let authority = cluster.operator().join("authority/ca.crt");
-    let mut roots = RootCertStore::empty();
-    roots
-        .add(CertificateDer::from_pem_file(authority).unwrap())
-        .unwrap();
+pub(crate) fn secured(
+    cluster: &Closed,
+    address: &str,
+) -> Client<StreamOwned<ClientConnection, TcpStream>> {
     let config = ClientConfig::builder()
-        .with_root_certificates(roots)
+        .with_root_certificates(cluster.roots())
         .with_no_client_auth();
     let host = address.rsplit_once(':').unwrap().0.to_owned();
     let connection = ClientConnection::new(Arc::new(config), host.try_into().unwrap()).unwrap();

@@ -1,0 +1,106 @@
+//! The tables of `docs/security.md`, cell by cell. `redis.rs` has the rows of its socket.
+
+mod grpc;
+mod peers;
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::access::{Closed, status_at};
+use crate::members::address;
+
+const PAGE: &str = include_str!("../../../../docs/security.md");
+
+const BOTH: &str = "`http`, `operators`";
+const PLAIN: &str = "either without TLS";
+const BESIDE: &str = "`http` beside `operators`";
+
+/// A request, and one answer per column.
+type Row = (&'static str, Vec<&'static str>);
+
+/// The cells of each row of the tables for the protocols.
+fn rows() -> impl Iterator<Item = Vec<&'static str>> {
+    let (_, tables) = PAGE.split_once("\n### HTTP").unwrap();
+    let (tables, _) = tables.split_once("\n## ").unwrap();
+    let rows = tables.lines().filter_map(|line| line.strip_prefix("| "));
+    let rows = rows.map(|row| row.split_terminator('|').map(str::trim).collect::<Vec<_>>());
+    rows.filter(|row| row[0] != "socket")
+}
+
+/// The rows that are about `socket`. There is at least one.
+pub(crate) fn cells(socket: &str) -> Vec<Row> {
+    let rows = rows().filter(|row| row[0] == socket);
+    let rows: Vec<Row> = rows.map(|row| (row[1], row[2..].to_vec())).collect();
+    assert!(!rows.is_empty(), "no row is about {socket}");
+    rows
+}
+
+/// Sends each request to `origin` with each token, and compares the answers.
+fn expect(cluster: &Closed, origin: &str, tokens: &[Option<String>], rows: Vec<Row>) {
+    for (request, expected) in rows {
+        let answered = tokens.iter().map(|token| match request.contains(' ') {
+            true => status_at(origin, request, token.as_deref()).to_string(),
+            false => grpc::status_at(cluster, origin, request.trim_matches('`'), token.as_deref()),
+        });
+        let answered: Vec<_> = answered.collect();
+        assert_eq!(answered, expected, "{origin}: {request}");
+    }
+}
+
+#[test]
+fn the_http_socket_answers_as_the_manual_says() {
+    let cluster = Closed::start(110);
+    let (tokens, http) = (cluster.create_all(), &cluster.http);
+    expect(&cluster, &format!("https://{http}"), &tokens, cells(BOTH));
+    expect(&cluster, &format!("http://{http}"), &tokens, cells(PLAIN));
+}
+
+#[test]
+fn a_node_with_a_socket_for_operators_answers_on_both_as_the_manual_says() {
+    let operators = address(120).replace(":7000", ":9001");
+    let cluster = Closed::start_with(120, |text| format!("operators = \"{operators}\"\n{text}"));
+    let tokens = cluster.create_all();
+    let expect = |origin: String, rows| expect(&cluster, &origin, &tokens, rows);
+    expect(format!("https://{operators}"), cells(BOTH));
+    expect(format!("http://{operators}"), cells(PLAIN));
+
+    let (mut rows, refused) = (cells(BOTH), cells(BESIDE));
+    rows.retain(|(request, _)| refused.iter().all(|(other, _)| other != request));
+    rows.extend(refused);
+    expect(format!("https://{}", cluster.http), rows);
+    expect(format!("http://{}", cluster.http), cells(PLAIN));
+}
+
+#[test]
+fn the_tables_have_every_route_and_call_and_only_sockets_that_are_tested() {
+    let sockets: BTreeSet<_> = rows().map(|row| row[0]).collect();
+    let others = ["`redis`", "`redis` without TLS", "`quic`"];
+    assert_eq!(
+        sockets,
+        [BOTH, PLAIN, BESIDE].into_iter().chain(others).collect()
+    );
+
+    let listed = cells(BOTH).into_iter();
+    let listed = listed.map(|(request, _)| request.split(['`', '?']).nth(1).unwrap());
+    let listed: Vec<_> = listed.collect();
+    let document = include_str!("../../../norikv-transport-grpc/src/openapi.json");
+    let document: Value = serde_json::from_str(document).unwrap();
+    for (path, item) in document["paths"].as_object().unwrap() {
+        let path = path.replace("{key}", "cart:1").replace("{group}", "0");
+        for method in ["get", "put", "post", "delete"] {
+            let request = format!("{} {path}", method.to_uppercase());
+            let is_listed = listed.contains(&request.as_str());
+            assert_eq!(is_listed, item.get(method).is_some(), "{request}");
+        }
+    }
+    let schema = [
+        include_str!("../../../norikv-transport-grpc/proto/norikv/v1/kv.proto"),
+        include_str!("../../../norikv-transport-grpc/proto/norikv/v1/cluster.proto"),
+    ];
+    let lines = schema.iter().flat_map(|file| file.lines());
+    let calls = lines.filter_map(|line| line.trim().strip_prefix("rpc ")?.split('(').next());
+    let own = listed.iter().filter(|call| call.starts_with("norikv.v1."));
+    let own = own.filter_map(|call| call.rsplit('/').next());
+    assert_eq!(own.collect::<BTreeSet<_>>(), calls.collect());
+}

@@ -1,0 +1,141 @@
+//! Who gets what on the `quic` socket.
+
+use std::fs;
+use std::sync::Arc;
+
+use norikv_transport_quic::{Authority, Credentials, Hello, Lane};
+use norikv_types::NodeId;
+use quinn::crypto::rustls::QuicClientConfig;
+use quinn::{ConnectionError, Endpoint};
+use rustls::ClientConfig;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+
+use super::cells;
+use crate::access::Closed;
+use crate::cluster::start;
+use crate::members::address;
+use crate::{said, wait_for};
+
+/// A cluster of node 1, which has invited nodes 2 and 3, and removed node 2.
+struct Called {
+    cluster: Closed,
+    id: u64,
+    authority: Authority,
+}
+
+impl Called {
+    fn start() -> Self {
+        let cluster = Closed::start(121);
+        for args in [&["invite"][..], &["invite"], &["remove", "2"]] {
+            let done = cluster.run(&[&["cluster"], args].concat());
+            assert!(done.status.success(), "{}", said(&done));
+        }
+        let file = fs::read_to_string(cluster.operator().join("node-1/norikv.toml"));
+        let file: toml::Table = file.unwrap().parse().unwrap();
+        Self {
+            id: u64::from_str_radix(file["cluster"].as_str().unwrap(), 16).unwrap(),
+            authority: Authority::load(&cluster.operator().join("authority")).unwrap(),
+            cluster,
+        }
+    }
+
+    fn credentials(&self, node: u64) -> Credentials {
+        self.authority.issue(NodeId(node), &[]).unwrap()
+    }
+
+    /// Dials node 1 and says hello. Returns what the caller gets, and what it is told.
+    fn dial(&self, own: Option<Credentials>, cluster: u64, node: u64) -> (&'static str, String) {
+        let tls = ClientConfig::builder().with_root_certificates(self.cluster.roots());
+        let mut tls = match own.map(|own| own.texts().unwrap()) {
+            Some(own) => {
+                let certificate = CertificateDer::from_pem_slice(own.certificate.as_bytes());
+                let key = PrivateKeyDer::from_pem_slice(own.key.as_bytes());
+                let tls = tls.with_client_auth_cert(vec![certificate.unwrap()], key.unwrap());
+                tls.unwrap()
+            }
+            None => tls.with_no_client_auth(),
+        };
+        tls.alpn_protocols = vec![b"norikv-peer".to_vec()];
+        let config = quinn::ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).unwrap()));
+        let hello = Hello {
+            cluster,
+            node: NodeId(node),
+            boot: 1,
+            lane: Lane::Control,
+        };
+        let hello = hello.encode();
+        let length = u32::try_from(hello.len()).unwrap().to_le_bytes();
+        let answered = async {
+            let endpoint = Endpoint::client("127.0.0.1:0".parse().unwrap()).unwrap();
+            let to = self.cluster.http.parse().unwrap();
+            let connection = endpoint.connect_with(config, to, "node-1.norikv");
+            let connection = connection.unwrap().await?;
+            let mut stream = connection.open_uni().await?;
+            let _closed_already = stream.write_all(&[&length[..], &hello].concat()).await;
+            connection.accept_uni().await
+        };
+        match tokio::runtime::Runtime::new().unwrap().block_on(answered) {
+            Ok(_hello) => ("a connection", String::new()),
+            Err(ConnectionError::ConnectionClosed(why)) => ("no handshake", why.to_string()),
+            Err(ConnectionError::ApplicationClosed(why)) => ("no connection", why.to_string()),
+            Err(other) => ("another error", other.to_string()),
+        }
+    }
+
+    /// Runs a real node until it is a member or has logged `words`. Returns what it gets, and its log.
+    fn join(&self, node: u64, groups: u32, words: &str) -> (&'static str, String) {
+        let folder = tempfile::tempdir().unwrap();
+        self.credentials(node)
+            .save(&folder.path().join("tls"))
+            .unwrap();
+        let (own, first, id) = (address(122), &self.cluster.http, self.id);
+        let config = folder.path().join("norikv.toml");
+        let text = format!(
+            "cluster = \"{id:016x}\"\nnode = {node}\nhttp = \"{own}\"\nquic = \"{own}\"\n\
+             groups = {groups}\nfounders = [1]\n[[peers]]\nnode = 1\nquic = \"{first}\"\n"
+        );
+        fs::write(&config, text).unwrap();
+        let _node = start(&config);
+        wait_for(&format!("node {node} to join, or to log {words:?}"), || {
+            let log = fs::read_to_string(folder.path().join("log/norikv.log")).ok()?;
+            match self.is_active(node) {
+                true => Some(("membership", log)),
+                false => {
+                    (!words.is_empty() && log.contains(words)).then_some(("no membership", log))
+                }
+            }
+        })
+    }
+
+    fn is_active(&self, node: u64) -> bool {
+        let map = self.cluster.map();
+        let mut members = map["members"].as_array().unwrap().iter();
+        members.any(|member| member["node"] == node && member["role"] == "active")
+    }
+}
+
+#[test]
+fn the_quic_socket_answers_as_the_manual_says() {
+    let called = Called::start();
+    let (id, own) = (called.id, |node| Some(called.credentials(node)));
+    for (caller, expected) in cells("`quic`") {
+        let words = expected[1].trim_matches('`');
+        let (gets, told) = match caller {
+            "has no certificate" => called.dial(None, id, 3),
+            "has a certificate of another authority" => {
+                let foreign = Authority::create(id).unwrap().issue(NodeId(3), &[]);
+                called.dial(Some(foreign.unwrap()), id, 3)
+            }
+            "names another node than its certificate" => called.dial(own(2), id, 3),
+            "names another cluster" => called.dial(own(3), !id, 3),
+            "was never invited" => called.dial(own(9), id, 9),
+            "was removed" => called.join(2, 1, words),
+            "has other founding settings" => called.join(3, 2, words),
+            "was invited" => called.join(3, 1, words),
+            other => panic!("there is no test of a caller that {other}"),
+        };
+        assert_eq!(gets, expected[0], "{caller}: {told}");
+        assert!(told.contains(words), "{caller}: {told}");
+    }
+}
