@@ -130,6 +130,9 @@ pub(crate) struct Tuning {
     /// How long a node is gone before its replicas are replaced on other nodes, in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) replace_after_ms: Option<u64>,
+    /// Requests that one client may make to this node in a second; 0 for no limit, the default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) client_requests_per_second: Option<u32>,
 }
 
 /// The name of a node's configuration file.

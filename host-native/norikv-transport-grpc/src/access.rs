@@ -5,8 +5,9 @@
 //! calls, so it ends soon after its token is revoked.
 
 use std::convert::Infallible;
+use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use axum::extract::{FromRequestParts, Request};
 use axum::http::header::AUTHORIZATION;
@@ -18,8 +19,8 @@ use norikv_node::{Answer, Call, Failure, KnownAccess, NodeStatus};
 use norikv_placement::{Access, AccessMode, Scope, Token};
 use norikv_types::{ErrorKind, NodeId, WallMs};
 
-use crate::connections::Readable;
-use crate::{Service, reply};
+use crate::connections::{Account, Readable};
+use crate::{RateLimit, Service, Visitor, reply};
 
 /// The client that sent a request, as its headers identify it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -201,19 +202,50 @@ pub(crate) fn is_open(path: &str) -> bool {
 pub struct Guarded<S> {
     service: Arc<S>,
     caller: Caller,
+    /// Where the client connects from. Only the rate limit needs it.
+    address: Option<IpAddr>,
 }
 
 impl<S: Service> Guarded<S> {
     /// `service` for `caller`.
     #[must_use]
     pub const fn new(service: Arc<S>, caller: Caller) -> Self {
-        Self { service, caller }
+        Self {
+            service,
+            caller,
+            address: None,
+        }
+    }
+
+    /// The same, for a client on the connection of `visitor`.
+    #[must_use]
+    pub fn visited_by(self, visitor: Option<&Arc<Visitor>>) -> Self {
+        let address = visitor.map(|visitor| visitor.address());
+        Self { address, ..self }
     }
 
     /// `service` for the client whose request has these `extensions`.
     pub(crate) fn for_request(service: Arc<S>, extensions: &Extensions) -> Self {
         let caller = extensions.get::<Caller>().cloned();
-        Self::new(service, caller.unwrap_or_default())
+        let visitor = service.rate_limit().and_then(|_| extensions.get());
+        Self::new(service, caller.unwrap_or_default()).visited_by(visitor)
+    }
+
+    /// Counts one request against the node's rate limit, if it has one. A request may make several calls.
+    ///
+    /// # Errors
+    /// `overloaded` when the client is over the limit, and those of [`Caller::token`].
+    pub fn count_request(&self) -> Result<(), Failure> {
+        let Some(limit) = self.service.rate_limit() else {
+            return Ok(());
+        };
+        // Only a verified token counts: a client could make up a new one for each request.
+        let access = self.service.access();
+        let account = match self.caller.token(&access, reply::now())? {
+            Some(token) => Account::Token(token.id),
+            None => self.address.map_or(Account::Others, Account::Address),
+        };
+        limit.count(account, Instant::now())
     }
 
     /// Whether the client may still see the node's view of the cluster, which is not read by a call.
@@ -239,6 +271,10 @@ impl<S: Service> Service for Guarded<S> {
 
     fn access(&self) -> Arc<KnownAccess> {
         self.service.access()
+    }
+
+    fn rate_limit(&self) -> Option<&RateLimit> {
+        self.service.rate_limit()
     }
 
     fn founders(&self) -> &[NodeId] {

@@ -105,6 +105,11 @@ async fn every<S: Service>(
         }
     }
     request.extensions_mut().insert(caller);
+    let is_counted = service.rate_limit().is_some() && !is_open && refused.is_none();
+    let known = known.and_then(|()| match is_counted {
+        true => Guarded::for_request(service, request.extensions()).count_request(),
+        false => Ok(()),
+    });
     let mut response = match (refused, known) {
         (Some(refused), _) => *refused,
         (None, Err(failure)) => reply::of_result(Err(failure)),

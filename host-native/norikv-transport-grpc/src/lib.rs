@@ -22,7 +22,7 @@ mod watch;
 
 pub use access::{Caller, Guarded, takes_readable};
 pub use connections::{
-    Certificate, Client, ConnectionLimits, Connections, Duplex, Protocol, Visitor, serve,
+    Certificate, Client, ConnectionLimits, Connections, Duplex, Protocol, RateLimit, Visitor, serve,
 };
 pub use http::{for_clients_alone, router};
 pub use service::Service;

@@ -8,6 +8,8 @@ use norikv_node::{Answer, Call, Failure, KnownAccess, NodeStatus};
 use norikv_placement::Access;
 use norikv_types::NodeId;
 
+use crate::RateLimit;
+
 /// A node that carries out calls.
 pub trait Service: Send + Sync + 'static {
     /// Carries out `call` within `patience`.
@@ -26,6 +28,11 @@ pub trait Service: Send + Sync + 'static {
     /// The access rules that the node knows. By default, every client may do everything.
     fn access(&self) -> Arc<KnownAccess> {
         Arc::new(KnownAccess::Map(Access::default()))
+    }
+
+    /// The limit on the requests of each client; none by default.
+    fn rate_limit(&self) -> Option<&RateLimit> {
+        None
     }
 
     /// The nodes that the cluster was created with; empty by default.

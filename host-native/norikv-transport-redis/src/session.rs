@@ -64,8 +64,11 @@ impl<S: Service> Session<S> {
 
     /// The same session, with the limit on unauthorised clients that `visitor` enforces.
     pub(crate) fn visited_by(self, visitor: Arc<Visitor>) -> Self {
-        let visitor = Some(visitor);
-        Self { visitor, ..self }
+        Self {
+            node: self.node.visited_by(Some(&visitor)),
+            visitor: Some(visitor),
+            ..self
+        }
     }
 
     pub(crate) fn encode(&self, reply: &Reply, out: &mut Vec<u8>) {
@@ -90,7 +93,7 @@ impl<S: Service> Session<S> {
                 Ok(command) if self.queue.is_some() => self.enqueue(command).await,
                 Ok(Command::Data(first)) => {
                     let together = gather(first, &mut commands);
-                    let runs = together.iter().map(|data| run(&self.node, data));
+                    let runs = together.iter().map(|data| self.run_counted(data));
                     for reply in join_all(runs).await {
                         self.encode(&reply, out);
                     }
@@ -104,6 +107,14 @@ impl<S: Service> Session<S> {
             }
         }
         false
+    }
+
+    /// Runs a command on keys, unless the client is over the rate limit.
+    async fn run_counted(&self, data: &Data) -> Reply {
+        match self.node.count_request() {
+            Ok(()) => run(&self.node, data).await,
+            Err(failure) => failure.into(),
+        }
     }
 
     /// Returns `command`, unless the client must first use TLS or authenticate.
@@ -169,7 +180,12 @@ impl<S: Service> Session<S> {
                     let why = "EXECABORT Transaction discarded because of previous errors.";
                     return Reply::Error(why.to_owned());
                 }
-                execute(&self.node, &watched, &queue.commands).await
+                // A transaction counts once, at its end. If `MULTI` were refused, the commands that are
+                // pipelined behind it would run one by one.
+                match self.node.count_request() {
+                    Ok(()) => execute(&self.node, &watched, &queue.commands).await,
+                    Err(failure) => failure.into(),
+                }
             }
             Command::Discard => {
                 self.queue = None;
@@ -190,8 +206,13 @@ impl<S: Service> Session<S> {
 
     /// Runs a command that is not queued for a transaction.
     async fn carry_out(&mut self, command: Command) -> Result<Reply, Reply> {
+        if let Command::Scan(_) | Command::Keys(_) | Command::CountKeys | Command::Watch(_) =
+            command
+        {
+            self.node.count_request()?;
+        }
         Ok(match command {
-            Command::Data(data) => run(&self.node, &data).await,
+            Command::Data(data) => self.run_counted(&data).await,
             Command::Scan(page) => scan::page(&self.node, self.groups, &page).await?,
             Command::Keys(pattern) => scan::keys(&self.node, self.groups, &pattern).await?,
             Command::CountKeys => scan::count(&self.node, self.groups).await?,
@@ -222,8 +243,10 @@ impl<S: Service> Session<S> {
             Command::Reset => {
                 let service = Arc::clone(&self.service);
                 let fresh = Self::new(service, self.groups, self.is_readable, self.id);
-                let visitor = self.visitor.take();
-                *self = Self { visitor, ..fresh };
+                *self = match self.visitor.take() {
+                    Some(visitor) => fresh.visited_by(visitor),
+                    None => fresh,
+                };
                 Reply::Simple("RESET")
             }
             Command::Quit => Reply::OK,
@@ -251,6 +274,7 @@ impl<S: Service> Session<S> {
         let token = token.and_then(|token| BearerToken::parse(token).ok());
         let caller = token.map_or(Caller::Unreadable, Caller::Bearer);
         let node = Guarded::new(Arc::clone(&self.service), caller);
+        let node = node.visited_by(self.visitor.as_ref());
         match self.check(&node).await.map_err(Reply::from) {
             Ok(()) => {
                 self.node = node;

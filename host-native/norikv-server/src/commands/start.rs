@@ -8,6 +8,7 @@ mod service_manager;
 mod tuning;
 
 use std::net::SocketAddr;
+use std::num::NonZeroU32;
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -20,7 +21,9 @@ use norikv_api::NodeAddress;
 use norikv_node::{Answer, Call, Failure, InitialCluster, KnownAccess, NodeConfig, NodeStatus};
 use norikv_placement::NodeEntry;
 use norikv_runtime::{Runtime, RuntimeConfig, RuntimeHandle, StorageOptions};
-use norikv_transport_grpc::{ConnectionLimits, Connections, Service, for_clients_alone, router};
+use norikv_transport_grpc::{
+    ConnectionLimits, Connections, RateLimit, Service, for_clients_alone, router,
+};
 use norikv_transport_quic::{Credentials, Limits};
 use norikv_transport_redis::Redis;
 use norikv_types::NodeId;
@@ -132,11 +135,13 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         async move { drop(stopping.wait_for(|stop| *stop).await) }
     };
     let stops = Arc::new(AtomicBool::new(false));
+    let rate = file.tuning.client_requests_per_second;
     let service = Node {
         handle: handle.clone(),
         stops: Arc::clone(&stops),
         founders: file.founders(),
         names: file.names(),
+        rate_limit: rate.and_then(NonZeroU32::new).map(RateLimit::new),
         telemetry: telemetry.clone(),
     };
     let service = Arc::new(service);
@@ -272,6 +277,7 @@ struct Node {
     stops: Arc<AtomicBool>,
     founders: Vec<NodeId>,
     names: Vec<String>,
+    rate_limit: Option<RateLimit>,
     telemetry: Option<Arc<Telemetry>>,
 }
 
@@ -296,6 +302,10 @@ impl Service for Node {
 
     fn access(&self) -> Arc<KnownAccess> {
         self.handle.access()
+    }
+
+    fn rate_limit(&self) -> Option<&RateLimit> {
+        self.rate_limit.as_ref()
     }
 
     fn founders(&self) -> &[NodeId] {

@@ -36,7 +36,7 @@ fn channel() -> Channel {
     client.http2_only(true).build_http()
 }
 
-fn kv(node: &Node) -> KvClient<Channel> {
+pub(crate) fn kv(node: &Node) -> KvClient<Channel> {
     KvClient::with_origin(channel(), origin(node))
 }
 

@@ -32,6 +32,7 @@ mod moves;
 mod open_files;
 mod operations;
 mod operators;
+mod rate;
 mod recover;
 mod redis;
 mod sim;

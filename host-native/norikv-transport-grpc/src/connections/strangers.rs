@@ -50,6 +50,11 @@ impl Strangers {
 }
 
 impl Visitor {
+    /// The client's IPv4 address, or its IPv6 network.
+    pub(crate) const fn address(&self) -> IpAddr {
+        self.address
+    }
+
     /// Waits for a place. The client keeps it until it is [`welcome`](Self::welcome).
     pub(super) async fn enter(&self) {
         let place = self.strangers.place(self.address).await;

@@ -1,8 +1,8 @@
 //! Many requests on one stream.
 //!
 //! **Invariant: the requests in progress on one stream are bounded in number and in bytes.** The next
-//! request is read once there is room for it, so a client that sends too fast is slowed down, not
-//! refused.
+//! request is read once there is room for it, so a client that sends too fast is slowed down. Only
+//! the node's rate limit refuses a request for that.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -101,6 +101,9 @@ async fn ask<S: Service, A: Ask>(
     patience: Duration,
     answer: impl FnOnce(A::Response) -> Answer,
 ) -> Answer {
+    if let Err(failure) = node.count_request() {
+        return Answer::Error(Error::from(&failure));
+    }
     match requests::ask(node, request, patience).await {
         Ok(response) => answer(response),
         Err(failure) => Answer::Error(Error::from(&failure)),

@@ -1,0 +1,120 @@
+//! Limits the requests that one client makes in a second.
+//!
+//! **Invariant: in `t` seconds a client gets at most `(t + 1) × per_second` requests through.** A refused
+//! request does not count. This is the generic cell rate algorithm: the state of a client is the time at
+//! which its allowance is whole again. A client whose time has passed needs no entry.
+
+use std::collections::HashMap;
+use std::fmt;
+use std::net::IpAddr;
+use std::num::NonZeroU32;
+use std::time::{Duration, Instant};
+
+use norikv_node::Failure;
+use norikv_placement::TokenId;
+use norikv_types::ErrorKind;
+use parking_lot::Mutex;
+
+use super::refusal::Rarely;
+
+/// A limit on the requests of each client, shared by all sockets of a node.
+#[derive(Debug)]
+pub struct RateLimit {
+    per_second: NonZeroU32,
+    state: Mutex<State>,
+}
+
+/// Whose allowance a request uses.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Account {
+    /// A token that the cluster knows. The cluster's map bounds their number.
+    Token(TokenId),
+    /// A client without such a token.
+    Address(IpAddr),
+    /// All clients whose address is unknown or has no room in the table.
+    Others,
+}
+
+#[derive(Debug)]
+struct State {
+    /// When the allowance of each account is whole again.
+    whole_at: HashMap<Account, Instant>,
+    /// When accounts with a whole allowance were last removed.
+    swept_at: Instant,
+    log: Rarely,
+}
+
+impl RateLimit {
+    /// Allows each client `per_second` requests a second, and as many at once.
+    #[must_use]
+    pub fn new(per_second: NonZeroU32) -> Self {
+        let state = State {
+            whole_at: HashMap::new(),
+            swept_at: Instant::now(),
+            log: Rarely::default(),
+        };
+        Self {
+            per_second,
+            state: Mutex::new(state),
+        }
+    }
+
+    /// Counts one request that arrives at `now`.
+    ///
+    /// # Errors
+    /// `overloaded` when the allowance is used up. There is room again within a second.
+    pub(crate) fn count(&self, account: Account, now: Instant) -> Result<(), Failure> {
+        let per_second = self.per_second.get();
+        let mut state = self.state.lock();
+        let account = state.with_room(account, now);
+        let whole_at = state.whole_at.entry(account).or_insert(now);
+        let next = now.max(*whole_at) + SECOND / per_second;
+        if next <= now + SECOND {
+            *whole_at = next;
+            return Ok(());
+        }
+        let why = format!(
+            "{account} is over this node's limit of {per_second} requests a second \
+             (`client_requests_per_second` in its norikv.toml)"
+        );
+        state.log.say(|times| tracing::warn!(times, "{why}"));
+        Err(Failure::refused(ErrorKind::Overloaded, why))
+    }
+}
+
+impl State {
+    /// Returns `account`, or [`Account::Others`] for a new address while the table is full.
+    fn with_room(&mut self, account: Account, now: Instant) -> Account {
+        let is_address = matches!(account, Account::Address(_));
+        if !is_address || self.whole_at.len() < ACCOUNTS_MAX {
+            return account;
+        }
+        // A sweep reads the whole table, so a flood of addresses causes only one a second.
+        if now >= self.swept_at + SECOND {
+            self.whole_at.retain(|_, whole_at| *whole_at > now);
+            self.swept_at = now;
+        }
+        match self.whole_at.len() < ACCOUNTS_MAX || self.whole_at.contains_key(&account) {
+            true => account,
+            false => Account::Others,
+        }
+    }
+}
+
+impl fmt::Display for Account {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Token(id) => write!(f, "the token {id}"),
+            Self::Address(IpAddr::V4(address)) => write!(f, "the address {address}"),
+            Self::Address(IpAddr::V6(network)) => write!(f, "the network {network}/64"),
+            Self::Others => f.write_str("the sum of the clients that are not counted one by one"),
+        }
+    }
+}
+
+const SECOND: Duration = Duration::from_secs(1);
+/// Size of the table from which new addresses share one account.
+const ACCOUNTS_MAX: usize = 16_384;
+
+#[cfg(test)]
+mod tests;
