@@ -59,7 +59,11 @@ pub struct CreateTokenBody {
     #[serde(with = "hash")]
     pub sha256: [u8; 32],
     /// Minutes until it expires; absent: it is valid until it is revoked.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::whole::some_number"
+    )]
     pub minutes: Option<u32>,
 }
 

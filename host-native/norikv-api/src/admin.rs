@@ -5,15 +5,17 @@ use norikv_node::{Admin, Replicas};
 use norikv_types::{GroupId, LogIndex, NodeId, Term, Version};
 use serde::{Deserialize, Serialize};
 
-use crate::VersionBody;
+use crate::{VersionBody, whole};
 
 /// `POST /admin/groups/{group}/replicas`: `{"add":[4],"remove":[1]}`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ChangeReplicasBody {
     /// Nodes that shall hold a voting replica.
+    #[serde(deserialize_with = "whole::numbers")]
     pub add: Vec<u64>,
     /// Nodes that shall hold no replica.
+    #[serde(deserialize_with = "whole::numbers")]
     pub remove: Vec<u64>,
 }
 
@@ -22,6 +24,7 @@ pub struct ChangeReplicasBody {
 #[serde(deny_unknown_fields)]
 pub struct TransferBody {
     /// The node that shall lead the group.
+    #[serde(deserialize_with = "whole::number")]
     pub node: u64,
 }
 
@@ -31,8 +34,10 @@ pub struct TransferBody {
 #[serde(deny_unknown_fields, default)]
 pub struct RecoverBody {
     /// Nodes that never come back.
+    #[serde(deserialize_with = "whole::numbers")]
     pub gone: Vec<u64>,
     /// The highest term of the group's replicas on other nodes.
+    #[serde(deserialize_with = "whole::number")]
     pub term: u64,
     /// The newest entry that any of those replicas knows to be committed.
     pub committed: VersionBody,

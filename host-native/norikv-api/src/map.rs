@@ -5,7 +5,7 @@ use norikv_placement::{AccessMode, ClusterMap, MapChange, NodeEntry, NodeRole, T
 use norikv_types::{GroupId, NodeId, WallMs};
 use serde::{Deserialize, Serialize};
 
-use crate::{AccessBody, CreateTokenBody, ReplicaBody, access};
+use crate::{AccessBody, CreateTokenBody, ReplicaBody, access, whole};
 
 /// `GET /admin/map`, and the answer to every change of it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,19 +89,19 @@ pub enum MapChangeBody {
     /// last member.
     Invite(InviteBody),
     /// Moves all replicas off a member.
-    Drain(u64),
+    Drain(#[serde(deserialize_with = "whole::number")] u64),
     /// Lets a draining or leaving member hold its share of the replicas again.
-    Restore(u64),
+    Restore(#[serde(deserialize_with = "whole::number")] u64),
     /// Moves all replicas off a member, then removes it from the cluster.
-    Remove(u64),
+    Remove(#[serde(deserialize_with = "whole::number")] u64),
     /// How many replicas each group should have.
-    Replication(u32),
+    Replication(#[serde(deserialize_with = "whole::number")] u32),
     /// Pauses or resumes automatic moves of replicas.
     Pause(bool),
     /// `{"rebalance":{}}`: lets the planner move groups again that an operator has placed.
     Rebalance {},
     /// Removes a node that is lost for good. If it comes back, it is refused.
-    GiveUp(u64),
+    GiveUp(#[serde(deserialize_with = "whole::number")] u64),
     /// Adds a token.
     CreateToken(CreateTokenBody),
     /// `{"revoke_token":"1f3a9c02"}`: removes a token.
@@ -115,6 +115,7 @@ pub enum MapChangeBody {
 #[serde(deny_unknown_fields)]
 pub struct InviteBody {
     /// How long it is valid.
+    #[serde(deserialize_with = "whole::number")]
     pub minutes: u32,
 }
 

@@ -6,17 +6,38 @@ use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer};
 
 /// A non-negative whole number, with or without a decimal point.
-pub(crate) fn number<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
-    Whole::deserialize(from).map(|Whole(number)| number)
+pub(crate) fn number<'de, D, N>(from: D) -> Result<N, D::Error>
+where
+    D: Deserializer<'de>,
+    N: TryFrom<u64>,
+{
+    Whole::deserialize(from)?.narrow()
 }
 
 /// Like [`number`], for an optional field.
-pub(crate) fn some_number<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u64>, D::Error> {
+pub(crate) fn some_number<'de, D, N>(from: D) -> Result<Option<N>, D::Error>
+where
+    D: Deserializer<'de>,
+    N: TryFrom<u64>,
+{
     let number = Option::<Whole>::deserialize(from)?;
-    Ok(number.map(|Whole(number)| number))
+    number.map(Whole::narrow).transpose()
+}
+
+/// Like [`number`], for a list.
+pub(crate) fn numbers<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<u64>, D::Error> {
+    let numbers = Vec::<Whole>::deserialize(from)?;
+    Ok(numbers.into_iter().map(|Whole(number)| number).collect())
 }
 
 struct Whole(u64);
+
+impl Whole {
+    fn narrow<N: TryFrom<u64>, E: Error>(self) -> Result<N, E> {
+        let Self(number) = self;
+        N::try_from(number).map_err(|_large| E::custom(format_args!("{number} is too large")))
+    }
+}
 
 impl<'de> Deserialize<'de> for Whole {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
@@ -52,3 +73,6 @@ impl Visitor<'_> for WholeVisitor {
 
 /// 2⁵³: above it, a float may be a rounded whole number.
 const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
+
+#[cfg(test)]
+mod tests;
