@@ -2,7 +2,7 @@ use std::fmt::Debug;
 
 use serde::de::DeserializeOwned;
 
-use crate::{ChangeReplicasBody, MapChangeBody, RecoverBody, TransferBody};
+use crate::{ChangeReplicasBody, MapChangeBody, RecoverBody, TransferBody, VersionBody};
 
 /// Checks that `N` in `body` may be written as 3 or 3.0, but not as 3.5.
 fn takes_whole<B: DeserializeOwned + PartialEq + Debug>(body: &str) {
@@ -32,4 +32,16 @@ fn a_number_that_does_not_fit_its_field_is_refused() {
     let refused = serde_json::from_str::<MapChangeBody>(r#"{"replication":4294967299}"#);
     let why = refused.unwrap_err().to_string();
     assert!(why.contains("4294967299 is too large"), "{why}");
+}
+
+#[test]
+fn a_large_number_with_a_decimal_point_keeps_its_value() {
+    for index in [4_033_726_146_295_865]
+        .into_iter()
+        .chain((1 << 53) - 100..1 << 53)
+    {
+        let text = format!(r#"{{"term":1,"index":{index}.0}}"#);
+        let version: VersionBody = serde_json::from_str(&text).unwrap();
+        assert_eq!(version.index, index);
+    }
 }
