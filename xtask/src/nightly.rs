@@ -1,5 +1,5 @@
 //! Tests that take too long to run for every change, or need a nightly compiler: Miri, loom,
-//! cargo-fuzz, many seeds, rolling upgrades and clusters whose members come and go.
+//! cargo-fuzz, schemathesis, many seeds, rolling upgrades and clusters whose members come and go.
 //!
 //! **Invariant: a run fails unless every step has passed.** It reports how long each step took.
 
@@ -80,6 +80,7 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<()> {
     steps.add("membership: figures of 10,000 members", || figures(shell));
     let name = format!("storage models: {} cases", options.cases);
     steps.add(name, || models(shell, options.cases));
+    steps.add("schemathesis: the HTTP routes", || schemathesis(shell));
     steps.add("the component ended anywhere", || ended_anywhere(shell));
     if let Some(part) = &options.only {
         steps.keep(part);
@@ -201,6 +202,14 @@ fn models(shell: &Shell, cases: u64) -> Result<()> {
     .run()?)
 }
 
+/// Requests that are generated from the OpenAPI document, against real clusters.
+fn schemathesis(shell: &Shell) -> Result<()> {
+    cmd!(shell, "cargo build --profile ci -p norikv-server").run()?;
+    let target = tools::target_dir(shell);
+    let (norikv, venv) = (target.join("ci/norikv"), target.join("schemathesis"));
+    Ok(cmd!(shell, "bash {SCHEMATHESIS} {norikv} {venv}").run()?)
+}
+
 /// The component's crash tests, at every point. The tests for a change cover only some of them.
 fn ended_anywhere(shell: &Shell) -> Result<()> {
     component::build(shell)?;
@@ -243,6 +252,8 @@ fn seed_of_now() -> u64 {
 
 /// Where cargo-fuzz's targets are.
 const FUZZ: &str = "xtask/fuzz";
+/// The script that installs and runs schemathesis.
+const SCHEMATHESIS: &str = "host-native/norikv-transport-grpc/schemathesis/run.sh";
 /// A target with 32-bit pointers, which Miri interprets on any machine.
 const NARROW_TARGET: &str = "i686-unknown-linux-gnu";
 /// What Miri can get through of the codecs.

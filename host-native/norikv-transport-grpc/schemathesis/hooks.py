@@ -1,0 +1,48 @@
+"""Names the refusals that are right although the request fits the OpenAPI document.
+
+Each is recognised by its status and its message, so any other refusal stays a finding.
+"""
+
+import re
+
+import schemathesis
+from schemathesis.core.failures import AcceptedNegativeData, ServerError
+from schemathesis.openapi.checks import RejectedPositiveData
+
+REFUSALS = [
+    # Rules about several parameters at once.
+    (400, r"^ttl and expires_at_ms both say"),
+    (400, r"^with an Idempotency-Key, a write takes one entity tag"),
+    (413, r"^a transaction of \d+ parts is over the limit"),
+    (400, r"^node \d+ is (both added and removed|named twice)"),
+    (400, r"^an admin token cannot be limited to prefixes"),
+    # Rules about bytes; a schema counts characters.
+    (400, r"^the name of a token has 1 to 64 bytes"),
+    (400, r"^a token has at most \d+ prefixes with \d+ bytes"),
+    # A cursor is opaque: only a node can make one.
+    (400, r" is no cursor of a watch or a scan$"),
+    # Rules about the state of the cluster.
+    (400, r"^the keys are in several groups"),
+    (400, r"^there is no group \d+"),
+    (400, r"^there is another token "),
+    (400, r"^node \d+ (is no node|is no member|is invited|is to hold nothing|cannot go)"),
+    (400, r"^node \d+ (holds no replica|holds nothing|holds a replica|led group|answered a moment ago)"),
+    (400, r"^group \d+ would have no replica left"),
+    (400, r"^the node does not vote in this group"),
+    (503, r"^node \d+ does not lead group \d+ alone"),
+]
+
+
+@schemathesis.hook
+def filter_failure(context, failure, case, response):
+    """Returns whether `failure` is a finding."""
+    if isinstance(failure, AcceptedNegativeData):
+        # A server ignores headers that it does not know (RFC 9110 §5.1).
+        return "in header - object with unexpected properties" not in failure.message
+    if not isinstance(failure, (RejectedPositiveData, ServerError)):
+        return True
+    message = response.json()["message"]
+    # The coverage phase makes no header values with quotes. It sends `0` as an entity tag, against the pattern.
+    if re.match(r"if(-none)?-match: 0 is neither", message):
+        return False
+    return not any(status == response.status_code and re.search(words, message) for status, words in REFUSALS)

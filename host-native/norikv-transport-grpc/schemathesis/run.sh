@@ -1,0 +1,43 @@
+#!/usr/bin/env bash
+# Runs schemathesis against /openapi.json of real clusters on loopback. Fails on a finding, and if there
+# were fewer than 5,000 cases. Installs schemathesis into the Python environment VENV.
+#   run.sh NORIKV VENV
+set -euo pipefail
+norikv=$(realpath "$1") venv=$(realpath -m "$2") here=$(dirname "$(realpath "$0")")
+[ -x "$venv/bin/pip" ] || python3 -m venv --clear "$venv"
+"$venv/bin/pip" install --quiet --disable-pip-version-check schemathesis==4.32.5
+folder=$(mktemp -d) dev= cases=0
+stop() { if [ -n "$dev" ]; then kill "$dev"; wait "$dev" || true; dev=; fi; }
+trap 'stop; rm -rf "$folder"' EXIT
+cd "$folder"
+
+# Tests the paths that match $1 on a new cluster, with up to $2 random cases for each operation.
+run() {
+    rm -rf data
+    : >out
+    "$norikv" dev --data-dir data --output json >out &
+    dev=$!
+    until grep -q '"ready":true' out; do
+        kill -0 "$dev"
+        sleep 0.1
+    done
+    local address token
+    address=$(sed -n '1s/.*"http":"\([^"]*\)".*/\1/p' out)
+    # With TLS and an admin token, the run goes on after one of its requests has closed the cluster.
+    token=$("$norikv" --data-dir data token create schemathesis --scope admin)
+    SCHEMATHESIS_HOOKS=$here/hooks.py PYTHONDONTWRITEBYTECODE=1 \
+        "$venv/bin/schemathesis" --config-file "$here/schemathesis.toml" run "https://$address/openapi.json" \
+        --tls-verify data/authority/ca.crt --header "Authorization: Bearer $token" \
+        --include-path-regex "$1" --max-examples "$2" | tee report
+    cases=$((cases + $(sed -n 's/^ *\([0-9]*\) generated,.*/\1/p' report)))
+    # `dev` reports a node that has ended; schemathesis asks only the first one.
+    if sed '1,/"ready":true/d' out | grep .; then exit 1; fi
+    stop
+}
+
+run '^/(?!admin/)' 300
+# These move replicas and remove nodes, so each has a cluster of its own.
+run '^/admin/groups/' 200
+run '^/admin/map' 300
+echo "$cases cases, no finding"
+[ "$cases" -ge 5000 ]
