@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use axum::body::Body;
+use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request};
 use axum::http::{Response, StatusCode};
 use http_body_util::{BodyExt, Limited};
@@ -14,13 +15,16 @@ use serde::de::DeserializeOwned;
 use crate::query::Query;
 use crate::{Guarded, Service, preconditions, reply};
 
+/// The group in the path. As a `Result`, because axum would refuse a malformed one in plain text.
+type Group = Result<Path<String>, PathRejection>;
+
 /// `POST /admin/groups/{group}/replicas`.
 pub(crate) async fn replicas<S: Service>(
     service: Guarded<S>,
-    Path(group): Path<String>,
+    group: Group,
     request: Request,
 ) -> Response<Body> {
-    let parsed = parse::<ChangeReplicasBody>(&group, request).await;
+    let parsed = parse::<ChangeReplicasBody>(group, request).await;
     let admin = parsed.map(|(group, body, patience)| {
         let nodes = |nodes: Vec<u64>| nodes.into_iter().map(NodeId).collect();
         let (add, remove) = (nodes(body.add), nodes(body.remove));
@@ -32,10 +36,10 @@ pub(crate) async fn replicas<S: Service>(
 /// `POST /admin/groups/{group}/leader`.
 pub(crate) async fn leader<S: Service>(
     service: Guarded<S>,
-    Path(group): Path<String>,
+    group: Group,
     request: Request,
 ) -> Response<Body> {
-    let parsed = parse::<TransferBody>(&group, request).await;
+    let parsed = parse::<TransferBody>(group, request).await;
     let admin = parsed.map(|(group, body, patience)| {
         let to = NodeId(body.node);
         (Admin::Transfer { group, to }, patience)
@@ -46,10 +50,10 @@ pub(crate) async fn leader<S: Service>(
 /// `POST /admin/groups/{group}/recover`.
 pub(crate) async fn recover<S: Service>(
     service: Guarded<S>,
-    Path(group): Path<String>,
+    group: Group,
     request: Request,
 ) -> Response<Body> {
-    let parsed = parse::<RecoverBody>(&group, request).await;
+    let parsed = parse::<RecoverBody>(group, request).await;
     let admin = parsed.map(|(group, body, patience)| (body.admin(group), patience));
     carry_out(&service, admin).await
 }
@@ -99,9 +103,10 @@ async fn carry_out<S: Service>(
 }
 
 async fn parse<B: DeserializeOwned>(
-    group: &str,
+    group: Group,
     request: Request,
 ) -> Result<(GroupId, B, Duration), String> {
+    let Path(group) = group.map_err(|why| format!("a group is a number: {why}"))?;
     let number = group.parse::<u32>();
     let group = number.map_err(|_bad| format!("a group is a number, not {group:?}"))?;
     let (body, patience) = body(request).await?;

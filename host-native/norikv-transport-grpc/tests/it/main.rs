@@ -272,6 +272,9 @@ async fn what_cannot_be_meant_is_400_and_never_reaches_the_node() {
             .body(Body::empty())
             .unwrap(),
         Request::get("/kv?limit=-1").body(Body::empty()).unwrap(),
+        Request::post("/admin/groups/%FF/leader")
+            .body(Body::from(r#"{"node":1}"#))
+            .unwrap(),
     ];
     for request in bad {
         let uri = request.uri().clone();
