@@ -72,10 +72,14 @@ async fn refuse_operators(request: Request, next: Next) -> Response<Body> {
     }
     let why =
         "this socket serves no operators; ask the address of `operators` in the node's norikv.toml";
-    reply::refused(ErrorKind::Forbidden, why)
+    let refused = reply::refused(ErrorKind::Forbidden, why);
+    match grpc::is_asked(request.headers()) {
+        true => grpc::refusal(refused).await,
+        false => refused,
+    }
 }
 
-/// Checks every request: origin, token and TLS.
+/// Checks every request: origin, token, TLS and rate.
 async fn every<S: Service>(
     State(service): State<Arc<S>>,
     mut request: Request,
@@ -101,6 +105,11 @@ async fn every<S: Service>(
         }
     }
     request.extensions_mut().insert(caller);
+    let is_counted = service.rate_limit().is_some() && !is_open && refused.is_none();
+    let known = known.and_then(|()| match is_counted {
+        true => Guarded::for_request(service, request.extensions()).count_request(),
+        false => Ok(()),
+    });
     let mut response = match (refused, known) {
         (Some(refused), _) => *refused,
         (None, Err(failure)) => reply::of_result(Err(failure)),
