@@ -6,6 +6,8 @@
 mod dir_object;
 mod dir_store;
 mod file_device;
+mod open_files;
+mod os;
 mod system;
 mod worker_pool;
 
@@ -46,6 +48,7 @@ fn kind_of(error: &io::Error) -> IoErrorKind {
         Some(Errno::INTR) => IoErrorKind::Interrupted,
         Some(Errno::NOENT) => IoErrorKind::NotFound,
         Some(Errno::EXIST) => IoErrorKind::Exists,
+        _ if error.kind() == io::ErrorKind::NotFound => IoErrorKind::NotFound,
         _ if error.kind() == io::ErrorKind::UnexpectedEof => IoErrorKind::ShortRead,
         _ => IoErrorKind::Other,
     }

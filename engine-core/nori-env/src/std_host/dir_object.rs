@@ -8,16 +8,18 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 
-use super::dir_store::Dir;
+use super::dir_store::{Dir, Handle};
+use super::open_files::{OpenFiles, Slot};
 use super::{in_words_of, object_error};
 use crate::sync::{AtomicBool, AtomicU64, Ordering};
-use crate::{Advice, BlockObject, IoError, IoErrorKind, IoOp, ObjectId};
+use crate::{Advice, BlockObject, IoError, IoErrorKind, IoOp, ObjectId, ObjectKind};
 
 #[derive(Debug)]
 pub(super) struct DirObject {
     dir: Arc<Dir>,
     id: ObjectId,
-    file: File,
+    files: Arc<OpenFiles>,
+    slot: Arc<Slot>,
     /// Where the last append ended.
     end: AtomicU64,
     /// The file has its length already; appends within it do not change it.
@@ -28,11 +30,18 @@ pub(super) struct DirObject {
 }
 
 impl DirObject {
-    pub(super) fn new(dir: Arc<Dir>, id: ObjectId, file: File, end: u64, reserved: bool) -> Self {
+    pub(super) fn new(
+        dir: Arc<Dir>,
+        id: ObjectId,
+        (files, slot): Handle,
+        end: u64,
+        reserved: bool,
+    ) -> Self {
         Self {
             dir,
             id,
-            file,
+            files,
+            slot,
             end: AtomicU64::new(end),
             reserved,
             entry_durable: AtomicBool::new(false),
@@ -40,13 +49,24 @@ impl DirObject {
         }
     }
 
+    fn with_file<T>(&self, work: impl FnOnce(&File) -> io::Result<T>) -> io::Result<T> {
+        self.files.with(&self.slot, work)
+    }
+
     fn write(&self, at: u64, bufs: &[&[u8]]) -> io::Result<u64> {
-        let mut to = at;
-        for buf in bufs {
-            self.file.write_all_at(buf, to)?;
-            to += buf.len() as u64;
-        }
-        Ok(to)
+        self.with_file(|file| {
+            // Logs and manifests get more appends after a sync. Those must not fail for lack of a
+            // descriptor.
+            if matches!(self.id.kind, ObjectKind::Log | ObjectKind::Manifest) {
+                self.slot.pin();
+            }
+            let written = bufs.iter().try_fold(at, |to, buf| {
+                file.write_all_at(buf, to)?;
+                Ok(to + buf.len() as u64)
+            });
+            self.slot.set_dirty(true);
+            written
+        })
     }
 
     fn check_usable(&self, op: IoOp, offset: u64) -> Result<(), IoError> {
@@ -63,7 +83,7 @@ impl BlockObject for DirObject {
     }
 
     fn len(&self) -> Result<u64, IoError> {
-        let metadata = self.file.metadata();
+        let metadata = self.with_file(File::metadata);
         let failed = |error| object_error(&error, self.id, IoOp::Len, 0);
         Ok(metadata.map_err(failed)?.len())
     }
@@ -82,7 +102,7 @@ impl BlockObject for DirObject {
                 if failure.kind == IoErrorKind::NoSpace && !self.reserved {
                     // No part of the append counts, so restore the length. If that fails too, the
                     // bytes behind the end are unspecified, as after any other failure.
-                    drop(self.file.set_len(before));
+                    drop(self.with_file(|file| file.set_len(before)));
                 }
                 Err(failure)
             }
@@ -91,7 +111,10 @@ impl BlockObject for DirObject {
 
     fn sync(&self) -> Result<(), IoError> {
         self.check_usable(IoOp::Sync, 0)?;
-        let mut synced = self.file.sync_data();
+        let mut synced = self.with_file(|file| {
+            self.slot.set_dirty(false);
+            file.sync_data()
+        });
         if synced.is_ok() && !self.entry_durable.load(Ordering::Acquire) {
             synced = self.dir.sync_entries();
             self.entry_durable.store(synced.is_ok(), Ordering::Release);
@@ -109,7 +132,7 @@ impl BlockObject for DirObject {
         if !fits {
             return Err(self.id.error(IoErrorKind::ShortRead, IoOp::Read, offset));
         }
-        (self.file.read_exact_at(dst, offset))
+        self.with_file(|file| file.read_exact_at(dst, offset))
             .map_err(|error| object_error(&error, self.id, IoOp::Read, offset))
     }
 
@@ -122,9 +145,16 @@ impl BlockObject for DirObject {
             Advice::DontNeed => Hint::DontNeed,
         };
         // A hint: nothing depends on its being taken.
-        let _taken = rustix::fs::fadvise(&self.file, 0, None, hint);
+        let _taken = self.with_file(|file| Ok(rustix::fs::fadvise(file, 0, None, hint)?));
     }
 
     #[cfg(not(any(target_os = "linux", target_os = "android")))]
     fn advise(&self, _advice: Advice) {}
+}
+
+impl Drop for DirObject {
+    fn drop(&mut self) {
+        self.dir.forget(self.id, &self.slot);
+        self.files.remove(&self.slot);
+    }
 }

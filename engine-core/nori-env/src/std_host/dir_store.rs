@@ -3,6 +3,7 @@
 //! **Invariant: a file whose object was synced is found under its name after any crash.** The first
 //! `sync` of an object also syncs the directory.
 
+use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use std::fs::{self, File, OpenOptions};
@@ -13,12 +14,23 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{FlockOperation, flock};
 
 use super::dir_object::DirObject;
+use super::open_files::{OpenFiles, SHARED, Slot};
 use super::{in_words_of, kind_of, object_error, set_aside, store_error};
-use crate::sync::Mutex;
+use crate::sync::{AtomicBool, Mutex, Ordering, RwLock};
 use crate::{BlockObject, BlockStore, Geometry, IoError, IoErrorKind, IoOp, ObjectId, Owner};
 
 /// A store in a directory. The lock is an advisory lock on the file `lock`, so it is released when
 /// the process ends, even by a crash.
+///
+/// # Open files
+/// The stores of a process that hold their lock keep at most a quarter of its limit of files open
+/// (`ulimit -n`), all together. They close idle files and open them again on demand. These files
+/// stay open even beyond the bound: those with unsynced writes, logs and manifests that were
+/// appended to, and objects that were deleted or recycled while a handle is alive.
+///
+/// A store without the lock does not learn of a writer's deletes. So it keeps all its files open,
+/// unless the process runs out of descriptors or [`with_open_files_max`](Self::with_open_files_max)
+/// sets a bound. If a writer then deletes a closed file, reading it fails with `NotFound`.
 #[derive(Debug)]
 pub struct DirStore {
     dir: Arc<Dir>,
@@ -28,13 +40,26 @@ pub struct DirStore {
 #[derive(Debug)]
 pub(super) struct Dir {
     path: PathBuf,
+    /// `path` from the root: files are opened again after the working directory has changed.
+    absolute: PathBuf,
     /// Open for syncing.
     entries: File,
     geometry: Geometry,
     held: Mutex<Option<Held>>,
     /// Nothing may be changed.
     read_only: bool,
+    /// The store's own bound on open files.
+    files: Arc<OpenFiles>,
+    /// The user has set that bound.
+    is_bounded: AtomicBool,
+    /// The live handles, by object and serial number.
+    handles: Mutex<BTreeMap<(ObjectId, u64), Handle>>,
+    /// Read while an object is opened, written while a name is removed: so no removal misses a handle.
+    names: RwLock<()>,
 }
+
+/// The file of an object's handle, and the bound that it counts towards.
+pub(super) type Handle = (Arc<OpenFiles>, Arc<Slot>);
 
 #[derive(Debug)]
 struct Held {
@@ -65,15 +90,7 @@ impl DirStore {
             false => Err(io::ErrorKind::NotADirectory.into()),
         }))
         .map_err(|error| store_error(&error, IoOp::Open))?;
-        Ok(Self {
-            dir: Arc::new(Dir {
-                path: path.to_path_buf(),
-                entries,
-                geometry: GEOMETRY,
-                held: Mutex::new(None),
-                read_only: true,
-            }),
-        })
+        Self::new(path, entries, GEOMETRY, true)
     }
 
     /// As [`open`](Self::open), on a device that behaves as `geometry` says. Its `capacity` only
@@ -84,15 +101,40 @@ impl DirStore {
     pub fn open_with(path: impl AsRef<Path>, geometry: Geometry) -> Result<Self, IoError> {
         let path = path.as_ref();
         let entries = open_durably(path).map_err(|error| store_error(&error, IoOp::Open))?;
+        Self::new(path, entries, geometry, false)
+    }
+
+    fn new(
+        path: &Path,
+        entries: File,
+        geometry: Geometry,
+        read_only: bool,
+    ) -> Result<Self, IoError> {
+        let absolute = std::path::absolute(path);
         Ok(Self {
             dir: Arc::new(Dir {
                 path: path.to_path_buf(),
+                absolute: absolute.map_err(|error| store_error(&error, IoOp::Open))?,
                 entries,
                 geometry,
                 held: Mutex::new(None),
-                read_only: false,
+                read_only,
+                files: OpenFiles::new(usize::MAX),
+                is_bounded: AtomicBool::new(false),
+                handles: Mutex::default(),
+                names: RwLock::new(()),
             }),
         })
+    }
+
+    /// Keeps at most `max` files of objects open (0 counts as 1), instead of sharing the process's
+    /// bound. It applies to objects that are opened from now on. [Some files](Self#open-files) stay
+    /// open beyond it, and the directory and the lock take one descriptor each.
+    #[must_use]
+    pub fn with_open_files_max(self, max: usize) -> Self {
+        self.dir.files.set_max(max);
+        self.dir.is_bounded.store(true, Ordering::Relaxed);
+        self
     }
 
     /// The directory.
@@ -102,10 +144,15 @@ impl DirStore {
     }
 
     fn object(&self, id: ObjectId, file: File, end: u64, reserved: bool) -> Arc<dyn BlockObject> {
+        let files = Arc::clone(self.dir.files());
+        let slot = files.add(self.dir.file(id), !self.dir.read_only, file);
+        let key = (id, slot.serial);
+        let handle = (files, slot);
+        self.dir.handles.lock().insert(key, handle.clone());
         Arc::new(DirObject::new(
             Arc::clone(&self.dir),
             id,
-            file,
+            handle,
             end,
             reserved,
         ))
@@ -114,7 +161,32 @@ impl DirStore {
 
 impl Dir {
     fn file(&self, id: ObjectId) -> PathBuf {
-        self.path.join(alloc::format!("{id}"))
+        self.absolute.join(alloc::format!("{id}"))
+    }
+
+    /// The bound for a new handle.
+    fn files(&self) -> &Arc<OpenFiles> {
+        match !self.is_bounded.load(Ordering::Relaxed) && self.held.lock().is_some() {
+            true => &SHARED,
+            false => &self.files,
+        }
+    }
+
+    /// Keeps the files of all handles of `id` open, so that they outlive its name.
+    fn pin(&self, id: ObjectId) -> io::Result<()> {
+        let handles: Vec<Handle> = (self.handles.lock().range((id, 0)..=(id, u64::MAX)))
+            .map(|(_, handle)| handle.clone())
+            .collect();
+        (handles.iter()).try_for_each(|(files, slot)| match files.pin(slot) {
+            // Another program has removed that handle's file already.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            pinned => pinned,
+        })
+    }
+
+    /// A handle of `id` is dropped.
+    pub(super) fn forget(&self, id: ObjectId, slot: &Slot) {
+        self.handles.lock().remove(&(id, slot.serial));
     }
 
     /// Makes every name that was created or removed before the call durable.
@@ -132,11 +204,10 @@ impl Dir {
     }
 
     fn open_file(&self, id: ObjectId, op: IoOp) -> Result<File, IoError> {
-        (OpenOptions::new()
-            .read(true)
-            .write(!self.read_only)
-            .open(self.file(id)))
-        .map_err(|error| object_error(&error, id, op, 0))
+        let mut options = OpenOptions::new();
+        options.read(true).write(!self.read_only);
+        (self.files.retry(|| options.open(self.file(id))))
+            .map_err(|error| object_error(&error, id, op, 0))
     }
 }
 
@@ -158,8 +229,11 @@ impl BlockStore for DirStore {
         }
         let mut options = OpenOptions::new();
         options.create(true).truncate(false).read(true).write(true);
-        let lock = (options.open(self.dir.path.join("lock")))
-            .map_err(|error| store_error(&error, IoOp::Acquire))?;
+        let lock = (self
+            .dir
+            .files
+            .retry(|| options.open(self.dir.absolute.join("lock"))))
+        .map_err(|error| store_error(&error, IoOp::Acquire))?;
         match flock(&lock, FlockOperation::NonBlockingLockExclusive) {
             Ok(()) => {
                 *held = Some(Held { owner, _lock: lock });
@@ -173,7 +247,8 @@ impl BlockStore for DirStore {
     fn list(&self) -> Result<Vec<ObjectId>, IoError> {
         let failed = |error: io::Error| store_error(&error, IoOp::List);
         let mut ids = Vec::new();
-        for entry in fs::read_dir(&self.dir.path).map_err(failed)? {
+        let entries = self.dir.files.retry(|| fs::read_dir(&self.dir.absolute));
+        for entry in entries.map_err(failed)? {
             let name = entry.map_err(failed)?.file_name();
             ids.extend(name.to_str().and_then(ObjectId::parse));
         }
@@ -187,7 +262,7 @@ impl BlockStore for DirStore {
         let path = self.dir.file(id);
         let mut options = OpenOptions::new();
         options.read(true).write(true).create_new(true);
-        let file = options.open(&path).map_err(failed)?;
+        let file = (self.dir.files.retry(|| options.open(&path))).map_err(failed)?;
         if let Some(bytes) = reserve
             && let Err(error) = prewrite(&file, bytes)
         {
@@ -199,6 +274,7 @@ impl BlockStore for DirStore {
     }
 
     fn open(&self, id: ObjectId) -> Result<Arc<dyn BlockObject>, IoError> {
+        let _names = self.dir.names.read();
         let file = self.dir.open_file(id, IoOp::Open)?;
         let metadata =
             (file.metadata()).map_err(|error| object_error(&error, id, IoOp::Open, 0))?;
@@ -219,14 +295,20 @@ impl BlockStore for DirStore {
         if fs::exists(self.dir.file(new)).map_err(failed)? {
             return Err(new.error(IoErrorKind::Exists, IoOp::Recycle, 0));
         }
+        let _names = self.dir.names.write();
+        self.dir.pin(old).map_err(failed)?;
         fs::rename(self.dir.file(old), self.dir.file(new)).map_err(failed)?;
         Ok(self.object(new, file, 0, true))
     }
 
     fn delete(&self, id: ObjectId) -> Result<(), IoError> {
         self.dir.check(|kind| id.error(kind, IoOp::Delete, 0))?;
-        (fs::remove_file(self.dir.file(id)))
-            .map_err(|error| object_error(&error, id, IoOp::Delete, 0))
+        let _names = self.dir.names.write();
+        (self
+            .dir
+            .pin(id)
+            .and_then(|()| fs::remove_file(self.dir.file(id))))
+        .map_err(|error| object_error(&error, id, IoOp::Delete, 0))
     }
 
     fn link(&self, from: ObjectId, to: ObjectId) -> Result<(), IoError> {

@@ -3,3 +3,5 @@
 
 mod extents;
 mod fuzz;
+#[cfg(target_os = "linux")]
+mod open_files;

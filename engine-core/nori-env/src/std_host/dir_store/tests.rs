@@ -13,6 +13,17 @@ fn a_directory_keeps_the_contract() {
 }
 
 #[test]
+fn a_directory_with_one_open_file_keeps_the_contract() {
+    let root = tempfile::tempdir().unwrap();
+    let made = core::cell::Cell::new(0);
+    conformance::run(&|| {
+        made.set(made.get() + 1);
+        let path = root.path().join(alloc::format!("{}", made.get()));
+        Arc::new(DirStore::open(path).unwrap().with_open_files_max(1))
+    });
+}
+
+#[test]
 fn a_second_opening_is_fenced_until_the_first_is_gone() {
     let root = tempfile::tempdir().unwrap();
     let first = DirStore::open(root.path()).unwrap();

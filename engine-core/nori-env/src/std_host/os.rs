@@ -1,0 +1,5 @@
+//! The calls that differ between operating systems.
+
+mod unix;
+
+pub(super) use unix::*;
