@@ -67,12 +67,17 @@ impl Wal {
         self.why(segment, lsn.0, none)
     }
 
+    /// All durable records, oldest first, each with its position.
+    pub fn iter(&self) -> Iter<'_> {
+        Iter::new(self, None, self.first_lsn())
+    }
+
     /// The records at and above `lsn`, of every log.
     ///
     /// # Errors
     /// `NoRecord` when `lsn` was released or lies above the durable end.
     pub fn iter_from(&self, lsn: Lsn) -> Result<Iter<'_>, Error> {
-        self.iter(None, lsn)
+        self.iter_of(None, lsn)
     }
 
     /// The records of `log` at and above `lsn`.
@@ -80,21 +85,15 @@ impl Wal {
     /// # Errors
     /// As [`iter_from`](Self::iter_from).
     pub fn iter_log(&self, log: LogId, lsn: Lsn) -> Result<Iter<'_>, Error> {
-        self.iter(Some(log), lsn)
+        self.iter_of(Some(log), lsn)
     }
 
-    fn iter(&self, only: Option<LogId>, lsn: Lsn) -> Result<Iter<'_>, Error> {
+    fn iter_of(&self, only: Option<LogId>, lsn: Lsn) -> Result<Iter<'_>, Error> {
         let (held, _) = self.readable();
         if lsn < held.start || lsn > held.end {
             return Err(Error::NoRecord { lsn, held });
         }
-        Ok(Iter {
-            wal: self,
-            next: lsn.0,
-            only,
-            walk: None,
-            group: Vec::new().into_iter(),
-        })
+        Ok(Iter::new(self, only, lsn))
     }
 
     fn read_bytes(&self, segment: &Segment, offset: u64, dst: &mut [u8]) -> Result<(), Error> {
@@ -141,7 +140,17 @@ impl Wal {
     }
 }
 
-impl Iter<'_> {
+impl<'a> Iter<'a> {
+    fn new(wal: &'a Wal, only: Option<LogId>, lsn: Lsn) -> Self {
+        Self {
+            wal,
+            next: lsn.0,
+            only,
+            walk: None,
+            group: Vec::new().into_iter(),
+        }
+    }
+
     /// Waits until something happens to the log, at most for `timeout`. Returns at once if there
     /// are durable records to read. To follow the log, call this whenever the iterator ends. `Idle`
     /// when the log accepts no more records, or no other thread could append any.

@@ -9,7 +9,7 @@
 #![doc = include_str!("../README.md")]
 
 extern crate alloc;
-#[cfg(test)]
+#[cfg(any(test, unix))]
 extern crate std;
 
 mod commit;
@@ -39,8 +39,17 @@ pub use inspect::{
 };
 pub use iter::Iter;
 pub use lsn::{Lsn, LsnRange};
-pub use options::{OpenMode, Options, SyncPolicy};
+pub use options::{OpenMode, Options, SyncPolicy, WalConfig};
 pub use record::LogId;
 pub use recovery::{Recovery, Replayed};
 pub use segment::SegmentInfo;
 pub use wal::Wal;
+
+// The types of other crates that appear in this crate's signatures, and their implementations.
+pub use nori_env::sync::Waited;
+pub use nori_env::{
+    BlockStore, Clock, Entropy, IoError, IoErrorKind, IoOp, MemStore, ObjectId, ObjectKind, Owner,
+};
+#[cfg(unix)]
+pub use nori_env::{DirStore, OsEntropy, SystemClock};
+pub use norikv_types::Mono;

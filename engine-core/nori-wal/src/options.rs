@@ -32,6 +32,9 @@ pub struct Options {
     pub from: Lsn,
 }
 
+/// Another name for [`Options`], which stays distinct among a program's other options.
+pub type WalConfig = Options;
+
 /// What opening does about corruption: bytes that were synced once and do not verify now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OpenMode {

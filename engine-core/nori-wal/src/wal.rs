@@ -39,6 +39,19 @@ pub struct Wal {
 }
 
 impl Wal {
+    /// Opens the log in the directory `path`, which is created if it is missing.
+    /// [`iter`](Self::iter) reads what it holds. [`drain_events`](Self::drain_events) reports a torn
+    /// tail that was cut, and in salvage mode the damaged ranges.
+    ///
+    /// # Errors
+    /// As [`open`](Self::open). `Io` with `Fenced` when the log is open already.
+    #[cfg(unix)]
+    pub fn open_dir(path: impl AsRef<std::path::Path>, config: Options) -> Result<Self, Error> {
+        let store = Arc::new(nori_env::DirStore::open(path)?);
+        let (wal, _) = Self::open(store, Arc::new(nori_env::OsEntropy), config, &mut |_| {})?;
+        Ok(wal)
+    }
+
     /// Opens the log in `store`, replays what it holds, and begins a new segment.
     ///
     /// `replay` gets, in order, the table of each segment that has one and every record. Finally it

@@ -2,6 +2,7 @@
 
 mod crash;
 mod damage;
+mod directory;
 mod faults;
 mod format_page;
 mod fuzz;
