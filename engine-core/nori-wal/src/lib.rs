@@ -28,6 +28,7 @@ mod recovery;
 mod release;
 mod rotate;
 mod segment;
+mod sizing;
 mod state;
 mod wal;
 mod walker;

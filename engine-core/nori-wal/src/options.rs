@@ -9,9 +9,10 @@ use crate::Lsn;
 /// How a log is opened. `Options::default()` suits a server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Options {
-    /// Size of a segment in bytes. Segments are preallocated in full if the store recycles them.
+    /// Full size of a segment in bytes. If commits wait for syncs and the store recycles, segments
+    /// are preallocated. Then they begin small, and double until they have this size.
     pub segment_bytes: u64,
-    /// Size in bytes of the segment that opening begins: preallocating a full one takes long.
+    /// Size in bytes of the segment that opening begins. A preallocated one has at most 1 MiB.
     pub first_segment_bytes: u64,
     /// Largest batch in bytes, 8 for each record included; also the largest commit group.
     pub batch_bytes_max: u32,
@@ -73,7 +74,7 @@ impl SyncPolicy {
 }
 
 impl Default for Options {
-    /// Segments of 128 MiB, the first of 16 MiB, batches up to 8 MiB, two spares, strict, group sync.
+    /// Segments of 128 MiB, the first of up to 16 MiB, batches up to 8 MiB, two spares, strict, group sync.
     fn default() -> Self {
         Self {
             segment_bytes: 128 << 20,

@@ -5,12 +5,12 @@
 
 use alloc::sync::Arc;
 
-use nori_env::{BlockObject, BlockStore, ObjectId};
+use nori_env::{BlockObject, ObjectId};
 
 use crate::event::Event;
-use crate::format::aligned;
-use crate::wal::frame_align;
-use crate::{Error, Lsn, Options, Wal};
+use crate::sizing::preallocates;
+use crate::state::State;
+use crate::{Error, Lsn, Wal};
 
 /// An object that waits to become a segment.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ impl Wal {
         self.sets_aside().then(|| {
             let active = state.active();
             let half_way = active.base + active.capacity / 2;
-            let next_half = active.capacity / 2 + self.options.segment_bytes / 2;
+            let next_half = active.capacity / 2 + state.next_size() / 2;
             Lsn(half_way + if state.is_ready() { next_half } else { 0 })
         })
     }
@@ -51,7 +51,7 @@ impl Wal {
         if !self.wants_segment() {
             return Ok(false);
         }
-        let number = {
+        let (number, bytes) = {
             let mut state = self.state.lock();
             if core::mem::replace(&mut state.preparing, true) {
                 return Ok(false);
@@ -60,9 +60,8 @@ impl Wal {
             let number = state.next_number + RESERVED;
             state.reserved = state.next_number..number;
             state.next_number = number + 1;
-            number
+            (number, state.next_size())
         };
-        let bytes = segment_size(self.store.as_ref(), &self.options);
         let created = self.store.create(ObjectId::log(number), Some(bytes));
         let mut state = self.state.lock();
         state.preparing = false;
@@ -86,15 +85,18 @@ impl Wal {
 
     /// Whether commits are faster in a preallocated segment.
     fn sets_aside(&self) -> bool {
-        self.options.sync.is_durable() && self.store.geometry().recycle
+        preallocates(self.store.as_ref(), &self.options)
+    }
+}
+
+impl State {
+    /// Bytes to preallocate for the segment after the active one.
+    fn next_size(&self) -> u64 {
+        let active = self.active();
+        self.sizing.prepared(active.base + active.capacity)
     }
 }
 
 /// Numbers for rotations and releases while a segment is preallocated, which takes less time than
 /// filling one.
 const RESERVED: u64 = 16;
-
-/// Bytes of a segment with an ordinary table.
-fn segment_size(store: &dyn BlockStore, options: &Options) -> u64 {
-    aligned(options.segment_bytes, frame_align(store))
-}

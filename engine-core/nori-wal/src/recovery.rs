@@ -27,6 +27,7 @@ use crate::event::{Event, Events};
 use crate::format::{FrameBuf, Kind};
 use crate::prepare::Spare;
 use crate::release::free;
+use crate::sizing::Sizing;
 use crate::state::{Health, State};
 use crate::{CorruptRange, Damage, Error, LogId, Lsn, LsnRange, OpenMode, Options};
 
@@ -209,6 +210,7 @@ pub(crate) fn open(
         spares,
         preparing: false,
         unprepared: false,
+        sizing: Sizing::new(store.as_ref(), options, durable),
         events,
     };
     Ok((state, recovery))

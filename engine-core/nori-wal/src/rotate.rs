@@ -15,8 +15,9 @@ use crate::event::Event;
 use crate::format::{FRAME_HEADER_LEN, FrameBuf, HEADER_LEN, Kind, Name, SegmentHeader, aligned};
 use crate::prepare::Spare;
 use crate::segment::Segment;
+use crate::sizing::{Size, preallocates};
 use crate::state::{Health, State};
-use crate::wal::{LINK_LEN, frame_align, tail_reserve};
+use crate::wal::{LINK_LEN, frame_align};
 use crate::{Error, Lsn, Options, Wal};
 
 /// What stands at the head of a new segment.
@@ -41,7 +42,8 @@ pub(crate) struct Blank {
 }
 
 impl Wal {
-    /// Ends the active segment and begins the next, unless `add` more bytes turn out to fit.
+    /// Ends the active segment and begins the next, unless `add` more bytes turn out to fit. The
+    /// next segment has room for them; without `add`, for the largest batch.
     pub(crate) fn roll(&self, table: &[u8], add: Option<u64>) -> Result<(), Error> {
         let mut state = self.stop_staging()?;
         if add.is_some_and(|add| self.fits(&state, add)) {
@@ -50,6 +52,7 @@ impl Wal {
         }
         let old = Arc::clone(state.active());
         let link_lsn = state.durable;
+        let size = state.sizing.rotated(link_lsn, table, add);
         let spare = state.spares.pop_front();
         let ready = spare.is_some();
         // Numbers grow along the log. A spare whose number is below the active segment's gets a new
@@ -66,7 +69,7 @@ impl Wal {
             number,
             uid: self.entropy.draw(),
         };
-        let next = self.begin_after(&old, link_lsn, name, spare, table);
+        let next = self.begin_after(&old, link_lsn, name, (size, spare), table);
         let mut state = leader.done();
         let result = match next {
             Ok(next) => {
@@ -105,7 +108,7 @@ impl Wal {
         old: &Segment,
         link_lsn: u64,
         name: Name,
-        spare: Option<Spare>,
+        (size, spare): (Size, Option<Spare>),
         table: &[u8],
     ) -> Result<Segment, IoError> {
         let offset = old.offset(link_lsn);
@@ -122,8 +125,7 @@ impl Wal {
             predecessor_end: link_lsn,
             table,
         };
-        let bytes = self.options.segment_bytes;
-        let next = begin(self.store.as_ref(), &self.options, bytes, spare, head)?;
+        let next = begin(self.store.as_ref(), &self.options, size, spare, head)?;
         let linked = append(old.object.as_ref(), offset, link.bytes());
         let synced = || match breaks(Mutant::RotationUnsynced) {
             true => Ok(()),
@@ -160,7 +162,7 @@ impl Wal {
     ) -> Result<(), Error> {
         if !self.mark_fits(&state) {
             self.reopen_staging(state);
-            self.roll(&[], None)?;
+            self.roll(&[], Some(0))?;
             return match kind {
                 Kind::Close => self.close(),
                 _ => self.prove(),
@@ -183,25 +185,17 @@ impl Wal {
     }
 }
 
-/// An object that can hold a segment of `bytes`, and at least a table and a batch.
+/// The spare if it is large enough, else a new object.
 pub(crate) fn blank(
     store: &dyn BlockStore,
     options: &Options,
-    bytes: u64,
+    size: Size,
     spare: Option<Spare>,
     number: u64,
-    table: &[u8],
 ) -> Result<Blank, IoError> {
-    let align = frame_align(store);
-    let frame = |body: u64| aligned(FRAME_HEADER_LEN as u64 + body, align);
-    let need = aligned(HEADER_LEN as u64, align)
-        + frame(table.len() as u64)
-        + frame(u64::from(options.batch_bytes_max))
-        + tail_reserve(align);
-    let size = aligned(bytes.max(need), align);
     if let Some(Spare { object, stale }) = spare {
         let capacity = object.len()?;
-        if capacity >= need {
+        if capacity >= size.bytes_min {
             let id = ObjectId::log(number);
             let object = if object.id() == id {
                 object
@@ -218,15 +212,13 @@ pub(crate) fn blank(
                 recycled: stale,
             });
         }
-        // It was made for smaller limits and is too short now.
+        // It was made for smaller batches or limits.
         store.delete(object.id())?;
     }
-    // If commits do not wait for syncs, writing zeros first saves nothing.
-    let sets_aside = store.geometry().recycle && options.sync.is_durable();
-    let reserve = sets_aside.then_some(size);
+    let reserve = preallocates(store, options).then_some(size.bytes);
     Ok(Blank {
         object: store.create(ObjectId::log(number), reserve)?,
-        capacity: size,
+        capacity: size.bytes,
         reserve: reserve.unwrap_or(0),
         recycled: false,
     })
@@ -236,12 +228,12 @@ pub(crate) fn blank(
 pub(crate) fn begin(
     store: &dyn BlockStore,
     options: &Options,
-    bytes: u64,
+    size: Size,
     spare: Option<Spare>,
     head: Head<'_>,
 ) -> Result<Segment, IoError> {
     let Name { number, uid } = head.name;
-    let blank = blank(store, options, bytes, spare, number, head.table)?;
+    let blank = blank(store, options, size, spare, number)?;
     let align = frame_align(store);
     let data_start = data_start(align);
     let header = SegmentHeader {

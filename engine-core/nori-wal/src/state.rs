@@ -14,6 +14,7 @@ use crate::event::Events;
 use crate::format::FrameBuf;
 use crate::prepare::Spare;
 use crate::segment::Segment;
+use crate::sizing::Sizing;
 use crate::{Error, SyncPolicy, Wal};
 
 /// What opening hands to the running log.
@@ -54,6 +55,7 @@ pub(crate) struct State {
     pub preparing: bool,
     /// That failed since the last rotation.
     pub unprepared: bool,
+    pub sizing: Sizing,
     pub events: Events,
 }
 

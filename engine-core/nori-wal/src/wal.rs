@@ -236,7 +236,8 @@ impl Wal {
     }
 
     /// Ends the active segment and begins one headed by `table` (if it is not empty); everything
-    /// staged becomes durable first. The table is durable when this returns.
+    /// staged becomes durable first. The table is durable when this returns, and the largest
+    /// batch fits behind it.
     ///
     /// # Errors
     /// `TooLarge`, `Closed`. `Io` with `NoSpace`: the active segment stays. Else as

@@ -13,6 +13,7 @@ use crate::commit::append;
 use crate::format::{FrameBuf, Name, STEP, SegmentHeader};
 use crate::rotate::{Head, begin, data_start};
 use crate::segment::Segment;
+use crate::sizing::Sizing;
 use crate::wal::frame_align;
 
 use super::inventory::Inventory;
@@ -88,8 +89,8 @@ pub(super) fn write(
         predecessor_end: link_lsn,
         table,
     };
-    let first = options.first_segment_bytes.min(options.segment_bytes);
-    let active = begin(store, options, first, None, head)?;
+    let size = Sizing::new(store, options, base).first(table);
+    let active = begin(store, options, size, None, head)?;
     let object = store.create(ObjectId::log(number), None)?;
     append(object.as_ref(), 0, &bytes)?;
     if !breaks(Mutant::BridgeUnsynced) {

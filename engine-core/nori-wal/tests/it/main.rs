@@ -7,6 +7,7 @@ mod faults;
 mod format_page;
 mod fuzz;
 mod golden;
+mod growth;
 mod heads;
 mod inspect;
 mod logs;

@@ -1,0 +1,107 @@
+//! The size of the next segment.
+//!
+//! **Invariant: a segment has room for its table and for the batch that it was begun for.**
+//!
+//! Preallocation costs space and time in proportion to the size. So a preallocated segment is as
+//! large as all that was written since opening, until segments have their full size. Bytes that
+//! were released count too: a busy log must reach the full size, at which segments are recycled.
+
+use nori_env::BlockStore;
+
+use crate::Options;
+use crate::format::{FRAME_HEADER_LEN, aligned};
+use crate::rotate::data_start;
+use crate::wal::{frame_align, tail_reserve};
+
+/// Chooses the sizes of a running log's segments.
+#[derive(Debug)]
+pub(crate) struct Sizing {
+    /// Where the log ended when it was opened.
+    opened_at: u64,
+    first_bytes: u64,
+    full_bytes: u64,
+    batch_bytes_max: u64,
+    /// Segments begin small.
+    grows: bool,
+    /// The least size of a later segment.
+    floor_bytes: u64,
+    data_start: u64,
+    align: u32,
+}
+
+/// The size of one segment.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Size {
+    /// Of a new object.
+    pub bytes: u64,
+    /// A spare of this size will do.
+    pub bytes_min: u64,
+}
+
+impl Sizing {
+    pub(crate) fn new(store: &dyn BlockStore, options: &Options, opened_at: u64) -> Self {
+        let mut first_bytes = options.first_segment_bytes.min(options.segment_bytes);
+        if preallocates(store, options) {
+            first_bytes = first_bytes.min(FIRST_BYTES_MAX);
+        }
+        let align = frame_align(store);
+        Self {
+            opened_at,
+            first_bytes,
+            full_bytes: options.segment_bytes,
+            batch_bytes_max: u64::from(options.batch_bytes_max),
+            grows: preallocates(store, options) && first_bytes < options.segment_bytes,
+            floor_bytes: first_bytes,
+            data_start: u64::from(data_start(align)),
+            align,
+        }
+    }
+
+    /// The segment that opening begins with `table`.
+    pub(crate) fn first(&self, table: &[u8]) -> Size {
+        self.size(self.first_bytes, table, Some(0))
+    }
+
+    /// The segment that begins at `lsn` with `table` and a batch of `add` bytes. `None`: the host
+    /// rotates, and may stage any batch next.
+    pub(crate) fn rotated(&mut self, lsn: u64, table: &[u8], add: Option<u64>) -> Size {
+        let size = self.size(self.bytes_at(lsn), table, add);
+        // Such batches and tables will come again: later spares need room for them.
+        self.floor_bytes = self.floor_bytes.max(2 * size.bytes_min);
+        size
+    }
+
+    /// Bytes of a spare for the segment that will begin at `lsn`.
+    pub(crate) fn prepared(&self, lsn: u64) -> u64 {
+        self.size(self.bytes_at(lsn), &[], Some(0)).bytes
+    }
+
+    fn bytes_at(&self, lsn: u64) -> u64 {
+        let bytes = lsn.saturating_sub(self.opened_at).max(self.floor_bytes);
+        // A segment just below the full size would cost as much, and would not be recycled.
+        match self.grows && bytes <= self.full_bytes / 2 {
+            true => bytes,
+            false => self.full_bytes,
+        }
+    }
+
+    fn size(&self, bytes: u64, table: &[u8], add: Option<u64>) -> Size {
+        let batch = add.filter(|_| self.grows).unwrap_or(self.batch_bytes_max);
+        let frame = |body: u64| aligned(FRAME_HEADER_LEN as u64 + body, self.align);
+        let bytes_min =
+            self.data_start + frame(table.len() as u64) + frame(batch) + tail_reserve(self.align);
+        Size {
+            bytes: aligned(bytes.max(bytes_min), self.align),
+            bytes_min,
+        }
+    }
+}
+
+/// Whether segments are filled with zeros first. That saves nothing if commits do not wait for
+/// syncs.
+pub(crate) fn preallocates(store: &dyn BlockStore, options: &Options) -> bool {
+    options.sync.is_durable() && store.geometry().recycle
+}
+
+/// The largest preallocated segment that opening begins.
+const FIRST_BYTES_MAX: u64 = 1 << 20;
