@@ -292,6 +292,19 @@ impl<'a> Walk<'a> {
                     .error(IoErrorKind::Media, IoOp::Read, range.start);
                 self.found(segment.object, unreadable.into())?;
             }
+            if let Some(bad) = &segment.bad_header {
+                let range = nori_wal::CorruptRange {
+                    object: segment.object,
+                    start: bad.start,
+                    end: bad.end,
+                    lsns: nori_wal::LsnRange {
+                        start: Lsn(0),
+                        end: Lsn(0),
+                    },
+                    damage: nori_wal::Damage::Header,
+                };
+                self.found(segment.object, nori_wal::Error::Corrupt(range).into())?;
+            }
             if segment.bad_records > 0 {
                 let bad = Error::Corrupt {
                     object: segment.object,

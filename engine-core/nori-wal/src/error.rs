@@ -45,7 +45,7 @@ pub enum Error {
         held: LsnRange,
     },
     /// The segment was written by a later version of this crate. Nothing changed.
-    #[error("{object} has format version {version}; this program knows version 1")]
+    #[error("{object} has format version {version}; this program knows versions 1 and 2")]
     Version {
         /// The segment.
         object: ObjectId,
@@ -108,6 +108,9 @@ impl fmt::Display for CorruptRange {
             ..
         } = self;
         match self.damage {
+            Damage::Header if lsns.start == lsns.end => {
+                write!(f, "the header of {object} does not verify")
+            }
             Damage::Header => write!(f, "the header of {object} does not verify, before {lsns}"),
             Damage::Frame => write!(f, "bytes {start}..{end} of {object} ({lsns}) do not verify"),
             Damage::Missing => write!(f, "{object}, which held {lsns}, is not there"),

@@ -1,4 +1,5 @@
-//! The bytes of a segment: one header, then frames. `docs/formats/wal.md` has the worked example.
+//! The bytes of a segment: a header, its copy, then frames. `docs/formats/wal.md` has the worked
+//! example.
 //!
 //! **Invariant: every checksum is salted with the segment's uid and the offset in it**, so old
 //! bytes of a recycled object, or bytes from another place, never verify.
@@ -13,14 +14,14 @@ use crate::record::{self, Outgoing, Records};
 ///
 /// ```text
 ///  0  4  magic "NWAL"              40  8  predecessor's number, 0: none
-///  4  2  format version, 1         48  8  predecessor's uid
+///  4  2  format version, 2         48  8  predecessor's uid
 ///  6  2  flags                     56  8  where the predecessor's frames end (an lsn)
 ///  8  8  uid                       64  8  end of its torn tail; equal to the former: none
 /// 16  8  number                    72  4  offset of the first frame
 /// 24  8  base: lsn of that frame   76  4  alignment of frames
 /// 32  8  watermark                 80  8  bytes set aside, 0: the object grows
-///                                  88  4  zero
-///                                  92  4  CRC-32 of bytes 0..92, salted (uid, 0)
+///                                  88  4  offset of the copy; version 1: zero
+///                                  92  4  CRC-32 of bytes 0..92, salted (uid, offset)
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SegmentHeader {
@@ -40,6 +41,8 @@ pub(crate) struct SegmentHeader {
     pub align: u32,
     /// Preallocated bytes: if the object is shorter, something other than this log cut it.
     pub reserve: u64,
+    /// Where the header stands a second time; 0 in version 1, which has no copy.
+    pub copy_at: u32,
 }
 
 /// A segment's number and uid.
@@ -53,6 +56,9 @@ pub(crate) struct Name {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NotAHeader {
     Bad,
+    /// A header of version 1 from an earlier use of the object. Old records stand where a copy
+    /// would.
+    StaleVersion1,
     Version(u16),
 }
 
@@ -106,7 +112,17 @@ pub(crate) struct FrameBuf {
 }
 
 impl SegmentHeader {
-    pub(crate) fn encode(&self) -> [u8; HEADER_LEN] {
+    /// Everything before the first frame: the header and its copy.
+    pub(crate) fn head(&self) -> Vec<u8> {
+        let mut bytes = Vec::from(self.encode(0));
+        bytes.resize(self.copy_at as usize, 0);
+        bytes.extend_from_slice(&self.encode(self.copy_at));
+        bytes.resize(self.data_start as usize, 0);
+        bytes
+    }
+
+    /// The header as it stands at `offset`.
+    fn encode(&self, offset: u32) -> [u8; HEADER_LEN] {
         let mut out = [0; HEADER_LEN];
         let flag = |set: bool, flag: u16| if set { flag } else { 0 };
         let flags = flag(self.bridge, FLAG_BRIDGE) | flag(self.recycled, FLAG_RECYCLED);
@@ -127,7 +143,8 @@ impl SegmentHeader {
         out[72..76].copy_from_slice(&self.data_start.to_le_bytes());
         out[76..80].copy_from_slice(&self.align.to_le_bytes());
         out[80..88].copy_from_slice(&self.reserve.to_le_bytes());
-        let crc = checksum(self.uid, 0, &out[..92]);
+        out[88..92].copy_from_slice(&self.copy_at.to_le_bytes());
+        let crc = checksum(self.uid, u64::from(offset), &out[..92]);
         out[92..96].copy_from_slice(&crc.to_le_bytes());
         out
     }
@@ -137,13 +154,19 @@ impl SegmentHeader {
         (u64_at(bytes, 16) == number).then(|| u64_at(bytes, 8))
     }
 
-    pub(crate) fn decode(bytes: &[u8; HEADER_LEN], number: u64) -> Result<Self, NotAHeader> {
+    /// The header of segment `number`, if `bytes` from `offset` are it or its copy.
+    pub(crate) fn decode(
+        bytes: &[u8; HEADER_LEN],
+        number: u64,
+        offset: u32,
+    ) -> Result<Self, NotAHeader> {
         let uid = u64_at(bytes, 8);
-        if bytes[0..4] != HEADER_MAGIC || u32_at(bytes, 92) != checksum(uid, 0, &bytes[..92]) {
+        let crc = checksum(uid, u64::from(offset), &bytes[..92]);
+        if bytes[0..4] != HEADER_MAGIC || u32_at(bytes, 92) != crc {
             return Err(NotAHeader::Bad);
         }
         let version = u16_at(bytes, 4);
-        if version != VERSION {
+        if !(1..=VERSION).contains(&version) {
             return Err(NotAHeader::Version(version));
         }
         let flags = u16_at(bytes, 6);
@@ -164,13 +187,19 @@ impl SegmentHeader {
             data_start: u32_at(bytes, 72),
             align: u32_at(bytes, 76),
             reserve: u64_at(bytes, 80),
+            copy_at: if version == 1 { 0 } else { u32_at(bytes, 88) },
         };
+        if version == 1 && header.number != number {
+            return Err(NotAHeader::StaleVersion1);
+        }
         // A recycled object may still have its old header, with another number.
         let sane = header.number == number
             && header.base < POSITION_MAX
             && header.watermark < POSITION_MAX
             && header.reserve < POSITION_MAX
-            && header.data_start as usize >= HEADER_LEN
+            && (offset == 0 || offset == header.copy_at)
+            && (version == 1 || header.copy_at as usize >= HEADER_LEN)
+            && u64::from(header.data_start) >= u64::from(header.copy_at) + HEADER_LEN as u64
             && header.data_start.is_multiple_of(STEP)
             && (predecessor.number < number || predecessor.number == 0);
         if sane {
@@ -372,6 +401,11 @@ pub(crate) fn checksum(uid: u64, offset: u64, bytes: &[u8]) -> u32 {
     hasher.finalize()
 }
 
+/// Where the copy of a header stands: in the first unit that holds no byte of the header.
+pub(crate) fn copy_at(unit: u32) -> u32 {
+    u32::try_from(aligned(HEADER_LEN as u64, unit.max(STEP))).expect("a unit is below 4 GiB")
+}
+
 /// `at`, or the next multiple of `align` above it.
 pub(crate) fn aligned(at: u64, align: u32) -> u64 {
     at.next_multiple_of(u64::from(align))
@@ -402,7 +436,7 @@ pub(crate) const RECORD_HEADER_LEN: usize = 8;
 pub(crate) const LINK_BODY_LEN: usize = 16;
 /// Frames start at multiples of this, whatever their alignment.
 pub(crate) const STEP: u32 = 8;
-pub(crate) const VERSION: u16 = 1;
+pub(crate) const VERSION: u16 = 2;
 /// Positions stay far below, so that adding lengths to them cannot overflow.
 const POSITION_MAX: u64 = 1 << 62;
 const HEADER_MAGIC: [u8; 4] = *b"NWAL";

@@ -7,12 +7,14 @@ use alloc::vec::Vec;
 use nori_env::fuzzing::{Body, Drawn, Image, Tape};
 use nori_env::{BlockStore, Entropy, Geometry, ObjectKind, Owner};
 
-use crate::format::{FRAME_HEADER_LEN, HEADER_LEN, checksum, u32_at, u64_at};
+use crate::format::{FRAME_HEADER_LEN, HEADER_LEN, checksum, copy_at, u32_at, u64_at};
 use crate::record::Records;
 use crate::{Error, LogId, Lsn, OpenMode, Options, Replayed, SyncPolicy, Wal};
 
 /// The bodies, by name.
 pub const BODIES: &[Body] = &[("log", log), ("forged", forged), ("records", records)];
+
+const UNIT: u32 = 64;
 
 /// A damaged log replays only records that were written, in order, and stays usable.
 fn log(bytes: &[u8]) {
@@ -56,7 +58,7 @@ fn records(bytes: &[u8]) {
 /// A log with a few segments, as it lies on disk, and what was appended to it.
 fn written(tape: &mut Tape<'_>) -> (Image, Geometry, Options, Vec<Vec<u8>>) {
     let geometry = Geometry {
-        unit: 64,
+        unit: UNIT,
         psow: tape.byte() & 1 == 0,
         recycle: tape.byte() & 1 == 0,
         capacity: None,
@@ -178,7 +180,7 @@ fn open(
     )
 }
 
-/// Makes the checksums of the header and of all frames fit.
+/// Makes the checksums of the header, of its copy and of all frames fit.
 fn forge(bytes: &mut [u8]) {
     if bytes.len() < HEADER_LEN {
         return;
@@ -186,6 +188,11 @@ fn forge(bytes: &mut [u8]) {
     let uid = u64_at(bytes, 8);
     let crc = checksum(uid, 0, &bytes[..92]);
     bytes[92..96].copy_from_slice(&crc.to_le_bytes());
+    let at = copy_at(UNIT);
+    if let Some(copy) = bytes.get_mut(at as usize..at as usize + HEADER_LEN) {
+        let crc = checksum(u64_at(copy, 8), u64::from(at), &copy[..92]);
+        copy[92..96].copy_from_slice(&crc.to_le_bytes());
+    }
     for at in (0..bytes.len()).step_by(8) {
         let Some(frame) = bytes
             .get_mut(at..)

@@ -11,7 +11,7 @@ use nori_env::{BlockObject, BlockStore, IoErrorKind, ObjectId};
 
 use crate::format::{HEADER_LEN, Kind, SegmentHeader, link_target, u64_at};
 use crate::record::Records;
-use crate::recovery::{Recovery, logs, read_all, read_header};
+use crate::recovery::{Recovery, logs, read_all, read_header, read_header_at};
 use crate::walker::Walker;
 use crate::{Error, LogId, Lsn, OpenMode, Wal};
 
@@ -19,7 +19,8 @@ use crate::{Error, LogId, Lsn, OpenMode, Wal};
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Inspected<'a> {
-    /// The header verified. Always first; without it `Bad` comes first.
+    /// The header or its copy verified. Always first; without it `Bad` comes first. If only one of
+    /// the two verified, `Bad` follows for the other.
     Header(HeaderInfo),
     /// A frame verified.
     Frame(FrameInfo),
@@ -130,7 +131,7 @@ pub enum FrameKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum BadPart {
-    /// The header of the segment.
+    /// The header of the segment, or its copy.
     Header,
     /// The body of a frame whose head verifies.
     Body,
@@ -168,8 +169,10 @@ pub struct VerifiedSegment {
     pub object: ObjectId,
     /// Bytes that were read.
     pub bytes: u64,
-    /// Its header verifies. A spare has none.
+    /// Its header or the copy verifies. A spare has neither.
     pub has_header: bool,
+    /// The header or the copy that was synced and does not verify now.
+    pub bad_header: Option<Range<u64>>,
     /// Records in the frames that verify.
     pub records: u64,
     /// Records whose own checksum does not fit.
@@ -185,8 +188,11 @@ impl Verified {
     #[must_use]
     pub fn is_sound(&self) -> bool {
         self.recovery.corrupt.is_empty()
-            && (self.segments.iter())
-                .all(|segment| segment.bad_records == 0 && segment.unreadable.is_empty())
+            && (self.segments.iter()).all(|segment| {
+                segment.bad_header.is_none()
+                    && segment.bad_records == 0
+                    && segment.unreadable.is_empty()
+            })
     }
 }
 
@@ -202,10 +208,17 @@ impl Wal {
         see: &mut dyn FnMut(Inspected<'_>),
     ) -> Result<(), Error> {
         let opened = store.open(object)?;
-        let header = read_header(&*opened, object)?;
+        let header = read_header(&*opened, object, store.geometry().unit)?;
         let mut at = 0;
         if let Some(header) = &header {
             see(Inspected::Header(HeaderInfo::of(header)));
+            for offset in [0, header.copy_at] {
+                if read_header_at(&*opened, object, offset)? != Ok(*header) {
+                    let (start, part) = (u64::from(offset), BadPart::Header);
+                    let end = start + HEADER_LEN as u64;
+                    see(Inspected::Bad { start, end, part });
+                }
+            }
             at = u64::from(header.data_start);
         }
         let uid = match &header {
@@ -276,18 +289,33 @@ impl Wal {
             Err(error) => Err(error),
         }?;
         let mut segments = Vec::new();
+        // The highest watermark so far, and for each segment the one that proves its head synced.
+        let (mut watermark, mut proofs) = (0, Vec::new());
         for object in logs(store)? {
             let mut segment = VerifiedSegment {
                 object,
                 bytes: 0,
                 has_header: false,
+                bad_header: None,
                 records: 0,
                 bad_records: 0,
                 bad: Vec::new(),
                 unreadable: unreadable(&*store.open(object)?, store.geometry().unit)?,
             };
+            let (mut head, mut proof) = (None, u64::MAX);
             Self::inspect(store, object, &mut |inspected| match inspected {
-                Inspected::Header(_) => segment.has_header = true,
+                Inspected::Header(header) => {
+                    segment.has_header = true;
+                    watermark = watermark.max(header.watermark.0);
+                    (head, proof) = (Some(header), header.base.0 + 1);
+                }
+                Inspected::Frame(frame) => {
+                    watermark = watermark.max(frame.watermark.0);
+                    // A frame that was written after the segment was named.
+                    if head.is_some_and(|head| !head.bridge && frame.watermark >= head.base) {
+                        proof = 0;
+                    }
+                }
                 Inspected::Record { verifies, .. } => {
                     segment.records += 1;
                     segment.bad_records += u64::from(!verifies);
@@ -295,10 +323,15 @@ impl Wal {
                 Inspected::Bad { start, end, part } if part != BadPart::Header => {
                     segment.bad.push(start..end);
                 }
+                Inspected::Bad { start, end, .. } => segment.bad_header = Some(start..end),
                 Inspected::Rest { end, .. } => segment.bytes = end,
-                _ => {}
             })?;
             segments.push(segment);
+            proofs.push(proof);
+        }
+        for (segment, proof) in segments.iter_mut().zip(proofs) {
+            // A crash may tear a head that was not synced yet.
+            segment.bad_header.take_if(|_| watermark < proof);
         }
         Ok(Verified { recovery, segments })
     }

@@ -32,7 +32,7 @@ use crate::state::{Health, State};
 use crate::{CorruptRange, Damage, Error, LogId, Lsn, LsnRange, OpenMode, Options};
 
 use inventory::Inventory;
-pub(crate) use inventory::read_header;
+pub(crate) use inventory::{read_header, read_header_at};
 use replay::Replay;
 
 /// What opening found.

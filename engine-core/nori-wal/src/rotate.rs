@@ -5,14 +5,15 @@
 //! records.
 
 use alloc::sync::Arc;
-use alloc::vec::Vec;
 
 use nori_env::{BlockObject, BlockStore, IoError, IoErrorKind, ObjectId};
 use norikv_types::{Mutant, breaks};
 
 use crate::commit::append;
 use crate::event::Event;
-use crate::format::{FRAME_HEADER_LEN, FrameBuf, HEADER_LEN, Kind, Name, SegmentHeader, aligned};
+use crate::format::{
+    FRAME_HEADER_LEN, FrameBuf, HEADER_LEN, Kind, Name, SegmentHeader, aligned, copy_at,
+};
 use crate::prepare::Spare;
 use crate::segment::Segment;
 use crate::sizing::{Size, preallocates};
@@ -29,6 +30,8 @@ pub(crate) struct Head<'a> {
     pub predecessor: Option<Name>,
     pub predecessor_end: u64,
     pub table: &'a [u8],
+    /// No object of the store has a valid header yet.
+    pub is_first: bool,
 }
 
 /// An object for a new segment.
@@ -124,6 +127,7 @@ impl Wal {
             }),
             predecessor_end: link_lsn,
             table,
+            is_first: false,
         };
         let next = begin(self.store.as_ref(), &self.options, size, spare, head)?;
         let linked = append(old.object.as_ref(), offset, link.bytes());
@@ -235,7 +239,7 @@ pub(crate) fn begin(
     let Name { number, uid } = head.name;
     let blank = blank(store, options, size, spare, number)?;
     let align = frame_align(store);
-    let data_start = data_start(align);
+    let data_start = data_start(store);
     let header = SegmentHeader {
         bridge: false,
         recycled: blank.recycled,
@@ -249,9 +253,9 @@ pub(crate) fn begin(
         data_start,
         align,
         reserve: blank.reserve,
+        copy_at: copy_at(store.geometry().unit),
     };
-    let mut bytes = Vec::from(header.encode());
-    bytes.resize(data_start as usize, 0);
+    let mut bytes = header.head();
     let mut end = head.base;
     if !head.table.is_empty() {
         let mut table = FrameBuf::with_body(Kind::Table, head.base, head.table, 0);
@@ -259,8 +263,19 @@ pub(crate) fn begin(
         bytes.extend_from_slice(table.bytes());
         end += table.len();
     }
-    let written = append(blank.object.as_ref(), 0, &bytes);
-    if let Err(error) = written.and_then(|()| blank.object.sync()) {
+    let write = |at: u32, bytes: &[u8]| {
+        append(blank.object.as_ref(), u64::from(at), bytes)?;
+        blank.object.sync()
+    };
+    let written = if head.is_first {
+        // Opening takes a store without a valid header for a new log only if nothing lies beyond
+        // the header's units. So the header must be durable before anything lies there.
+        let (first, rest) = bytes.split_at(header.copy_at as usize);
+        write(0, first).and_then(|()| write(header.copy_at, rest))
+    } else {
+        write(0, &bytes)
+    };
+    if let Err(error) = written {
         if error.kind == IoErrorKind::NoSpace {
             // No segment names it. If it cannot be deleted now, the next opening deletes it.
             drop(store.delete(ObjectId::log(number)));
@@ -282,8 +297,9 @@ pub(crate) fn begin(
 }
 
 /// Where the first frame of a segment starts.
-pub(crate) fn data_start(align: u32) -> u32 {
-    u32::try_from(aligned(HEADER_LEN as u64, align)).expect("a unit is below 4 GiB")
+pub(crate) fn data_start(store: &dyn BlockStore) -> u32 {
+    let head = u64::from(copy_at(store.geometry().unit)) + HEADER_LEN as u64;
+    u32::try_from(aligned(head, frame_align(store))).expect("a unit is below 2 GiB")
 }
 
 const _: () = assert!(LINK_LEN > FRAME_HEADER_LEN as u64);

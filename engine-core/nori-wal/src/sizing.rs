@@ -52,7 +52,7 @@ impl Sizing {
             batch_bytes_max: u64::from(options.batch_bytes_max),
             grows: preallocates(store, options) && first_bytes < options.segment_bytes,
             floor_bytes: first_bytes,
-            data_start: u64::from(data_start(align)),
+            data_start: u64::from(data_start(store)),
             align,
         }
     }

@@ -106,8 +106,19 @@ fn a_log_is_read_without_the_store_that_it_belongs_to() {
     let findings = || verify_log(&*log, &mut |_| ()).unwrap().findings;
     assert_eq!(findings(), []);
     let first = listed(&log, ObjectKind::Log)[0];
-    assert!(sim.flip_bit(first, 250 * 8));
-    assert_eq!(findings()[0].object, first);
+    let mut frame_at = 0;
+    nori_wal::Wal::inspect(&*log, first, &mut |inspected| {
+        if let nori_wal::Inspected::Header(header) = inspected {
+            frame_at = u64::from(header.data_start);
+        }
+    })
+    .unwrap();
+    // The header, whose copy stands in for it, and a frame.
+    for byte in [30, frame_at + 20] {
+        assert!(sim.flip_bit(first, byte * 8));
+        assert_eq!(findings()[0].object, first);
+        assert!(sim.flip_bit(first, byte * 8));
+    }
     let none = verify_log(&*store, &mut |_| ());
     assert!(matches!(none, Err(Error::NoStore)), "{none:?}");
 }

@@ -12,9 +12,10 @@ fn header() -> SegmentHeader {
         predecessor: Some(Name { number: 7, uid: 11 }),
         predecessor_end: 990,
         torn_end: 995,
-        data_start: 512,
+        data_start: 1024,
         align: 512,
         reserve: 4096,
+        copy_at: 512,
     }
 }
 
@@ -35,13 +36,13 @@ fn decode(bytes: &[u8], uid: u64, offset: u64) -> Option<FrameHeader> {
 
 #[test]
 fn a_header_comes_back_and_every_flipped_bit_is_noticed() {
-    let bytes = header().encode();
-    assert_eq!(SegmentHeader::decode(&bytes, 9), Ok(header()));
+    let bytes = header().encode(0);
+    assert_eq!(SegmentHeader::decode(&bytes, 9, 0), Ok(header()));
     for bit in 0..HEADER_LEN * 8 {
         let mut bad = bytes;
         bad[bit / 8] ^= 1 << (bit % 8);
         assert_eq!(
-            SegmentHeader::decode(&bad, 9),
+            SegmentHeader::decode(&bad, 9, 0),
             Err(NotAHeader::Bad),
             "bit {bit}"
         );
@@ -50,19 +51,30 @@ fn a_header_comes_back_and_every_flipped_bit_is_noticed() {
 
 #[test]
 fn a_header_of_another_number_is_one_of_an_earlier_life() {
-    let bytes = header().encode();
-    assert_eq!(SegmentHeader::decode(&bytes, 10), Err(NotAHeader::Bad));
+    let bytes = header().encode(0);
+    assert_eq!(SegmentHeader::decode(&bytes, 10, 0), Err(NotAHeader::Bad));
+}
+
+#[test]
+fn a_copy_verifies_only_in_its_own_place_and_object() {
+    let head = header().head();
+    let copy = head[512..][..HEADER_LEN].try_into().unwrap();
+    assert_eq!(SegmentHeader::decode(copy, 9, 512), Ok(header()));
+    for (number, offset) in [(10, 512), (9, 0), (9, 1024)] {
+        let decoded = SegmentHeader::decode(copy, number, offset);
+        assert_eq!(decoded, Err(NotAHeader::Bad));
+    }
 }
 
 #[test]
 fn a_later_version_is_named() {
-    let mut bytes = header().encode();
-    bytes[4] = 2;
+    let mut bytes = header().encode(0);
+    bytes[4] = 3;
     let crc = checksum(header().uid, 0, &bytes[..92]);
     bytes[92..96].copy_from_slice(&crc.to_le_bytes());
     assert_eq!(
-        SegmentHeader::decode(&bytes, 9),
-        Err(NotAHeader::Version(2))
+        SegmentHeader::decode(&bytes, 9, 0),
+        Err(NotAHeader::Version(3))
     );
 }
 

@@ -3,14 +3,12 @@
 //! **Invariant: the bridge is synced last, and counts only if it is complete.** Until then the old
 //! end of the log is in force, from then on the new one.
 
-use alloc::vec::Vec;
-
 use nori_env::{BlockStore, Entropy, IoError, ObjectId};
 use norikv_types::{Mutant, breaks};
 
 use crate::Options;
 use crate::commit::append;
-use crate::format::{FrameBuf, Name, STEP, SegmentHeader};
+use crate::format::{FrameBuf, Name, STEP, SegmentHeader, copy_at};
 use crate::rotate::{Head, begin, data_start};
 use crate::segment::Segment;
 use crate::sizing::Sizing;
@@ -45,7 +43,7 @@ pub(super) fn write(
         uid: entropy.draw(),
     };
     let align = frame_align(store);
-    let data_start = data_start(align);
+    let data_start = data_start(store);
     let base = found.watermark;
     let header = SegmentHeader {
         bridge: true,
@@ -62,9 +60,9 @@ pub(super) fn write(
         data_start,
         align,
         reserve: 0,
+        copy_at: copy_at(inventory.unit()),
     };
-    let mut bytes = Vec::from(header.encode());
-    bytes.resize(data_start as usize, 0);
+    let mut bytes = header.head();
     for frame in &mut found.carried {
         assert!(
             frame.lsn == base + (bytes.len() as u64 - u64::from(data_start)),
@@ -88,6 +86,7 @@ pub(super) fn write(
         predecessor: Some(bridge),
         predecessor_end: link_lsn,
         table,
+        is_first: inventory.is_headless(),
     };
     let size = Sizing::new(store, options, base).first(table);
     let active = begin(store, options, size, None, head)?;

@@ -8,9 +8,11 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cell::Cell;
 
-use nori_env::{BlockObject, BlockStore, IoErrorKind, ObjectId};
+use nori_env::{BlockObject, BlockStore, IoError, IoErrorKind, ObjectId};
 
-use crate::format::{HEADER_LEN, Kind, Name, NotAHeader, SegmentHeader, link_target};
+use crate::format::{
+    HEADER_LEN, Kind, Name, NotAHeader, SegmentHeader, aligned, copy_at, link_target,
+};
 use crate::walker::Walker;
 use crate::{CorruptRange, Damage, Error, LsnRange};
 
@@ -26,7 +28,7 @@ pub(super) struct Inventory {
 pub(super) struct Item {
     pub id: ObjectId,
     pub object: Arc<dyn BlockObject>,
-    /// `None`: it does not verify.
+    /// `None`: neither it nor its copy verifies.
     pub header: Option<SegmentHeader>,
     /// Everything after this offset is zero, as earlier walks have found. So the unused end of a
     /// preallocated segment is read only once.
@@ -44,6 +46,7 @@ pub(super) struct Piece<'a> {
 impl Inventory {
     /// Reads every header.
     pub(super) fn take(store: &dyn BlockStore) -> Result<Self, Error> {
+        let unit = store.geometry().unit;
         let mut items = Vec::new();
         for id in super::logs(store)? {
             if id.number > ObjectId::NUMBER_MAX {
@@ -57,7 +60,7 @@ impl Inventory {
                 }));
             }
             let object = store.open(id)?;
-            let header = read_header(object.as_ref(), id)?;
+            let header = read_header(object.as_ref(), id, unit)?;
             items.push(Item {
                 id,
                 object,
@@ -65,7 +68,6 @@ impl Inventory {
                 content: Cell::new(u64::MAX),
             });
         }
-        let unit = store.geometry().unit;
         Ok(Self { items, unit })
     }
 
@@ -82,12 +84,17 @@ impl Inventory {
         self.unit
     }
 
-    /// Where frames start in the segments whose headers verify.
-    pub(super) fn data_start(&self) -> u64 {
+    /// Whether no header verifies.
+    pub(super) fn is_headless(&self) -> bool {
+        self.items.iter().all(|item| item.header.is_none())
+    }
+
+    /// The lowest offset at which frames may start in a segment whose header is lost. Its version
+    /// is lost too, so this is the offset of version 1.
+    pub(super) fn data_start_min(&self) -> u64 {
         let mut headers = self.items.iter().filter_map(|item| item.header);
-        headers
-            .next()
-            .map_or(HEADER_LEN as u64, |header| u64::from(header.data_start))
+        let align = headers.next().map_or(1, |header| header.align.max(1));
+        aligned(HEADER_LEN as u64, align)
     }
 
     pub(super) fn find(&self, number: u64) -> Option<&Item> {
@@ -108,12 +115,12 @@ impl Inventory {
         }
         // No segment counts, as after a first opening that was interrupted. But if no header
         // verifies although there may be frames, more than one thing is damaged.
-        if self.items.iter().all(|item| item.header.is_none()) {
+        if self.is_headless() {
             for item in &self.items {
                 let mut walker = Walker::new(&item.object, 0, None, 0, self.unit)?;
-                let head = u64::from(crate::rotate::data_start(self.unit.max(8)));
+                let head = u64::from(copy_at(self.unit));
                 let end = walker.content_end(head)?;
-                // An interrupted first opening writes only to the first unit, and writes no group.
+                // Until its header is durable, a first opening writes only to the header's units.
                 if end > head || walker.names_group(HEADER_LEN as u64, head)? {
                     return Err(Error::Corrupt(CorruptRange {
                         object: item.id,
@@ -251,16 +258,24 @@ impl Inventory {
         let mut nameless = Vec::new();
         for item in self.items.iter().filter(headless) {
             let walk = |uid| Walker::new(&item.object, uid, None, 0, self.unit);
-            let mut bytes = [0; HEADER_LEN];
-            let synced = match item.object.read_at(0, &mut bytes) {
-                Ok(()) => match SegmentHeader::claimed_uid(&bytes, item.id.number) {
-                    Some(uid) => scan(&mut walk(uid)?)?.0,
-                    None => continue,
-                },
-                Err(error) if error.kind == IoErrorKind::Media => walk(0)?.claimed_watermark()?,
-                Err(error) if error.kind == IoErrorKind::ShortRead => continue,
-                Err(error) => return Err(error.into()),
-            };
+            if read_header_at(&*item.object, item.id, 0)? == Err(NotAHeader::StaleVersion1) {
+                continue;
+            }
+            let mut synced = 0;
+            for at in [0, u64::from(copy_at(self.unit))] {
+                let mut bytes = [0; HEADER_LEN];
+                synced = synced.max(match item.object.read_at(at, &mut bytes) {
+                    Ok(()) => match SegmentHeader::claimed_uid(&bytes, item.id.number) {
+                        Some(uid) => scan(&mut walk(uid)?)?.0,
+                        None => 0,
+                    },
+                    Err(error) if error.kind == IoErrorKind::Media => {
+                        walk(0)?.claimed_watermark()?
+                    }
+                    Err(error) if error.kind == IoErrorKind::ShortRead => 0,
+                    Err(error) => return Err(error.into()),
+                });
+            }
             nameless.push((item, synced));
         }
         Ok(nameless)
@@ -349,24 +364,36 @@ fn scan(walker: &mut Walker) -> Result<(u64, Option<Name>), Error> {
     Ok((watermark, link))
 }
 
+/// The header of `object`, or its copy if the header does not verify.
 pub(crate) fn read_header(
     object: &dyn BlockObject,
     id: ObjectId,
+    unit: u32,
 ) -> Result<Option<SegmentHeader>, Error> {
-    let mut bytes = [0; HEADER_LEN];
-    match object.read_at(0, &mut bytes) {
-        Ok(()) => {}
-        Err(error) if matches!(error.kind, IoErrorKind::ShortRead | IoErrorKind::Media) => {
-            return Ok(None);
-        }
-        Err(error) => return Err(error.into()),
-    }
-    match SegmentHeader::decode(&bytes, id.number) {
+    match read_header_at(object, id, 0)? {
         Ok(header) => Ok(Some(header)),
-        Err(NotAHeader::Bad) => Ok(None),
+        Err(NotAHeader::Bad) => Ok(read_header_at(object, id, copy_at(unit))?.ok()),
+        // A payload must never be taken for a copy.
+        Err(NotAHeader::StaleVersion1) => Ok(None),
         Err(NotAHeader::Version(version)) => Err(Error::Version {
             object: id,
             version,
         }),
+    }
+}
+
+/// The header or the copy at `offset`.
+pub(crate) fn read_header_at(
+    object: &dyn BlockObject,
+    id: ObjectId,
+    offset: u32,
+) -> Result<Result<SegmentHeader, NotAHeader>, IoError> {
+    let mut bytes = [0; HEADER_LEN];
+    match object.read_at(u64::from(offset), &mut bytes) {
+        Ok(()) => Ok(SegmentHeader::decode(&bytes, id.number, offset)),
+        Err(error) if matches!(error.kind, IoErrorKind::ShortRead | IoErrorKind::Media) => {
+            Ok(Err(NotAHeader::Bad))
+        }
+        Err(error) => Err(error),
     }
 }

@@ -261,7 +261,7 @@ impl<'a> Replay<'a> {
             if self.pieces.is_empty() && segment.is_none() {
                 // Without a header only this frame tells where the log begins: frames before it are
                 // lost with the header.
-                let first = self.inventory.data_start();
+                let first = self.inventory.data_start_min();
                 self.at = lsn.saturating_sub(frame.offset.saturating_sub(first));
             }
             if lsn < self.at {

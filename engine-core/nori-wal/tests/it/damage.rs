@@ -15,8 +15,8 @@ type Image = BTreeMap<ObjectId, Vec<u8>>;
 
 fn options() -> Options {
     Options {
-        segment_bytes: 640,
-        first_segment_bytes: 640,
+        segment_bytes: 768,
+        first_segment_bytes: 768,
         batch_bytes_max: 128,
         spares_max: 1,
         ..Options::default()
@@ -270,7 +270,7 @@ fn a_missing_segment_is_reported() {
 fn a_salvaged_log_goes_on_and_keeps_reporting_what_is_damaged() {
     let (mut image, whole, _) = log(true, End::Sealed);
     let damaged = *image.keys().nth(1).unwrap();
-    image.get_mut(&damaged).unwrap()[200] ^= 1;
+    image.get_mut(&damaged).unwrap()[HEAD_BYTES + 104] ^= 1;
     let disk = load(&image, true);
     let options = Options {
         mode: OpenMode::Salvage,
@@ -317,7 +317,9 @@ fn a_second_salvage_replays_no_less_than_the_first_however_many_heads_are_damage
     for damaged in 0..1_u32 << ids.len().min(10) {
         let mut image = image.clone();
         for (bit, id) in ids.iter().enumerate() {
-            image.get_mut(id).unwrap()[20] ^= u8::from(damaged >> bit & 1 == 1);
+            for at in [20, COPY_AT + 20] {
+                image.get_mut(id).unwrap()[at] ^= u8::from(damaged >> bit & 1 == 1);
+            }
         }
         let disk = load(&image, true);
         let options = Options {
@@ -462,8 +464,10 @@ fn a_unit_that_the_device_cannot_read_is_corruption_with_a_place() {
     assert!(refused > 10 && lost <= 1, "{refused} refused, {lost} lost");
 }
 
+/// Where the copy of the header stands.
+const COPY_AT: usize = 128;
 /// The size of a segment's head; without power-safe overwrite it is larger.
-const HEAD_BYTES: usize = 96;
+const HEAD_BYTES: usize = COPY_AT + 96;
 
 #[test]
 fn whoever_reads_on_where_a_segment_is_gone_hears_of_damage() {

@@ -87,7 +87,7 @@ fn a_segment_cut_at_its_first_bad_record_leaves_no_silent_hole() {
 fn acknowledged_records_behind_a_bad_spot_are_not_dropped_as_a_point_in_time() {
     let disk = recycling();
     written(&disk, 20);
-    for at in [110, 200, 330] {
+    for at in [238, 328, 458] {
         let damaged = with_flip(&disk, ObjectId::log(2), at);
         let strict = open(
             Arc::new(damaged.clone()),

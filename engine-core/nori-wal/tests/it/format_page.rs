@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use nori_env::sync::{AtomicU64, Ordering};
-use nori_env::{BlockStore, Entropy, MemStore, ObjectId};
+use nori_env::{BlockStore, Entropy, Geometry, MemStore, ObjectId};
 use nori_wal::{Options, Replayed, Wal};
 
 const PAGE: &str = include_str!("../../../../docs/formats/wal.md");
@@ -17,6 +17,15 @@ impl Entropy for Repeated {
     fn draw(&self) -> u64 {
         (self.0.fetch_add(1, Ordering::Relaxed) + 1) * 0x1111_1111_1111_1111
     }
+}
+
+fn store() -> MemStore {
+    MemStore::with_geometry(Geometry {
+        unit: 128,
+        psow: true,
+        recycle: true,
+        capacity: None,
+    })
 }
 
 fn options() -> Options {
@@ -49,7 +58,7 @@ fn examples() -> BTreeMap<ObjectId, Vec<u8>> {
 
 #[test]
 fn the_worked_example_is_what_is_written() {
-    let store = MemStore::new();
+    let store = store();
     let entropy = Arc::new(Repeated::default());
     let opened = Wal::open(Arc::new(store.clone()), entropy, options(), &mut |_| {});
     let (wal, _) = opened.unwrap();
@@ -68,7 +77,7 @@ fn the_worked_example_is_what_is_written() {
 
 #[test]
 fn the_worked_example_is_read() {
-    let store = MemStore::new();
+    let store = store();
     for (id, bytes) in examples() {
         let reserve = (id.number == 2).then_some(4096);
         store

@@ -1,7 +1,7 @@
-//! Files of format version 1 that were written once and must be read for ever.
+//! Files of each format version that were written once and must be read for ever.
 //!
-//! `NORI_WAL_GOLDEN=write` in the environment writes the files anew. Use it only while the version
-//! has not been released.
+//! `NORI_WAL_GOLDEN=write` in the environment writes the files of version 2 anew. Use it only while
+//! that version has not been released.
 #![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
 
 use std::collections::BTreeMap;
@@ -97,7 +97,8 @@ fn folder(name: &str) -> PathBuf {
 /// The files of `name`, and what they hold.
 fn golden(name: &str, now: &MemStore) -> (Image, String) {
     let folder = folder(name);
-    if std::env::var_os("NORI_WAL_GOLDEN").is_some_and(|value| value == "write") {
+    let writes = std::env::var_os("NORI_WAL_GOLDEN").is_some_and(|value| value == "write");
+    if writes && name.starts_with("v2") {
         fs::create_dir_all(&folder).unwrap();
         for (id, bytes) in image(now) {
             fs::write(folder.join(id), bytes).unwrap();
@@ -132,8 +133,8 @@ fn load(files: &Image, unit: u32, psow: bool) -> MemStore {
 }
 
 #[test]
-fn files_of_version_1_are_read_and_the_same_bytes_are_written() {
-    for (name, unit, psow) in [("v1-power-safe", 4096, true), ("v1-aligned", 64, false)] {
+fn files_of_version_2_are_read_and_the_same_bytes_are_written() {
+    for (name, unit, psow) in [("v2-power-safe", 128, true), ("v2-aligned", 64, false)] {
         let now = written(unit, psow, None);
         let (files, records) = golden(name, &now);
         assert!(files.len() > 3, "{name}");
@@ -147,10 +148,56 @@ fn files_of_version_1_are_read_and_the_same_bytes_are_written() {
 }
 
 #[test]
-fn compressed_files_of_version_1_are_read() {
+fn compressed_files_of_version_2_are_read() {
     // The bytes are not compared: they may change with the compression library.
-    let (files, records) = golden("v1-compressed", &written(4096, true, Some(32)));
-    let disk = load(&files, 4096, true);
+    let (files, records) = golden("v2-compressed", &written(128, true, Some(32)));
+    let disk = load(&files, 128, true);
     assert_eq!(lines(&disk), records);
     assert!(Wal::verify(&disk).unwrap().is_sound());
+}
+
+#[test]
+fn a_log_of_version_1_is_read_and_goes_on_in_its_recycled_segments() {
+    for (name, unit, psow) in [
+        ("v1-power-safe", 4096, true),
+        ("v1-power-safe", 128, true),
+        ("v1-aligned", 64, false),
+        ("v1-compressed", 4096, true),
+    ] {
+        let (files, records) = golden(name, &MemStore::new());
+        let disk = load(&files, unit, psow);
+        assert_eq!(lines(&disk), records, "{name}");
+        assert!(Wal::verify(&disk).unwrap().is_sound(), "{name}");
+        let reopen =
+            |seed| open(Arc::new(disk.clone()), &Seeded::new(seed), &options(None)).unwrap();
+        let (wal, recovery, old) = reopen(1);
+        assert!(recovery.clean, "{name}");
+        wal.append(&[b"new"]).unwrap();
+        drop(wal);
+
+        let (wal, _, mixed) = reopen(2);
+        assert_eq!(mixed.payloads(), [old.payloads(), vec![b"new"]].concat());
+        wal.release_before(wal.durable_lsn()).unwrap();
+        for _ in 0..20 {
+            wal.append(&[&[7; 200]]).unwrap();
+        }
+        drop(wal);
+        assert!(Wal::verify(&disk).unwrap().is_sound(), "{name}");
+        assert_eq!(reopen(3).2.payloads(), [[7; 200]; 20], "{name}");
+    }
+}
+
+/// In a spare of version 1 the user's old bytes stand where version 2 has the copy.
+#[test]
+fn an_old_payload_is_not_taken_for_the_copy_of_a_header() {
+    let (old, _) = golden("v1-power-safe", &MemStore::new());
+    let (mut files, _) = golden("v2-power-safe", &written(128, true, None));
+    let (name, bytes) = files.iter_mut().next().unwrap();
+    let id = ObjectId::parse(name).unwrap();
+    let stale = &old[&ObjectId::log(8).to_string()];
+    assert!(id.number != 8 && stale.starts_with(b"NWAL\x01"));
+    bytes[..96].copy_from_slice(&stale[..96]);
+    let verified = Wal::verify(&load(&files, 128, true)).unwrap();
+    assert_eq!(verified.segments[0].object, id);
+    assert!(!verified.segments[0].has_header);
 }

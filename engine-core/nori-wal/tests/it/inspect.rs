@@ -67,43 +67,49 @@ fn changed(bytes: &[u8], changes: &[usize]) -> MemStore {
 fn a_segment_is_told_frame_by_frame_with_what_is_bad_between_them() {
     let (disk, bytes) = written();
     let first = words(&disk, ObjectId::log(1));
-    assert_eq!(first, ["header 1 base 0", "link to 2", "Zeros from 152"]);
+    assert_eq!(first, ["header 1 base 0", "link to 2", "Zeros from 664"]);
     let whole = [
         "header 2 base 56",
-        "Group of 2 at 96",
+        "Group of 2 at 608",
         "7: one",
         "7: two",
-        "Group of 1 at 168",
+        "Group of 1 at 680",
         "0: three",
-        "Close of 0 at 224",
-        "Zeros from 264",
+        "Close of 0 at 736",
+        "Zeros from 776",
     ];
     assert_eq!(words(&disk, ObjectId::log(2)), whole);
 
     let mut bad_body = whole.to_vec();
-    bad_body.splice(1..4, ["bad Body 96..168"]);
-    let disk = changed(&bytes, &[150]);
+    bad_body.splice(1..4, ["bad Body 608..680"]);
+    let disk = changed(&bytes, &[662]);
     assert_eq!(words(&disk, ObjectId::log(2)), bad_body);
 
     let mut bad_head = whole.to_vec();
-    bad_head.splice(1..4, ["bad Frames 96..168"]);
-    let disk = changed(&bytes, &[100]);
+    bad_head.splice(1..4, ["bad Frames 608..680"]);
+    let disk = changed(&bytes, &[612]);
     assert_eq!(words(&disk, ObjectId::log(2)), bad_head);
 
+    for (at, bad) in [(30, "bad Header 0..96"), (542, "bad Header 512..608")] {
+        let mut one_left = whole.to_vec();
+        one_left.insert(1, bad);
+        assert_eq!(words(&changed(&bytes, &[at]), ObjectId::log(2)), one_left);
+    }
+
     let mut bad_header = whole.to_vec();
-    bad_header[0] = "bad Header 0..96";
-    let disk = changed(&bytes, &[30]);
+    bad_header[0] = "bad Header 0..608";
+    let disk = changed(&bytes, &[30, 542]);
     assert_eq!(words(&disk, ObjectId::log(2)), bad_header);
 
     // With a wrong uid nothing verifies.
-    let disk = changed(&bytes, &[9]);
+    let disk = changed(&bytes, &[9, 521]);
     let nothing = ["bad Header 0..96", "Torn from 0"];
     assert_eq!(words(&disk, ObjectId::log(2)), nothing);
 
-    let disk = changed(&bytes, &[240]);
+    let disk = changed(&bytes, &[752]);
     assert_eq!(
         words(&disk, ObjectId::log(2)).last().unwrap(),
-        "Torn from 224"
+        "Torn from 736"
     );
 }
 
@@ -116,14 +122,14 @@ fn verify_reads_every_byte_and_names_what_is_wrong_although_the_log_does_not_ope
     let counts: Vec<_> = (sound.segments.iter())
         .map(|segment| (segment.object.number, segment.bytes, segment.records))
         .collect();
-    assert_eq!(counts, [(1, 152, 0), (2, 4096, 3)]);
+    assert_eq!(counts, [(1, 664, 0), (2, 4096, 3)]);
 
-    let disk = changed(&bytes, &[150]);
+    let disk = changed(&bytes, &[662]);
     let opened = open(Arc::new(disk.clone()), &Seeded::new(2), &small());
     assert!(opened.is_err());
     let damaged = Wal::verify(&disk).unwrap();
     assert!(!damaged.is_sound());
-    assert_eq!(damaged.segments[0].bad.first(), Some(&(96..168)));
+    assert_eq!(damaged.segments[0].bad.first(), Some(&(608..680)));
     assert_eq!(damaged.recovery.corrupt[0].object, ObjectId::log(2));
 }
 
@@ -145,7 +151,7 @@ fn verify_finds_what_the_device_cannot_give_back_even_where_no_frame_stands() {
 #[test]
 fn verify_tells_of_a_log_of_which_no_header_is_left() {
     let (_, bytes) = written();
-    let disk = changed(&bytes, &[9]);
+    let disk = changed(&bytes, &[9, 521]);
     assert!(open(Arc::new(disk.clone()), &Seeded::new(2), &small()).is_err());
     let verified = Wal::verify(&disk).unwrap();
     assert!(!verified.is_sound() && !verified.segments[0].has_header);
@@ -158,6 +164,7 @@ fn a_damaged_header_of_the_only_small_segment_left_never_makes_the_log_new() {
     for bit in 0..96 * 8 {
         let mut image = bytes.clone();
         image[bit / 8] ^= 1 << (bit % 8);
+        image[512 + bit / 8] ^= 1 << (bit % 8);
         let disk = changed(&image, &[]);
         let opened = open(Arc::new(disk), &Seeded::new(2), &small());
         assert!(opened.is_err(), "bit {bit}");
@@ -169,10 +176,10 @@ fn a_torn_tail_is_no_damage() {
     let (_, bytes) = written();
     let disk = MemStore::new();
     let object = disk.create(ObjectId::log(2), Some(4096)).unwrap();
-    object.append(0, &[&bytes[..200]]).unwrap();
+    object.append(0, &[&bytes[..712]]).unwrap();
     let first = disk.create(ObjectId::log(1), None).unwrap();
     let (whole, _) = written();
-    let mut bridge = vec![0; 152];
+    let mut bridge = vec![0; 664];
     whole
         .open(ObjectId::log(1))
         .unwrap()
@@ -183,6 +190,6 @@ fn a_torn_tail_is_no_damage() {
     assert!(verified.is_sound() && verified.recovery.uncertain.is_some());
     assert_eq!(
         words(&disk, ObjectId::log(2)).last().unwrap(),
-        "Torn from 168"
+        "Torn from 680"
     );
 }

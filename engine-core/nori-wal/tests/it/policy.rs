@@ -346,6 +346,8 @@ fn appends_go_on_while_a_sync_is_under_way() {
 
 #[test]
 fn a_flipped_bit_below_what_was_synced_is_corruption_and_above_it_a_torn_tail() {
+    /// Frames start behind the copy of the header, in the second unit.
+    const DATA_START: u64 = 512 + 96;
     let disk = MemStore::new();
     let options = Options {
         sync: SyncPolicy::Interval(INTERVAL),
@@ -365,8 +367,8 @@ fn a_flipped_bit_below_what_was_synced_is_corruption_and_above_it_a_torn_tail() 
         wal.append(&[&[number; 30]]).unwrap();
     }
     let active = *wal.segments().last().unwrap();
-    let end = usize::try_from(96 + wal.written_lsn().0 - active.base.0).unwrap();
-    let proven = usize::try_from(96 + synced.0 - active.base.0).unwrap();
+    let end = usize::try_from(DATA_START + wal.written_lsn().0 - active.base.0).unwrap();
+    let proven = usize::try_from(DATA_START + synced.0 - active.base.0).unwrap();
     drop(wal);
     let mut image = Vec::new();
     for id in disk.list().unwrap() {
@@ -376,7 +378,7 @@ fn a_flipped_bit_below_what_was_synced_is_corruption_and_above_it_a_torn_tail() 
         image.push((id, bytes));
     }
     let mut uncertain = 0;
-    for bit in 0..end * 8 {
+    for bit in usize::try_from(DATA_START).unwrap() * 8..end * 8 {
         let damaged = MemStore::new();
         for (id, bytes) in &image {
             let mut bytes = bytes.clone();

@@ -5,6 +5,9 @@ use nori_raft::Stretch;
 
 use super::*;
 
+/// A byte among the first entries of a segment. Frames start in its second unit of 4,096 bytes.
+const EARLY_FRAME_BYTE: u64 = 4_096 + 3_000;
+
 /// Opens the log in salvage mode after a power cut.
 fn salvaged(disk: &SimDisk, seed: u64) -> WalLog {
     cut_power(disk);
@@ -191,7 +194,7 @@ fn a_group_of_which_damage_may_have_taken_everything_stays_in_doubt() {
     }
     drop(log);
     let segment = disk.list().unwrap().into_iter().max().unwrap();
-    assert!(disk.flip_bit(segment, 8 * 3_000));
+    assert!(disk.flip_bit(segment, 8 * EARLY_FRAME_BYTE));
     let log = salvaged(&disk, 2);
     let unknown = GroupId(2);
     assert!(log.restore(unknown).unwrap().unwrap().is_doubtful);
@@ -214,7 +217,7 @@ fn damage_to_a_log_that_was_closed_leaves_no_group_in_doubt() {
     log.close().unwrap();
     drop(log);
     let segment = disk.list().unwrap().into_iter().max().unwrap();
-    assert!(disk.flip_bit(segment, 8 * 3_000));
+    assert!(disk.flip_bit(segment, 8 * EARLY_FRAME_BYTE));
     let read = salvaged(&disk, 2).restore(group).unwrap().unwrap();
     assert!(!read.is_doubtful && !read.damaged.is_empty());
 }
@@ -301,7 +304,7 @@ fn whoever_forgets_everything_has_nothing_to_doubt() {
     }
     drop(log);
     let segment = disk.list().unwrap().into_iter().max().unwrap();
-    assert!(disk.flip_bit(segment, 8 * 3_000));
+    assert!(disk.flip_bit(segment, 8 * EARLY_FRAME_BYTE));
     let log = salvaged(&disk, 2);
     assert!(log.restore(group).unwrap().unwrap().is_doubtful);
     assert_eq!(log.report().doubtful, [group]);
