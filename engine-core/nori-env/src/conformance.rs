@@ -229,7 +229,7 @@ fn a_reader_does_not_disturb_the_writer(store: &dyn BlockStore) {
 
 /// Left out where a panic ends the process.
 fn an_append_that_goes_back_is_a_bug(store: &dyn BlockStore) {
-    #[cfg(any(test, unix))]
+    #[cfg(any(test, unix, windows))]
     {
         let object = create(store, ObjectId::log(1), None);
         object.append(0, &[b"abc"]).expect("append");
@@ -239,7 +239,7 @@ fn an_append_that_goes_back_is_a_bug(store: &dyn BlockStore) {
             "appending before the end must panic"
         );
     }
-    #[cfg(not(any(test, unix)))]
+    #[cfg(not(any(test, unix, windows)))]
     let _ = store;
 }
 

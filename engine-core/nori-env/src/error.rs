@@ -147,12 +147,12 @@ impl core::error::Error for IoError {}
 struct SystemWords(i32);
 
 impl fmt::Display for SystemWords {
-    #[cfg(unix)]
+    #[cfg(any(unix, windows))]
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         std::io::Error::from_raw_os_error(self.0).fmt(f)
     }
 
-    #[cfg(not(unix))]
+    #[cfg(not(any(unix, windows)))]
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "os error {}", self.0)
     }

@@ -8,7 +8,7 @@
 #![doc = include_str!("../README.md")]
 
 extern crate alloc;
-#[cfg(any(test, unix))]
+#[cfg(any(test, unix, windows))]
 extern crate std;
 
 mod clock;
@@ -21,7 +21,7 @@ mod extent;
 pub mod fuzzing;
 mod mem;
 mod object;
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 mod std_host;
 mod store;
 pub mod sync;
@@ -32,6 +32,6 @@ pub use error::{IoError, IoErrorKind, IoOp};
 pub use extent::ExtentStore;
 pub use mem::MemStore;
 pub use object::{Advice, BlockObject, Geometry, ObjectId, ObjectKind, ReadRequest};
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 pub use std_host::{DirStore, FileDevice, OsEntropy, SystemClock, WorkerPool};
 pub use store::{BlockStore, Owner};

@@ -1,4 +1,4 @@
-//! What Unix offers: files, clocks, entropy, threads.
+//! What Unix and Windows offer: files, clocks, entropy, threads.
 //!
 //! **Invariant: only this folder and `nori-lsm`'s pool need an operating system**; the rest of the
 //! engine is the same without one.
@@ -16,7 +16,6 @@ pub use file_device::FileDevice;
 pub use system::{OsEntropy, SystemClock};
 pub use worker_pool::WorkerPool;
 
-use std::fs::File;
 use std::io;
 
 use crate::{IoError, IoErrorKind, IoOp, ObjectId};
@@ -41,41 +40,15 @@ fn in_words_of(error: &io::Error, failure: IoError) -> IoError {
 
 /// The kind of failure that an operating system's error stands for.
 fn kind_of(error: &io::Error) -> IoErrorKind {
-    use rustix::io::Errno;
-    match error.raw_os_error().map(Errno::from_raw_os_error) {
-        Some(Errno::NOSPC | Errno::DQUOT | Errno::FBIG) => IoErrorKind::NoSpace,
-        Some(Errno::IO) => IoErrorKind::Media,
-        Some(Errno::INTR) => IoErrorKind::Interrupted,
-        Some(Errno::NOENT) => IoErrorKind::NotFound,
-        Some(Errno::EXIST) => IoErrorKind::Exists,
-        _ if error.kind() == io::ErrorKind::NotFound => IoErrorKind::NotFound,
-        _ if error.kind() == io::ErrorKind::UnexpectedEof => IoErrorKind::ShortRead,
-        _ => IoErrorKind::Other,
+    use io::ErrorKind;
+    match error.kind() {
+        ErrorKind::StorageFull | ErrorKind::QuotaExceeded | ErrorKind::FileTooLarge => {
+            IoErrorKind::NoSpace
+        }
+        ErrorKind::Interrupted => IoErrorKind::Interrupted,
+        ErrorKind::NotFound => IoErrorKind::NotFound,
+        ErrorKind::AlreadyExists => IoErrorKind::Exists,
+        ErrorKind::UnexpectedEof => IoErrorKind::ShortRead,
+        _ => os::kind_of(error),
     }
-}
-
-/// Reserves `bytes` for a file, if the file system can.
-#[cfg(not(any(
-    target_os = "dragonfly",
-    target_os = "netbsd",
-    target_os = "openbsd",
-    target_os = "redox"
-)))]
-fn set_aside(file: &File, bytes: u64) -> io::Result<()> {
-    use rustix::fs::{FallocateFlags, fallocate};
-    match fallocate(file, FallocateFlags::empty(), 0, bytes.max(1)) {
-        Ok(()) | Err(rustix::io::Errno::OPNOTSUPP) => Ok(()),
-        Err(errno) => Err(errno.into()),
-    }
-}
-
-/// These systems have no call that reserves space.
-#[cfg(any(
-    target_os = "dragonfly",
-    target_os = "netbsd",
-    target_os = "openbsd",
-    target_os = "redox"
-))]
-fn set_aside(_file: &File, _bytes: u64) -> io::Result<()> {
-    Ok(())
 }

@@ -1,4 +1,4 @@
-//! Locks that exist on every host: parking_lot's on Unix, spinning ones elsewhere.
+//! Locks that exist on every host: parking_lot's on Unix and Windows, spinning ones elsewhere.
 //!
 //! There is no no-op lock for single-threaded hosts: it would need `unsafe`.
 
@@ -7,14 +7,14 @@ mod park;
 pub use park::{Park, Waited};
 pub use portable_atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
 
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 type RawMutex = parking_lot::RawMutex;
-#[cfg(not(unix))]
+#[cfg(not(any(unix, windows)))]
 type RawMutex = spin::Mutex<()>;
 
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 type RawRwLock = parking_lot::RawRwLock;
-#[cfg(not(unix))]
+#[cfg(not(any(unix, windows)))]
 type RawRwLock = spin::RwLock<()>;
 
 /// Mutual exclusion.

@@ -9,7 +9,7 @@
 #![doc = include_str!("../README.md")]
 
 extern crate alloc;
-#[cfg(any(test, unix))]
+#[cfg(any(test, unix, windows))]
 extern crate std;
 
 mod commit;
@@ -51,6 +51,6 @@ pub use nori_env::sync::Waited;
 pub use nori_env::{
     BlockStore, Clock, Entropy, IoError, IoErrorKind, IoOp, MemStore, ObjectId, ObjectKind, Owner,
 };
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 pub use nori_env::{DirStore, OsEntropy, SystemClock};
 pub use norikv_types::Mono;

@@ -45,7 +45,7 @@ impl Wal {
     ///
     /// # Errors
     /// As [`open`](Self::open). `Io` with `Fenced` when the log is open already.
-    #[cfg(unix)]
+    #[cfg(any(unix, windows))]
     pub fn open_dir(path: impl AsRef<std::path::Path>, config: Options) -> Result<Self, Error> {
         let store = Arc::new(nori_env::DirStore::open(path)?);
         let (wal, _) = Self::open(store, Arc::new(nori_env::OsEntropy), config, &mut |_| {})?;

@@ -6,11 +6,10 @@
 use alloc::sync::Arc;
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::FileExt;
 
 use super::dir_store::{Dir, Handle};
 use super::open_files::{OpenFiles, Slot};
-use super::{in_words_of, object_error};
+use super::{in_words_of, object_error, os};
 use crate::sync::{AtomicBool, AtomicU64, Ordering};
 use crate::{Advice, BlockObject, IoError, IoErrorKind, IoOp, ObjectId, ObjectKind};
 
@@ -61,7 +60,7 @@ impl DirObject {
                 self.slot.pin();
             }
             let written = bufs.iter().try_fold(at, |to, buf| {
-                file.write_all_at(buf, to)?;
+                os::write_all_at(file, buf, to)?;
                 Ok(to + buf.len() as u64)
             });
             self.slot.set_dirty(true);
@@ -132,7 +131,7 @@ impl BlockObject for DirObject {
         if !fits {
             return Err(self.id.error(IoErrorKind::ShortRead, IoOp::Read, offset));
         }
-        self.with_file(|file| file.read_exact_at(dst, offset))
+        self.with_file(|file| os::read_exact_at(file, dst, offset))
             .map_err(|error| object_error(&error, self.id, IoOp::Read, offset))
     }
 

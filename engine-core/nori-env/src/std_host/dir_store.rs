@@ -8,18 +8,15 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use std::fs::{self, File, OpenOptions};
 use std::io;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-
-use rustix::fs::{FlockOperation, flock};
 
 use super::dir_object::DirObject;
 use super::open_files::{OpenFiles, SHARED, Slot};
-use super::{in_words_of, kind_of, object_error, set_aside, store_error};
+use super::{in_words_of, kind_of, object_error, os, store_error};
 use crate::sync::{AtomicBool, Mutex, Ordering, RwLock};
 use crate::{BlockObject, BlockStore, Geometry, IoError, IoErrorKind, IoOp, ObjectId, Owner};
 
-/// A store in a directory. The lock is an advisory lock on the file `lock`, so it is released when
+/// A store in a directory. The lock is a lock on the file `lock`, so it is released when
 /// the process ends, even by a crash.
 ///
 /// # Open files
@@ -85,11 +82,12 @@ impl DirStore {
     /// `NotFound` when there is no such directory; `Other` and the like when it cannot be opened.
     pub fn open_read_only(path: impl AsRef<Path>) -> Result<Self, IoError> {
         let path = path.as_ref();
-        let entries = (File::open(path).and_then(|file| match file.metadata()?.is_dir() {
-            true => Ok(file),
-            false => Err(io::ErrorKind::NotADirectory.into()),
-        }))
-        .map_err(|error| store_error(&error, IoOp::Open))?;
+        let entries =
+            (os::open_dir(path, false).and_then(|file| match file.metadata()?.is_dir() {
+                true => Ok(file),
+                false => Err(io::ErrorKind::NotADirectory.into()),
+            }))
+            .map_err(|error| store_error(&error, IoOp::Open))?;
         Self::new(path, entries, GEOMETRY, true)
     }
 
@@ -234,13 +232,13 @@ impl BlockStore for DirStore {
             .files
             .retry(|| options.open(self.dir.absolute.join("lock"))))
         .map_err(|error| store_error(&error, IoOp::Acquire))?;
-        match flock(&lock, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => {
+        match os::try_lock(&lock) {
+            Ok(true) => {
                 *held = Some(Held { owner, _lock: lock });
                 Ok(())
             }
-            Err(rustix::io::Errno::WOULDBLOCK) => Err(fenced),
-            Err(errno) => Err(store_error(&errno.into(), IoOp::Acquire)),
+            Ok(false) => Err(fenced),
+            Err(error) => Err(store_error(&error, IoOp::Acquire)),
         }
     }
 
@@ -288,7 +286,7 @@ impl BlockStore for DirStore {
         }
         let failed = |error: io::Error| object_error(&error, old, IoOp::Recycle, 0);
         let file = self.dir.open_file(old, IoOp::Recycle)?;
-        if file.metadata().map_err(failed)?.nlink() > 1 {
+        if os::link_count(&file).map_err(failed)? > 1 {
             return Err(old.error(IoErrorKind::Unsupported, IoOp::Recycle, 0));
         }
         // No other code creates names here: this process holds the lock, and there is one writer.
@@ -331,13 +329,12 @@ impl BlockStore for DirStore {
 /// Reserves `bytes` and writes zeros over them, so that overwriting them later changes neither the
 /// length nor the extent tree. Synced here, where it is expected to take long.
 fn prewrite(file: &File, bytes: u64) -> io::Result<()> {
-    use std::os::unix::fs::FileExt;
-    set_aside(file, bytes)?;
+    os::set_aside(file, bytes)?;
     let zeros = alloc::vec![0u8; usize::try_from(bytes.min(PREWRITE_CHUNK)).unwrap_or(4096)];
     let mut at = 0;
     while at < bytes {
         let chunk = usize::try_from(bytes - at).map_or(zeros.len(), |left| left.min(zeros.len()));
-        file.write_all_at(&zeros[..chunk], at)?;
+        os::write_all_at(file, &zeros[..chunk], at)?;
         at += chunk as u64;
     }
     file.sync_data()
@@ -356,9 +353,9 @@ fn open_durably(path: &Path) -> io::Result<File> {
             _ => {}
         }
         let parent = path.parent().filter(|parent| *parent != Path::new(""));
-        File::open(parent.unwrap_or_else(|| Path::new(".")))?.sync_all()?;
+        os::open_dir(parent.unwrap_or_else(|| Path::new(".")), true)?.sync_all()?;
     }
-    File::open(path)
+    os::open_dir(path, true)
 }
 
 /// How a disk is assumed to behave.

@@ -2,12 +2,9 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Seek, SeekFrom};
-use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use rustix::fs::{FlockOperation, flock};
-
-use super::{in_words_of, kind_of, set_aside, store_error};
+use super::{in_words_of, kind_of, os, store_error};
 use crate::{BlockDevice, Geometry, IoError, IoErrorKind, IoOp};
 
 /// A device in a file, or a block device of the operating system such as `/dev/sdb`. Blocks of 4,096
@@ -29,14 +26,15 @@ impl FileDevice {
         options.read(true).write(true).create_new(true);
         let file = options.open(path.as_ref()).map_err(failed)?;
         let bytes = blocks.saturating_mul(u64::from(UNIT));
-        set_aside(&file, bytes).map_err(failed)?;
+        os::set_aside(&file, bytes).map_err(failed)?;
         file.set_len(bytes).map_err(failed)?;
         file.sync_all().map_err(failed)?;
         let parent = path
             .as_ref()
             .parent()
             .filter(|parent| *parent != Path::new(""));
-        let entries = File::open(parent.unwrap_or_else(|| Path::new("."))).map_err(failed)?;
+        let entries =
+            os::open_dir(parent.unwrap_or_else(|| Path::new(".")), true).map_err(failed)?;
         entries.sync_all().map_err(failed)?;
         Self::open(path)
     }
@@ -49,11 +47,8 @@ impl FileDevice {
         let failed = |error: io::Error| store_error(&error, IoOp::Open);
         let mut options = OpenOptions::new();
         let mut file = (options.read(true).write(true).open(path)).map_err(failed)?;
-        match flock(&file, FlockOperation::NonBlockingLockExclusive) {
-            Err(rustix::io::Errno::WOULDBLOCK) => {
-                return Err(IoError::store(IoErrorKind::Fenced, IoOp::Open));
-            }
-            locked => locked.map_err(|errno| failed(errno.into()))?,
+        if !os::try_lock(&file).map_err(failed)? {
+            return Err(IoError::store(IoErrorKind::Fenced, IoOp::Open));
         }
         // The size of a block device is found by seeking to its end.
         let bytes = file.seek(SeekFrom::End(0)).map_err(failed)?;
@@ -89,13 +84,13 @@ impl BlockDevice for FileDevice {
 
     fn read(&self, lba: u64, dst: &mut [u8]) -> Result<(), IoError> {
         let offset = self.offset(IoOp::Read, lba, dst.len())?;
-        let read = self.file.read_exact_at(dst, offset);
+        let read = os::read_exact_at(&self.file, dst, offset);
         read.map_err(|error| device_error(&error, IoOp::Read, offset))
     }
 
     fn write(&self, lba: u64, src: &[u8]) -> Result<(), IoError> {
         let offset = self.offset(IoOp::Append, lba, src.len())?;
-        let written = self.file.write_all_at(src, offset);
+        let written = os::write_all_at(&self.file, src, offset);
         written.map_err(|error| device_error(&error, IoOp::Append, offset))
     }
 

@@ -3,8 +3,8 @@
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use norikv_types::{Mono, WallMs};
-use rustix::time::{ClockId, clock_gettime};
 
+use super::os;
 use crate::{Clock, Entropy};
 
 /// The system's clocks. On Linux the monotonic clock runs on while the machine is suspended, so a
@@ -18,10 +18,7 @@ pub struct OsEntropy;
 
 impl Clock for SystemClock {
     fn now(&self) -> Mono {
-        let time = clock_gettime(SUSPEND_AWARE);
-        let seconds = u64::try_from(time.tv_sec).unwrap_or(0);
-        let nanos = u64::try_from(time.tv_nsec).unwrap_or(0);
-        Mono::from_nanos(seconds * 1_000_000_000 + nanos)
+        Mono::ZERO + os::monotonic()
     }
 
     #[expect(
@@ -43,12 +40,6 @@ impl Entropy for OsEntropy {
         getrandom::u64().expect("the operating system gives random bytes")
     }
 }
-
-#[cfg(any(target_os = "linux", target_os = "android"))]
-const SUSPEND_AWARE: ClockId = ClockId::Boottime;
-// Elsewhere the monotonic clock is the closest match.
-#[cfg(not(any(target_os = "linux", target_os = "android")))]
-const SUSPEND_AWARE: ClockId = ClockId::Monotonic;
 
 #[cfg(test)]
 mod tests;

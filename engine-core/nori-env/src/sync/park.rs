@@ -10,14 +10,14 @@ use super::{AtomicU64, Ordering};
 
 /// A place where threads wait for a change that another thread announces.
 ///
-/// On Unix a waiter sleeps. Elsewhere there is one thread, so a waiter does the work it
-/// waits for: it calls `step` until it is woken or nothing is left to do.
+/// On Unix and Windows a waiter sleeps. Elsewhere there is one thread, so a waiter does the work
+/// it waits for: it calls `step` until it is woken or nothing is left to do.
 #[derive(Default)]
 pub struct Park {
     wakes: AtomicU64,
-    #[cfg(unix)]
+    #[cfg(any(unix, windows))]
     lock: parking_lot::Mutex<()>,
-    #[cfg(unix)]
+    #[cfg(any(unix, windows))]
     changed: parking_lot::Condvar,
 }
 
@@ -47,19 +47,19 @@ impl Park {
 
     /// Ends every wait whose ticket was taken before.
     pub fn wake(&self) {
-        #[cfg(unix)]
+        #[cfg(any(unix, windows))]
         {
             let guard = self.lock.lock();
             self.wakes.fetch_add(1, Ordering::AcqRel);
             drop(guard);
             self.changed.notify_all();
         }
-        #[cfg(not(unix))]
+        #[cfg(not(any(unix, windows)))]
         self.wakes.fetch_add(1, Ordering::AcqRel);
     }
 
     /// Sleeps until a wake after `ticket` was taken, at most for `timeout`. `step` is not called.
-    #[cfg(unix)]
+    #[cfg(any(unix, windows))]
     pub fn wait(
         &self,
         ticket: u64,
@@ -83,7 +83,7 @@ impl Park {
 
     /// Calls `step`, which does a piece of the awaited work, until a wake arrives or `step` returns
     /// false (nothing to do). `timeout` is ignored: there is no clock here.
-    #[cfg(not(unix))]
+    #[cfg(not(any(unix, windows)))]
     pub fn wait(
         &self,
         ticket: u64,

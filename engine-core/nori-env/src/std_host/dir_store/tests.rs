@@ -54,7 +54,9 @@ fn other_files_are_not_objects() {
 }
 
 #[test]
+#[cfg(unix)]
 fn a_reserved_file_keeps_its_length_and_blocks() {
+    use std::os::unix::fs::MetadataExt;
     let root = tempfile::tempdir().unwrap();
     let store = DirStore::open(root.path()).unwrap();
     let object = store.create(ObjectId::log(1), Some(3 << 20)).unwrap();

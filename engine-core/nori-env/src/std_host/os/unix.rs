@@ -2,12 +2,16 @@
 
 use std::fs::{self, File, Metadata};
 use std::io;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
+use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use rustix::process::{Resource, getrlimit};
+use rustix::time::{ClockId, clock_gettime};
+
+use crate::IoErrorKind;
 
 /// Tells a file from a later one of the same name.
 #[derive(Debug, PartialEq, Eq)]
@@ -52,3 +56,77 @@ pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
         Some(Errno::MFILE | Errno::NFILE)
     )
 }
+
+/// The kind of the errors that [`io::ErrorKind`] does not tell apart.
+pub(crate) fn kind_of(error: &io::Error) -> IoErrorKind {
+    match Errno::from_io_error(error) {
+        Some(Errno::IO) => IoErrorKind::Media,
+        _ => IoErrorKind::Other,
+    }
+}
+
+pub(crate) fn read_exact_at(file: &File, dst: &mut [u8], offset: u64) -> io::Result<()> {
+    file.read_exact_at(dst, offset)
+}
+
+pub(crate) fn write_all_at(file: &File, src: &[u8], offset: u64) -> io::Result<()> {
+    file.write_all_at(src, offset)
+}
+
+/// Locks `file` until it is closed; `false` if another descriptor has the lock.
+pub(crate) fn try_lock(file: &File) -> io::Result<bool> {
+    match flock(file, FlockOperation::NonBlockingLockExclusive) {
+        Ok(()) => Ok(true),
+        Err(Errno::WOULDBLOCK) => Ok(false),
+        Err(errno) => Err(errno.into()),
+    }
+}
+
+/// Opens a directory. It can be synced without write access.
+pub(crate) fn open_dir(path: &Path, _to_sync: bool) -> io::Result<File> {
+    File::open(path)
+}
+
+/// How many names the file has.
+pub(crate) fn link_count(file: &File) -> io::Result<u64> {
+    Ok(file.metadata()?.nlink())
+}
+
+/// Reserves `bytes` for a file, if the file system can.
+#[cfg(not(any(
+    target_os = "dragonfly",
+    target_os = "netbsd",
+    target_os = "openbsd",
+    target_os = "redox"
+)))]
+pub(crate) fn set_aside(file: &File, bytes: u64) -> io::Result<()> {
+    use rustix::fs::{FallocateFlags, fallocate};
+    match fallocate(file, FallocateFlags::empty(), 0, bytes.max(1)) {
+        Ok(()) | Err(Errno::OPNOTSUPP) => Ok(()),
+        Err(errno) => Err(errno.into()),
+    }
+}
+
+/// These systems have no call that reserves space.
+#[cfg(any(
+    target_os = "dragonfly",
+    target_os = "netbsd",
+    target_os = "openbsd",
+    target_os = "redox"
+))]
+pub(crate) fn set_aside(_file: &File, _bytes: u64) -> io::Result<()> {
+    Ok(())
+}
+
+/// The time since some moment before the process began.
+pub(crate) fn monotonic() -> Duration {
+    let time = clock_gettime(SUSPEND_AWARE);
+    let seconds = u64::try_from(time.tv_sec).unwrap_or(0);
+    Duration::new(seconds, u32::try_from(time.tv_nsec).unwrap_or(0))
+}
+
+#[cfg(any(target_os = "linux", target_os = "android"))]
+const SUSPEND_AWARE: ClockId = ClockId::Boottime;
+// Elsewhere the monotonic clock is the closest match.
+#[cfg(not(any(target_os = "linux", target_os = "android")))]
+const SUSPEND_AWARE: ClockId = ClockId::Monotonic;

@@ -8,7 +8,7 @@ fn a_wake_between_ticket_and_wait_is_not_missed() {
     assert_eq!(park.wait(ticket, None, &mut || false), Waited::Woken);
 }
 
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 #[test]
 fn a_wait_without_a_wake_times_out() {
     let park = Park::new();
@@ -16,7 +16,7 @@ fn a_wait_without_a_wake_times_out() {
     assert_eq!(waited, Waited::TimedOut);
 }
 
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 #[test]
 fn a_sleeping_thread_is_woken() {
     let park = Park::new();
@@ -28,7 +28,7 @@ fn a_sleeping_thread_is_woken() {
     });
 }
 
-#[cfg(not(unix))]
+#[cfg(not(any(unix, windows)))]
 #[test]
 fn without_threads_the_waiter_steps_until_nothing_is_left() {
     let park = Park::new();
@@ -40,7 +40,7 @@ fn without_threads_the_waiter_steps_until_nothing_is_left() {
     assert_eq!((waited, steps), (Waited::Idle, 0));
 }
 
-#[cfg(not(unix))]
+#[cfg(not(any(unix, windows)))]
 #[test]
 fn without_threads_a_step_that_wakes_ends_the_wait() {
     let park = Park::new();
