@@ -170,7 +170,7 @@ impl Backups {
     ///
     /// # Errors
     /// `Io`
-    #[cfg(unix)]
+    #[cfg(any(unix, windows))]
     pub fn open(path: impl AsRef<std::path::Path>) -> Result<Self, Error> {
         let store = Arc::new(nori_env::DirStore::open(path)?);
         Ok(Self::open_in(store, Arc::new(nori_env::OsEntropy)))
@@ -287,7 +287,7 @@ impl Backups {
     ///
     /// # Errors
     /// As [`restore`](Self::restore).
-    #[cfg(unix)]
+    #[cfg(any(unix, windows))]
     pub fn restore_to(
         &self,
         number: u64,

@@ -26,7 +26,7 @@ impl Lsm {
     ///
     /// # Errors
     /// As [`checkpoint_in`](Self::checkpoint_in).
-    #[cfg(unix)]
+    #[cfg(any(unix, windows))]
     pub fn checkpoint(&self, path: impl AsRef<std::path::Path>) -> Result<SeqNo, Error> {
         let target = nori_env::DirStore::open(path)?;
         let to = target.path().to_path_buf();

@@ -345,7 +345,7 @@ pub(crate) fn reserve(engine: &Engine, urgent: bool) -> Reserved {
 }
 
 /// Whether a memtable waits for its flush, and no flush is under way.
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 pub(crate) fn is_flush_waiting(engine: &Engine) -> bool {
     !engine.view().waiting.is_empty() && !engine.jobs.lock().flushing
 }

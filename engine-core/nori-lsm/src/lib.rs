@@ -8,7 +8,7 @@
 #![doc = include_str!("../README.md")]
 
 extern crate alloc;
-#[cfg(any(test, unix))]
+#[cfg(any(test, unix, windows))]
 extern crate std;
 
 mod access;
@@ -46,7 +46,7 @@ mod merge_operator;
 mod open;
 mod options;
 mod picking;
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 mod pool;
 mod pressure;
 mod range_set;

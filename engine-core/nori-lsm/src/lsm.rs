@@ -3,13 +3,13 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Range;
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 use std::path::PathBuf;
 
 use bytes::Bytes;
 use nori_env::sync::{AtomicU64, Ordering};
 use nori_env::{BlockStore, Clock, Entropy};
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 use nori_env::{DirStore, OsEntropy, SystemClock};
 use nori_sstable::SeqNo;
 use norikv_types::Mono;
@@ -19,10 +19,10 @@ use crate::engine::Engine;
 use crate::event::Event;
 use crate::jobs::{self, Job};
 use crate::open;
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 use crate::options::OpenMode;
 use crate::options::Options;
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 use crate::pool::Pool;
 use crate::pressure::{Pressure, PressureLevel};
 use crate::space::Space;
@@ -35,7 +35,7 @@ use crate::{Error, LEVEL_MAX, keyspace};
 pub struct Lsm {
     pub(crate) engine: Arc<Engine>,
     /// Ends with the last handle.
-    #[cfg(unix)]
+    #[cfg(any(unix, windows))]
     pub(crate) pool: Option<Arc<Pool>>,
 }
 
@@ -49,7 +49,7 @@ impl Lsm {
     ///
     /// # Panics
     /// As [`open_in`](Self::open_in).
-    #[cfg(unix)]
+    #[cfg(any(unix, windows))]
     pub fn open(path: impl AsRef<std::path::Path>, options: Options) -> Result<Self, Error> {
         let store = match options.mode {
             OpenMode::ReadWrite => DirStore::open(path)?,
@@ -66,12 +66,12 @@ impl Lsm {
     ///
     /// # Panics
     /// As [`open_in`](Self::open_in).
-    #[cfg(unix)]
+    #[cfg(any(unix, windows))]
     pub fn open_on(store: Arc<dyn BlockStore>, options: Options) -> Result<Self, Error> {
         Self::start(store, None, options)
     }
 
-    #[cfg(unix)]
+    #[cfg(any(unix, windows))]
     fn start(
         store: Arc<dyn BlockStore>,
         path: Option<PathBuf>,
@@ -104,7 +104,7 @@ impl Lsm {
         let engine = open::open(store, clock, entropy, options)?;
         Ok(Self {
             engine,
-            #[cfg(unix)]
+            #[cfg(any(unix, windows))]
             pool: None,
         })
     }

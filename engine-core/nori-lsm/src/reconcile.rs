@@ -313,9 +313,9 @@ impl Reconcile {
 /// The result of a callback of the program; `None` when it panics, which has been reported then.
 /// Background work goes on without it.
 fn guarded<T>(callback: impl FnOnce() -> T) -> Option<T> {
-    #[cfg(any(test, unix))]
+    #[cfg(any(test, unix, windows))]
     return std::panic::catch_unwind(core::panic::AssertUnwindSafe(callback)).ok();
-    #[cfg(not(any(test, unix)))]
+    #[cfg(not(any(test, unix, windows)))]
     return Some(callback());
 }
 

@@ -7,7 +7,7 @@
 #![doc = include_str!("../README.md")]
 
 extern crate alloc;
-#[cfg(any(test, unix))]
+#[cfg(any(test, unix, windows))]
 extern crate std;
 
 mod clock;
@@ -17,7 +17,7 @@ mod disk;
 mod drawing;
 mod entropy;
 mod format;
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 mod fuzzing;
 mod history;
 mod linearizability;
@@ -38,7 +38,7 @@ pub use entropy::SimEntropy;
 pub use format::{
     FormatError, RegisterHistory, TextHistory, read_edn_register, read_edn_text, read_jepsen_log,
 };
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 pub use fuzzing::fuzz;
 pub use history::{History, Moment, Operation, OperationId, Outcome};
 pub use linearizability::{Limit, Verdict, Violation, linearizable, linearizable_within};
