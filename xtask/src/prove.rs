@@ -22,6 +22,7 @@ pub(crate) fn run(shell: &Shell, only: Option<&str>, list: bool) -> Result<()> {
     });
     steps.add("lint", || lint(shell));
     steps.add("no_std builds", || no_std(shell));
+    steps.add("Windows and macOS", || other_systems(shell));
     steps.add("layers", || {
         Ok(cmd!(shell, "cargo test --quiet -p xtask").run()?)
     });
@@ -93,6 +94,26 @@ fn no_std(shell: &Shell) -> Result<()> {
         cmd!(
             shell,
             "cargo build --quiet --lib {packages...} --target {target}"
+        )
+        .run()?;
+    }
+    Ok(())
+}
+
+/// Lints the engine's `nori-*` crates for the systems on which the tests cannot run.
+fn other_systems(shell: &Shell) -> Result<()> {
+    tools::ensure_targets(shell)?;
+    let mut packages = Vec::new();
+    for dir in shell.read_dir("engine-core")? {
+        let name = dir.file_name().and_then(|name| name.to_str());
+        let name = name.filter(|name| name.starts_with("nori-"));
+        packages.extend(name.map(|name| format!("--package={name}")));
+    }
+    let packages = &packages;
+    for target in tools::OTHER_SYSTEMS {
+        cmd!(
+            shell,
+            "cargo clippy --quiet --lib {packages...} --target {target} -- -D warnings"
         )
         .run()?;
     }

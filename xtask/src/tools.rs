@@ -11,6 +11,8 @@ use xshell::{Shell, cmd};
 
 /// Targets without an operating system on which the engine must build.
 pub(crate) const BARE_TARGETS: [&str; 2] = ["thumbv7em-none-eabi", "wasm32v1-none"];
+/// Operating systems for which the `nori-*` crates must compile. Nothing is run there.
+pub(crate) const OTHER_SYSTEMS: [&str; 2] = ["x86_64-pc-windows-gnu", "aarch64-apple-darwin"];
 /// The target of the page and of the components.
 pub(crate) const WASM_TARGET: &str = "wasm32-unknown-unknown";
 
@@ -47,7 +49,11 @@ pub(crate) fn ensure_targets(shell: &Shell) -> Result<()> {
         .quiet()
         .read()
         .context("rustup is needed: https://rustup.rs")?;
-    for target in BARE_TARGETS.into_iter().chain([WASM_TARGET]) {
+    for target in BARE_TARGETS
+        .into_iter()
+        .chain(OTHER_SYSTEMS)
+        .chain([WASM_TARGET])
+    {
         if !installed.lines().any(|line| line == target) {
             cmd!(shell, "rustup target add {target}").run()?;
         }
