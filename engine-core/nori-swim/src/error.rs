@@ -54,6 +54,17 @@ pub enum Error {
     /// This member has left; make a new one to return.
     #[error("this member has left the cluster")]
     Left,
+    /// A broadcast that does not fit into its half of a packet.
+    #[error("a broadcast of {got} bytes, at most {max} are allowed")]
+    BroadcastSize {
+        /// Bytes given.
+        got: u64,
+        /// The most that are allowed.
+        max: u32,
+    },
+    /// 256 broadcasts are still being sent. Try again after some rounds of gossip.
+    #[error("too many broadcasts are still being sent; try again later")]
+    BroadcastsWaiting,
 }
 
 /// Why a packet was dropped. Nothing of it was used.

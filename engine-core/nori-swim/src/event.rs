@@ -109,4 +109,11 @@ pub enum Event {
         /// Their number.
         count: u32,
     },
+    /// Another member called [`Swim::broadcast`](crate::Swim::broadcast).
+    Broadcast {
+        /// That member, which need not be the sender of the packet.
+        from: NodeId,
+        /// Its bytes.
+        payload: Bytes,
+    },
 }

@@ -13,6 +13,7 @@ extern crate alloc;
 #[cfg(test)]
 extern crate std;
 
+mod broadcast;
 mod config;
 mod error;
 mod event;

@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use norikv_types::NodeId;
 
+use crate::broadcast::Broadcast;
 use crate::member::METADATA_BYTES_MAX;
 use crate::{Incarnation, Member, MemberState, PacketError};
 
@@ -18,6 +19,8 @@ pub(crate) struct Packet {
     pub(crate) header: Header,
     pub(crate) message: Message,
     pub(crate) records: Vec<Record>,
+    /// Only in [`Message::Gossip`].
+    pub(crate) broadcasts: Vec<Broadcast>,
 }
 
 /// What every packet says first.
@@ -40,7 +43,7 @@ pub(crate) enum Message {
     PingReq { sequence: u32, target: NodeId },
     /// "I got no answer from it either." (Lifeguard §III)
     Nack { sequence: u32 },
-    /// Nothing but records.
+    /// Nothing but records and broadcasts.
     Gossip,
     /// "I am new; tell me everything."
     Join,
@@ -70,6 +73,15 @@ pub(crate) struct Builder {
     limit: usize,
     count_at: usize,
     count: u8,
+    /// What follows the records: empty, or the number of broadcasts and each of them.
+    trailer: Vec<u8>,
+}
+
+/// How much of a packet its broadcasts may fill.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Share {
+    Half,
+    Rest,
 }
 
 impl Builder {
@@ -91,6 +103,7 @@ impl Builder {
             limit,
             count_at,
             count: 0,
+            trailer: Vec::new(),
         }
     }
 
@@ -98,7 +111,7 @@ impl Builder {
     pub(crate) fn push(&mut self, member: &Member, accuser: NodeId) -> bool {
         let suspect = member.state == MemberState::Suspect;
         let size = record_bytes(member);
-        if self.bytes.len() + size + CHECKSUM_BYTES > self.limit || self.count == u8::MAX {
+        if size > self.room() || self.count == u8::MAX {
             return false;
         }
         let Ok(length) = u8::try_from(member.metadata.len()) else {
@@ -117,7 +130,43 @@ impl Builder {
         true
     }
 
+    /// Adds a broadcast to a gossip packet if there is room for it within `share`.
+    pub(crate) fn push_broadcast(&mut self, broadcast: &Broadcast, share: Share) -> bool {
+        let Ok(length) = u16::try_from(broadcast.payload.len()) else {
+            unreachable!("a broadcast is shorter than a packet");
+        };
+        let count = self.trailer.first().copied().unwrap_or(0);
+        let size = BROADCAST_BYTES + broadcast.payload.len();
+        let is_fair = share == Share::Rest
+            || self.trailer.len().saturating_sub(1) + size <= broadcast_share(self.limit);
+        if !is_fair || size + usize::from(count == 0) > self.room() || count == u8::MAX {
+            return false;
+        }
+        match self.trailer.first_mut() {
+            Some(count) => *count += 1,
+            None => self.trailer.push(1),
+        }
+        self.trailer
+            .extend_from_slice(&broadcast.origin.0.to_le_bytes());
+        self.trailer.extend_from_slice(&broadcast.id.to_le_bytes());
+        self.trailer
+            .extend_from_slice(&broadcast.life_ms.to_le_bytes());
+        self.trailer.extend_from_slice(&length.to_le_bytes());
+        self.trailer.extend_from_slice(&broadcast.payload);
+        true
+    }
+
+    /// Bytes that may still be added.
+    fn room(&self) -> usize {
+        (self.limit).saturating_sub(self.bytes.len() + self.trailer.len() + CHECKSUM_BYTES)
+    }
+
     pub(crate) fn finish(mut self) -> Bytes {
+        if !self.trailer.is_empty() {
+            let kind = core::mem::replace(&mut self.bytes[KIND_AT], KIND_BROADCASTS);
+            assert!(kind == Message::Gossip.kind(), "only gossip has broadcasts");
+            self.bytes.append(&mut self.trailer);
+        }
         if let Some(count) = self.bytes.get_mut(self.count_at) {
             *count = self.count;
         }
@@ -158,6 +207,17 @@ pub(crate) fn table_room(limit: u32) -> Room {
         bytes: limit - (HEADER_BYTES + TABLE_BYTES + 1 + CHECKSUM_BYTES),
         records: u8::MAX,
     }
+}
+
+/// The longest payload of a broadcast in packets of at most `limit` bytes.
+pub(crate) fn broadcast_bytes_max(limit: u32) -> u32 {
+    let share = broadcast_share(usize::try_from(limit).unwrap_or(usize::MAX));
+    u32::try_from(share - BROADCAST_BYTES).unwrap_or(u32::MAX)
+}
+
+/// Half of what a gossip packet has for records and broadcasts.
+const fn broadcast_share(limit: usize) -> usize {
+    (limit - (HEADER_BYTES + 1 + 1 + CHECKSUM_BYTES)) / 2
 }
 
 fn record_bytes(member: &Member) -> usize {
@@ -202,6 +262,13 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Packet, PacketError> {
     let records = (0..count)
         .map(|_| reader.record())
         .collect::<Result<_, _>>()?;
+    let count = match kind {
+        KIND_BROADCASTS => reader.u8()?,
+        _ => 0,
+    };
+    let broadcasts = (0..count)
+        .map(|_| reader.broadcast())
+        .collect::<Result<_, _>>()?;
     if !reader.rest.is_empty() {
         return Err(PacketError::Trailing {
             extra: reader.rest.len() as u64,
@@ -211,6 +278,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Packet, PacketError> {
         header,
         message,
         records,
+        broadcasts,
     })
 }
 
@@ -266,7 +334,7 @@ impl Message {
             4 => Self::Nack {
                 sequence: reader.u32()?,
             },
-            5 => Self::Gossip,
+            5 | KIND_BROADCASTS => Self::Gossip,
             6 => Self::Join,
             7 => Self::Digest {
                 digest: reader.u64()?,
@@ -340,6 +408,21 @@ impl Reader<'_> {
         Ok(incarnation)
     }
 
+    fn broadcast(&mut self) -> Result<Broadcast, PacketError> {
+        let (origin, id) = (self.node()?, self.u64()?);
+        let life_ms = u16::from_le_bytes(self.take()?);
+        let length = u16::from_le_bytes(self.take()?);
+        let split = self.rest.split_at_checked(usize::from(length));
+        let (payload, rest) = split.ok_or_else(|| self.truncated())?;
+        self.rest = rest;
+        Ok(Broadcast {
+            origin,
+            id,
+            life_ms,
+            payload: Bytes::copy_from_slice(payload),
+        })
+    }
+
     fn record(&mut self) -> Result<Record, PacketError> {
         let node = self.node()?;
         let state = state_of(self.u8()?)?;
@@ -391,6 +474,11 @@ const fn state_of(number: u8) -> Result<MemberState, PacketError> {
 /// The version that this crate speaks; packets of any other are dropped.
 pub const PROTOCOL_VERSION: u8 = 1;
 const MAGIC: [u8; 2] = *b"Nw";
+const KIND_AT: usize = 3;
+/// The kind of a gossip packet that has broadcasts behind its records.
+const KIND_BROADCASTS: u8 = 9;
+/// A broadcast without its payload.
+const BROADCAST_BYTES: usize = 8 + 8 + 2 + 2;
 const CHECKSUM_BYTES: usize = 4;
 const HEADER_BYTES: usize = 2 + 1 + 1 + 8 + 8 + 8 + 4;
 const TABLE_BYTES: usize = 8 + 8 + 1;

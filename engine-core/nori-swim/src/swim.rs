@@ -3,6 +3,7 @@
 //! **Invariant: this node's incarnation and every record it holds only move up, and it never believes
 //! anything about itself but that it is alive (or, after [`Input::Leave`], that it left).**
 
+mod broadcasting;
 mod dissemination;
 mod exchange;
 mod probing;
@@ -18,10 +19,11 @@ use serde::{Deserialize, Serialize};
 
 use self::exchange::{JOIN_ATTEMPTS, Joining};
 use self::roster::REAP_AFTER;
+use crate::broadcast::Broadcasts;
 use crate::gossip::{Gossip, retransmissions};
 use crate::health::Health;
 use crate::member::check_metadata;
-use crate::packet::{self, Builder, Header, Message, Packet, Record};
+use crate::packet::{self, Builder, Header, Message, Packet, Record, Share};
 use crate::probe::Prober;
 use crate::proxy::Proxies;
 use crate::reaper::Reaper;
@@ -46,6 +48,7 @@ pub struct Swim {
     suspicions: Suspicions,
     health: Health,
     gossip: Gossip,
+    broadcasts: Broadcasts,
     joining: Joining,
     join_attempts: u32,
     reaper: Reaper,
@@ -135,6 +138,7 @@ impl Swim {
             suspicions: Suspicions::default(),
             health: Health::new(config.health_max),
             gossip: Gossip::default(),
+            broadcasts: Broadcasts::default(),
             joining: Joining::default(),
             join_attempts: JOIN_ATTEMPTS,
             reaper: Reaper::default(),
@@ -325,6 +329,7 @@ impl Swim {
             header,
             message,
             mut records,
+            broadcasts,
         } = packet;
         let by_table = matches!(message, Message::Table { .. });
         self.drop_strangers(header.from, by_table, &mut records);
@@ -351,7 +356,7 @@ impl Swim {
             Message::Ack { sequence } => self.acknowledged(from, sequence),
             Message::PingReq { sequence, target } => self.probe_for(now, from, sequence, target),
             Message::Nack { sequence } => self.nacked(from, sequence),
-            Message::Gossip => {}
+            Message::Gossip => self.hear_broadcasts(now, broadcasts),
             Message::Join => self.welcome(from),
             Message::Digest { digest } => self.compare(from, digest),
             Message::Table {
@@ -436,6 +441,7 @@ impl Swim {
             config,
             table,
             gossip,
+            broadcasts,
             suspicions,
             ..
         } = self;
@@ -452,10 +458,19 @@ impl Swim {
         }
         let told = about.is_some();
         let bound = retransmissions(config.retransmit_multiplier, table.live());
+        // Broadcasts take up to half of the packet first, and at the end what is left.
+        let mut taken = Vec::new();
+        if message == Message::Gossip {
+            broadcasts.offer(&mut taken, |it| builder.push_broadcast(it, Share::Half));
+        }
         gossip.take(bound, |node, accuser| {
             let member = table.get(node).filter(|_| !(told && node == to));
             member.is_some_and(|member| builder.push(member, accuser.unwrap_or(me)))
         });
+        if message == Message::Gossip {
+            broadcasts.offer(&mut taken, |it| builder.push_broadcast(it, Share::Rest));
+            broadcasts.sent(taken, bound);
+        }
         self.output_packet(to, builder);
     }
 

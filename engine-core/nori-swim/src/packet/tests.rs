@@ -130,7 +130,7 @@ fn fields_out_of_range_are_named() {
         decode(&sealed(changed)).unwrap_err()
     };
     let records = HEADER_BYTES + 1;
-    assert_eq!(with(3, 9), PacketError::Kind { got: 9 });
+    assert_eq!(with(3, 10), PacketError::Kind { got: 10 });
     assert_eq!(with(12, 0), PacketError::NodeZero);
     assert_eq!(with(records + 8, 5), PacketError::State { got: 5 });
     assert_eq!(
@@ -216,7 +216,7 @@ proptest! {
             records.push(Record { member, accuser });
         }
         let bytes = builder.finish();
-        prop_assert_eq!(decode(&bytes), Ok(Packet { header: header(), message, records }));
+        prop_assert_eq!(decode(&bytes), Ok(Packet { header: header(), message, records, broadcasts: Vec::new() }));
     }
 
     #[test]
@@ -228,5 +228,33 @@ proptest! {
         if let Ok(packet) = decode(&bytes) {
             prop_assert!(packet.records.iter().all(|record| record.member.node.0 != 0));
         }
+    }
+}
+
+#[test]
+fn broadcasts_follow_the_records_of_a_gossip_packet() {
+    let header = Header {
+        cluster: 1,
+        from: NodeId(2),
+        to: NodeId(3),
+        incarnation: Incarnation(4),
+    };
+    let broadcast = Broadcast {
+        origin: NodeId(5),
+        id: 6,
+        life_ms: 0x0708,
+        payload: Bytes::from_static(b"hi"),
+    };
+    let mut builder = Builder::new(header, Message::Gossip, 400);
+    assert!(builder.push_broadcast(&broadcast, Share::Half));
+    let bytes = builder.finish();
+    let content = &bytes[..bytes.len() - CHECKSUM_BYTES];
+    assert_eq!(content[..4], *b"Nw\x01\x09");
+    let golden = b"\0\x01\x05\0\0\0\0\0\0\0\x06\0\0\0\0\0\0\0\x08\x07\x02\0hi";
+    assert_eq!(content[HEADER_BYTES..], *golden);
+    assert_eq!(decode(&bytes).unwrap().broadcasts, [broadcast]);
+    for end in HEADER_BYTES..content.len() {
+        let cut = decode(&sealed(content[..end].to_vec()));
+        assert!(matches!(cut, Err(PacketError::Truncated { .. })), "{end}");
     }
 }

@@ -112,10 +112,15 @@ impl Swim {
         }
     }
 
-    /// Queues the record of `node`. It is sent at once, unless a round of gossip went out less than
-    /// an interval ago: news crosses an idle cluster without delay, and a busy one sends no more.
+    /// Queues the record of `node`.
     pub(super) fn spread(&mut self, now: Mono, node: NodeId, accuser: Option<NodeId>) {
         self.gossip.spread(node, accuser);
+        self.schedule_gossip(now);
+    }
+
+    /// The next round of gossip goes out at once, unless the last one went out less than an
+    /// interval ago: news crosses an idle cluster without delay, and a busy one sends no more.
+    pub(super) fn schedule_gossip(&mut self, now: Mono) {
         let next = self.gossip_from.max(now);
         self.gossip_at.get_or_insert(next);
     }
@@ -129,19 +134,25 @@ impl Swim {
         if chosen.is_empty() {
             // There is no member to tell, and a new one gets the whole table.
             self.gossip = Gossip::default();
+            self.broadcasts.clear();
         }
+        self.broadcasts.age(now);
         for node in chosen {
-            if self.gossip.is_empty() {
+            if !self.has_gossip() {
                 break;
             }
             self.send(node, Message::Gossip, false);
         }
         self.gossip_from = now + self.config.gossip_interval;
-        self.gossip_at = (!self.gossip.is_empty()).then_some(self.gossip_from);
+        self.gossip_at = self.has_gossip().then_some(self.gossip_from);
+    }
+
+    fn has_gossip(&self) -> bool {
+        !(self.gossip.is_empty() && self.broadcasts.is_empty())
     }
 
     pub(super) fn finish_leaving(&mut self) {
-        if self.has_left() && self.gossip.is_empty() {
+        if self.has_left() && !self.has_gossip() {
             self.gossip_at = None;
             self.tell(Event::LeaveFinished);
         }

@@ -5,6 +5,7 @@
 )]
 #![expect(clippy::unwrap_used, reason = "the harness fails where it is misused")]
 
+mod broadcasts;
 mod cluster;
 mod failures;
 mod lifecycle;

@@ -1,0 +1,122 @@
+//! The user's broadcasts: which are still to be sent, and which were seen.
+//!
+//! **Invariant: a broadcast dies out.** It carries the time that it has left, and every member
+//! takes some off. A member remembers it for longer than that, so it reports and relays it once.
+
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use bytes::Bytes;
+use norikv_types::{Mono, NodeId};
+
+/// A broadcast as a packet carries it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Broadcast {
+    pub(crate) origin: NodeId,
+    /// Tells it from the origin's other broadcasts.
+    pub(crate) id: u64,
+    /// How much longer it is relayed.
+    pub(crate) life_ms: u16,
+    pub(crate) payload: Bytes,
+}
+
+/// The broadcasts that a member knows.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Broadcasts {
+    /// Each with the end of its life.
+    queue: BTreeMap<Place, (Broadcast, Mono)>,
+    /// Broadcasts that were ever queued.
+    stamp: u64,
+    seen: BTreeSet<(NodeId, u64)>,
+    /// The entries of `seen`, oldest first, each with the time at which it is forgotten.
+    forget: VecDeque<(Mono, (NodeId, u64))>,
+}
+
+/// A place in the queue. Those sent least go first, and of those the oldest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Place {
+    sent: u32,
+    stamp: u64,
+}
+
+impl Broadcasts {
+    /// Notes `broadcast`; returns whether it is new. With too many in memory none is new: to forget
+    /// one early would report it twice.
+    pub(crate) fn see(&mut self, now: Mono, broadcast: &Broadcast) -> bool {
+        while let Some((_, name)) = self.forget.pop_front_if(|(at, _)| *at <= now) {
+            self.seen.remove(&name);
+        }
+        let name = (broadcast.origin, broadcast.id);
+        let is_new = self.seen.len() < SEEN_MAX && self.seen.insert(name);
+        if is_new {
+            self.forget.push_back((now + MEMORY, name));
+        }
+        is_new
+    }
+
+    /// Queues `broadcast`. A full queue drops the one that was sent most often.
+    pub(crate) fn spread(&mut self, now: Mono, broadcast: Broadcast) {
+        let life_ms = broadcast.life_ms.min(LIFE_MS).saturating_sub(HOP_MS);
+        let end = now + Duration::from_millis(u64::from(life_ms));
+        self.stamp += 1;
+        let (sent, stamp) = (0, self.stamp);
+        self.queue.insert(Place { sent, stamp }, (broadcast, end));
+        if self.queue.len() > QUEUE_MAX {
+            self.queue.pop_last();
+        }
+    }
+
+    /// Drops the broadcasts whose life has ended, and updates the life of the others.
+    pub(crate) fn age(&mut self, now: Mono) {
+        self.queue.retain(|_, (broadcast, end)| {
+            broadcast.life_ms = u16::try_from(end.since(now).as_millis()).unwrap_or(LIFE_MS);
+            broadcast.life_ms > 0
+        });
+    }
+
+    /// The broadcasts at `places` were sent once more. They are dropped at `bound`.
+    pub(crate) fn sent(&mut self, places: Vec<Place>, bound: u32) {
+        for place in places {
+            let sent = place.sent + 1;
+            if let Some(queued) = self.queue.remove(&place).filter(|_| sent < bound) {
+                self.queue.insert(Place { sent, ..place }, queued);
+            }
+        }
+    }
+
+    pub(crate) fn clear(&mut self) {
+        self.queue.clear();
+    }
+
+    /// Offers the broadcasts after those in `taken` to `fits`, in order, until it refuses one. Adds
+    /// the others to `taken`.
+    pub(crate) fn offer(&self, taken: &mut Vec<Place>, mut fits: impl FnMut(&Broadcast) -> bool) {
+        let rest = self.queue.iter().skip(taken.len());
+        let fitting = rest.take_while(|(_, (broadcast, _))| fits(broadcast));
+        taken.extend(fitting.map(|(place, _)| *place));
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.queue.is_empty()
+    }
+
+    /// Whether so many wait that this member should add none of its own.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.queue.len() >= BUSY
+    }
+
+    pub(crate) const fn stamp(&self) -> u64 {
+        self.stamp
+    }
+}
+
+/// The life of a new broadcast.
+pub(crate) const LIFE_MS: u16 = 60_000;
+/// What each member takes off for the time in the network, which no member can measure.
+const HOP_MS: u16 = 1_000;
+/// How long a broadcast is remembered.
+const MEMORY: Duration = Duration::from_millis(2 * LIFE_MS as u64);
+const SEEN_MAX: usize = 1 << 16;
+const BUSY: usize = 256;
+const QUEUE_MAX: usize = 4 * BUSY;
