@@ -26,3 +26,6 @@ pub use histogram::{Distribution, Histogram};
 pub use meter::Meter;
 pub use sample::{Kind, Sample, Unit, Value};
 pub use shown::Shown;
+
+// It appears in the signature of `EventSink`.
+pub use norikv_types::Mono;

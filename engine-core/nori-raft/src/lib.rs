@@ -84,3 +84,7 @@ pub use raft::Raft;
 pub use recovery::{Recovery, RecoveryFault};
 pub use replica::{Common, Replica};
 pub use status::{PeerState, PeerStatus, Role, Status};
+
+// The types of other crates that appear in this crate's signatures.
+pub use bytes::Bytes;
+pub use norikv_types::{LogIndex, Mono, NodeId, Term, Version};

@@ -35,3 +35,7 @@ pub use event::Event;
 pub use member::{Incarnation, METADATA_BYTES_MAX, Member, MemberState};
 pub use packet::PROTOCOL_VERSION;
 pub use swim::{Input, Output, Stats, Swim};
+
+// The types of other crates that appear in this crate's signatures.
+pub use bytes::Bytes;
+pub use norikv_types::{Mono, NodeId};
