@@ -14,8 +14,63 @@ use xshell::{Shell, cmd};
 
 use crate::tools;
 
-/// Packages all crates, compiles each from its archive, and runs the first program of `nori-lsm`'s README.
+/// Packages all crates and compiles each from its archive.
 pub(crate) fn packages(shell: &Shell) -> Result<()> {
+    let _offline = shell.push_env("CARGO_NET_OFFLINE", "true");
+    let folder = empty_folder(shell, "packages")?;
+    let patch = unpack(shell, &folder)?;
+    shell.write_file(folder.join("Cargo.toml"), format!("{WORKSPACE}{patch}"))?;
+    shell.copy_file("Cargo.lock", &folder)?;
+    {
+        let _target = shell.push_env("CARGO_TARGET_DIR", tools::target_dir(shell));
+        let _folder = shell.push_dir(&folder);
+        cmd!(shell, "cargo check --quiet --workspace").run()?;
+    }
+    Ok(shell.remove_path(folder)?)
+}
+
+/// Runs the first program of each `nori-*` crate's README in a new project: with the crates from
+/// their packages, and from a git URL. A project has only the dependencies that the README names.
+pub(crate) fn examples(shell: &Shell) -> Result<()> {
+    let folder = empty_folder(shell, "examples")?;
+    let patch = unpack(shell, &folder)?;
+    let url = committed(shell, &folder.join("repository"))?;
+    let _target = shell.push_env("CARGO_TARGET_DIR", tools::target_dir(shell));
+    let _debug = shell.push_env("CARGO_PROFILE_DEV_DEBUG", "false");
+    let _incremental = shell.push_env("CARGO_INCREMENTAL", "0");
+    for package in MetadataCommand::new().no_deps().exec()?.packages {
+        let name = package.name.as_str();
+        if !name.starts_with("nori-") || name == NEEDS_A_COLLECTOR {
+            continue;
+        }
+        let readme = shell.read_file(package.manifest_path.with_file_name("README.md"))?;
+        let (crates, program) = first_program(&readme)
+            .with_context(|| format!("{name}'s README needs `cargo add … --git` and a program"))?;
+        let sources = [
+            ("package", format!("\"{}\"", package.version), &*patch),
+            ("git", format!("{{ git = \"{url}\" }}"), ""),
+        ];
+        for (source, dependency, patch) in sources {
+            println!("{name} from {source}");
+            let project = folder.join(format!("{name}-from-{source}"));
+            let mut manifest = PROJECT.to_owned();
+            for name in crates.split_whitespace() {
+                manifest += &format!("{name} = {dependency}\n");
+            }
+            shell.write_file(project.join("Cargo.toml"), manifest + patch)?;
+            shell.write_file(project.join("src/main.rs"), program)?;
+            // The same versions as in the checkout, so that the libraries are built once.
+            shell.copy_file("Cargo.lock", &project)?;
+            let _project = shell.push_dir(project);
+            cmd!(shell, "cargo run --quiet").quiet().run()?;
+        }
+    }
+    Ok(shell.remove_path(folder)?)
+}
+
+/// Packages all crates and unpacks them in `folder`. Returns the part of a manifest that takes them
+/// from there.
+fn unpack(shell: &Shell, folder: &Path) -> Result<String> {
     let target = tools::target_dir(shell);
     // Building the project has fetched all dependencies. Online, cargo would query the registry for each
     // package.
@@ -26,9 +81,8 @@ pub(crate) fn packages(shell: &Shell) -> Result<()> {
         "cargo package --quiet --workspace --no-verify --allow-dirty"
     )
     .run()?;
-    let folder = empty_folder(shell, "packages")?;
     let unpacked = shell.create_dir(folder.join("packages"))?;
-    let mut manifest = WORKSPACE.to_owned();
+    let mut patch = "\n[patch.crates-io]\n".to_owned();
     for package in MetadataCommand::new().no_deps().exec()?.packages {
         let name = format!("{}-{}", package.name, package.version);
         let archive = target.join("package").join(format!("{name}.crate"));
@@ -36,29 +90,17 @@ pub(crate) fn packages(shell: &Shell) -> Result<()> {
         cmd!(shell, "tar -xzmf {archive} -C {unpacked}")
             .quiet()
             .run()?;
-        manifest += &format!("{} = {{ path = \"packages/{name}\" }}\n", package.name);
+        let path = unpacked.join(name);
+        patch += &format!("{} = {{ path = '{}' }}\n", package.name, path.display());
     }
-    shell.write_file(folder.join("Cargo.toml"), manifest)?;
-    shell.copy_file("Cargo.lock", &folder)?;
-    shell.write_file(folder.join("first/Cargo.toml"), FIRST)?;
-    shell.write_file(folder.join("first/src/main.rs"), first_program(shell)?)?;
-    {
-        let _folder = shell.push_dir(&folder);
-        let _target = shell.push_env("CARGO_TARGET_DIR", target);
-        cmd!(shell, "cargo check --quiet --workspace").run()?;
-        cmd!(shell, "cargo run --quiet --package first").run()?;
-    }
-    Ok(shell.remove_path(folder)?)
+    Ok(patch)
 }
 
-/// Installs `norikv` from a git URL and starts a cluster with it, then runs the first program of
-/// `nori-lsm`'s README with the crate from that URL.
+/// Installs `norikv` from a git URL and starts a cluster with it.
 pub(crate) fn git(shell: &Shell) -> Result<()> {
     let target = tools::target_dir(shell);
     let folder = empty_folder(shell, "git")?;
     let url = committed(shell, &folder.join("repository"))?;
-    let program = first_program(shell)?;
-    let lock = shell.read_file("Cargo.lock")?;
     {
         let _folder = shell.push_dir(&folder);
         let _target = shell.push_env("CARGO_TARGET_DIR", target);
@@ -68,15 +110,6 @@ pub(crate) fn git(shell: &Shell) -> Result<()> {
         )
         .run()?;
         start_cluster(&folder)?;
-
-        cmd!(shell, "cargo new --quiet first").run()?;
-        let _first = shell.push_dir("first");
-        // The same versions as in the project, so that the libraries are not built again.
-        shell.write_file("Cargo.lock", lock)?;
-        let _debug = shell.push_env("CARGO_PROFILE_DEV_DEBUG", "false");
-        cmd!(shell, "cargo add --quiet --git {url} nori-lsm").run()?;
-        shell.write_file("src/main.rs", program)?;
-        cmd!(shell, "cargo run --quiet").run()?;
     }
     Ok(shell.remove_path(folder)?)
 }
@@ -144,35 +177,32 @@ fn start_cluster(folder: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The first program of `nori-lsm`'s README.
-fn first_program(shell: &Shell) -> Result<String> {
-    let readme = shell.read_file("engine-core/nori-lsm/README.md")?;
-    let program = (readme.split_once("```rust"))
-        .and_then(|(_, behind)| behind.split_once('\n'))
-        .and_then(|(_, behind)| behind.split_once("```"));
-    let (program, _) = program.context("nori-lsm's README has no program")?;
-    Ok(program.to_owned())
+/// The crates that a README tells its reader to add, and its first program.
+fn first_program(readme: &str) -> Option<(&str, &str)> {
+    let (crates, _) = readme.split_once("cargo add ")?.1.split_once(" --git ")?;
+    let (_, block) = readme.split_once("```rust")?.1.split_once('\n')?;
+    Some((crates, block.split_once("```")?.0))
 }
+
+/// Its program sends to an OpenTelemetry collector until it is interrupted. Its doctest compiles it.
+const NEEDS_A_COLLECTOR: &str = "nori-observe-otlp";
 
 /// The manifest of a workspace in which the packages find each other. Its profile is that of the project,
 /// so that libraries are not built again.
 const WORKSPACE: &str = r#"
 [workspace]
 resolver = "3"
-members = ["first", "packages/*"]
+members = ["packages/*"]
 
 [profile.dev]
 debug = false
-
-[patch.crates-io]
 "#;
 
-/// A new user's manifest: a version and no features.
-const FIRST: &str = r#"
+/// A new user's manifest: no features.
+const PROJECT: &str = r#"
 [package]
 name = "first"
 edition = "2024"
 
 [dependencies]
-nori-lsm = "0.1"
 "#;

@@ -30,6 +30,7 @@ pub(crate) fn run(shell: &Shell, only: Option<&str>, list: bool) -> Result<()> {
     steps.add("page builds", || page::build(shell));
     steps.add("packages", || outside::packages(shell));
     steps.add("git URL", || outside::git(shell));
+    steps.add("README examples", || outside::examples(shell));
     steps.add("unit, model, crash and simulation tests", || {
         let components = tools::target_dir(shell).join("components");
         let _env = shell.push_env("NORIKV_COMPONENTS", components);
