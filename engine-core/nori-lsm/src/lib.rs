@@ -8,7 +8,7 @@
 #![doc = include_str!("../README.md")]
 
 extern crate alloc;
-#[cfg(any(test, unix))]
+#[cfg(any(test, unix, windows))]
 extern crate std;
 
 mod access;
@@ -51,7 +51,7 @@ mod open;
 mod options;
 mod picking;
 mod pins;
-#[cfg(unix)]
+#[cfg(any(unix, windows))]
 mod pool;
 mod pressure;
 mod range_set;

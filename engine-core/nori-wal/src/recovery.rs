@@ -27,11 +27,12 @@ use crate::event::{Event, Events};
 use crate::format::{FrameBuf, Kind};
 use crate::prepare::Spare;
 use crate::release::free;
+use crate::sizing::Sizing;
 use crate::state::{Health, State};
 use crate::{CorruptRange, Damage, Error, LogId, Lsn, LsnRange, OpenMode, Options};
 
 use inventory::Inventory;
-pub(crate) use inventory::read_header;
+pub(crate) use inventory::{read_header, read_header_at};
 use replay::Replay;
 
 /// What opening found.
@@ -209,6 +210,7 @@ pub(crate) fn open(
         spares,
         preparing: false,
         unprepared: false,
+        sizing: Sizing::new(store.as_ref(), options, durable),
         events,
     };
     Ok((state, recovery))

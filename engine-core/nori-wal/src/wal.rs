@@ -39,6 +39,19 @@ pub struct Wal {
 }
 
 impl Wal {
+    /// Opens the log in the directory `path`, which is created if it is missing.
+    /// [`iter`](Self::iter) reads what it holds. [`drain_events`](Self::drain_events) reports a torn
+    /// tail that was cut, and in salvage mode the damaged ranges.
+    ///
+    /// # Errors
+    /// As [`open`](Self::open). `Io` with `Fenced` when the log is open already.
+    #[cfg(any(unix, windows))]
+    pub fn open_dir(path: impl AsRef<std::path::Path>, config: Options) -> Result<Self, Error> {
+        let store = Arc::new(nori_env::DirStore::open(path)?);
+        let (wal, _) = Self::open(store, Arc::new(nori_env::OsEntropy), config, &mut |_| {})?;
+        Ok(wal)
+    }
+
     /// Opens the log in `store`, replays what it holds, and begins a new segment.
     ///
     /// `replay` gets, in order, the table of each segment that has one and every record. Finally it
@@ -223,7 +236,8 @@ impl Wal {
     }
 
     /// Ends the active segment and begins one headed by `table` (if it is not empty); everything
-    /// staged becomes durable first. The table is durable when this returns.
+    /// staged becomes durable first. The table is durable when this returns, and the largest
+    /// batch fits behind it.
     ///
     /// # Errors
     /// `TooLarge`, `Closed`. `Io` with `NoSpace`: the active segment stays. Else as

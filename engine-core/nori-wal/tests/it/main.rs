@@ -2,10 +2,12 @@
 
 mod crash;
 mod damage;
+mod directory;
 mod faults;
 mod format_page;
 mod fuzz;
 mod golden;
+mod growth;
 mod heads;
 mod inspect;
 mod logs;

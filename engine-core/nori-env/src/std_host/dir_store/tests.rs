@@ -13,6 +13,17 @@ fn a_directory_keeps_the_contract() {
 }
 
 #[test]
+fn a_directory_with_one_open_file_keeps_the_contract() {
+    let root = tempfile::tempdir().unwrap();
+    let made = core::cell::Cell::new(0);
+    conformance::run(&|| {
+        made.set(made.get() + 1);
+        let path = root.path().join(alloc::format!("{}", made.get()));
+        Arc::new(DirStore::open(path).unwrap().with_open_files_max(1))
+    });
+}
+
+#[test]
 fn a_second_opening_is_fenced_until_the_first_is_gone() {
     let root = tempfile::tempdir().unwrap();
     let first = DirStore::open(root.path()).unwrap();
@@ -43,7 +54,9 @@ fn other_files_are_not_objects() {
 }
 
 #[test]
+#[cfg(unix)]
 fn a_reserved_file_keeps_its_length_and_blocks() {
+    use std::os::unix::fs::MetadataExt;
     let root = tempfile::tempdir().unwrap();
     let store = DirStore::open(root.path()).unwrap();
     let object = store.create(ObjectId::log(1), Some(3 << 20)).unwrap();
