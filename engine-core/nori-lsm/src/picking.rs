@@ -19,7 +19,7 @@ use crate::LEVEL_MAX;
 use crate::compaction::Compaction;
 use crate::fifo;
 use crate::guards::{KeyRange, Slots};
-use crate::levels::Levels;
+use crate::levels::{Levels, Run};
 use crate::options::{Compaction as Style, Options};
 use crate::shape::{self, Cell, Shape};
 use crate::table_file::TableFile;
@@ -122,6 +122,12 @@ impl Wanted {
     }
 }
 
+impl Candidate {
+    fn includes(&self, other: &Self) -> bool {
+        (self.level, self.folds) == (other.level, other.folds) && self.range.overlaps(&other.range)
+    }
+}
+
 impl Plan {
     /// Bytes of the inputs.
     pub(crate) fn bytes(&self) -> u64 {
@@ -164,10 +170,18 @@ impl Picking {
         }
         // The most urgent first; of equals the one that gains most, then the upper level.
         due.sort_by_key(|due| (core::cmp::Reverse((due.score, due.gain)), due.level));
-        due.into_iter().find_map(|candidate| {
-            let plan = self.plan(levels, options, &shape, &candidate)?;
-            Some(self.reserve(levels, options, candidate.level, plan))
-        })
+        // Thousands of slots may widen to one range that is busy: widen only the first of them.
+        let mut blocked: Vec<Candidate> = Vec::new();
+        for candidate in due {
+            if blocked.iter().any(|wide| wide.includes(&candidate)) {
+                continue;
+            }
+            match self.plan(levels, options, &shape, &candidate) {
+                Ok(plan) => return Some(self.reserve(levels, options, candidate.level, plan)),
+                Err(range) => blocked.push(Candidate { range, ..candidate }),
+            }
+        }
+        None
     }
 
     /// The compaction that is due with [`Style::Fifo`]; one at a time.
@@ -219,7 +233,7 @@ impl Picking {
                 folds: false,
                 rewrites: false,
             };
-            Some((level, self.plan(levels, options, shape, &candidate)?))
+            Some((level, self.plan(levels, options, shape, &candidate).ok()?))
         })
     }
 
@@ -229,13 +243,14 @@ impl Picking {
         self.calm = None;
     }
 
+    /// The plan for `candidate`, or the range that it needs if another compaction works there.
     fn plan(
         &self,
         levels: &Levels,
         options: &Options,
         shape: &Shape,
         candidate: &Candidate,
-    ) -> Option<Plan> {
+    ) -> Result<Plan, KeyRange> {
         let level = candidate.level;
         let mut range = candidate.range.clone();
         let output = loop {
@@ -253,7 +268,7 @@ impl Picking {
             range = wider;
         };
         if self.is_busy(level, output, &range) {
-            return None;
+            return Err(range);
         }
         let newest_only = |tables: &mut Vec<Arc<TableFile>>| {
             let newest = levels
@@ -274,13 +289,14 @@ impl Picking {
             let slots = levels.slots(output);
             for slot in slots.of_range(&range) {
                 let slot = slots.range(slot..slot + 1);
-                let bytes = |tables: &[Arc<TableFile>]| -> u64 {
-                    let touching = tables.iter().filter(|table| slot.touches(table.meta()));
-                    touching.map(|table| table.meta().size).sum()
+                let bytes = |lane: &Arc<Run>| -> u64 {
+                    lane.touching(&slot)
+                        .iter()
+                        .map(|table| table.meta().size)
+                        .sum()
                 };
-                let comes = bytes(&above);
-                let lanes = levels.lanes(output).iter();
-                let lanes: Vec<_> = lanes.map(|lane| bytes(lane.touching(&slot))).collect();
+                let comes = levels.lanes(level).iter().map(bytes).sum();
+                let lanes: Vec<_> = levels.lanes(output).iter().map(bytes).collect();
                 let filled = lanes.iter().filter(|bytes| **bytes > 0).count() as u64;
                 let there = lanes.into_iter().sum();
                 let most = shape::lanes_max(levels, options, output, &slot, comes, there);
@@ -296,7 +312,7 @@ impl Picking {
         let with = |level| move |table| (level, table);
         let inputs: Vec<_> = above.into_iter().map(with(level)).collect();
         let merged = merged.into_iter().map(with(output));
-        Some(Plan {
+        Ok(Plan {
             id: self.next_id,
             output,
             range,
@@ -382,7 +398,9 @@ fn closure(levels: &Levels, level: u8, slots: &Slots, range: &KeyRange) -> KeyRa
     let mut touched = slots.of_range(range);
     loop {
         let range = slots.range(touched.clone());
-        let tables = levels.touching(level, &range);
+        // Only the outer tables of a run can reach beyond the range.
+        let lanes = levels.lanes(level).iter().map(|lane| lane.touching(&range));
+        let tables = lanes.flat_map(|tables| tables.first().into_iter().chain(tables.last()));
         let wider = tables.fold(touched.clone(), |wider, table| {
             let of = slots.of_table(table.meta());
             wider.start.min(of.start)..wider.end.max(of.end)

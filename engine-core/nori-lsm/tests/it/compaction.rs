@@ -1,6 +1,6 @@
 //! How tables are merged as they age.
 
-use nori_lsm::{Compaction, Log, Lsm, Options};
+use nori_lsm::{Compaction, JobKind, Log, Lsm, Options};
 use norikv_types::Prng;
 
 use crate::support::{dump, mem, open, small, work};
@@ -128,4 +128,33 @@ fn a_store_that_settles_takes_little_more_than_what_is_in_it() {
     lsm.compact_range(b"", None).unwrap();
     // With a ratio of 2, the levels above the last one may hold as much as the last one.
     assert!(settled <= 2 * space(&lsm), "{settled} of {}", space(&lsm));
+}
+
+/// Widening each slot anew, table by table, would take this test an hour.
+#[test]
+fn thousands_of_slots_that_wait_for_one_compaction_do_not_hold_up_the_picker() {
+    let options = Options {
+        table_bytes: 256,
+        level_base_bytes: 1 << 30,
+        manifest_bytes: 4 << 20,
+        fresh_runs_max: 20,
+        compaction: Compaction::Leveled,
+        ..small(Log::External)
+    };
+    let lsm = open(&mem(), options, 1).unwrap();
+    let ingest = |keys: &mut dyn Iterator<Item = u32>| {
+        let mut ingestion = lsm.ingest().unwrap();
+        keys.for_each(|key| ingestion.put(&key.to_be_bytes(), &[7; 60]).unwrap());
+        ingestion.finish().unwrap();
+    };
+    ingest(&mut (0..40_000));
+    work(&lsm).unwrap();
+    lsm.compact_range(b"", None).unwrap();
+    assert!(lsm.stats().levels[6].slots > 5_000);
+    // Each table of one run overlaps two of the other.
+    ingest(&mut (0..40_000).step_by(8));
+    ingest(&mut (12..40_000).step_by(8));
+    let all = lsm.next_job().unwrap();
+    assert_eq!(all.kind(), JobKind::Compaction);
+    assert!(lsm.next_job().is_none());
 }
