@@ -18,7 +18,7 @@ use crate::keyspaces::Lease;
 use crate::rules::{Rules, State};
 use crate::varint::{self, Reader};
 use crate::writes::writing_methods;
-use crate::{Error, KEY_BYTES_MAX};
+use crate::{BATCH_BYTES_MAX, Error, KEY_BYTES_MAX};
 
 /// Writes that happen together: all of them or none, in all keyspaces, whatever happens.
 ///
@@ -107,6 +107,13 @@ impl WriteBatch {
         self.encoded.len() as u64
     }
 
+    /// Why no store will accept it, once a key, a value or the batch itself is over its limit.
+    /// Further writes are not added then.
+    #[must_use]
+    pub const fn refusal(&self) -> Option<&Error> {
+        self.refused.as_ref()
+    }
+
     /// The number of `keyspace`, which stays its number while the batch exists.
     pub(crate) fn hold(&mut self, keyspace: &Keyspace) -> u16 {
         if self.leases.last() != Some(keyspace.lease()) {
@@ -135,7 +142,7 @@ impl WriteBatch {
                 self.encoded.extend_from_slice(part);
             }
         }
-        self
+        self.refuse_if_too_long()
     }
 
     /// Adds a range tombstone. An excluded start or an included end takes one byte more.
@@ -150,7 +157,7 @@ impl WriteBatch {
         } else if start < end && self.start(keyspace, RANGE_DELETE, keyspace::user_key(&start)) {
             varint::put_slice(&mut self.encoded, &end);
         }
-        self
+        self.refuse_if_too_long()
     }
 
     /// Removes everything in a keyspace.
@@ -168,9 +175,13 @@ impl WriteBatch {
         if let Some(refused) = &other.refused {
             self.refuse(refused.clone());
         }
+        self.refuse_if_too_long();
     }
 
     fn start(&mut self, keyspace: u16, kind: u8, key: &[u8]) -> bool {
+        if self.refused.is_some() {
+            return false;
+        }
         if key.len() as u64 > u64::from(KEY_BYTES_MAX) {
             self.refuse_key(key);
             return false;
@@ -184,6 +195,13 @@ impl WriteBatch {
         self.encoded.extend_from_slice(key);
         self.count += 1;
         true
+    }
+
+    fn refuse_if_too_long(&mut self) -> &mut Self {
+        if self.bytes() > u64::from(BATCH_BYTES_MAX) {
+            self.refused = self.check(BATCH_BYTES_MAX).err();
+        }
+        self
     }
 
     fn refuse_key(&mut self, key: &[u8]) {
@@ -226,8 +244,10 @@ impl WriteBatch {
 
     /// The same batch, with an expiry time for each value that is put into a keyspace with a ttl.
     pub(crate) fn with_ttl(self, rules: &Rules, now: WallMs) -> Self {
+        if self.refused.is_some() {
+            return self;
+        }
         let mut ended = Self::with_capacity(self.encoded.len());
-        ended.refused.clone_from(&self.refused);
         ended.keyspaces.clone_from(&self.keyspaces);
         ended.leases.clone_from(&self.leases);
         let mut reader = Reader::new(&self.encoded);

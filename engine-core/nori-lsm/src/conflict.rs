@@ -62,7 +62,7 @@ impl Lsm {
         snapshot: &Snapshot,
         reads: ReadSet,
     ) -> Result<SeqNo, Error> {
-        if batch.is_empty() {
+        if batch.is_empty() || batch.refusal().is_some() {
             return self.write(batch);
         }
         let engine = &self.engine;

@@ -51,7 +51,7 @@ pub enum Error {
         max: u32,
     },
     /// A batch is too long. It was not written.
-    #[error("a batch of {bytes} bytes is over the limit of {max}")]
+    #[error("a batch of {bytes} bytes is over the limit of {max}; split it, or ingest it")]
     BatchTooLarge {
         /// Its length.
         bytes: u64,

@@ -117,8 +117,8 @@ pub use transaction::Transaction;
 pub use transfer::Progress;
 pub use verify::{Finding, Verified, verify_log, verify_store};
 
-/// Longest batch in bytes: its keys and values and a few bytes for each (8 MiB less 4 KiB).
-pub const BATCH_BYTES_MAX: u32 = (8 << 20) - (4 << 10);
+/// Longest batch in bytes: its keys and values and a few bytes for each (256 MiB).
+pub const BATCH_BYTES_MAX: u32 = 256 << 20;
 /// Longest key in bytes.
 pub const KEY_BYTES_MAX: u32 = nori_sstable::KEY_BYTES_MAX - 2;
 /// The name of the keyspace that the methods of [`Lsm`] read and write.

@@ -53,7 +53,7 @@ pub struct Options {
     /// [`Lsm::durable_seqno`](crate::Lsm::durable_seqno); the writes that remain are a prefix
     /// without gaps.
     pub sync: SyncPolicy,
-    /// Bytes of a segment of the store's own log; a segment holds at least the longest batch.
+    /// Bytes of a segment of the store's own log; a longer batch gets a longer segment.
     pub log_segment_bytes: u64,
     /// Batches of at least this many bytes are compressed in the store's own log, if that makes
     /// them shorter by an eighth; `None`: none are.

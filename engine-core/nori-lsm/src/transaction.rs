@@ -148,6 +148,12 @@ impl Transaction {
 
     writing_methods!();
 
+    /// Why its commit will fail, once its writes are over a limit; see [`WriteBatch::refusal`].
+    #[must_use]
+    pub const fn refusal(&self) -> Option<&Error> {
+        self.batch.refusal()
+    }
+
     /// Writes everything at once, if nothing that was read has changed; returns the number of the
     /// last write.
     ///
@@ -183,6 +189,9 @@ impl Transaction {
     }
 
     fn add(&mut self, one: WriteBatch) -> &mut Self {
+        if self.refusal().is_some() {
+            return self;
+        }
         self.batch.append(&one);
         if !one.is_empty() {
             self.last = SeqNo(self.last.0 + 1);

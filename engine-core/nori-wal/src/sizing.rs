@@ -86,7 +86,11 @@ impl Sizing {
     }
 
     fn size(&self, bytes: u64, table: &[u8], add: Option<u64>) -> Size {
-        let batch = add.filter(|_| self.grows).unwrap_or(self.batch_bytes_max);
+        let batch = match add {
+            Some(add) if self.grows => add,
+            Some(add) => add.max(self.batch_bytes_max.min(USUAL_BATCH_BYTES_MAX)),
+            None => self.batch_bytes_max,
+        };
         let frame = |body: u64| aligned(FRAME_HEADER_LEN as u64 + body, self.align);
         let bytes_min =
             self.data_start + frame(table.len() as u64) + frame(batch) + tail_reserve(self.align);
@@ -105,3 +109,6 @@ pub(crate) fn preallocates(store: &dyn BlockStore, options: &Options) -> bool {
 
 /// The largest preallocated segment that opening begins.
 const FIRST_BYTES_MAX: u64 = 1 << 20;
+/// A segment of the full size has room for a batch of this size. Larger ones are rare, and get a
+/// larger segment when they come.
+const USUAL_BATCH_BYTES_MAX: u64 = 8 << 20;

@@ -94,7 +94,7 @@ impl Bucket {
     }
 
     /// Sets all of `pairs`; if a key occurs twice, its last value counts. The write is atomic
-    /// unless it is longer than a batch of the engine may be (8 MiB).
+    /// unless it is longer than a batch of the engine may be (256 MiB).
     ///
     /// # Errors
     /// `Other` when a limit of the engine is exceeded: nothing was written. `Other` when the store
@@ -187,15 +187,9 @@ impl Write<'_> {
         if bytes > u64::from(max) {
             return Err(nori_lsm::Error::ValueTooLarge { bytes, max });
         }
-        let (bytes, max) = (self.bytes() + HEAD_BYTES, BATCH_BYTES_MAX);
-        if bytes > u64::from(max) {
-            return Err(nori_lsm::Error::BatchTooLarge { bytes, max });
-        }
         Ok(())
     }
 }
 
 /// What a write takes in a batch besides its key and value, at most.
 const OVERHEAD_BYTES: usize = 16;
-/// What an empty batch takes, at most.
-const HEAD_BYTES: u64 = 16;

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use nori_env::{BlockStore, Clock};
 use nori_lsm::{
-    Compaction, Compression, Error, Event, JobKind, JobState, Log, Lsm, Options, TableOptions,
+    Compaction, Compression, Error, Event, JobKind, JobState, Log, Lsm, Options, SyncPolicy,
+    TableOptions, VALUE_BYTES_MAX, WriteBatch,
 };
 use norikv_testkit::{SimEntropy, VirtualClock};
 use norikv_types::WallMs;
@@ -188,4 +189,46 @@ fn events_that_nobody_asked_for_are_counted() {
     let events = lsm.drain_events();
     assert!(matches!(events[0], Event::Forgotten(more) if more > 0));
     assert_eq!(events.len(), 257);
+}
+
+#[test]
+fn the_longest_value_and_a_batch_of_many_puts_survive_in_small_segments() {
+    let value = vec![7; VALUE_BYTES_MAX as usize];
+    for sync in [SyncPolicy::Group, SyncPolicy::Never] {
+        let folder = tempfile::tempdir().unwrap();
+        let options = Options {
+            sync,
+            log_segment_bytes: 1 << 20,
+            ..Options::default()
+        };
+        let lsm = Lsm::open(folder.path(), options.clone()).unwrap();
+        lsm.put(b"long", &value).unwrap();
+        let mut transaction = lsm.transaction();
+        for key in 0..200_000_u64 {
+            transaction.put(&key.to_be_bytes(), &[0; 40]);
+        }
+        transaction.commit().unwrap();
+        drop(lsm);
+        let lsm = Lsm::open(folder.path(), options).unwrap();
+        assert!(lsm.get(b"long").unwrap().unwrap() == value);
+        assert_eq!(lsm.range(..).count(), 200_001);
+        let files = std::fs::read_dir(folder.path()).unwrap();
+        let bytes: u64 = files
+            .map(|file| file.unwrap().metadata().unwrap().len())
+            .sum();
+        assert!(bytes < 64 << 20, "{bytes}");
+    }
+}
+
+#[test]
+fn a_batch_says_at_once_that_it_is_too_long_and_grows_no_further() {
+    let (mut batch, value) = (WriteBatch::new(), vec![0; VALUE_BYTES_MAX as usize]);
+    for puts in 1..=20 {
+        batch.put(b"key", &value);
+        let is_refused = matches!(batch.refusal(), Some(Error::BatchTooLarge { .. }));
+        assert_eq!((is_refused, batch.len()), (puts >= 16, puts.min(16)));
+    }
+    let lsm = crate::support::open(&mem(), small(Log::External), 1).unwrap();
+    assert!(matches!(lsm.write(batch), Err(Error::BatchTooLarge { .. })));
+    assert_eq!(lsm.get(b"key").unwrap(), None);
 }

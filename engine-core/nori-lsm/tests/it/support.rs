@@ -21,7 +21,6 @@ pub(crate) fn small(log: Log) -> Options {
         table_bytes: 1 << 10,
         cache_bytes: 1 << 20,
         manifest_bytes: 512,
-        // The log's first segment has to hold the largest batch.
         log_segment_bytes: 16 << 20,
         owner: Some(Owner(1)),
         ..Options::default()

@@ -47,13 +47,11 @@ fn what_is_over_a_limit_is_refused_by_its_name_and_nothing_of_it_is_written() {
         };
         assert!(why.contains("65533"), "{why}");
     }
-    for length in [(8 << 20) - (4 << 10), (16 << 20) + 1] {
-        let value = vec![0; length];
-        bucket.set("k", &value).unwrap_err();
-        bucket
-            .set_many(&[("before", &b""[..]), ("k", &value)])
-            .unwrap_err();
-    }
+    let value = vec![0; (16 << 20) + 1];
+    bucket.set("k", &value).unwrap_err();
+    bucket
+        .set_many(&[("before", &b""[..]), ("k", &value)])
+        .unwrap_err();
     assert_eq!(bucket.keys(None, 10).unwrap().keys, [""; 0]);
 }
 

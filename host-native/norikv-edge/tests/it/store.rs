@@ -64,7 +64,6 @@ fn what_is_over_a_limit_is_refused_by_its_name_and_changes_nothing() {
     for (key, value, limit) in [
         (&*"k".repeat(65_534), &b"v"[..], "65533"),
         ("k", &vec![0; (16 << 20) + 1], "16777216"),
-        ("k", &vec![0; 8 << 20], "8384512"),
     ] {
         match store.set(key, value) {
             Err(StoreError::Refused(why)) => assert!(why.contains(limit), "{why}"),
