@@ -35,11 +35,6 @@ impl KeyRange {
         let begins_before = |a: &Self, b: &Self| b.to.as_ref().is_none_or(|to| a.from < *to);
         begins_before(self, other) && begins_before(other, self)
     }
-
-    /// Whether a key of `meta` may lie in it.
-    pub(crate) fn touches(&self, meta: &TableMeta) -> bool {
-        !meta.ends_before(&self.from) && self.to.as_ref().is_none_or(|to| meta.smallest < *to)
-    }
 }
 
 impl Slots {

@@ -64,9 +64,6 @@ fn ranges_overlap_where_they_share_a_key() {
     assert!(!overlap(&range("", Some("g")), &range("g", None)));
     assert!(overlap(&range("", Some("h")), &range("g", None)));
     assert!(overlap(&range("", None), &range("g", Some("h"))));
-    assert!(range("g", Some("k")).touches(&meta("a", "g", false)));
-    assert!(!range("g", Some("k")).touches(&meta("a", "g", true)));
-    assert!(!range("g", Some("k")).touches(&meta("k", "l", false)));
 }
 
 #[test]

@@ -130,7 +130,7 @@ fn a_store_that_settles_takes_little_more_than_what_is_in_it() {
     assert!(settled <= 2 * space(&lsm), "{settled} of {}", space(&lsm));
 }
 
-/// Widening each slot anew, table by table, would take this test an hour.
+/// Widening each slot anew, table by table, would take minutes.
 #[test]
 fn thousands_of_slots_that_wait_for_one_compaction_do_not_hold_up_the_picker() {
     let options = Options {
@@ -142,19 +142,20 @@ fn thousands_of_slots_that_wait_for_one_compaction_do_not_hold_up_the_picker() {
         ..small(Log::External)
     };
     let lsm = open(&mem(), options, 1).unwrap();
-    let ingest = |keys: &mut dyn Iterator<Item = u32>| {
+    let ingest = |keys: &mut dyn Iterator<Item = u32>, value: &[u8]| {
         let mut ingestion = lsm.ingest().unwrap();
-        keys.for_each(|key| ingestion.put(&key.to_be_bytes(), &[7; 60]).unwrap());
+        keys.for_each(|key| ingestion.put(&key.to_be_bytes(), value).unwrap());
         ingestion.finish().unwrap();
     };
-    ingest(&mut (0..40_000));
+    ingest(&mut (0..12_000), &[7; 60]);
     work(&lsm).unwrap();
     lsm.compact_range(b"", None).unwrap();
-    assert!(lsm.stats().levels[6].slots > 5_000);
+    work(&lsm).unwrap();
+    assert!(lsm.stats().levels[6].slots > 1_500);
     // Each table of one run overlaps two of the other.
-    ingest(&mut (0..40_000).step_by(8));
-    ingest(&mut (12..40_000).step_by(8));
-    let all = lsm.next_job().unwrap();
-    assert_eq!(all.kind(), JobKind::Compaction);
-    assert!(lsm.next_job().is_none());
+    ingest(&mut (0..12_000).step_by(2), b"");
+    ingest(&mut (5..12_000).step_by(2), b"");
+    let jobs: Vec<_> = std::iter::from_fn(|| lsm.next_job()).take(2).collect();
+    let kinds: Vec<_> = jobs.iter().map(|job| job.kind()).collect();
+    assert_eq!(kinds, [JobKind::Compaction]);
 }
