@@ -51,10 +51,13 @@ impl Lsm {
     /// As [`open_in`](Self::open_in).
     #[cfg(any(unix, windows))]
     pub fn open(path: impl AsRef<std::path::Path>, options: Options) -> Result<Self, Error> {
-        let store = match options.mode {
+        let mut store = match options.mode {
             OpenMode::ReadWrite => DirStore::open(path)?,
             OpenMode::ReadOnly => DirStore::open_read_only(path)?,
         };
+        if let Some(max) = options.open_files_max {
+            store = store.with_open_files_max(max);
+        }
         let path = store.path().to_path_buf();
         Self::start(Arc::new(store), Some(path), options)
     }

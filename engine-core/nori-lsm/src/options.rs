@@ -75,6 +75,9 @@ pub struct Options {
     /// Threads for background work that `Lsm::open` and `Lsm::open_on` start. With 0, writers do
     /// the work when they have to.
     pub threads: u32,
+    /// Most files that `Lsm::open` keeps open for reading; others are opened again when they are
+    /// read. `None`: the stores of the process share a part of its limit.
+    pub open_files_max: Option<usize>,
     /// Limit of what compactions read, in bytes a second, so that they leave the disk to others; 0:
     /// none. It holds back neither flushes nor a writer that would stall otherwise.
     pub compaction_bytes_per_second: u64,
@@ -216,6 +219,7 @@ impl Default for Options {
             expiry: Expiry::Wall,
             owner: None,
             threads: 2,
+            open_files_max: None,
             compaction_bytes_per_second: 0,
             scrub_bytes_per_second: 0,
         }

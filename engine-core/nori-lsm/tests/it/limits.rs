@@ -232,3 +232,28 @@ fn a_batch_says_at_once_that_it_is_too_long_and_grows_no_further() {
     assert!(matches!(lsm.write(batch), Err(Error::BatchTooLarge { .. })));
     assert_eq!(lsm.get(b"key").unwrap(), None);
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_store_of_many_tables_keeps_few_files_open() {
+    let folder = tempfile::tempdir().unwrap();
+    let options = Options {
+        open_files_max: Some(8),
+        table_bytes: 1 << 10,
+        cache_bytes: 0,
+        threads: 0,
+        ..Options::default()
+    };
+    let lsm = Lsm::open(folder.path(), options).unwrap();
+    let mut ingestion = lsm.ingest().unwrap();
+    for key in 0..1_000_u32 {
+        ingestion.put(&key.to_be_bytes(), &[1; 100]).unwrap();
+    }
+    ingestion.finish().unwrap();
+    assert_eq!(lsm.range(..).map(Result::unwrap).count(), 1_000);
+    let open = std::fs::read_dir("/proc/self/fd").unwrap().flatten();
+    let open = open.filter_map(|descriptor| std::fs::read_link(descriptor.path()).ok());
+    let open = open.filter(|path| path.starts_with(folder.path())).count();
+    // The directory, its lock, the manifest and the log come on top.
+    assert!(lsm.stats().levels[0].tables > 50 && open <= 14, "{open}");
+}
