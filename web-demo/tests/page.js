@@ -10,7 +10,7 @@ import { root, serve } from "./serve.js";
 /** @typedef {import("playwright-core").Page} Page */
 /** @typedef {{ node: number, term: number }} Leader */
 
-const ARGS = ["--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu"];
+export const ARGS = ["--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu"];
 
 /** Virtual time is deterministic, real time on a busy machine is not: wait long before giving up. */
 export const PATIENCE_MS = 60_000;

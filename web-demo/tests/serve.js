@@ -18,12 +18,15 @@ const TYPES = {
   ".wasm": "application/wasm",
 };
 
-/** @returns {Promise<{ url: string, close: () => Promise<void> }>} */
-export async function serve() {
+/**
+ * @param {string} folder
+ * @returns {Promise<{ url: string, close: () => Promise<void> }>}
+ */
+export async function serve(folder = join(root, "dist")) {
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url ?? "/", "http://localhost");
     const path = normalize(pathname.endsWith("/") ? `${pathname}index.html` : pathname);
-    readFile(join(root, "dist", path)).then(
+    readFile(join(folder, path)).then(
       (body) => {
         const type = TYPES[extname(path)] ?? "application/octet-stream";
         response.writeHead(200, { "content-type": type }).end(body);
