@@ -8,6 +8,7 @@ use core::mem;
 use bytes::Bytes;
 use nori_lsm::{BATCH_BYTES_MAX, KEY_BYTES_MAX, Keyspace, VALUE_BYTES_MAX, WriteBatch};
 
+use crate::answer::Answer;
 use crate::buckets::Shared;
 use crate::cas::Cas;
 use crate::counter;
@@ -86,11 +87,14 @@ impl Bucket {
     /// The values of `keys`, in their order, as they were at one moment.
     ///
     /// # Errors
-    /// `Other` when the store cannot be read.
+    /// `Other` when the store cannot be read, or the values have more than 128 MiB together.
     pub fn get_many(&self, keys: &[impl AsRef<str>]) -> Result<Vec<Option<Bytes>>, Error> {
         let snapshot = self.shared.lsm.snapshot();
-        let get = |key: &str| self.keyspace.get_at(key.as_bytes(), &snapshot);
-        keys.iter().map(|key| Ok(get(key.as_ref())?)).collect()
+        let mut answer = Answer::default();
+        for key in keys {
+            answer.push(self.keyspace.get_at(key.as_ref().as_bytes(), &snapshot)?)?;
+        }
+        Ok(answer.into_values())
     }
 
     /// Sets all of `pairs`; if a key occurs twice, its last value counts. The write is atomic

@@ -7,6 +7,7 @@
 
 extern crate alloc;
 
+mod answer;
 mod bucket;
 mod buckets;
 mod cas;
@@ -14,6 +15,7 @@ mod counter;
 mod error;
 mod listing;
 
+pub use answer::Answer;
 pub use bucket::Bucket;
 pub use buckets::{Buckets, Grants};
 pub use cas::{Cas, CasError};

@@ -5,6 +5,12 @@ use wasip2::http::types::{IncomingRequest, ResponseOutparam};
 
 use crate::http::answer;
 
+mod bindings {
+    wit_bindgen::generate!({ path: "wit/draft.wit", world: "imports" });
+}
+
+use bindings::wasi::keyvalue::{batch, store};
+
 struct Faults;
 
 wasip2::http::proxy::export!(Faults);
@@ -24,8 +30,17 @@ impl wasip2::exports::http::incoming_handler::Guest for Faults {
                 }
             }
             Some("/silent") => return,
+            Some("/many") => return answer(out, read_too_much().map_err(|why| why.to_string())),
             _ => {}
         }
         answer(out, Ok("well\n".to_owned()));
     }
+}
+
+/// Asks for one value so often that the answer would have 200 MiB.
+fn read_too_much() -> Result<String, store::Error> {
+    let bucket = store::open("")?;
+    bucket.set("large", &vec![7; 512 << 10])?;
+    let values = batch::get_many(&bucket, &vec!["large".to_owned(); 400])?;
+    Ok(format!("{} values\n", values.len()))
 }

@@ -79,3 +79,13 @@ fn many_may_be_longer_than_a_batch_of_the_engine() {
         assert!(get(&bucket, key).as_ref() == Some(value), "{key}");
     }
 }
+
+#[test]
+fn an_answer_of_more_than_128_mib_is_refused() {
+    let bucket = bucket();
+    bucket.set("k", &vec![7; 1 << 20]).unwrap();
+    assert_eq!(bucket.get_many(&["k"; 128]).unwrap().len(), 128);
+    let refused = bucket.get_many(&["k"; 129]).map(|values| values.len());
+    let why = "the values have more than 128 MiB; ask for fewer keys";
+    assert_eq!(refused, Err(Error::Other(why.into())));
+}

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::stream::{self, StreamExt, TryStreamExt};
-use norikv_buckets::{Error, KeyPage, Listings};
+use norikv_buckets::{Answer, Error, KeyPage, Listings};
 use norikv_client::{Client, Consistency, Expect};
 use norikv_types::{ErrorKind, Version};
 
@@ -177,7 +177,12 @@ impl Bucket {
     /// The values in the order of `keys`. Several reads run concurrently.
     pub(super) async fn get_many(&self, keys: &[String]) -> Result<Vec<Option<Bytes>>, Error> {
         let reads = stream::iter(keys.to_vec()).map(|key| async move { self.get(&key).await });
-        reads.buffered(AT_ONCE).try_collect().await
+        let mut reads = reads.buffered(AT_ONCE);
+        let mut answer = Answer::default();
+        while let Some(value) = reads.try_next().await? {
+            answer.push(value)?;
+        }
+        Ok(answer.into_values())
     }
 
     pub(super) async fn set_many(&self, pairs: Vec<(String, Vec<u8>)>) -> Result<(), Error> {

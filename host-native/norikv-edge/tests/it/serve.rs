@@ -101,6 +101,16 @@ fn an_instance_that_fails_gets_an_answer_and_a_line_and_the_server_goes_on() {
 }
 
 #[test]
+fn the_host_collects_no_answer_of_more_than_128_mib() {
+    let cluster = Cluster::start();
+    for flags in [&[][..], &["--cluster", &cluster.endpoint]] {
+        let (status, answer) = Server::start("faults", flags).get("/many");
+        assert_eq!(status, 500, "{answer}");
+        assert!(answer.contains("more than 128 MiB"), "{answer}");
+    }
+}
+
+#[test]
 fn an_instance_that_loops_ends_with_its_time_while_others_are_answered() {
     let flags = ["--timeout", "1", "--fuel", "18446744073709551615"];
     let server = Server::start("faults", &flags);
