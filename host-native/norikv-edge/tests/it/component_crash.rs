@@ -53,7 +53,7 @@ fn run(disk: Disk, fuel: u64) -> (Disk, Told, u64) {
 /// Opens what a run left, after a kill and after a power cut.
 fn check(disk: &Disk, told: &Told, at: &str) {
     for (disk, end) in [(disk.killed(), "a kill"), (disk.cut(), "a power cut")] {
-        let opened = Instance::open(disk, 2, FUEL);
+        let opened = Instance::open(disk, 100, FUEL);
         let mut instance = opened.unwrap_or_else(|left| panic!("{at}, {end}: {:?}", left.1));
         let mut found = BTreeMap::new();
         for key in instance.keys().expect("it lists") {
@@ -80,32 +80,44 @@ fn check(disk: &Disk, told: &Told, at: &str) {
     }
 }
 
-/// Whether to end the instance at every point, which takes half a minute: `cargo xtask nightly`
+/// Whether to end the instance at every point, which takes minutes: `cargo xtask nightly`
 /// does.
 fn every() -> bool {
     env::var_os("NORIKV_EVERY_END").is_some()
 }
 
+/// A directory and a block file, each with its name.
+fn disks() -> [(Disk, &'static str); 2] {
+    let device = Disk::with_device(64 << 20);
+    [(Disk::default(), "directory"), (device, "block file")]
+}
+
 #[test]
 fn everything_acknowledged_is_there_after_an_end_before_and_after_every_change_of_the_disk() {
-    let (whole, told, _) = run(Disk::default(), FUEL);
-    check(&whole, &told, "a whole run");
-    assert!(whole.names().any(|name| name.ends_with(".sst")), "no flush");
-    for end in (0..2 * whole.changes).step_by(if every() { 1 } else { 7 }) {
-        let (disk, told, _) = run(Disk::ending(end), FUEL);
-        check(&disk, &told, &format!("end {end}"));
+    for (empty, place) in disks() {
+        let (whole, told, _) = run(empty.clone(), FUEL);
+        check(&whole, &told, "a whole run");
+        let has_table = whole.names().any(|name| name.ends_with(".sst"));
+        assert!(has_table || place != "directory", "no flush");
+        println!("{place}: {} changes", whole.changes);
+        for end in (0..2 * whole.changes).step_by(if every() { 1 } else { 7 }) {
+            let (disk, told, _) = run(empty.ending(end), FUEL);
+            check(&disk, &told, &format!("{place}, end {end}"));
+        }
     }
 }
 
 #[test]
 fn everything_acknowledged_is_there_after_an_end_at_any_instruction() {
-    let (_, _, fuel) = run(Disk::default(), FUEL);
     let seed = 5;
     println!("seed {seed}");
-    let mut prng = Prng::new(seed);
-    for _ in 0..if every() { 1_000 } else { 100 } {
-        let fuel = prng.below(fuel);
-        let (disk, told, _) = run(Disk::default(), fuel);
-        check(&disk, &told, &format!("fuel {fuel}"));
+    for (empty, place) in disks() {
+        let (_, _, fuel) = run(empty.clone(), FUEL);
+        let mut prng = Prng::new(seed);
+        for _ in 0..if every() { 1_000 } else { 100 } {
+            let fuel = prng.below(fuel);
+            let (disk, told, _) = run(empty.clone(), fuel);
+            check(&disk, &told, &format!("{place}, fuel {fuel}"));
+        }
     }
 }

@@ -18,6 +18,8 @@ pub(crate) struct Disk {
     end_at: Option<u64>,
     /// Bytes read and written so far.
     pub(crate) bytes: u64,
+    /// Syncs of files so far.
+    pub(crate) syncs: u64,
 }
 
 #[derive(Clone, Default)]
@@ -37,11 +39,23 @@ struct Content {
 type Answer<T> = wasmtime::Result<Result<T, ErrorCode>>;
 
 impl Disk {
-    /// An empty directory that ends its instance before (2 n) or after (2 n + 1) change n.
-    pub(crate) fn ending(at: u64) -> Self {
+    /// A directory with a device of `bytes`.
+    pub(crate) fn with_device(bytes: u64) -> Self {
+        let mut disk = Self::default();
+        let file = disk.open("norikv.blocks", true, true);
+        let file = file.expect("nothing ends it").expect("it is new");
+        let sized = disk.set_len(file, bytes);
+        sized.expect("nothing ends it").expect("it grows");
+        let synced = disk.sync(file).and_then(|_| disk.sync_names());
+        synced.expect("nothing ends it").expect("it is synced");
+        disk.killed()
+    }
+
+    /// A copy that ends its instance before (2 n) or after (2 n + 1) change n.
+    pub(crate) fn ending(&self, at: u64) -> Self {
         Self {
             end_at: Some(at),
-            ..Self::default()
+            ..self.killed()
         }
     }
 
@@ -61,6 +75,7 @@ impl Disk {
             changes: 0,
             end_at: None,
             bytes: 0,
+            syncs: 0,
             ..self.clone()
         }
     }
@@ -122,6 +137,7 @@ impl Disk {
     }
 
     pub(crate) fn sync(&mut self, file: usize) -> Answer<()> {
+        self.syncs += 1;
         self.change(|disk| {
             let file = &mut disk.files[file];
             file.synced = file.now.clone();

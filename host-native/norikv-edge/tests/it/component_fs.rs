@@ -9,21 +9,9 @@ fn open(disk: Disk, random: u64) -> Instance {
     opened.unwrap_or_else(|left| panic!("{:?}", left.1))
 }
 
-/// A directory with a device of `bytes`.
-fn device(bytes: u64) -> Disk {
-    let mut disk = Disk::default();
-    let file = disk.open("norikv.blocks", true, true);
-    let file = file.expect("nothing ends it").expect("it is new");
-    let sized = disk.set_len(file, bytes);
-    sized.expect("nothing ends it").expect("it grows");
-    let synced = disk.sync(file).and_then(|_| disk.sync_names());
-    synced.expect("nothing ends it").expect("it is synced");
-    disk
-}
-
 #[test]
 fn of_two_instances_in_one_directory_the_newer_has_it_and_all_that_was_acknowledged() {
-    for disk in [Disk::default(), device(64 << 20)] {
+    for disk in [Disk::default(), Disk::with_device(64 << 20)] {
         let mut older = open(disk, 1);
         older.set("k", b"older").expect("it is alone");
         let mut newer = open(older.store.data().disk.killed(), 2);
@@ -47,7 +35,7 @@ fn of_two_instances_in_one_directory_the_newer_has_it_and_all_that_was_acknowled
 
 #[test]
 fn a_file_that_serves_as_a_device_keeps_what_was_acknowledged_through_a_power_cut() {
-    let mut disk = device(64 << 20);
+    let mut disk = Disk::with_device(64 << 20);
     for round in 0..3 {
         let mut instance = open(disk, round);
         for n in 0..10 {
@@ -78,5 +66,5 @@ fn opening_moves_no_more_than_a_segment_of_the_log() {
 
 #[test]
 fn the_storage_of_the_component_passes_the_suite_that_every_store_passes() {
-    check_storage(device(16 << 20)).expect("no check fails");
+    check_storage(Disk::with_device(16 << 20)).expect("no check fails");
 }
