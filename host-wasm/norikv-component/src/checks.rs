@@ -6,7 +6,7 @@ use nori_env::{BlockStore, ExtentStore, conformance};
 
 use crate::Component;
 use crate::bindings::Guest;
-use crate::filesystem::{Claim, Device, Dir, root};
+use crate::filesystem::{Blocks, Claim, Device, Dir, root};
 
 impl Guest for Component {
     fn check() {
@@ -21,7 +21,8 @@ impl Guest for Component {
         conformance::run(&|| {
             let device = Device::open(claim()).expect("the file can be opened");
             let device = device.expect("the host made a file for the device");
-            Arc::new(ExtentStore::format(Arc::new(device)).expect("it can be formatted"))
+            let store = ExtentStore::format(Arc::new(device)).expect("it can be formatted");
+            Arc::new(Blocks::new(store))
         });
     }
 }

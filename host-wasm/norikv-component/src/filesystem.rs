@@ -3,6 +3,7 @@
 //! Objects are files in the directory that the host opens. If it has a file named [`device::NAME`],
 //! that file is a block device that holds all objects.
 
+mod blocks;
 mod claim;
 mod device;
 mod dir;
@@ -16,6 +17,7 @@ use alloc::sync::Arc;
 #[cfg(feature = "store")]
 use nori_env::{BlockStore, ExtentStore, IoError};
 
+pub(crate) use blocks::Blocks;
 pub(crate) use claim::Claim;
 pub(crate) use device::Device;
 pub(crate) use dir::Dir;
@@ -42,7 +44,10 @@ pub(crate) fn root() -> Option<Descriptor> {
 pub(crate) fn open() -> Option<Result<Arc<dyn BlockStore>, IoError>> {
     let opened = Claim::new(root()?).and_then(Device::open);
     Some(opened.and_then(|found| match found {
-        Ok(device) => Ok(Arc::new(ExtentStore::open_or_format(Arc::new(device))?) as _),
+        Ok(device) => {
+            let store = ExtentStore::open_or_format(Arc::new(device))?;
+            Ok(Arc::new(Blocks::new(store)) as _)
+        }
         Err(claim) => Ok(Arc::new(Dir::new(claim)) as _),
     }))
 }

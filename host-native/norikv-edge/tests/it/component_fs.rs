@@ -65,6 +65,22 @@ fn opening_moves_no_more_than_a_segment_of_the_log() {
 }
 
 #[test]
+fn opening_a_device_reserves_no_segment_and_most_sets_flush_it_once() {
+    let mut instance = open(Disk::with_device(64 << 20), 1);
+    instance.set("k", b"v").expect("set");
+    let mut instance = open(instance.into_disk().killed(), 2);
+    let disk = &instance.store.data().disk;
+    // Both slots of the device's table are read, 1 MiB each.
+    assert!(disk.bytes < 3 << 20, "opening moved {} bytes", disk.bytes);
+    let before = disk.syncs;
+    for n in 0..1_000 {
+        instance.set(&format!("{n:08}"), &[7; 256]).expect("set");
+    }
+    let syncs = instance.store.data().disk.syncs - before;
+    assert!((1_000..1_020).contains(&syncs), "{syncs} syncs");
+}
+
+#[test]
 fn the_storage_of_the_component_passes_the_suite_that_every_store_passes() {
     check_storage(Disk::with_device(16 << 20)).expect("no check fails");
 }

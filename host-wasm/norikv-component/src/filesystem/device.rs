@@ -45,7 +45,8 @@ impl BlockDevice for Device {
         Geometry {
             unit: UNIT,
             psow: true,
-            recycle: true,
+            // The log would reserve each segment in full.
+            recycle: false,
             capacity: None,
         }
     }

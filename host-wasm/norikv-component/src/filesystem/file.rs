@@ -1,6 +1,9 @@
 //! Reads and writes of files by position. One call to the host may read or write less than
 //! requested.
 
+use alloc::vec;
+use alloc::vec::Vec;
+
 use nori_env::IoErrorKind;
 
 use crate::bindings::wasi::filesystem::types::{Descriptor, DescriptorFlags, ErrorCode};
@@ -47,6 +50,13 @@ pub(super) fn read_exact(
     Ok(())
 }
 
+/// The zeros to write after a segment of the log that ends at `end`. They double its length, within
+/// bounds: most instances write little, and the next opening reads the zeros.
+pub(super) fn zeros_after(end: u64) -> Vec<u8> {
+    let bytes = usize::try_from(end).unwrap_or(usize::MAX);
+    vec![0; bytes.clamp(ZEROS_BYTES_MIN, ZEROS_BYTES_MAX)]
+}
+
 /// Converts a host's error to the kinds that the engine distinguishes.
 pub(super) fn kind_of(error: ErrorCode) -> IoErrorKind {
     match error {
@@ -60,3 +70,6 @@ pub(super) fn kind_of(error: ErrorCode) -> IoErrorKind {
         _ => IoErrorKind::Other,
     }
 }
+
+const ZEROS_BYTES_MIN: usize = 16 << 10;
+const ZEROS_BYTES_MAX: usize = 256 << 10;

@@ -4,13 +4,12 @@
 //! host's cache may have dropped the bytes, and the next sync would succeed without them.
 
 use alloc::sync::Arc;
-use alloc::vec;
 
 use nori_env::sync::{AtomicBool, AtomicU64, Ordering};
 use nori_env::{BlockObject, IoError, IoErrorKind, IoOp, ObjectId, ObjectKind};
 
 use super::claim::Claim;
-use super::file::{kind_of, read_exact, write_all};
+use super::file::{kind_of, read_exact, write_all, zeros_after};
 use crate::bindings::wasi::filesystem::types::Descriptor;
 
 #[derive(Debug)]
@@ -48,10 +47,11 @@ impl Object {
     /// Recovery treats the zeros like bytes that a crash left there.
     fn make_ready(&self, end: u64) {
         if end > self.ready.load(Ordering::Relaxed) {
+            let zeros = zeros_after(end);
             // If this fails, syncs only take longer.
-            if write_all(&self.file, &vec![0; READY_BYTES], end).is_ok() {
+            if write_all(&self.file, &zeros, end).is_ok() {
                 self.ready
-                    .store(end + READY_BYTES as u64, Ordering::Relaxed);
+                    .store(end + zeros.len() as u64, Ordering::Relaxed);
             }
         }
     }
@@ -132,6 +132,3 @@ impl BlockObject for Object {
         }
     }
 }
-
-/// How many zeros are written at once.
-const READY_BYTES: usize = 256 << 10;
