@@ -14,6 +14,7 @@ mod cas;
 mod counter;
 mod error;
 mod listing;
+mod log;
 
 pub use answer::Answer;
 pub use bucket::Bucket;
@@ -21,3 +22,4 @@ pub use buckets::{Buckets, Grants};
 pub use cas::{Cas, CasError};
 pub use error::Error;
 pub use listing::{KeyPage, Listings, Resumed};
+pub use log::shorten_log;

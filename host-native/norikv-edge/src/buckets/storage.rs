@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail, ensure};
-use nori_env::{BlockDevice, ExtentStore, FileDevice, IoErrorKind, MemStore};
+use nori_env::{BlockDevice, DirStore, ExtentStore, FileDevice, IoErrorKind, MemStore};
 use nori_lsm::{Error, Log, Lsm, Options};
+use norikv_buckets::shorten_log;
 use norikv_client::Client;
 
 /// Where buckets are kept.
@@ -39,10 +40,10 @@ pub(super) fn open_store(storage: &Storage) -> Result<Lsm> {
             let options = Options { log, ..options };
             return Ok(Lsm::open_on(Arc::new(MemStore::new()), options)?);
         }
-        Storage::Directory(path) => (path, Lsm::open(path, options)),
+        Storage::Directory(path) => (path, open_directory(path, options)),
         Storage::Device(path) => {
             let store = device(path).with_context(|| path.display().to_string())?;
-            (path, Lsm::open_on(Arc::new(store), options))
+            (path, open_device(store, options))
         }
         Storage::Cluster(_) => unreachable!("a cluster has its own stores"),
     };
@@ -52,6 +53,19 @@ pub(super) fn open_store(storage: &Storage) -> Result<Lsm> {
         }
         opened => opened.with_context(|| format!("opening the store in {}", path.display())),
     }
+}
+
+fn open_directory(path: &Path, options: Options) -> Result<Lsm, Error> {
+    let lsm = Lsm::open(path, options)?;
+    shorten_log(&lsm, &DirStore::open_read_only(path)?);
+    Ok(lsm)
+}
+
+fn open_device(store: ExtentStore, options: Options) -> Result<Lsm, Error> {
+    let store = Arc::new(store);
+    let lsm = Lsm::open_on(Arc::<ExtentStore>::clone(&store), options)?;
+    shorten_log(&lsm, &*store);
+    Ok(lsm)
 }
 
 /// Opens the store on the device `path`. A new store is created only if the first MiB is zero.

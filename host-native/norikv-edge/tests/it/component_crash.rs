@@ -121,3 +121,26 @@ fn everything_acknowledged_is_there_after_an_end_at_any_instruction() {
         }
     }
 }
+
+#[test]
+fn everything_acknowledged_is_there_after_an_end_in_any_of_several_openings() {
+    for (mut disk, place) in disks() {
+        let mut told = Told::default();
+        // One of these openings flushes and releases the log.
+        for n in 0..7 {
+            let whole = Instance::open(disk.killed(), n, FUEL);
+            let mut whole = whole.unwrap_or_else(|left| panic!("{:?}", left.1));
+            let changes = whole.store.data().disk.changes;
+            for end in (0..2 * changes).step_by(if every() { 1 } else { 7 }) {
+                let Err(left) = Instance::open(disk.ending(end), n, FUEL) else {
+                    panic!("{place}: opening {n} went past end {end}");
+                };
+                check(&left.0, &told, &format!("{place}, opening {n}, end {end}"));
+            }
+            let key = format!("k{n}");
+            whole.set(&key, b"v").expect("set");
+            told.values.insert(key, b"v".to_vec());
+            disk = whole.into_disk();
+        }
+    }
+}

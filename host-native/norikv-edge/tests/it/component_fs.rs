@@ -65,6 +65,20 @@ fn opening_moves_no_more_than_a_segment_of_the_log() {
 }
 
 #[test]
+fn the_log_stays_short_when_each_write_has_its_own_instance() {
+    for mut disk in [Disk::default(), Disk::with_device(4 << 20)] {
+        for n in 0..300 {
+            let mut instance = open(disk, n);
+            instance.set(&format!("{n:03}"), b"v").expect("it has room");
+            disk = instance.into_disk().cut();
+            let segments = disk.names().filter(|name| name.ends_with(".log")).count();
+            assert!(segments <= 12, "{segments} segments after {n} instances");
+        }
+        assert_eq!(open(disk, 300).keys().expect("list").len(), 300);
+    }
+}
+
+#[test]
 fn opening_a_device_reserves_no_segment_and_most_sets_flush_it_once() {
     let mut instance = open(Disk::with_device(64 << 20), 1);
     instance.set("k", b"v").expect("set");

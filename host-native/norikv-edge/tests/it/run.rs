@@ -38,6 +38,25 @@ fn a_command_finds_what_it_wrote_and_its_exit_code_is_passed_on() {
 }
 
 #[test]
+fn many_runs_of_a_command_fill_neither_a_device_nor_a_directory() {
+    let folder = tempfile::tempdir().unwrap();
+    let (data, device) = (folder.path().join("data"), folder.path().join("device"));
+    File::create(&device).unwrap().set_len(256 << 20).unwrap();
+    // Each run reserves 16 MiB for its log.
+    for n in 1..=18 {
+        for (flag, path) in [("--device", &device), ("--data", &data)] {
+            let mut command = edge();
+            command.arg("run").arg(component_path("command.wasm"));
+            let output = command.arg(flag).arg(path).output().unwrap();
+            assert_eq!(text(&output.stdout), format!("run {n}\n"), "{output:?}");
+        }
+        let files = fs::read_dir(&data).unwrap();
+        let bytes: u64 = files.map(|it| it.unwrap().metadata().unwrap().len()).sum();
+        assert!(bytes < 128 << 20, "{bytes} bytes after {n} runs");
+    }
+}
+
+#[test]
 fn limits_hold_for_commands_too() {
     let folder = tempfile::tempdir().unwrap();
     let output = run(folder.path(), &["--fuel", "1000"]);

@@ -3,7 +3,7 @@
 use alloc::sync::Arc;
 
 use nori_lsm::{Lsm, Options};
-use norikv_buckets::Error;
+use norikv_buckets::{Error, shorten_log};
 
 use crate::filesystem::{self, Host};
 
@@ -19,10 +19,7 @@ pub(super) fn open() -> Result<Lsm, Error> {
         ..Options::default()
     };
     let store = store.map_err(nori_lsm::Error::from)?;
-    Ok(Lsm::open_in(
-        store,
-        Arc::new(Host),
-        Arc::new(Host),
-        options,
-    )?)
+    let lsm = Lsm::open_in(Arc::clone(&store), Arc::new(Host), Arc::new(Host), options)?;
+    shorten_log(&lsm, &*store);
+    Ok(lsm)
 }
