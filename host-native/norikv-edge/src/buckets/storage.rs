@@ -51,7 +51,9 @@ pub(super) fn open_store(storage: &Storage) -> Result<Lsm> {
         Err(Error::Io(error)) if error.kind == IoErrorKind::Fenced => {
             bail!("{}: {IN_USE}", path.display())
         }
-        opened => opened.with_context(|| format!("opening the store in {}", path.display())),
+        // The error's own text includes its causes.
+        Err(error) => bail!("opening the store in {}: {error}", path.display()),
+        Ok(lsm) => Ok(lsm),
     }
 }
 

@@ -68,6 +68,15 @@ fn limits_hold_for_commands_too() {
 }
 
 #[test]
+fn a_store_that_does_not_open_gives_the_reason_once() {
+    let folder = tempfile::tempdir().unwrap();
+    assert!(run(folder.path(), &[]).status.success());
+    fs::create_dir(folder.path().join("00000000000000000099.log")).unwrap();
+    let said = text(&run(folder.path(), &[]).stderr);
+    assert_eq!(said.matches("Is a directory").count(), 1, "{said}");
+}
+
+#[test]
 fn what_cannot_run_is_told_why() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
