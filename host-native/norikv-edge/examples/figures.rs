@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
+use tempfile::TempDir;
 use wasmtime::component::{Component, InstancePre, Linker, ResourceAny, ResourceTable};
 use wasmtime::{Config, Engine, InstanceAllocationStrategy, Store};
 use wasmtime_wasi::{FsPerms, WasiCtx, WasiCtxView, WasiView};
@@ -28,6 +29,7 @@ fn main() -> Result<()> {
     let engine = Engine::new(&config)?;
     from_a_guest(&engine, &folder)?;
     let pre = pre(&engine, &folder)?;
+    instantiating(&pre)?;
     for device in [false, true] {
         let place = if device {
             "on a block file"
@@ -35,12 +37,8 @@ fn main() -> Result<()> {
             "in a directory"
         };
         println!("{place}:");
-        let data = tempfile::tempdir()?;
-        if device {
-            File::create(data.path().join("norikv.blocks"))?.set_len(1 << 30)?;
-        }
-        opening(&pre, data.path())?;
-        synced(&pre, data.path())?;
+        opening(&pre, device)?;
+        synced(&pre, directory(device)?.path())?;
     }
     Ok(())
 }
@@ -55,6 +53,13 @@ struct Instance {
 struct Host {
     ctx: WasiCtx,
     table: ResourceTable,
+}
+
+impl Host {
+    fn new(ctx: WasiCtx) -> Self {
+        let table = ResourceTable::new();
+        Self { ctx, table }
+    }
 }
 
 impl WasiView for Host {
@@ -78,11 +83,7 @@ fn open(pre: &InstancePre<Host>, data: &Path) -> Result<(Instance, [Duration; 2]
     let mut ctx = WasiCtx::builder();
     ctx.allow_blocking_current_thread(true)
         .preopened_dir(data, "/", FsPerms::ReadWrite)?;
-    let host = Host {
-        ctx: ctx.build(),
-        table: ResourceTable::new(),
-    };
-    let mut store = Store::new(pre.engine(), host);
+    let mut store = Store::new(pre.engine(), Host::new(ctx.build()));
     let began = Instant::now();
     let instance = pre.instantiate(&mut store)?;
     let instantiated = began.elapsed();
@@ -99,25 +100,55 @@ fn open(pre: &InstancePre<Host>, data: &Path) -> Result<(Instance, [Duration; 2]
     Ok((instance, took))
 }
 
-/// Opens a store of 10 MB again and again, each time as after a kill.
-fn opening(pre: &InstancePre<Host>, data: &Path) -> Result<()> {
-    let (mut instance, _) = open(pre, data)?;
-    let batch = instance.world.wasi_keyvalue0_2_0_draft2_batch();
-    for part in 0..100 {
-        let pair = |n| (format!("{part:03}-{n:03}"), vec![7; 1_000]);
-        let pairs: Vec<_> = (0..100).map(pair).collect();
-        batch.call_set_many(&mut instance.store, instance.bucket, &pairs)??;
+/// Creates instances one after another, as a busy host does.
+fn instantiating(pre: &InstancePre<Host>) -> Result<()> {
+    let mut took = Vec::new();
+    for _ in 0..1_000 {
+        let mut store = Store::new(pre.engine(), Host::new(WasiCtx::builder().build()));
+        let began = Instant::now();
+        pre.instantiate(&mut store)?;
+        took.push(micros(began.elapsed()));
     }
-    drop(instance);
-    let mut took = [(); 2].map(|()| Vec::new());
-    for _ in 0..20 {
-        let (_, times) = open(pre, data)?;
-        for (all, time) in took.iter_mut().zip(times) {
-            all.push(time.as_secs_f64() * 1e6);
+    println!("instantiated in {:.0} µs, one after another", median(took));
+    Ok(())
+}
+
+/// A directory for a store; with `device` it has a block file.
+fn directory(device: bool) -> Result<TempDir> {
+    let data = tempfile::tempdir()?;
+    if device {
+        File::create(data.path().join("norikv.blocks"))?.set_len(1 << 30)?;
+    }
+    Ok(data)
+}
+
+/// Opens stores of 10 MB again and again. Each instance writes a key and is not closed, as for a
+/// request. The first one also reads the log of the instance that wrote the 10 MB.
+fn opening(pre: &InstancePre<Host>, device: bool) -> Result<()> {
+    let [mut instantiated, mut first, mut later] = [(); 3].map(|()| Vec::new());
+    for _ in 0..RUNS {
+        let data = directory(device)?;
+        let (mut instance, _) = open(pre, data.path())?;
+        let batch = instance.world.wasi_keyvalue0_2_0_draft2_batch();
+        for part in 0..100 {
+            let pair = |n| (format!("{part:03}-{n:03}"), vec![7; 1_000]);
+            let pairs: Vec<_> = (0..100).map(pair).collect();
+            batch.call_set_many(&mut instance.store, instance.bucket, &pairs)??;
+        }
+        drop(instance);
+        for n in 0..=20 {
+            let (mut instance, took) = open(pre, data.path())?;
+            instantiated.push(micros(took[0]));
+            let opened = if n == 0 { &mut first } else { &mut later };
+            opened.push(micros(took[1]));
+            let bucket = instance.world.wasi_keyvalue0_2_0_draft2_store().bucket();
+            bucket.call_set(&mut instance.store, instance.bucket, "request", b"v")??;
         }
     }
-    let [instantiated, opened] = took.map(median);
-    println!("  instantiated in {instantiated:.0} µs, 10 MB opened in {opened:.0} µs");
+    let mean = later.iter().sum::<f64>() / later.len() as f64;
+    let [instantiated, first, later] = [instantiated, first, later].map(median);
+    println!("  instantiated in {instantiated:.0} µs, between openings");
+    println!("  10 MB opened in {first:.0} µs, then in {later:.0} µs (mean {mean:.0} µs)");
     Ok(())
 }
 
@@ -180,6 +211,10 @@ fn read(engine: &Engine, folder: &Path, name: &str) -> Result<Component> {
 
 fn rate(count: u32, took: Duration) -> f64 {
     f64::from(count) / took.as_secs_f64()
+}
+
+fn micros(took: Duration) -> f64 {
+    took.as_secs_f64() * 1e6
 }
 
 fn median(mut figures: Vec<f64>) -> f64 {
