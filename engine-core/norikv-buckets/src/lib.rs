@@ -7,15 +7,19 @@
 
 extern crate alloc;
 
+mod answer;
 mod bucket;
 mod buckets;
 mod cas;
 mod counter;
 mod error;
 mod listing;
+mod log;
 
+pub use answer::Answer;
 pub use bucket::Bucket;
 pub use buckets::{Buckets, Grants};
 pub use cas::{Cas, CasError};
 pub use error::Error;
 pub use listing::{KeyPage, Listings, Resumed};
+pub use log::shorten_log;

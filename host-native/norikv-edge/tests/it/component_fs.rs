@@ -9,21 +9,9 @@ fn open(disk: Disk, random: u64) -> Instance {
     opened.unwrap_or_else(|left| panic!("{:?}", left.1))
 }
 
-/// A directory with a device of `bytes`.
-fn device(bytes: u64) -> Disk {
-    let mut disk = Disk::default();
-    let file = disk.open("norikv.blocks", true, true);
-    let file = file.expect("nothing ends it").expect("it is new");
-    let sized = disk.set_len(file, bytes);
-    sized.expect("nothing ends it").expect("it grows");
-    let synced = disk.sync(file).and_then(|_| disk.sync_names());
-    synced.expect("nothing ends it").expect("it is synced");
-    disk
-}
-
 #[test]
 fn of_two_instances_in_one_directory_the_newer_has_it_and_all_that_was_acknowledged() {
-    for disk in [Disk::default(), device(64 << 20)] {
+    for disk in [Disk::default(), Disk::with_device(64 << 20)] {
         let mut older = open(disk, 1);
         older.set("k", b"older").expect("it is alone");
         let mut newer = open(older.store.data().disk.killed(), 2);
@@ -47,7 +35,7 @@ fn of_two_instances_in_one_directory_the_newer_has_it_and_all_that_was_acknowled
 
 #[test]
 fn a_file_that_serves_as_a_device_keeps_what_was_acknowledged_through_a_power_cut() {
-    let mut disk = device(64 << 20);
+    let mut disk = Disk::with_device(64 << 20);
     for round in 0..3 {
         let mut instance = open(disk, round);
         for n in 0..10 {
@@ -77,6 +65,36 @@ fn opening_moves_no_more_than_a_segment_of_the_log() {
 }
 
 #[test]
+fn the_log_stays_short_when_each_write_has_its_own_instance() {
+    for mut disk in [Disk::default(), Disk::with_device(4 << 20)] {
+        for n in 0..300 {
+            let mut instance = open(disk, n);
+            instance.set(&format!("{n:03}"), b"v").expect("it has room");
+            disk = instance.into_disk().cut();
+            let segments = disk.names().filter(|name| name.ends_with(".log")).count();
+            assert!(segments <= 12, "{segments} segments after {n} instances");
+        }
+        assert_eq!(open(disk, 300).keys().expect("list").len(), 300);
+    }
+}
+
+#[test]
+fn opening_a_device_reserves_no_segment_and_most_sets_flush_it_once() {
+    let mut instance = open(Disk::with_device(64 << 20), 1);
+    instance.set("k", b"v").expect("set");
+    let mut instance = open(instance.into_disk().killed(), 2);
+    let disk = &instance.store.data().disk;
+    // Both slots of the device's table are read, 1 MiB each.
+    assert!(disk.bytes < 3 << 20, "opening moved {} bytes", disk.bytes);
+    let before = disk.syncs;
+    for n in 0..1_000 {
+        instance.set(&format!("{n:08}"), &[7; 256]).expect("set");
+    }
+    let syncs = instance.store.data().disk.syncs - before;
+    assert!((1_000..1_020).contains(&syncs), "{syncs} syncs");
+}
+
+#[test]
 fn the_storage_of_the_component_passes_the_suite_that_every_store_passes() {
-    check_storage(device(16 << 20)).expect("no check fails");
+    check_storage(Disk::with_device(16 << 20)).expect("no check fails");
 }
