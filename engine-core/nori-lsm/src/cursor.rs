@@ -209,15 +209,27 @@ impl Cursor {
     /// # Panics
     /// When it stands nowhere.
     pub fn value(&mut self) -> Result<&[u8], Error> {
+        Ok(self.entry()?.1)
+    }
+
+    /// The key and its value at once, without a copy.
+    ///
+    /// # Errors
+    /// As [`value`](Self::value).
+    ///
+    /// # Panics
+    /// When it stands nowhere.
+    pub fn entry(&mut self) -> Result<(&[u8], &[u8]), Error> {
         self.fetch()?;
-        match (&self.value, &self.merge) {
-            (Value::Held(Stored::Here(value)), _) => Ok(value),
+        let value = match (&self.value, &self.merge) {
+            (Value::Held(Stored::Here(value)), _) => value,
             (Value::Current(from), Some(merge)) => {
                 let stored = merge.current().map_or(&[][..], |source| source.value_ref());
-                Ok(stored.get(*from..).unwrap_or(&[]))
+                stored.get(*from..).unwrap_or(&[])
             }
             _ => panic!("the cursor stands nowhere"),
-        }
+        };
+        Ok((self.key(), value))
     }
 
     /// The value of the key as owned bytes, which share memory where that is worth it.
@@ -245,6 +257,7 @@ impl Cursor {
     }
 
     /// Reads the value if it lies in a value file.
+    #[inline]
     fn fetch(&mut self) -> Result<(), Error> {
         let value = match (&self.value, &self.merge) {
             (Value::Held(Stored::There(values, pointer)), _) => {
@@ -318,6 +331,7 @@ impl Cursor {
         let merge = match &mut self.merge {
             Some(merge) => merge,
             None => {
+                self.view.levels.heat.note_scan(key);
                 let mut sources = self.view.sources(self.within.as_ref());
                 let mut covering = Vec::new();
                 for (index, source) in sources.iter_mut().enumerate() {

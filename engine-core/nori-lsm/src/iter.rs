@@ -53,7 +53,6 @@ impl Iter {
         range: &(Bytes, Bytes),
         cursor: impl Fn(&Snapshot, (Bytes, Bytes)) -> Cursor,
     ) -> Self {
-        snapshot.pin.view().levels.heat.note_scan(&range.0);
         let end = || End {
             cursor: cursor(snapshot, range.clone()),
             state: State::Ready,

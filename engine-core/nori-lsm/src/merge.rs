@@ -45,6 +45,7 @@ impl Merge {
     }
 
     /// The source that stands on the current entry.
+    #[inline]
     pub(crate) fn current(&self) -> Option<&Source> {
         Some(&self.sources[self.heap.first()?.source])
     }

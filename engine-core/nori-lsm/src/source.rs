@@ -82,6 +82,7 @@ impl Source {
         }
     }
 
+    #[inline]
     pub(crate) fn is_valid(&self) -> bool {
         match self {
             Self::Memtable { at, .. } => at.is_some(),
@@ -90,6 +91,7 @@ impl Source {
     }
 
     /// The entry's key.
+    #[inline]
     pub(crate) fn key(&self) -> InternalKeyRef<'_> {
         match self {
             Self::Memtable { memtable, at } => memtable.key(at.expect("the cursor is valid")),
@@ -106,6 +108,7 @@ impl Source {
         }
     }
 
+    #[inline]
     pub(crate) fn value_ref(&self) -> &[u8] {
         match self {
             Self::Memtable { memtable, at } => memtable.value(at.expect("the cursor is valid")),
@@ -167,6 +170,7 @@ impl Source {
         }
     }
 
+    #[inline]
     pub(crate) fn next(&mut self) -> Result<(), Error> {
         match self {
             Self::Memtable { memtable, at } => {
@@ -189,6 +193,7 @@ impl Source {
 }
 
 impl RunCursor {
+    #[inline]
     fn iter(&self) -> &TableIter {
         self.iter.as_deref().expect("the cursor is valid")
     }

@@ -164,6 +164,7 @@ impl Block {
         self.data.len() as u64 + 8 * u64::from(self.restart_count)
     }
 
+    #[inline]
     pub(crate) fn bytes(&self, range: Range<usize>) -> &[u8] {
         self.data.get(range).unwrap_or(&[])
     }
@@ -173,6 +174,7 @@ impl Block {
         self.data.slice(range)
     }
 
+    #[inline]
     pub(crate) fn entries_end(&self) -> usize {
         self.entries_end as usize
     }

@@ -57,16 +57,19 @@ impl Cursor {
         self.stand_nowhere();
     }
 
+    #[inline]
     pub(crate) fn is_valid(&self) -> bool {
         self.entry.is_some()
     }
 
     /// The user key of the current entry.
+    #[inline]
     pub(crate) fn key(&self) -> &[u8] {
         &self.key
     }
 
     /// The trailer of the current entry.
+    #[inline]
     pub(crate) fn trailer(&self) -> u64 {
         self.entry.map_or(0, |entry| entry.trailer)
     }
@@ -86,6 +89,7 @@ impl Cursor {
         self.entry.map(|entry| entry.value_end)
     }
 
+    #[inline]
     pub(crate) fn value(&self) -> &[u8] {
         match (&self.block, self.entry) {
             (Some(block), Some(entry)) => block.bytes(entry.value_start..entry.value_end),
@@ -103,6 +107,9 @@ impl Cursor {
 
     pub(crate) fn seek_to_first(&mut self) -> Result<(), Damage> {
         self.stand_nowhere();
+        if let Some(block) = &self.block {
+            block.preload(0);
+        }
         self.step_to(0)
     }
 
@@ -139,6 +146,7 @@ impl Cursor {
     }
 
     /// Moves to the next entry; invalid behind the last.
+    #[inline]
     pub(crate) fn next(&mut self) -> Result<(), Damage> {
         self.run.clear();
         self.run_keys.clear();
@@ -170,6 +178,7 @@ impl Cursor {
     }
 
     /// Moves to the entry at `at`. `key` must hold the key of the entry before it.
+    #[inline]
     fn step_to(&mut self, at: usize) -> Result<(), Damage> {
         self.entry = None;
         let Some(block) = &self.block else {

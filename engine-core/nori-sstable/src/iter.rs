@@ -129,6 +129,7 @@ impl TableIter {
         clippy::should_implement_trait,
         reason = "a cursor that moves both ways and can fail is no Iterator"
     )]
+    #[inline]
     pub fn next(&mut self) -> Result<(), Error> {
         assert!(self.is_valid(), "next of an iterator that stands nowhere");
         let result = self.next_inner();
@@ -150,6 +151,7 @@ impl TableIter {
 
     /// Whether the iterator stands on an entry.
     #[must_use]
+    #[inline]
     pub fn is_valid(&self) -> bool {
         self.data.is_valid()
     }
@@ -159,6 +161,7 @@ impl TableIter {
     /// # Panics
     /// When the iterator is invalid.
     #[must_use]
+    #[inline]
     pub fn key(&self) -> InternalKeyRef<'_> {
         assert!(self.is_valid(), "key of an iterator that stands nowhere");
         InternalKeyRef {
@@ -173,6 +176,7 @@ impl TableIter {
     /// # Panics
     /// When the iterator is invalid.
     #[must_use]
+    #[inline]
     pub fn value(&self) -> Bytes {
         assert!(self.is_valid(), "value of an iterator that stands nowhere");
         self.data.value_bytes()
@@ -183,6 +187,7 @@ impl TableIter {
     /// # Panics
     /// When the iterator is invalid.
     #[must_use]
+    #[inline]
     pub fn value_ref(&self) -> &[u8] {
         assert!(self.is_valid(), "value of an iterator that stands nowhere");
         self.data.value()
@@ -243,6 +248,7 @@ impl TableIter {
         }
     }
 
+    #[inline]
     fn next_inner(&mut self) -> Result<(), Error> {
         let moved = self.data.next();
         self.at(self.data_offset, moved)?;
@@ -393,11 +399,13 @@ impl TableIter {
     }
 
     /// Adds the block's offset to the error of a cursor.
+    #[inline]
     fn at(&self, offset: u64, moved: Result<(), Damage>) -> Result<(), Error> {
         moved.map_err(|what| self.table.corrupt(offset, what))
     }
 
     /// Ends every move: the iterator stands on an entry of a known kind, or is invalid.
+    #[inline]
     fn settle(&mut self, result: Result<(), Error>) -> Result<(), Error> {
         let settled = result.and_then(|()| {
             if !self.data.is_valid() {

@@ -124,6 +124,7 @@ impl<'a> InternalKeyRef<'a> {
 
     /// Takes a trailer apart; `None` when its kind is unknown.
     #[must_use]
+    #[inline]
     pub fn split_trailer(trailer: u64) -> Option<(SeqNo, ValueKind)> {
         let [kind, ..] = trailer.to_le_bytes();
         ValueKind::from_u8(kind).map(|kind| (SeqNo(trailer >> 8), kind))
