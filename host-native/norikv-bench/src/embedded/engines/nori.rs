@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use anyhow::Result;
-use bytes::Bytes;
 use nori_lsm::{Lsm, Options, SyncPolicy, WriteBatch};
 
 use super::BACKGROUND_THREADS;
@@ -76,13 +75,18 @@ impl Engine for Nori {
     }
 
     fn scan(&self, from: &[u8], limit: u32, seen: &mut dyn FnMut(&[u8], &[u8])) -> Result<()> {
-        let snapshot = self.0.snapshot();
-        let mut iter = self.0.iter(Bytes::copy_from_slice(from).., &snapshot);
-        for _ in 0..limit {
-            let Some((key, value)) = iter.next()? else {
-                break;
+        // A cursor lends keys and values, as those of LMDB and RocksDB do.
+        let mut cursor = self.0.cursor(&self.0.snapshot());
+        for given in 0..limit {
+            let is_valid = match given {
+                0 => cursor.seek(from)?,
+                _ => cursor.next()?,
             };
-            seen(&key, &value);
+            if !is_valid {
+                break;
+            }
+            let (key, value) = cursor.entry()?;
+            seen(key, value);
         }
         Ok(())
     }
