@@ -5,12 +5,13 @@ use alloc::sync::Arc;
 use core::ops::Bound::{Excluded, Included, Unbounded};
 
 use bytes::Bytes;
-use nori_sstable::{SeqNo, TableMeta};
+use nori_sstable::SeqNo;
 
 use crate::batch::{self, WriteKind};
 use crate::cursor::Cursor;
 use crate::levels::Levels;
 use crate::snapshot::Snapshot;
+use crate::table_file::TableFile;
 use crate::view::View;
 use crate::{Error, keyspace};
 
@@ -92,7 +93,7 @@ impl ReadSet {
         if self.ranges.is_empty() {
             return Ok(false);
         }
-        for range in self.rewritten(old, new).ranges {
+        for range in self.rewritten(old, new)?.ranges {
             if differs_in(range, earlier, later)? {
                 return Ok(true);
             }
@@ -102,7 +103,7 @@ impl ReadSet {
 
     /// The parts of its ranges in which `new` lacks a table or memtable of `old`, or has a further
     /// table.
-    fn rewritten(&self, old: &View, new: &View) -> Self {
+    fn rewritten(&self, old: &View, new: &View) -> Result<Self, Error> {
         let mut parts = Self::default();
         let (before, after) = (tables(&old.levels), tables(&new.levels));
         let gone = before
@@ -111,11 +112,15 @@ impl ReadSet {
         let come = after
             .iter()
             .filter(|(number, _)| !before.contains_key(number));
-        for (_, meta) in gone.chain(come) {
+        for (_, file) in gone.chain(come) {
+            let meta = file.meta();
             let behind = keyspace::successor(&meta.largest);
             let ranges = self.ranges.range(..behind.clone()).rev();
             for (start, end) in ranges.take_while(|(_, end)| **end > meta.smallest) {
-                parts.add_range(start.max(&meta.smallest).clone(), end.min(&behind).clone());
+                let (start, end) = (start.max(&meta.smallest), end.min(&behind));
+                if let Some((start, end)) = reach_in(file, start, end)? {
+                    parts.add_range(start, end);
+                }
             }
         }
         let flushed = |id| new.memtables().all(|kept| kept.id != id);
@@ -126,7 +131,7 @@ impl ReadSet {
                 }
             }
         }
-        parts
+        Ok(parts)
     }
 
     /// Whether a range of `ranges` holds any key of this set.
@@ -166,9 +171,25 @@ impl ReadSet {
 }
 
 /// The tables of `levels` by number.
-fn tables(levels: &Levels) -> BTreeMap<u64, &TableMeta> {
+fn tables(levels: &Levels) -> BTreeMap<u64, &TableFile> {
     let tables = levels.runs().flat_map(|run| &run.tables);
-    tables.map(|table| (table.number, table.meta())).collect()
+    tables.map(|table| (table.number, &**table)).collect()
+}
+
+/// The part of `start..end` on which `file` has an effect. A small table may span several keyspaces
+/// and have one key in each.
+fn reach_in(file: &TableFile, start: &Bytes, end: &Bytes) -> Result<Option<(Bytes, Bytes)>, Error> {
+    if file.meta().range_tombstones > 0 {
+        return Ok(Some((start.clone(), end.clone())));
+    }
+    let mut iter = file.table.iter();
+    iter.seek(start, SeqNo::MAX)?;
+    if !iter.is_valid() || *iter.key().user >= **end {
+        return Ok(None);
+    }
+    let first = Bytes::copy_from_slice(iter.key().user);
+    iter.seek_before(end, SeqNo::MAX)?;
+    Ok(Some((first, keyspace::successor(iter.key().user))))
 }
 
 fn differs_in(range: (Bytes, Bytes), earlier: &Snapshot, later: &Snapshot) -> Result<bool, Error> {

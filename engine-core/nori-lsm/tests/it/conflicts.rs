@@ -190,6 +190,20 @@ fn a_commit_reads_no_table_that_is_unchanged() {
 }
 
 #[test]
+fn a_commit_reads_little_under_a_table_that_only_spans_its_range() {
+    let reads = Arc::new(AtomicU32::new(0));
+    let counted = Arc::clone(&reads);
+    let (lsm, jobs) = with_jobs(move || _ = counted.fetch_add(1, Ordering::Relaxed));
+    take_first(&lsm, &jobs).commit().unwrap();
+    let transaction = take_first(&lsm, &jobs);
+    lsm.keyspace("later").unwrap().put(b"key", b"").unwrap();
+    lsm.flush().unwrap();
+    reads.store(0, Ordering::Relaxed);
+    transaction.commit().unwrap();
+    assert!(reads.load(Ordering::Relaxed) < 20, "{reads:?}");
+}
+
+#[test]
 fn writers_go_on_while_a_commit_reads_tables_and_are_not_missed() {
     for (written, expected) in [("other", Ok(())), ("jobs", Err(Error::Conflict))] {
         let each = Arc::new(Mutex::new(None::<(Lsm, Keyspace)>));
