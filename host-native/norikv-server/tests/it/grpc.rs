@@ -70,8 +70,17 @@ async fn a_client_that_knows_only_the_address_writes_a_key() {
     let cluster = Cluster::start();
     let node = &cluster.nodes[0];
     let mut health = HealthClient::with_origin(channel(), origin(node));
-    let health = health.check(HealthCheckRequest::default()).await.unwrap();
-    assert_eq!(health.into_inner().status(), ServingStatus::Serving);
+    // A node that was ready is not ready for a moment while a group changes its leader.
+    let serving = async {
+        loop {
+            let answer = health.check(HealthCheckRequest::default()).await.unwrap();
+            if answer.into_inner().status() == ServingStatus::Serving {
+                break;
+            }
+        }
+    };
+    let patience = std::time::Duration::from_secs(60);
+    tokio::time::timeout(patience, serving).await.unwrap();
 
     let schema = reflected(node, "norikv.v1.Kv").await;
     let service = schema.get_service_by_name("norikv.v1.Kv").unwrap();
