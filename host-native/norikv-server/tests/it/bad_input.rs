@@ -213,7 +213,11 @@ fn a_corrupted_file_is_named_and_never_read_as_something_else() {
         let victim = newest(&node.join("store"), extension);
         let sound = fs::read(&victim).unwrap();
         let mut damaged = sound.clone();
-        damaged[100] ^= 0xff;
+        let at = match extension {
+            "log" => crate::first_frame(&sound) + 4,
+            _ => 100,
+        };
+        damaged[at] ^= 0xff;
         fs::write(&victim, &damaged).unwrap();
         let name = victim.file_name().unwrap().to_str().unwrap().to_owned();
         (victim, name, sound)

@@ -72,6 +72,12 @@ fn wait_for<T>(what: &str, mut happened: impl FnMut() -> Option<T>) -> T {
     }
 }
 
+/// Where the first frame of a segment of the log starts, as its header states.
+fn first_frame(segment: &[u8]) -> usize {
+    let stated = segment[72..].first_chunk().expect("a segment has a header");
+    u32::from_le_bytes(*stated) as usize
+}
+
 /// What a command printed on standard output and standard error.
 fn said(output: &Output) -> String {
     format!(

@@ -61,11 +61,14 @@ fn a_damaged_log_and_a_missing_one_are_found() {
         .unwrap()
         .map(|entry| entry.unwrap().path());
     let segments = entries.filter(|path| path.extension().is_some_and(|it| it == "log"));
+    // Spares are as long, but hold only zeros.
+    let written = |bytes: Vec<u8>| bytes.iter().filter(|byte| **byte != 0).count();
     let segment = segments
-        .max_by_key(|path| fs::metadata(path).unwrap().len())
+        .max_by_key(|path| written(fs::read(path).unwrap()))
         .unwrap();
     let mut bytes = fs::read(&segment).unwrap();
-    bytes[200] ^= 1;
+    let at = crate::first_frame(&bytes) + 104;
+    bytes[at] ^= 1;
     fs::write(&segment, bytes).unwrap();
     let (code, said) = verify(folder.path());
     assert!(
