@@ -9,6 +9,7 @@ mod groups;
 mod plot;
 mod rounds;
 mod session;
+mod settle;
 mod summary;
 mod tables;
 mod workload;

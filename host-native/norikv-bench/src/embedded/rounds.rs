@@ -14,6 +14,7 @@ use super::Settings;
 use super::cell::{CellReport, CellSpec, Work};
 use super::engine::EngineKind;
 use super::group::Group;
+use super::settle::settle;
 use super::summary::{Failure, Results, SyncCount};
 use crate::scratch::Scratch;
 
@@ -33,13 +34,14 @@ pub(super) fn run(
     for round in 0..settings.rounds {
         for group in &groups {
             for turn in 0..engines.len() {
-                let engine = engines[(turn + usize::try_from(round)?) % engines.len()];
+                let engine = engines[position(usize::try_from(round)?, turn, engines.len())];
                 let what = format!("round {}: {} {}", round + 1, engine.name, group.name);
                 progress(&what, done / cells);
                 done += 1.0;
                 if group.is_lsm_only && !engine.is_lsm {
                     continue;
                 }
+                settle(scratch.path(), settings.keys)?;
                 results.loads.push(load_of_machine());
                 let work = Work::Group(group.name.to_owned());
                 match cell(settings, scratch, engine, work, &[]) {
@@ -61,6 +63,17 @@ pub(super) fn run(
         }
     }
     Ok(results)
+}
+
+/// Which of `engines` engines has `turn` in `round`. Odd rounds run backwards, so that no engine
+/// always follows the same one.
+const fn position(round: usize, turn: usize, engines: usize) -> usize {
+    let step = if round.is_multiple_of(2) {
+        turn
+    } else {
+        engines - turn
+    };
+    (round + step) % engines
 }
 
 /// Runs a cell in a process of its own, started through `wrapper` if there is one.
@@ -205,7 +218,15 @@ const SYNC_CALLS: [&str; 4] = [
 
 #[cfg(test)]
 mod tests {
-    use super::sum_of_counts;
+    use super::{position, sum_of_counts};
+
+    #[test]
+    fn each_round_begins_with_another_engine_and_changes_the_direction() {
+        let order = |round| [0, 1, 2, 3].map(|turn| position(round, turn, 4));
+        assert_eq!(order(0), [0, 1, 2, 3]);
+        assert_eq!(order(1), [1, 0, 3, 2]);
+        assert_eq!(order(2), [2, 3, 0, 1]);
+    }
 
     #[test]
     fn the_counts_of_all_calls_are_summed() {
