@@ -30,6 +30,15 @@ impl Lsm {
 
     keyspace_methods!();
 
+    /// Whether [`get`](Self::get) of `key` needs no disk now. An event loop can read such keys
+    /// itself and pass the others to a thread. The answer is a hint: a block may be evicted at any
+    /// time.
+    #[must_use]
+    pub fn is_cached(&self, key: &[u8]) -> bool {
+        let key = keyspace::tree_key(keyspace::DEFAULT, key);
+        self.engine.view().is_cached(&key)
+    }
+
     /// A snapshot of all keyspaces as they are now.
     #[must_use]
     pub fn snapshot(&self) -> Snapshot {

@@ -8,7 +8,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use nori_sstable::{Found, IterOptions, SeqNo};
+use nori_sstable::{Found, IterOptions, SeqNo, ValueKind};
 use norikv_types::{Mutant, WallMs, breaks};
 
 use crate::Error;
@@ -89,6 +89,32 @@ impl View {
             Ok(found.is_some())
         })?;
         resolve.finish(&self.rules, key, found.unwrap_or(Base::Nothing))
+    }
+
+    /// Whether the newest value of `key`, a key of the tree, can be read without the disk. False
+    /// for merge operands and for values in value files, which are not followed.
+    pub(crate) fn is_cached(&self, key: &[u8]) -> bool {
+        let is_whole = |found: Found| {
+            matches!(
+                found.kind,
+                ValueKind::Put | ValueKind::Expiring | ValueKind::Tombstone
+            )
+        };
+        let at = SeqNo::MAX;
+        if let Some(found) = self.memtables().find_map(|memtable| memtable.get(key, at)) {
+            return is_whole(found);
+        }
+        for file in self.levels.runs().filter_map(|run| run.table_of(key)) {
+            if !file.table.is_cached(key, at) {
+                return false;
+            }
+            match file.table.get(key, at) {
+                Ok(None) => {}
+                Ok(Some(found)) => return is_whole(found),
+                Err(_) => return false,
+            }
+        }
+        true
     }
 
     /// Every source, the newest first; only keys in `within` are wanted.

@@ -118,6 +118,12 @@ impl BlockCache {
         self.shard(hash)?.read().find(key, hash)
     }
 
+    /// As [`find`](Self::find), but counts neither as a hit nor as a use.
+    pub(crate) fn peek(&self, key: CacheKey) -> Option<Cached> {
+        let hash = key.hash();
+        self.shard(hash)?.read().peek(key, hash)
+    }
+
     /// The block that a link leads to, and its offset.
     #[inline]
     pub(crate) fn follow(&self, links: &Links, slot: u32) -> Option<(Arc<Block>, u64)> {

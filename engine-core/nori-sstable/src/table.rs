@@ -25,6 +25,7 @@ use crate::{
     table::top::TopIndex,
 };
 
+mod cached;
 pub(crate) mod load;
 pub(crate) mod top;
 

@@ -99,6 +99,11 @@ impl Shard {
         Some(resident.cached.clone())
     }
 
+    pub(super) fn peek(&self, key: CacheKey, hash: u64) -> Option<Cached> {
+        let found = self.resident.find(hash, |resident| resident.key == key);
+        found.map(|resident| resident.cached.clone())
+    }
+
     pub(super) fn insert(&mut self, key: CacheKey, hash: u64, cached: Cached) {
         let weight = cached.weight() + SLOT_WEIGHT;
         if weight > self.capacity || self.contains(key, hash) {

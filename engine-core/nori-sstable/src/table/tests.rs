@@ -196,3 +196,17 @@ fn a_media_error_becomes_corruption_and_any_other_stays_the_hosts() {
         assert!(matches!(other, Err(Error::Io(e)) if e.kind == IoErrorKind::Other));
     }
 }
+
+#[test]
+fn a_key_is_cached_once_it_was_read_and_asking_counts_as_no_use() {
+    let (bytes, meta) = built(1, "the");
+    let table = open(&bytes, &meta).unwrap();
+    let is_cached = |key: &[u8]| table.is_cached(key, SeqNo::MAX);
+    assert!(!is_cached(b"k001"));
+    table.get(b"k001", SeqNo::MAX).unwrap().unwrap();
+    let before = table.cache.stats();
+    assert!(is_cached(b"k001"));
+    assert!(!is_cached(b"k059"));
+    assert!(is_cached(b"zzz"), "the resident index rules it out");
+    assert_eq!(table.cache.stats(), before);
+}
