@@ -12,6 +12,7 @@ mod apply;
 mod changes;
 mod keys;
 mod operate;
+mod reads;
 mod records;
 mod scan;
 mod sessions;
@@ -21,6 +22,7 @@ pub(crate) use apply::{Executed, StateMachine};
 pub(crate) use keys::{
     configuration_key, data_range, group_key, metadata_range, shard_in, slots_range,
 };
+pub(crate) use reads::reads_only_cached;
 pub(crate) use records::{GroupRecord, decode_configuration, decode_group, encode_group, ends_at};
 pub(crate) use scan::{ScanQuery, get, group_record, scan, scan_shards};
 pub(crate) use sessions::{SESSION_AGE_MS, Sessions};

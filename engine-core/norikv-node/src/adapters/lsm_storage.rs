@@ -33,7 +33,7 @@ use norikv_types::{GroupId, LogIndex, Mutant, ShardId, Version, WallMs, breaks};
 use crate::state_machine::{
     self, ANSWER_BYTES_MAX, Executed, GroupRecord, KEY_BYTES_MAX, ScanQuery, Sessions,
     StateMachine, StateView as _, VALUE_BYTES_MAX, configuration_key, data_range,
-    decode_configuration, encode_group, group_key, group_record, metadata_range,
+    decode_configuration, encode_group, group_key, group_record, metadata_range, reads_only_cached,
 };
 use crate::{
     Answer, Beginning, Decided, Export, Maintenance, Origin, PortError, Pressure, Query, Staging,
@@ -353,6 +353,21 @@ impl Storage for LsmStorage {
         }
     }
 
+    fn applies_in_memory(&self, group: GroupId, entries: &[Entry]) -> bool {
+        let sessions = self.inner.replica(group).sessions.lock();
+        let is_cached = |key: &[u8]| self.inner.lsm.is_cached(key);
+        let is_warm = |entry| reads_only_cached(group, entry, &sessions, is_cached);
+        self.pressure() == Pressure::None && entries.iter().all(is_warm)
+    }
+
+    fn query_in_memory(&self, query: &Query) -> Option<Answer> {
+        let Query::Get { group, key } = query else {
+            return None;
+        };
+        let view = LsmView::cached(&self.inner.lsm);
+        state_machine::get(&view, *group, key).ok()
+    }
+
     fn flushed(&self, group: GroupId) -> LogIndex {
         let flushed = self.inner.lsm.flushed_seqno();
         let record = self.inner.replica(group).positions.lock().flushed(flushed);
@@ -384,6 +399,11 @@ impl Storage for LsmStorage {
             JobState::Done => {}
         }
         Ok(Maintenance::More)
+    }
+
+    fn wants_maintenance(&self) -> bool {
+        let pressure = self.inner.lsm.pressure();
+        pressure.memtables_waiting > 0 || pressure.level != PressureLevel::Free
     }
 
     fn pressure(&self) -> Pressure {

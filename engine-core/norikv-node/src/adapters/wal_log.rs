@@ -179,6 +179,12 @@ impl WalLog {
         self.wal.seal().map_err(port_error)
     }
 
+    /// Whether [`prepare`](Self::prepare) has work to do.
+    #[must_use]
+    pub fn wants_segment(&self) -> bool {
+        self.wal.wants_segment()
+    }
+
     /// Prepares the next segment if the active one is half full, while appends go on; returns
     /// whether it did. Calling this now and then spares an append the wait for a new segment.
     ///

@@ -83,7 +83,8 @@ impl JobWorker {
     }
 
     /// Does a piece of background work of about `budget_bytes`. Call it again at once after
-    /// [`Maintenance::More`], else after the next apply.
+    /// [`Maintenance::More`], else when [`Storage::wants_maintenance`] says so, and now and then
+    /// while entries are applied.
     pub fn step(&mut self, budget_bytes: u64) -> (Maintenance, Vec<Input>) {
         if self.failed {
             return (Maintenance::Idle, Vec::new());

@@ -21,6 +21,17 @@ impl ReadWorker {
         Self { storage, log }
     }
 
+    /// Answers one task if that needs no disk, so that an event loop may call it.
+    #[must_use]
+    pub fn run_in_memory(&self, task: &ReadTask) -> Option<Input> {
+        let ReadTask::Query { read, query } = task else {
+            return None;
+        };
+        let (read, answer) = (*read, self.storage.query_in_memory(query)?);
+        let result = Ok(answer);
+        Some(Input::ReadDone { read, result })
+    }
+
     /// Answers one task.
     #[must_use]
     pub fn run(&self, task: &ReadTask) -> Input {

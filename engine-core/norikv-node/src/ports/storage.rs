@@ -54,6 +54,20 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// `Corrupt` where what was stored cannot be read.
     fn query(&self, query: &Query) -> Result<Answer, PortError>;
 
+    /// Whether [`apply`](Self::apply) would neither read the disk nor wait for background work, so
+    /// that a host may call it on its event loop. A hint; false from a storage that cannot tell.
+    fn applies_in_memory(&self, group: GroupId, entries: &[Entry]) -> bool {
+        let _ = (group, entries);
+        false
+    }
+
+    /// The answer to `query`, if it is quick and needs no disk. After `None` a host asks
+    /// [`query`](Self::query) on a thread that may block.
+    fn query_in_memory(&self, query: &Query) -> Option<Answer> {
+        let _ = query;
+        None
+    }
+
     /// The last index of `group` that survives a crash without the log.
     fn flushed(&self, group: GroupId) -> LogIndex;
 
@@ -76,6 +90,12 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// # Errors
     /// I/O; the work is undone and may be asked for again.
     fn maintain(&self, budget_bytes: u64) -> Result<Maintenance, PortError>;
+
+    /// Whether applied data waits for [`maintain`](Self::maintain). While it does not, an
+    /// occasional call is enough. True from a storage that cannot tell.
+    fn wants_maintenance(&self) -> bool {
+        true
+    }
 
     /// How well background work keeps up.
     fn pressure(&self) -> Pressure;

@@ -78,6 +78,16 @@ impl Sessions {
         xxh3_128(name)
     }
 
+    /// Whether memory alone shows at `now` that no write had `name`, which was made at `since`.
+    pub(super) fn knows_as_new(&self, name: &[u8], since: Option<WallMs>, now: WallMs) -> bool {
+        let Some(known) = &self.known else {
+            return false;
+        };
+        let oldest = || known.order.iter().find(|kept| !is_old(kept.stamp, now));
+        let is_younger = |since| oldest().is_some_and(|oldest| oldest.stamp < since);
+        !known.numbers.contains_key(&Self::name(name)) && since.is_none_or(is_younger)
+    }
+
     /// The slot of the `number`-th named write.
     fn slot(&self, number: u64) -> u32 {
         u32::try_from(number % u64::from(self.count_max)).unwrap_or(0)

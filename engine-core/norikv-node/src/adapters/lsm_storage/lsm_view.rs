@@ -5,8 +5,8 @@ use core::fmt;
 use bytes::Bytes;
 use nori_lsm::{Iter, Lsm, Snapshot};
 
-use crate::PortError;
 use crate::state_machine::{Cursor, StateView};
+use crate::{PortError, PortErrorKind};
 
 use super::errors::fold;
 
@@ -15,6 +15,8 @@ use super::errors::fold;
 pub(super) struct LsmView {
     lsm: Lsm,
     snapshot: Snapshot,
+    /// Whether `get` may read the disk. If not, it fails instead.
+    reads_disk: bool,
 }
 
 /// A walk through a range of a snapshot.
@@ -26,6 +28,15 @@ impl LsmView {
         Self {
             lsm: lsm.clone(),
             snapshot: lsm.snapshot(),
+            reads_disk: true,
+        }
+    }
+
+    /// The store as it is now, for single keys that are in memory.
+    pub(super) fn cached(lsm: &Lsm) -> Self {
+        Self {
+            reads_disk: false,
+            ..Self::new(lsm)
         }
     }
 }
@@ -34,6 +45,9 @@ impl StateView for LsmView {
     type Cursor = LsmCursor;
 
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, PortError> {
+        if !self.reads_disk && !self.lsm.is_cached(key) {
+            return Err(PortError::new(PortErrorKind::Other, "not in memory"));
+        }
         self.lsm.get_at(key, &self.snapshot).map_err(fold)
     }
 

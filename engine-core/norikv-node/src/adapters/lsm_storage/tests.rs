@@ -408,5 +408,6 @@ fn a_crash_loses_only_what_was_not_flushed_and_the_log_brings_it_back() {
 
 mod damage;
 mod endings;
+mod in_memory;
 mod snapshots;
 mod watching;

@@ -1,0 +1,78 @@
+//! What a host may do on its event loop: work that needs no disk.
+
+use super::*;
+
+fn command(index: u64, operation: Operation, name: Option<&'static str>) -> Entry {
+    let command = Command::new(operation, name.map(Bytes::from));
+    entry(index, Payload::Command(command.encode()))
+}
+
+fn increment(index: u64, key: &Bytes, name: Option<&'static str>) -> Entry {
+    let key = key.clone();
+    command(index, Operation::Increment { key, by: 1 }, name)
+}
+
+/// A replica that has `key` on its disk and nothing in its cache.
+fn cold(key: &Bytes) -> Replica {
+    let mut replica = Replica::new();
+    let keys = keys(200);
+    let filler = (2..).zip(&keys[1..]);
+    let filler = filler.map(|(index, key)| put(index, key, &[7; 40]));
+    let entries: Vec<Entry> = [put(1, key, b"41")].into_iter().chain(filler).collect();
+    replica.storage.apply(GROUP, &entries).unwrap();
+    replica.flush();
+    replica.reopen();
+    replica
+}
+
+#[test]
+fn a_get_is_answered_from_memory_only_once_its_block_is_cached() {
+    let key = keys(1).remove(0);
+    let replica = cold(&key);
+    let (group, key) = (GROUP, key);
+    let query = Query::Get { group, key };
+    assert_eq!(replica.storage.query_in_memory(&query), None);
+    assert_eq!(replica.storage.query_in_memory(&query), None);
+    let answer = replica.storage.query(&query).unwrap();
+    assert!(matches!(answer, Answer::Value { .. }));
+    assert_eq!(replica.storage.query_in_memory(&query), Some(answer));
+}
+
+#[test]
+fn a_write_needs_the_disk_only_if_it_reads_a_cold_key() {
+    let key = keys(1).remove(0);
+    let replica = cold(&key);
+    let in_memory = |entry: Entry| replica.storage.applies_in_memory(GROUP, &[entry]);
+    assert!(in_memory(put(201, &key, b"1")));
+    assert!(!in_memory(increment(201, &key, None)));
+    replica.get(&key);
+    assert!(in_memory(increment(201, &key, None)));
+}
+
+#[test]
+fn a_named_write_needs_the_disk_until_the_sessions_are_read_and_when_it_is_repeated() {
+    let key = keys(1).remove(0);
+    let storage = Replica::new().storage;
+    let first = [increment(1, &key, Some("a"))];
+    assert!(!storage.applies_in_memory(GROUP, &first));
+    storage.apply(GROUP, &first).unwrap();
+    assert!(storage.applies_in_memory(GROUP, &[increment(2, &key, Some("b"))]));
+    assert!(!storage.applies_in_memory(GROUP, &[increment(2, &key, Some("a"))]));
+}
+
+#[test]
+fn maintenance_is_wanted_once_a_memtable_is_full_and_a_storage_that_is_behind_may_wait() {
+    let (replica, key) = (Replica::new(), keys(1).remove(0));
+    let mut entries = (1..).map(|index| [put(index, &key, &[7; 1_000])]);
+    let mut apply = || replica.storage.apply(GROUP, &entries.next().unwrap());
+    apply().unwrap();
+    assert!(!replica.storage.wants_maintenance());
+    while replica.storage.pressure() == Pressure::None {
+        apply().unwrap();
+    }
+    assert!(replica.storage.wants_maintenance());
+    assert!(!replica.storage.applies_in_memory(GROUP, &[]));
+    replica.maintain();
+    assert!(!replica.storage.wants_maintenance());
+    assert!(replica.storage.applies_in_memory(GROUP, &[]));
+}

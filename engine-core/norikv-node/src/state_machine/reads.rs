@@ -1,0 +1,48 @@
+//! Predicts which stored records an entry reads, so that a host knows whether it needs the disk.
+//!
+//! **Invariant: no outcome depends on this file.** A wrong prediction only costs time.
+
+use nori_raft::{Entry, Payload};
+use norikv_placement::shard_for;
+use norikv_types::{GroupId, WallMs};
+
+use crate::{Command, Expect, Operation, Step};
+
+use super::keys::data_key;
+use super::sessions::Sessions;
+
+/// Whether executing `entry` reads only keys for which `is_cached` holds.
+pub(crate) fn reads_only_cached(
+    group: GroupId,
+    entry: &Entry,
+    sessions: &Sessions,
+    is_cached: impl Fn(&[u8]) -> bool,
+) -> bool {
+    let Payload::Command(bytes) = &entry.payload else {
+        return true;
+    };
+    let Ok(command) = Command::decode(bytes) else {
+        return true;
+    };
+    if let Some(name) = &command.idempotency {
+        let since = Command::since_of(bytes).map(WallMs);
+        if !sessions.knows_as_new(name, since, command.stamp) {
+            return false;
+        }
+    }
+    let mut keys = command.operation.keys();
+    is_blind(&command.operation) || keys.all(|key| is_cached(&data_key(shard_for(group, key), key)))
+}
+
+/// Whether `operation` writes without reading.
+fn is_blind(operation: &Operation) -> bool {
+    match operation {
+        Operation::Put { expect, .. } | Operation::Delete { expect, .. } => *expect == Expect::Any,
+        Operation::Transaction(transaction) => {
+            let reads = |step: &Step| matches!(step, Step::Get { .. });
+            transaction.compares.is_empty() && !transaction.steps().any(reads)
+        }
+        Operation::Increment { .. } => false,
+        Operation::Tick => true,
+    }
+}
