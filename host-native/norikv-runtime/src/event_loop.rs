@@ -1,35 +1,39 @@
-//! The thread that owns the node.
+//! The task that owns the node.
 //!
-//! **Invariant: this thread waits only for its inbox and its clock**, except once while a node's
-//! founding is settled. Disks and sockets are behind queues. `now` is read for each input, not once
-//! per batch, so that a lease is never checked against an outdated time.
+//! **Invariant: this task waits only for its inbox and its clock**, except while the node's
+//! founding or a new map is stored. It does work itself only if that needs no disk. `now` is read
+//! for each input, not once per turn, so that a lease is never checked against an outdated time.
 
 use std::collections::BTreeMap;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use crossbeam_channel::{Receiver, RecvTimeoutError};
 use nori_env::Clock;
 use norikv_node::driver::{LogTask, Task, route};
 use norikv_node::{Directory, Event, Input, Lane, Node, Output, RequestId, Storage};
+use norikv_placement::ClusterMap;
 use norikv_transport_quic::{Inbound, SendError, Transport};
 use norikv_types::{Mono, NodeId};
+use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::task::{spawn_blocking, yield_now};
+use tokio::time::{Instant, Sleep, sleep};
 
-use crate::Notice;
 use crate::inbox::{Message, Reply};
 use crate::peers::Peers;
 use crate::shared::Shared;
 use crate::stores::{Keep, Settle};
 use crate::traces::Proposals;
-use crate::workers::Lines;
+use crate::workers::{Lines, Watch};
+use crate::{Notice, events};
 
-/// The node and all state that only its thread accesses.
+/// The node and all state that only its task accesses.
 pub(crate) struct EventLoop {
     pub(crate) node: Node,
     pub(crate) storage: Arc<dyn Storage>,
     pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) inbox: Receiver<Message>,
+    pub(crate) inbox: UnboundedReceiver<Message>,
     pub(crate) lines: Lines,
     pub(crate) settle: Settle,
     pub(crate) keep: Keep,
@@ -53,6 +57,14 @@ pub(crate) struct EventLoop {
 pub(crate) struct Out {
     log: Vec<LogTask>,
     frames: Vec<(NodeId, Lane, Bytes)>,
+    /// Results of the work that the loop did itself.
+    results: Vec<Input>,
+}
+
+/// A timer, and the deadline of the node that it is set to.
+struct Alarm<'a> {
+    timer: Pin<&'a mut Sleep>,
+    set_to: Option<Mono>,
 }
 
 /// Whether the loop continues.
@@ -64,58 +76,65 @@ enum Turn {
 
 impl EventLoop {
     /// Runs until a stop message, or until the inbox is closed.
-    pub(crate) fn run(mut self) {
+    pub(crate) async fn run(mut self, _watch: Watch) {
+        let mut alarm = Alarm {
+            timer: pin!(sleep(Duration::ZERO)),
+            set_to: None,
+        };
         // The node has outputs before its first input.
-        self.drain();
-        self.flush();
-        while self.turn() == Turn::On {}
+        self.drain().await;
+        while self.turn(&mut alarm).await == Turn::On {}
     }
 
     /// Waits for an input, feeds it and those queued behind it to the node, then sends the outputs.
     /// One drain for many inputs lets the node batch writes and frames.
-    fn turn(&mut self) -> Turn {
-        let Ok(first) = self.wait() else {
-            return Turn::Stop;
-        };
+    async fn turn(&mut self, alarm: &mut Alarm<'_>) -> Turn {
+        let mut next = Some(self.wait(alarm).await);
+        Self::gather(&self.inbox).await;
         let mut inputs = 0;
-        let mut next = first;
-        loop {
-            inputs += 1;
-            match next {
-                None => self.feed(Input::Timeout),
-                Some(message) => {
-                    if self.take(message) == Turn::Stop {
-                        return Turn::Stop;
-                    }
-                }
+        while let Some(message) = next.take().or_else(|| self.inbox.try_recv().ok()) {
+            if self.take(message) == Turn::Stop {
+                return Turn::Stop;
             }
+            inputs += 1;
             if inputs >= BATCH_MAX {
                 break;
             }
-            next = match self.inbox.try_recv() {
-                Ok(message) => Some(message),
-                Err(_empty) => break,
-            };
         }
         self.shared.metrics.loop_inputs.record(inputs);
-        self.drain();
-        self.flush();
+        self.drain().await;
         Turn::On
     }
 
-    /// The next message; `None` when the node's deadline came first.
-    fn wait(&self) -> Result<Option<Message>, ()> {
-        let Some(deadline) = self.node.poll_timeout() else {
-            return self.inbox.recv().map(Some).map_err(|_gone| ());
-        };
-        let now = self.clock.now();
-        if deadline <= now {
-            return Ok(None);
+    /// Lets the sockets' tasks run: they send what the last turn left, and add inputs to this one.
+    /// A larger turn needs fewer packets and syncs. Never waits for input that has not arrived.
+    async fn gather(inbox: &UnboundedReceiver<Message>) {
+        for _ in 0..GATHER_ROUNDS {
+            let before = inbox.len();
+            yield_now().await;
+            if inbox.len() == before {
+                return;
+            }
         }
-        match self.inbox.recv_timeout(deadline.since(now)) {
-            Ok(message) => Ok(Some(message)),
-            Err(RecvTimeoutError::Timeout) => Ok(None),
-            Err(RecvTimeoutError::Disconnected) => Err(()),
+    }
+
+    /// The next message; a timeout if the node's deadline comes first.
+    async fn wait(&mut self, alarm: &mut Alarm<'_>) -> Message {
+        loop {
+            let (deadline, now) = (self.node.poll_timeout(), self.clock.now());
+            if deadline.is_some_and(|deadline| deadline <= now) {
+                return Message::Inputs(vec![Input::Timeout]);
+            }
+            if let Some(deadline) = deadline.filter(|_| deadline != alarm.set_to) {
+                let wait = deadline.since(now).min(WAIT_MAX);
+                alarm.timer.as_mut().reset(Instant::now() + wait);
+                alarm.set_to = Some(deadline);
+            }
+            tokio::select! {
+                biased;
+                message = self.inbox.recv() => return message.unwrap_or(Message::Stop),
+                () = &mut alarm.timer, if deadline.is_some() => alarm.set_to = None,
+            }
         }
     }
 
@@ -135,22 +154,10 @@ impl EventLoop {
                     deadline,
                 });
             }
-            Message::Inputs(inputs) => {
-                for input in inputs {
-                    match &input {
-                        Input::LogFailed(error) => tracing::error!(%error, "the log failed"),
-                        Input::StorageFailed(error) => {
-                            tracing::error!(%error, "the storage failed");
-                        }
-                        Input::Applied { group, results } => {
-                            if let Some(traces) = &mut self.traces {
-                                traces.applied(*group, results, self.clock.now());
-                            }
-                        }
-                        _ => {}
-                    }
-                    self.feed(input);
-                }
+            Message::Inputs(inputs) => self.take_results(inputs),
+            Message::Applied(inputs) => {
+                self.lines.applies.received();
+                self.take_results(inputs);
             }
             Message::Peer(inbound) => self.take_from_peer(inbound),
             Message::Status(reply) => {
@@ -161,6 +168,22 @@ impl EventLoop {
             Message::Stop => return Turn::Stop,
         }
         Turn::On
+    }
+
+    fn take_results(&mut self, inputs: Vec<Input>) {
+        for input in inputs {
+            match &input {
+                Input::LogFailed(error) => tracing::error!(%error, "the log failed"),
+                Input::StorageFailed(error) => tracing::error!(%error, "the storage failed"),
+                Input::Applied { group, results } => {
+                    if let Some(traces) = &mut self.traces {
+                        traces.applied(*group, results, self.clock.now());
+                    }
+                }
+                _ => {}
+            }
+            self.feed(input);
+        }
     }
 
     fn take_from_peer(&mut self, inbound: Inbound) {
@@ -213,14 +236,22 @@ impl EventLoop {
         self.node.handle_input(now, input);
     }
 
-    /// Handles all outputs of the node, in order.
-    fn drain(&mut self) {
-        while let Some(output) = self.node.poll_output() {
-            self.carry(output);
+    /// Handles all outputs of the node, in order, and those that their results cause at once.
+    async fn drain(&mut self) {
+        self.lines.applies.begin_turn();
+        loop {
+            while let Some(output) = self.node.poll_output() {
+                self.carry(output).await;
+            }
+            if self.out.results.is_empty() {
+                return self.flush();
+            }
+            let results = core::mem::take(&mut self.out.results);
+            self.take_results(results);
         }
     }
 
-    fn carry(&mut self, output: Output) {
+    async fn carry(&mut self, output: Output) {
         match route(output) {
             Task::Log(task) => {
                 if let Some(traces) = &mut self.traces {
@@ -233,18 +264,13 @@ impl EventLoop {
                 if let Some(traces) = &self.traces {
                     traces.committed(task.group, &task.entries, self.clock.now());
                 }
-                self.lines.apply(task);
+                self.out.results.extend(self.lines.applies.run(task));
             }
-            Task::Read(task) => self.lines.read(task),
+            Task::Read(task) => self.out.results.extend(self.lines.read(task)),
             Task::Snapshot(task) => self.lines.snapshot(task),
             Task::Job(task) => self.lines.job(task),
-            Task::Settle(directory) => self.settle(&directory),
-            Task::Map(map) => {
-                (self.keep)(&map);
-                let own = self.node.config().id;
-                self.peers.connect(&self.transport, own, Some(&map));
-                self.shared.set_access(self.node.access());
-            }
+            Task::Settle(directory) => self.settle(directory).await,
+            Task::Map(map) => self.adopt(map.into()).await,
             Task::Datagram { to, packet } => {
                 if let Err(error) = self.transport.send_datagram(to, packet) {
                     tracing::debug!(%error, "packet not sent");
@@ -260,10 +286,24 @@ impl EventLoop {
         }
     }
 
-    /// Makes the node's decision about the cluster's founding durable. This blocks on the disk,
+    /// Stores a new map, then connects to its members.
+    #[expect(
+        clippy::needless_pass_by_ref_mut,
+        reason = "the node is not `Sync`, so a shared reference cannot cross the await"
+    )]
+    async fn adopt(&mut self, map: Arc<ClusterMap>) {
+        let (keep, kept) = (Arc::clone(&self.keep), Arc::clone(&map));
+        on_disk(move || keep(&kept)).await;
+        let own = self.node.config().id;
+        self.peers.connect(&self.transport, own, Some(&map));
+        self.shared.set_access(self.node.access());
+    }
+
+    /// Makes the node's decision about the cluster's founding durable. The node waits for the disk,
     /// which is acceptable: it happens rarely, while the node has nothing else to do.
-    fn settle(&mut self, directory: &Directory) {
-        let input = match (self.settle)(directory) {
+    async fn settle(&mut self, directory: Directory) {
+        let settle = Arc::clone(&self.settle);
+        let input = match on_disk(move || settle(&directory)).await {
             Ok(()) => Input::Settled,
             Err(error) => Input::StorageFailed(error),
         };
@@ -294,71 +334,29 @@ impl EventLoop {
         if let Some(traces) = &mut self.traces {
             traces.observe(&event);
         }
-        match &event {
-            Event::Halted(error) => {
-                tracing::error!(%error, "the node stopped acknowledging");
-                self.shared.fail(error.to_string());
-            }
-            Event::Raft { group, event: raft } => {
-                tracing::debug!(group = group.0, event = ?raft, "raft");
-            }
-            Event::Member(member) => {
-                tracing::info!(node = member.node.0, state = member.state.word(), "member");
-            }
-            Event::SnapshotSent { group, to, ok } => {
-                tracing::info!(group = group.0, to = to.0, ok, "snapshot sent");
-            }
-            Event::SnapshotInstalled {
-                group,
-                from,
-                version,
-            } => {
-                tracing::info!(group = group.0, from = from.0, %version, "snapshot installed");
-            }
-            Event::ReplicaLost { group, node } => {
-                tracing::warn!(
-                    group = group.0,
-                    node = node.0,
-                    "a voter lost its replica, or may have lost its vote; it gets a new one"
-                );
-            }
-            Event::ReplicaRemoved { group } => {
-                tracing::info!(
-                    group = group.0,
-                    "the group counts without this replica: erasing it"
-                );
-            }
-            Event::ReplicaBegun { group } => {
-                tracing::info!(group = group.0, "an empty replica begins");
-            }
-            Event::Settled(standing) => {
-                tracing::info!(?standing, "this node's part in the cluster is decided");
-            }
-            Event::AwaitsPeers(nodes) => {
-                let nodes: Vec<u64> = nodes.iter().map(|node| node.0).collect();
-                tracing::warn!(?nodes, "{AWAITS_PEERS}");
-            }
-            Event::PeerRefused(mismatch) => tracing::error!("{mismatch}"),
-            Event::MapFounded => tracing::info!("the cluster gets a map"),
-            Event::MapLearnt { revision } => tracing::debug!(revision, "the cluster's map changed"),
-            Event::Dismissed => tracing::warn!("{} {DISMISSED}", self.node.config().id),
-            Event::FrameRefused { from, reason } => {
-                tracing::warn!(from = from.0, ?reason, "frame refused");
-            }
-            _ => {}
+        events::log(self.node.config().id, &event);
+        if let Event::Halted(error) = &event {
+            self.shared.fail(error.to_string());
         }
         self.shared.notify(Notice::Node(event));
     }
 }
 
-/// Logged when a node starts on an empty directory while other nodes are missing.
-const AWAITS_PEERS: &str = "this node has no data yet and waits for these nodes, to hear whether the \
-    cluster exists: start them. If the cluster is new and they come later, start this node and \
-    others, a majority of all, with --found. If other machines took their places, these connect to this \
-    node where it listened before; if it listens elsewhere now, remove it and invite it anew";
-/// Logged when this node was removed from its cluster.
-const DISMISSED: &str = "was removed from the cluster: stop it, and remove its data directory";
+/// Runs `work` on a thread that may block, while the sockets go on.
+async fn on_disk<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    match spawn_blocking(work).await {
+        Ok(done) => done,
+        Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+        // The executor is ending, and drops this task next.
+        Err(_cancelled) => core::future::pending().await,
+    }
+}
+
+/// The timer is never set further ahead, so that a distant deadline cannot overflow it.
+const WAIT_MAX: Duration = Duration::from_secs(3_600);
 /// How often the node gets the time of day while it has inputs.
 const WALL_INTERVAL: Duration = Duration::from_millis(500);
+/// How often the sockets are read before a turn, while they deliver more.
+const GATHER_ROUNDS: u32 = 3;
 /// Maximum inputs of a turn, so that outputs are sent even if the inbox never empties.
 const BATCH_MAX: u64 = 256;

@@ -31,7 +31,7 @@ struct Inner {
     /// Taken at shutdown, so that the port becomes free while handles still exist.
     transport: Mutex<Option<Arc<Transport>>>,
     address: SocketAddr,
-    net: Handle,
+    executor: Handle,
     closing: AtomicBool,
     calls: AtomicU32,
     calls_max: u32,
@@ -47,7 +47,7 @@ impl RuntimeHandle {
         clock: Arc<dyn Clock>,
         shared: Arc<Shared>,
         transport: Arc<Transport>,
-        net: Handle,
+        executor: Handle,
         calls_max: u32,
     ) -> Self {
         Self(Arc::new(Inner {
@@ -57,7 +57,7 @@ impl RuntimeHandle {
             shared,
             address: transport.address(),
             transport: Mutex::new(Some(transport)),
-            net,
+            executor,
             closing: AtomicBool::new(false),
             calls: AtomicU32::new(0),
             calls_max,
@@ -110,7 +110,7 @@ impl RuntimeHandle {
         let (reply, status) = oneshot::channel();
         self.0.inbox.put(Message::Status(reply));
         let bounded = {
-            let _entered = self.0.net.enter();
+            let _entered = self.0.executor.enter();
             tokio::time::timeout(STATUS_PATIENCE, status)
         };
         bounded.await.ok()?.ok()
@@ -153,6 +153,14 @@ impl RuntimeHandle {
             }
         };
         tokio::time::timeout(patience, handed_over).await.is_ok()
+    }
+
+    /// The single-threaded runtime on which the node runs. A [`call`](Self::call) from a task that
+    /// is spawned here wakes no other thread. Such a task must not block, and is dropped when the
+    /// node ends.
+    #[must_use]
+    pub fn executor(&self) -> &Handle {
+        &self.0.executor
     }
 
     /// The access rules that the node knows. Never waits.

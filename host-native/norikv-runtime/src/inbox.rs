@@ -4,10 +4,10 @@
 //! never wait. The queue is bounded by its sources: calls by the handle, frames by their credits,
 //! results by the number of outstanding tasks.
 
-use crossbeam_channel::Sender;
 use norikv_node::{Answer, Call, Failure, Input, NodeStatus};
 use norikv_transport_quic::Inbound;
 use norikv_types::Mono;
+use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::oneshot;
 
 /// A message to the event loop.
@@ -24,6 +24,8 @@ pub(crate) enum Message {
     },
     /// Results from a worker.
     Inputs(Vec<Input>),
+    /// The results of one task of the thread that applies entries.
+    Applied(Vec<Input>),
     /// An event from the transport.
     Peer(Inbound),
     /// A request for the node's status.
@@ -36,7 +38,7 @@ pub(crate) type Reply = oneshot::Sender<Result<Answer, Failure>>;
 
 /// The sending side of the queue.
 #[derive(Debug, Clone)]
-pub(crate) struct Inbox(pub(crate) Sender<Message>);
+pub(crate) struct Inbox(pub(crate) UnboundedSender<Message>);
 
 impl Inbox {
     /// Sends `message` to the loop. If the loop has ended, the message is dropped.

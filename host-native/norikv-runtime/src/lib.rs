@@ -2,13 +2,17 @@
 //!
 //! **Invariant: all decisions are made by the node, never by this crate.** The node is a
 //! deterministic state machine. This crate turns its outputs into system calls and feeds their
-//! results back as inputs, in order. The event loop, the log, applying, snapshots and background
-//! work have one thread each, and reads have a few; tokio runs the sockets.
+//! results back as inputs, in order. One thread runs the node and its sockets, and reads and
+//! applies what is in memory. Work that may block has other threads: the log, cold reads and
+//! applies, snapshots and background work.
 #![doc = include_str!("../README.md")]
 
+mod applier;
 mod config;
 mod error;
 mod event_loop;
+mod events;
+mod executor;
 mod handle;
 mod identity;
 mod inbox;

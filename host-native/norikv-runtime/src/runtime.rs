@@ -6,21 +6,21 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
-use crossbeam_channel::unbounded;
 use nori_env::{Clock, Entropy, OsEntropy, SystemClock};
 use norikv_node::driver::{begin, restore};
 use norikv_node::{Maintenance, Node, NodeConfig, Storage};
 use norikv_transport_quic::{Config as TransportConfig, Transport};
 use norikv_types::Mono;
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 
 use crate::event_loop::{EventLoop, Out};
+use crate::executor::{self, Executor};
 use crate::inbox::{Inbox, Message};
 use crate::peers::Peers;
 use crate::shared::Shared;
 use crate::stores::Stores;
 use crate::traces::{Proposals, Traces};
-use crate::workers::{self, Ports};
+use crate::workers::{self, Watch};
 use crate::{Error, RuntimeConfig, RuntimeHandle};
 
 /// A running node. Dropping it ends the node without waiting; [`shutdown`](Self::shutdown) ends it
@@ -29,12 +29,8 @@ pub struct Runtime {
     handle: RuntimeHandle,
     threads: Vec<JoinHandle<()>>,
     stores: Option<Stores>,
-    net: Net,
+    executor: Option<Executor>,
 }
-
-/// The tokio runtime for sockets. Dropping it does not wait, since blocking is not allowed in async
-/// code.
-struct Net(Option<tokio::runtime::Runtime>);
 
 impl Runtime {
     /// Opens the data directory, restores the node's state and starts the node. Blocks while it
@@ -76,27 +72,15 @@ impl Runtime {
             map: stores.map.clone(),
             ..node
         };
-        let groups = stores.groups.clone();
         let (log, storage_port) = (stores.log.as_ref(), stores.storage.as_ref());
         let restored = begin(log, storage_port, &node)
-            .and_then(|()| restore(log, storage_port, groups.iter().copied()))
+            .and_then(|()| restore(log, storage_port, stores.groups.iter().copied()))
             .map_err(|source| stores.failed(source))?;
 
         let shared = Arc::new(Shared::new(traces));
-        let (sender, receiver) = unbounded();
+        let (sender, receiver) = mpsc::unbounded_channel();
         let inbox = Inbox(sender);
-        let net = Net(Some(
-            tokio::runtime::Builder::new_multi_thread()
-                .worker_threads(NET_THREADS)
-                .thread_name("norikv-net")
-                .enable_all()
-                .build()
-                .map_err(Error::Thread)?,
-        ));
-        let runtime = net.0.as_ref().map(|runtime| runtime.handle().clone());
-        let Some(runtime) = runtime else {
-            unreachable!("it was just made")
-        };
+        let executor = Executor::start().map_err(Error::Thread)?;
         let transport = TransportConfig {
             id: node.id,
             cluster: node.cluster,
@@ -109,7 +93,7 @@ impl Runtime {
         };
         let to = inbox.clone();
         let sink = move |inbound| to.put(Message::Peer(inbound));
-        let transport = Arc::new(Transport::bind(transport, &runtime, sink)?);
+        let transport = Arc::new(Transport::bind(transport, executor.handle(), sink)?);
         let peers = Peers(peers);
         peers.connect(&transport, node.id, node.map.as_ref());
 
@@ -118,24 +102,16 @@ impl Runtime {
         let machine = Node::new(node, restored, &shared.meter, clock.now())
             .map_err(|error| Error::Config(error.to_string()))?;
         shared.set_access(machine.access());
-        let ports = Ports {
-            storage: Arc::clone(&stores.storage),
-            log: Arc::clone(&stores.log),
-            groups,
-            clock: Arc::clone(&clock),
-            seal: stores.seal(),
-            prepare: stores.prepare(),
-        };
         let readers = usize::try_from(storage.readers).unwrap_or(1);
-        let (lines, mut threads) =
-            workers::start(ports, readers, &inbox, &shared).map_err(Error::Thread)?;
+        let (lines, threads) =
+            workers::start(&stores, readers, &clock, &inbox, &shared).map_err(Error::Thread)?;
         let handle = RuntimeHandle::new(
             id,
             inbox.clone(),
             Arc::clone(&clock),
             Arc::clone(&shared),
             Arc::clone(&transport),
-            runtime,
+            executor.handle().clone(),
             calls_max,
         );
         let event_loop = EventLoop {
@@ -155,15 +131,14 @@ impl Runtime {
             wall_due: Mono::ZERO,
             out: Out::default(),
         };
-        let event_loop = workers::spawn("norikv-node", &inbox, &shared, move || event_loop.run())
-            .map_err(Error::Thread)?;
-        threads.insert(0, event_loop);
+        let watch = Watch::new(executor::NAME, &inbox, &shared);
+        executor.handle().spawn(event_loop.run(watch));
         tracing::info!(node = id.0, address = %handle.address(), "node started");
         Ok(Self {
             handle,
             threads,
             stores: Some(stores),
-            net,
+            executor: Some(executor),
         })
     }
 
@@ -183,7 +158,7 @@ impl Runtime {
         let transport = self.handle.close();
         let threads = core::mem::take(&mut self.threads);
         let stores = self.stores.take();
-        let mut net = core::mem::replace(&mut self.net, Net(None));
+        let executor = self.executor.take();
         let clean = self.handle.failure().is_none();
         let (done, finished) = oneshot::channel();
         // These steps block, so they run on a separate thread.
@@ -194,12 +169,12 @@ impl Runtime {
                     // A panic was already reported.
                     let _panicked = thread.join();
                 }
-                if let (Some(net), Some(transport)) = (net.0.take(), transport) {
-                    net.block_on(async {
+                if let (Some(executor), Some(transport)) = (executor, transport) {
+                    executor.handle().block_on(async {
                         let _late = tokio::time::timeout(GOODBYE_PATIENCE, transport.close()).await;
                     });
                     drop(transport);
-                    net.shutdown_timeout(GOODBYE_PATIENCE);
+                    executor.join();
                 }
                 let closed = stores.map_or(Ok(()), |stores| finish(stores, clean));
                 let _gone = done.send(closed);
@@ -234,14 +209,6 @@ impl Drop for Runtime {
     }
 }
 
-impl Drop for Net {
-    fn drop(&mut self) {
-        if let Some(runtime) = self.0.take() {
-            runtime.shutdown_background();
-        }
-    }
-}
-
 impl fmt::Debug for Runtime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Runtime")
@@ -250,8 +217,6 @@ impl fmt::Debug for Runtime {
     }
 }
 
-/// Threads for sockets and encryption.
-const NET_THREADS: usize = 2;
 /// How long to wait for peers when closing their connections.
 const GOODBYE_PATIENCE: Duration = Duration::from_secs(1);
 /// Maximum time for the last flush. If it is incomplete, the next start reads more of the log.

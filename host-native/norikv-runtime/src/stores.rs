@@ -27,14 +27,13 @@ use norikv_types::GroupId;
 
 use crate::identity::{DATA, Identity, LOG};
 use crate::kept_map;
-use crate::workers::{Prepare, Seal};
 use crate::{Error, RuntimeConfig};
 
 /// Makes the node's decision about the founding durable in the data directory.
-pub(crate) type Settle = Box<dyn FnMut(&Directory) -> Result<(), PortError> + Send>;
+pub(crate) type Settle = Arc<dyn Fn(&Directory) -> Result<(), PortError> + Send + Sync>;
 
 /// Stores a newer map of the cluster in the data directory.
-pub(crate) type Keep = Box<dyn Fn(&ClusterMap) + Send>;
+pub(crate) type Keep = Arc<dyn Fn(&ClusterMap) + Send + Sync>;
 
 /// Everything that is open while a node runs. Dropping it releases the directory.
 #[derive(Debug)]
@@ -48,7 +47,7 @@ pub(crate) struct Stores {
     /// The map of the cluster that was stored in the directory.
     pub(crate) map: Option<ClusterMap>,
     /// The same log, for operations that only [`WalLog`] has.
-    wal: Option<Arc<WalLog>>,
+    pub(crate) wal: Option<Arc<WalLog>>,
     directory: PathBuf,
     /// Holds the lock.
     _root: Option<DirStore>,
@@ -196,11 +195,11 @@ impl Stores {
     /// A function that makes a decision about the founding durable.
     pub(crate) fn settle(&self, config: &NodeConfig) -> Settle {
         if self._root.is_none() {
-            return Box::new(|_| Ok(()));
+            return Arc::new(|_| Ok(()));
         }
-        let (path, mut config) = (self.directory.clone(), config.clone());
+        let (path, config) = (self.directory.clone(), config.clone());
         let (log, storage) = (Arc::clone(&self.log), Arc::clone(&self.storage));
-        Box::new(move |directory| {
+        Arc::new(move |directory| {
             Identity::settle(&path, &config, directory).map_err(|error| {
                 let what = format!(
                     "{}: the identity cannot be written: {error}",
@@ -208,7 +207,10 @@ impl Stores {
                 );
                 PortError::new(PortErrorKind::Other, what)
             })?;
-            config.directory.clone_from(directory);
+            let config = NodeConfig {
+                directory: directory.clone(),
+                ..config.clone()
+            };
             begin(log.as_ref(), storage.as_ref(), &config)
         })
     }
@@ -216,27 +218,15 @@ impl Stores {
     /// A function that stores a newer map for the next start.
     pub(crate) fn keep(&self) -> Keep {
         if self._root.is_none() {
-            return Box::new(|_| {});
+            return Arc::new(|_| {});
         }
         let path = self.directory.clone();
-        Box::new(move |map| {
+        Arc::new(move |map| {
             if let Err(error) = kept_map::write(&path, map) {
                 // The next start asks the peers of the configuration file.
                 tracing::warn!(path = %path.display(), %error, "the cluster's map cannot be kept");
             }
         })
-    }
-
-    /// A function that seals the log when it is idle.
-    pub(crate) fn seal(&self) -> Option<Seal> {
-        let wal = Arc::clone(self.wal.as_ref()?);
-        Some(Box::new(move || wal.seal()))
-    }
-
-    /// A function that creates the log's next segment in advance.
-    pub(crate) fn prepare(&self) -> Option<Prepare> {
-        let wal = Arc::clone(self.wal.as_ref()?);
-        Some(Box::new(move || wal.prepare()))
     }
 
     /// Marks the log as cleanly closed and releases the directory.

@@ -1,49 +1,59 @@
-//! The threads that carry out the node's outputs: one each for the log, applying, snapshots and
-//! background work, and a few for reads.
+//! The threads for work that may block: one each for the log, cold applies, snapshots and
+//! background work, and a few for cold reads.
 //!
 //! **Invariant: each worker runs its tasks in the order in which the node issued them, and ends
 //! when its channel closes.** No worker polls; each blocks on its channel.
 
 use std::io;
 use std::sync::Arc;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 
-use crossbeam_channel::{
-    Receiver, RecvTimeoutError, Sender, TryRecvError, bounded, select, unbounded,
-};
+use crossbeam_channel::{Receiver, Sender, TryRecvError, bounded, select, unbounded};
 use nori_env::Clock;
+use norikv_node::adapters::WalLog;
 use norikv_node::driver::{
-    ApplyTask, ApplyWorker, JobTask, JobWorker, LogTask, LogWorker, ReadTask, ReadWorker,
-    SnapshotTask, SnapshotWorker,
+    JobTask, JobWorker, LogTask, LogWorker, ReadTask, ReadWorker, SnapshotTask, SnapshotWorker,
 };
-use norikv_node::{Input, Maintenance, PortError, ReplicatedLog, Storage};
-use norikv_types::GroupId;
+use norikv_node::{Input, Maintenance};
 
+use crate::applier::{Applier, Applies};
 use crate::inbox::{Inbox, Message};
 use crate::metrics::HostMetrics;
 use crate::shared::Shared;
+use crate::stores::Stores;
 use crate::traces::StepKind;
 
 /// The channels to the workers. Dropping them ends the workers after their queued tasks.
 pub(crate) struct Lines {
-    log: Sender<Vec<LogTask>>,
-    apply: Sender<ApplyTask>,
+    /// The standard channel sleeps at once. Crossbeam's yields first, which each write would pay.
+    log: mpsc::Sender<Vec<LogTask>>,
+    pub(crate) applies: Applies,
+    reader: ReadWorker,
     read: Sender<ReadTask>,
     snapshot: Sender<SnapshotTask>,
     job: Sender<JobTask>,
 }
 
+/// The loop of a worker's thread.
+type Work = Box<dyn FnOnce(&Inbox, &Shared) + Send>;
+
+/// Wakes the thread for background work.
+#[derive(Clone)]
+pub(crate) struct JobAlarm(Sender<()>);
+
 impl Lines {
     pub(crate) fn log(&self, tasks: Vec<LogTask>) {
-        give(&self.log, tasks);
+        let _ended = self.log.send(tasks);
     }
 
-    pub(crate) fn apply(&self, task: ApplyTask) {
-        give(&self.apply, task);
-    }
-
-    pub(crate) fn read(&self, task: ReadTask) {
-        give(&self.read, task);
+    /// Answers `task` from memory, or passes it to a reader thread.
+    pub(crate) fn read(&self, task: ReadTask) -> Option<Input> {
+        let answer = self.reader.run_in_memory(&task);
+        if answer.is_none() {
+            give(&self.read, task);
+        }
+        answer
     }
 
     pub(crate) fn snapshot(&self, task: SnapshotTask) {
@@ -55,149 +65,119 @@ impl Lines {
     }
 }
 
+impl JobAlarm {
+    pub(crate) fn ring(&self) {
+        // One slot is enough: a pending wake-up covers later ones.
+        let _already = self.0.try_send(());
+    }
+}
+
 /// Sends `task`. Fails only if the worker has panicked, which was reported and ends the node.
-fn give<T>(line: &Sender<T>, task: T) {
+pub(crate) fn give<T>(line: &Sender<T>, task: T) {
     let _ended = line.send(task);
 }
-
-/// The stores and functions that the workers use.
-pub(crate) struct Ports {
-    pub(crate) storage: Arc<dyn Storage>,
-    pub(crate) log: Arc<dyn ReplicatedLog>,
-    pub(crate) groups: Vec<GroupId>,
-    pub(crate) clock: Arc<dyn Clock>,
-    /// Seals the log when it is idle.
-    pub(crate) seal: Option<Seal>,
-    /// Creates the log's next segment in advance.
-    pub(crate) prepare: Option<Prepare>,
-}
-
-/// Seals the end of an idle log, so that recovery can tell it from a torn tail.
-pub(crate) type Seal = Box<dyn Fn() -> Result<(), PortError> + Send>;
-
-/// Creates the log's next segment before an append has to wait for it. Returns whether it created
-/// one.
-pub(crate) type Prepare = Box<dyn Fn() -> Result<bool, PortError> + Send>;
 
 /// Starts every worker.
 ///
 /// # Errors
 /// When the system cannot create a thread; threads that were already started end by themselves.
 pub(crate) fn start(
-    ports: Ports,
+    stores: &Stores,
     readers: usize,
+    clock: &Arc<dyn Clock>,
     inbox: &Inbox,
     shared: &Arc<Shared>,
 ) -> io::Result<(Lines, Vec<JoinHandle<()>>)> {
-    let (log, log_tasks) = unbounded();
-    let (apply, apply_tasks) = unbounded();
-    let (read, read_tasks) = unbounded();
-    let (snapshot, snapshot_tasks) = unbounded();
-    let (job, job_tasks) = unbounded();
-    // One slot is enough: a pending wake-up covers later ones.
-    let (wake, woken) = bounded(1);
+    let Stores { log, storage, .. } = stores;
+    let (alarm, woken) = bounded(1);
+    let alarm = JobAlarm(alarm);
     let mut threads = Vec::new();
+    let mut spawn = |name: &str, work: Work| {
+        let watch = Watch::new(name, inbox, shared);
+        let run = move || {
+            // Moves the whole watch, not only the two fields.
+            let watch = watch;
+            work(&watch.inbox, &watch.shared);
+        };
+        threads.push(thread::Builder::new().name(name.to_owned()).spawn(run)?);
+        io::Result::Ok(())
+    };
 
-    let worker = LogWorker::new(Arc::clone(&ports.log));
-    let (clock, to, host) = (Arc::clone(&ports.clock), inbox.clone(), Arc::clone(shared));
-    let seal = ports.seal;
-    threads.push(spawn("norikv-log", inbox, shared, move || {
-        run_log(
-            worker,
-            &log_tasks,
-            &to,
-            clock.as_ref(),
-            &host,
-            seal.as_ref(),
-        );
-    })?);
+    let (log_line, tasks) = mpsc::channel();
+    let worker = LogWorker::new(Arc::clone(log));
+    let (wal, time, jobs) = (stores.wal.clone(), Arc::clone(clock), alarm.clone());
+    let run = move |inbox: &_, shared: &_| {
+        run_log(worker, &tasks, wal.as_deref(), &jobs, &*time, inbox, shared);
+    };
+    spawn("norikv-log", Box::new(run))?;
 
-    let worker = ApplyWorker::new(Arc::clone(&ports.storage));
-    let (to, wake_jobs) = (inbox.clone(), wake.clone());
-    let (clock, host) = (Arc::clone(&ports.clock), Arc::clone(shared));
-    threads.push(spawn("norikv-apply", inbox, shared, move || {
-        run_apply(
-            worker,
-            &apply_tasks,
-            &to,
-            &wake_jobs,
-            (clock.as_ref(), &host),
-        );
-    })?);
+    let (apply, tasks) = unbounded();
+    let (time, host) = (Arc::clone(clock), Arc::clone(shared));
+    let applier = Arc::new(Applier::new(Arc::clone(storage), time, host, alarm.clone()));
+    let applies = Applies::new(Arc::clone(&applier), apply);
+    let run = move |inbox: &_, _: &_| applier.serve(&tasks, inbox);
+    spawn("norikv-apply", Box::new(run))?;
 
-    let worker = SnapshotWorker::new(Arc::clone(&ports.storage));
-    let to = inbox.clone();
-    threads.push(spawn("norikv-snapshot", inbox, shared, move || {
-        run_snapshots(worker, &snapshot_tasks, &to, &wake);
-    })?);
+    let (snapshot, tasks) = unbounded();
+    let worker = SnapshotWorker::new(Arc::clone(storage));
+    let run = move |inbox: &_, _: &_| run_snapshots(worker, &tasks, inbox, &alarm);
+    spawn("norikv-snapshot", Box::new(run))?;
 
-    let worker = JobWorker::new(
-        Arc::clone(&ports.storage),
-        Arc::clone(&ports.log),
-        ports.groups.iter().copied(),
-    );
-    let (to, host) = (inbox.clone(), Arc::clone(shared));
-    let prepare = ports.prepare;
-    threads.push(spawn("norikv-jobs", inbox, shared, move || {
-        run_jobs(
-            worker,
-            &job_tasks,
-            &woken,
-            &to,
-            &host.metrics,
-            prepare.as_ref(),
-        );
-    })?);
+    let (job, tasks) = unbounded();
+    let groups = stores.groups.iter().copied();
+    let worker = JobWorker::new(Arc::clone(storage), Arc::clone(log), groups);
+    let wal = stores.wal.clone();
+    let run = move |inbox: &_, shared: &Shared| {
+        let wal = wal.as_deref();
+        run_jobs(worker, &tasks, &woken, inbox, &shared.metrics, wal);
+    };
+    spawn("norikv-jobs", Box::new(run))?;
 
-    let worker = ReadWorker::new(Arc::clone(&ports.storage), Arc::clone(&ports.log));
-    for reader in 1..=readers {
-        let (worker, tasks, to) = (worker.clone(), read_tasks.clone(), inbox.clone());
-        threads.push(spawn(
-            &format!("norikv-read-{reader}"),
-            inbox,
-            shared,
-            move || {
-                for task in tasks {
-                    to.tell(vec![worker.run(&task)]);
-                }
-            },
-        )?);
+    let (read, tasks) = unbounded();
+    let reader = ReadWorker::new(Arc::clone(storage), Arc::clone(log));
+    for number in 1..=readers {
+        let (worker, tasks) = (reader.clone(), tasks.clone());
+        let run = move |inbox: &Inbox, _: &_| {
+            for task in tasks {
+                inbox.tell(vec![worker.run(&task)]);
+            }
+        };
+        spawn(&format!("norikv-read-{number}"), Box::new(run))?;
     }
-    Ok((
-        Lines {
-            log,
-            apply,
-            read,
-            snapshot,
-            job,
-        },
-        threads,
-    ))
+    let lines = Lines {
+        log: log_line,
+        applies,
+        reader,
+        read,
+        snapshot,
+        job,
+    };
+    Ok((lines, threads))
 }
 
-/// Writes all waiting batches with one group commit.
+/// Writes all waiting batches with one group commit. Seals the end of an idle `wal`, so that
+/// recovery can tell it from a torn tail.
 fn run_log(
     mut worker: LogWorker,
-    tasks: &Receiver<Vec<LogTask>>,
-    inbox: &Inbox,
+    tasks: &mpsc::Receiver<Vec<LogTask>>,
+    wal: Option<&WalLog>,
+    jobs: &JobAlarm,
     clock: &dyn Clock,
+    inbox: &Inbox,
     shared: &Shared,
-    seal: Option<&Seal>,
 ) {
     let metrics = &shared.metrics;
     let mut sealed = true;
     loop {
-        let next = match seal {
+        let next = match wal {
             Some(_) if !sealed => tasks.recv_timeout(SEAL_AFTER),
-            _ => tasks
-                .recv()
-                .map_err(|_ended| RecvTimeoutError::Disconnected),
+            _ => tasks.recv().map_err(RecvTimeoutError::from),
         };
         let mut batch = match next {
             Ok(batch) => batch,
             Err(RecvTimeoutError::Timeout) => {
                 sealed = true;
-                match seal.map(|seal| seal()) {
+                match wal.map(WalLog::seal) {
                     Some(Err(error)) => inbox.tell(vec![Input::LogFailed(error)]),
                     Some(Ok(())) => metrics.log_seals.add(1),
                     None => {}
@@ -224,26 +204,9 @@ fn run_log(
             .record(u64::try_from(took.as_nanos()).unwrap_or(u64::MAX));
         metrics.log_batch.record(batch.len() as u64);
         inbox.tell(inputs);
-    }
-}
-
-fn run_apply(
-    mut worker: ApplyWorker,
-    tasks: &Receiver<ApplyTask>,
-    inbox: &Inbox,
-    wake_jobs: &Sender<()>,
-    (clock, shared): (&dyn Clock, &Shared),
-) {
-    for task in tasks {
-        let start = shared.traces.as_ref().map(|traces| (traces, clock.now()));
-        let mut inputs: Vec<Input> = worker.run(&task).into_iter().collect();
-        if let Some((traces, start)) = start {
-            let entries = (task.group, &*task.entries);
-            traces.note(StepKind::Apply, entries, (start, clock.now()));
+        if wal.is_some_and(WalLog::wants_segment) {
+            jobs.ring();
         }
-        inputs.extend(worker.pressure());
-        inbox.tell(inputs);
-        let _already = wake_jobs.try_send(());
     }
 }
 
@@ -251,29 +214,30 @@ fn run_snapshots(
     mut worker: SnapshotWorker,
     tasks: &Receiver<SnapshotTask>,
     inbox: &Inbox,
-    wake_jobs: &Sender<()>,
+    jobs: &JobAlarm,
 ) {
     for task in tasks {
         inbox.tell(worker.run(&task).into_iter().collect());
         if matches!(task, SnapshotTask::Install { .. }) {
-            let _already = wake_jobs.try_send(());
+            jobs.ring();
         }
     }
 }
 
-/// Does background work while there is any, and checks its channel between two steps.
+/// Does background work while there is any, and checks its channel between two steps. Creates the
+/// next segment of `wal` before an append has to wait for it.
 fn run_jobs(
     mut worker: JobWorker,
     tasks: &Receiver<JobTask>,
     woken: &Receiver<()>,
     inbox: &Inbox,
     metrics: &HostMetrics,
-    prepare: Option<&Prepare>,
+    wal: Option<&WalLog>,
 ) {
     loop {
-        if let Some(prepare) = prepare {
+        if let Some(wal) = wal {
             // On failure, the log's rotation tries again and reports the error.
-            let _unprepared = prepare();
+            let _unprepared = wal.prepare();
         }
         loop {
             match tasks.try_recv() {
@@ -303,31 +267,22 @@ fn run_jobs(
     }
 }
 
-/// Starts a thread of the node. If it panics, the node stops, since the thread's state may be
-/// inconsistent.
-pub(crate) fn spawn(
-    name: &str,
-    inbox: &Inbox,
-    shared: &Arc<Shared>,
-    work: impl FnOnce() + Send + 'static,
-) -> io::Result<JoinHandle<()>> {
-    let watch = Watch {
-        name: name.to_owned(),
-        inbox: inbox.clone(),
-        shared: Arc::clone(shared),
-    };
-    thread::Builder::new().name(name.to_owned()).spawn(move || {
-        let watch = watch;
-        work();
-        drop(watch);
-    })
-}
-
-/// Detects a panic of its thread when dropped.
-struct Watch {
+/// Stops the node if it is dropped by a panic, since a worker's state may then be inconsistent.
+pub(crate) struct Watch {
     name: String,
     inbox: Inbox,
     shared: Arc<Shared>,
+}
+
+impl Watch {
+    /// A watch for the thread `name`.
+    pub(crate) fn new(name: &str, inbox: &Inbox, shared: &Arc<Shared>) -> Self {
+        Self {
+            name: name.to_owned(),
+            inbox: inbox.clone(),
+            shared: Arc::clone(shared),
+        }
+    }
 }
 
 impl Drop for Watch {

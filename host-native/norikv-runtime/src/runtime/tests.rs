@@ -1,4 +1,5 @@
 mod ports;
+mod threads;
 
 use bytes::Bytes;
 use norikv_node::{Answer, Call, Consistency, Expect, Failure};

@@ -1,7 +1,7 @@
 //! A log and a storage with injected failures, which real disks show only rarely.
 
-use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
 
 use bytes::Bytes;
 use nori_raft::{Configuration, Entry, Payload, Stretch};
@@ -46,7 +46,32 @@ impl Fault {
 pub(super) struct Forgetful {
     pub(super) append: Fault,
     pub(super) apply: Fault,
+    /// Held to make applies of cold keys wait, as for a slow disk.
+    pub(super) disk: Mutex<()>,
+    /// The threads on which keys were written or read.
+    pub(super) threads: Mutex<BTreeSet<String>>,
+    /// Calls of `maintain`.
+    pub(super) maintained: AtomicU32,
     groups: Mutex<BTreeMap<GroupId, Group>>,
+}
+
+impl Forgetful {
+    fn note_thread(&self) {
+        let name = thread::current().name().map(str::to_owned);
+        self.threads.lock().extend(name);
+    }
+}
+
+/// The cluster's map and keys that begin with `warm` are in memory.
+fn are_warm(group: GroupId, entries: &[Entry]) -> bool {
+    let is_warm = |entry: &Entry| {
+        let Payload::Command(bytes) = &entry.payload else {
+            return true;
+        };
+        let command = Command::decode(bytes).expect("well-formed");
+        command.operation.keys().all(|key| key.starts_with(b"warm"))
+    };
+    group == GroupId::MAP || entries.iter().all(is_warm)
 }
 
 #[derive(Debug, Default)]
@@ -120,16 +145,25 @@ impl Storage for Forgetful {
     }
 
     fn apply(&self, group: GroupId, entries: &[Entry]) -> Result<Vec<Decided>, PortError> {
+        // The node writes its map whenever it likes; the tests are about their own keys.
+        let is_of_test = group != GroupId::MAP;
+        if !are_warm(group, entries) {
+            drop(self.disk.lock());
+        }
         let mut groups = self.groups.lock();
         let group = groups.entry(group).or_default();
         let mut decided = Vec::new();
         for entry in entries {
             let version = entry.version();
+            assert_eq!(version.index, group.applied.index.next(), "in order");
             group.applied = version;
             let outcome = match &entry.payload {
                 Payload::Noop | Payload::Configuration(_) | Payload::Elided => Outcome::Noop,
                 Payload::Command(bytes) => {
-                    self.apply.meet()?;
+                    if is_of_test {
+                        self.apply.meet()?;
+                        self.note_thread();
+                    }
                     let command = Command::decode(bytes).expect("well-formed");
                     match command.operation {
                         Operation::Put { key, value, .. } => {
@@ -147,9 +181,12 @@ impl Storage for Forgetful {
     }
 
     fn query(&self, query: &Query) -> Result<Answer, PortError> {
-        let Query::Get { key, .. } = query else {
+        let Query::Get { group, key } = query else {
             panic!("no test here scans")
         };
+        if *group != GroupId::MAP {
+            self.note_thread();
+        }
         let groups = self.groups.lock();
         let found = groups.values().find_map(|group| group.data.get(key));
         Ok(
@@ -161,6 +198,19 @@ impl Storage for Forgetful {
         )
     }
 
+    fn applies_in_memory(&self, group: GroupId, entries: &[Entry]) -> bool {
+        are_warm(group, entries)
+    }
+
+    fn query_in_memory(&self, query: &Query) -> Option<Answer> {
+        let is_warm = matches!(query, Query::Get { key, .. } if key.starts_with(b"warm"));
+        is_warm.then(|| self.query(query).expect("never fails"))
+    }
+
+    fn wants_maintenance(&self) -> bool {
+        false
+    }
+
     fn flushed(&self, _group: GroupId) -> LogIndex {
         LogIndex(0)
     }
@@ -168,6 +218,7 @@ impl Storage for Forgetful {
     fn flush(&self) {}
 
     fn maintain(&self, _budget_bytes: u64) -> Result<Maintenance, PortError> {
+        self.maintained.fetch_add(1, Ordering::SeqCst);
         Ok(Maintenance::Idle)
     }
 

@@ -1,0 +1,122 @@
+//! Applies committed entries: on the event loop if that needs no disk, else on a thread.
+//!
+//! **Invariant: entries are applied, and their results reported, in the order in which the node
+//! issued them.** The event loop applies entries itself only while the thread has no task and no
+//! result of the thread is on its way.
+
+use core::time::Duration;
+use std::sync::Arc;
+
+use crossbeam_channel::{Receiver, Sender};
+use nori_env::Clock;
+use nori_raft::Entry;
+use norikv_node::driver::{ApplyTask, ApplyWorker};
+use norikv_node::{Input, Storage};
+use norikv_types::Mono;
+use parking_lot::Mutex;
+
+use crate::inbox::{Inbox, Message};
+use crate::shared::Shared;
+use crate::traces::StepKind;
+use crate::workers::{JobAlarm, give};
+
+/// The event loop's side: decides where a task runs.
+pub(crate) struct Applies {
+    applier: Arc<Applier>,
+    thread: Sender<ApplyTask>,
+    /// Tasks of the thread whose results the event loop has not received.
+    outstanding: usize,
+    /// Bytes that the event loop may still apply in this turn.
+    budget_bytes: u64,
+}
+
+/// The worker that the event loop and the thread share.
+pub(crate) struct Applier {
+    /// With the time at which the jobs are next woken, whatever the storage says.
+    worker: Mutex<(ApplyWorker, Mono)>,
+    storage: Arc<dyn Storage>,
+    clock: Arc<dyn Clock>,
+    shared: Arc<Shared>,
+    jobs: JobAlarm,
+}
+
+impl Applies {
+    pub(crate) const fn new(applier: Arc<Applier>, thread: Sender<ApplyTask>) -> Self {
+        Self {
+            applier,
+            thread,
+            outstanding: 0,
+            budget_bytes: TURN_BYTES,
+        }
+    }
+
+    /// Applies `task` and returns its results, or passes it to the thread and returns nothing.
+    pub(crate) fn run(&mut self, task: ApplyTask) -> Vec<Input> {
+        let bytes: u64 = task.entries.iter().map(Entry::size).sum();
+        if self.outstanding == 0
+            && bytes <= self.budget_bytes
+            && (self.applier.storage).applies_in_memory(task.group, &task.entries)
+        {
+            self.budget_bytes -= bytes;
+            return self.applier.run(&task);
+        }
+        self.outstanding += 1;
+        give(&self.thread, task);
+        Vec::new()
+    }
+
+    /// The results of one task of the thread have arrived.
+    pub(crate) const fn received(&mut self) {
+        self.outstanding -= 1;
+    }
+
+    /// The event loop begins a turn.
+    pub(crate) const fn begin_turn(&mut self) {
+        self.budget_bytes = TURN_BYTES;
+    }
+}
+
+impl Applier {
+    pub(crate) fn new(
+        storage: Arc<dyn Storage>,
+        clock: Arc<dyn Clock>,
+        shared: Arc<Shared>,
+        jobs: JobAlarm,
+    ) -> Self {
+        Self {
+            worker: Mutex::new((ApplyWorker::new(Arc::clone(&storage)), Mono::ZERO)),
+            storage,
+            clock,
+            shared,
+            jobs,
+        }
+    }
+
+    /// The thread's loop.
+    pub(crate) fn serve(&self, tasks: &Receiver<ApplyTask>, inbox: &Inbox) {
+        for task in tasks {
+            inbox.put(Message::Applied(self.run(&task)));
+        }
+    }
+
+    fn run(&self, task: &ApplyTask) -> Vec<Input> {
+        let (worker, jobs_due) = &mut *self.worker.lock();
+        let start = self.clock.now();
+        let mut inputs: Vec<Input> = worker.run(task).into_iter().collect();
+        if let Some(traces) = &self.shared.traces {
+            let entries = (task.group, &*task.entries);
+            traces.note(StepKind::Apply, entries, (start, self.clock.now()));
+        }
+        inputs.extend(worker.pressure());
+        if start >= *jobs_due || self.storage.wants_maintenance() {
+            *jobs_due = start + JOBS_INTERVAL;
+            self.jobs.ring();
+        }
+        inputs
+    }
+}
+
+/// Bytes of entries that the event loop applies in one turn: a few milliseconds of work.
+const TURN_BYTES: u64 = 256 << 10;
+/// How often writes wake the jobs for work that is not urgent, such as deleting unused tables.
+const JOBS_INTERVAL: Duration = Duration::from_millis(500);

@@ -1,0 +1,65 @@
+//! The node's own thread: a single-threaded tokio runtime.
+//!
+//! **Invariant: no task on this thread blocks.** The event loop, the connections to peers and
+//! possibly those of clients all run here, so a packet becomes an input, an output and a packet
+//! again without waking another thread.
+
+use core::time::Duration;
+use std::io;
+use std::sync::mpsc;
+use std::thread::{self, JoinHandle};
+
+use tokio::runtime::{Builder, Handle};
+use tokio::sync::oneshot;
+
+/// A thread that runs tasks. Dropping this drops them without waiting.
+pub(crate) struct Executor {
+    handle: Handle,
+    /// The thread runs for as long as this exists.
+    running: oneshot::Sender<()>,
+    thread: JoinHandle<()>,
+}
+
+impl Executor {
+    /// Starts the thread.
+    ///
+    /// # Errors
+    /// When the system cannot create a thread or an event queue.
+    pub(crate) fn start() -> io::Result<Self> {
+        let (running, ended) = oneshot::channel();
+        let (tell, started) = mpsc::channel();
+        let run = move || {
+            let mut builder = Builder::new_current_thread();
+            match builder.thread_name("norikv-files").enable_all().build() {
+                Ok(runtime) => {
+                    let _gone = tell.send(Ok(runtime.handle().clone()));
+                    let _dropped = runtime.block_on(ended);
+                    runtime.shutdown_timeout(FILES_PATIENCE);
+                }
+                Err(error) => drop(tell.send(Err(error))),
+            }
+        };
+        let thread = thread::Builder::new().name(NAME.to_owned()).spawn(run)?;
+        Ok(Self {
+            handle: started.recv().map_err(io::Error::other)??,
+            running,
+            thread,
+        })
+    }
+
+    pub(crate) const fn handle(&self) -> &Handle {
+        &self.handle
+    }
+
+    /// Drops all tasks, and waits until their sockets are closed.
+    pub(crate) fn join(self) {
+        drop(self.running);
+        // A task's panic does not end the thread.
+        let _panicked = self.thread.join();
+    }
+}
+
+/// The name of the thread.
+pub(crate) const NAME: &str = "norikv-node";
+/// How long the end waits for a file that is still being written.
+const FILES_PATIENCE: Duration = Duration::from_secs(1);

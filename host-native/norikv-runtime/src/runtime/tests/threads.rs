@@ -1,0 +1,109 @@
+//! Which thread does which work.
+
+use std::sync::atomic::Ordering;
+use std::time::Instant;
+
+use norikv_types::GroupId;
+
+use super::*;
+
+async fn get(handle: &RuntimeHandle, key: &'static str) -> Result<Answer, Failure> {
+    let (key, consistency) = (Bytes::from(key), Consistency::Linearizable);
+    handle.call(Call::Get { key, consistency }, PATIENCE).await
+}
+
+/// Writes and reads `key`; returns the threads on which the storage was used.
+async fn threads_of(handle: &RuntimeHandle, ports: &Forgetful, key: &'static str) -> Vec<String> {
+    ports.threads.lock().clear();
+    put(handle, key).await.expect("written");
+    let answer = get(handle, key).await;
+    assert!(matches!(answer, Ok(Answer::Value { .. })), "{answer:?}");
+    let threads = ports.threads.lock();
+    let kind = |name: &String| name.trim_end_matches(['-', '1', '2']).to_owned();
+    threads.iter().map(kind).collect()
+}
+
+/// A node that has applied what it writes at its start.
+async fn settled() -> (Runtime, Arc<Forgetful>) {
+    let (runtime, ports) = started().await;
+    let begun = Instant::now();
+    while threads_of(runtime.handle(), &ports, "warm").await != ["norikv-node"] {
+        assert!(
+            begun.elapsed() < PATIENCE,
+            "warm keys leave the node's thread"
+        );
+    }
+    (runtime, ports)
+}
+
+#[tokio::test]
+async fn keys_in_memory_stay_on_the_thread_of_the_node_and_cold_ones_never_use_it() {
+    let (runtime, ports) = settled().await;
+    let cold = threads_of(runtime.handle(), &ports, "cold").await;
+    assert_eq!(cold, ["norikv-apply", "norikv-read"]);
+    runtime.shutdown().await.expect("clean");
+}
+
+#[tokio::test]
+async fn a_slow_disk_delays_later_writes_but_not_the_node() {
+    let (runtime, ports) = settled().await;
+    let handle = runtime.handle();
+    let committed = async || {
+        let status = handle.status().await.expect("the node answers");
+        let data = status.groups.iter().filter(|of| of.group != GroupId::MAP);
+        let replicas = data.filter_map(|group| group.replica.as_ref());
+        replicas.map(|replica| replica.commit_index.0).sum::<u64>()
+    };
+    let (release, released) = std::sync::mpsc::channel::<()>();
+    let (tell, held) = oneshot::channel();
+    let disk = Arc::clone(&ports);
+    thread::spawn(move || {
+        let _busy = disk.disk.lock();
+        tell.send(()).expect("the test waits");
+        let _dropped = released.recv();
+    });
+    held.await.expect("the disk is busy");
+    let mut writes = Vec::new();
+    // The tag puts both keys into one group; the storage asserts the order of its entries.
+    for key in ["cold{tag}", "warm{tag}"] {
+        let (before, handle) = (committed().await, handle.clone());
+        writes.push(tokio::spawn(async move { put(&handle, key).await }));
+        while committed().await == before {
+            tokio::task::yield_now().await;
+        }
+    }
+    assert!(writes.iter().all(|write| !write.is_finished()));
+    drop(release);
+    for write in writes {
+        write.await.expect("no panic").expect("written");
+    }
+    runtime.shutdown().await.expect("clean");
+}
+
+#[tokio::test]
+async fn writes_wake_the_jobs_twice_a_second_while_nothing_waits_for_them() {
+    let (runtime, ports) = settled().await;
+    let (before, begun) = (ports.maintained.load(Ordering::SeqCst), Instant::now());
+    for _ in 0..300 {
+        put(runtime.handle(), "warm").await.expect("written");
+    }
+    let woken = ports.maintained.load(Ordering::SeqCst) - before;
+    let allowed = 4 + begun.elapsed().as_millis() / 500;
+    assert!(u128::from(woken) <= allowed, "{woken} times");
+    runtime.shutdown().await.expect("clean");
+}
+
+#[tokio::test]
+async fn a_panic_on_the_thread_of_the_node_ends_it_and_no_call_hangs() {
+    let (runtime, ports) = settled().await;
+    let handle = runtime.handle();
+    ports.apply.panic();
+    let failure = put(handle, "warm").await.expect_err("nobody applies it");
+    assert_eq!(failure.applied, Applied::Unknown);
+    assert!(
+        failure.message.contains("norikv-node panicked"),
+        "{failure}"
+    );
+    assert_eq!(handle.status().await, None);
+    runtime.shutdown().await.expect("nothing to close");
+}
