@@ -133,6 +133,10 @@ pub(crate) struct Tuning {
     /// Requests that one client may make to this node in a second; 0 for no limit, the default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) client_requests_per_second: Option<u32>,
+    /// Threads for the connections of clients; with 0 the node's own thread serves them. The
+    /// default is 0 on up to two processors, and one less than their number above that.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) client_threads: Option<u8>,
 }
 
 /// The name of a node's configuration file.

@@ -1,6 +1,7 @@
 //! `start`: runs one node until it is told to stop or fails.
 
 pub(super) mod certificates;
+mod client_threads;
 pub(super) mod join;
 mod open;
 mod open_files;
@@ -33,6 +34,7 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
+use self::client_threads::ClientThreads;
 use crate::cli::Start;
 use crate::commands::listen::Listen;
 use crate::config::NodeFile;
@@ -145,10 +147,13 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         telemetry: telemetry.clone(),
     };
     let service = Arc::new(service);
+    let threads = ClientThreads::start(file.tuning.client_threads, &handle)
+        .context("starting the threads for clients")?;
+    let threads = threads.handle();
     let redis = redis.map(|listener| {
         let redis = Redis::new(Arc::clone(&service), file.groups);
         let served = connections.clone();
-        tokio::spawn(served.serve_protocol(listener, redis, stopped()))
+        threads.spawn(served.serve_protocol(listener, redis, stopped()))
     });
     let mut routes = router(service);
     let pushes = telemetry.zip(exporter).map(|(telemetry, exporter)| {
@@ -162,7 +167,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         routes = for_clients_alone(core::mem::take(&mut routes));
         tokio::spawn(served)
     });
-    let clients = tokio::spawn(connections.serve(listener, routes, stopped()));
+    let clients = threads.spawn(connections.serve(listener, routes, stopped()));
     service_manager::tell(node, NotifyState::Ready);
     let failed = tokio::select! {
         () = asked_to_stop(args.until_stdin_ends) => None,

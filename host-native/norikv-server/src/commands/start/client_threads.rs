@@ -1,0 +1,54 @@
+//! Decides which threads serve the connections of clients.
+
+use std::io;
+use std::num::NonZeroUsize;
+
+use norikv_runtime::RuntimeHandle;
+use tokio::runtime::{Builder, Handle, Runtime};
+
+/// The threads for clients. Dropping this drops their connections.
+pub(super) struct ClientThreads {
+    handle: Handle,
+    /// `None` if the node's thread serves the clients.
+    own: Option<Runtime>,
+}
+
+impl ClientThreads {
+    /// Starts the `configured` number of threads, or as many as suit this machine.
+    pub(super) fn start(configured: Option<u8>, node: &RuntimeHandle) -> io::Result<Self> {
+        let processors = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+        let own = match configured.map_or_else(|| suitable(processors), usize::from) {
+            0 => None,
+            threads => {
+                let mut builder = Builder::new_multi_thread();
+                builder.worker_threads(threads).thread_name("norikv-client");
+                Some(builder.enable_all().build()?)
+            }
+        };
+        let handle = own
+            .as_ref()
+            .map_or_else(|| node.executor(), Runtime::handle);
+        Ok(Self {
+            handle: handle.clone(),
+            own,
+        })
+    }
+
+    pub(super) const fn handle(&self) -> &Handle {
+        &self.handle
+    }
+}
+
+impl Drop for ClientThreads {
+    fn drop(&mut self) {
+        // An ordinary drop would block, which async code must not.
+        if let Some(own) = self.own.take() {
+            own.shutdown_background();
+        }
+    }
+}
+
+/// On two processors the node and its log take one each, and a third thread only adds hand-overs.
+const fn suitable(processors: usize) -> usize {
+    if processors <= 2 { 0 } else { processors - 1 }
+}
