@@ -11,8 +11,8 @@ use norikv_types::NodeId;
 use parking_lot::Mutex;
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use quinn::{
-    ClientConfig, Endpoint, EndpointConfig, IdleTimeout, ServerConfig, TokioRuntime,
-    TransportConfig, VarInt,
+    AckFrequencyConfig, ClientConfig, Endpoint, EndpointConfig, IdleTimeout, ServerConfig,
+    TokioRuntime, TransportConfig, VarInt,
 };
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::runtime::Handle;
@@ -366,8 +366,13 @@ fn crypto(tls: &Credentials, limits: &Limits) -> Result<(ServerConfig, ClientCon
 }
 
 fn transport_config(limits: &Limits) -> TransportConfig {
+    let mut acknowledgements = AckFrequencyConfig::default();
+    acknowledgements
+        .ack_eliciting_threshold(VarInt::from_u32(UNACKNOWLEDGED_PACKETS))
+        .max_ack_delay(Some(ACK_DELAY));
     let mut config = TransportConfig::default();
     config
+        .ack_frequency_config(Some(acknowledgements))
         .max_idle_timeout(IdleTimeout::try_from(limits.idle_timeout).ok())
         .keep_alive_interval(Some(limits.keep_alive))
         .initial_rtt(INITIAL_RTT)
@@ -382,6 +387,13 @@ fn transport_config(limits: &Limits) -> TransportConfig {
 /// Assumed round-trip time before the first measurement. A lost first packet is resent after three
 /// times this. QUIC's default of a third of a second is meant for the internet.
 const INITIAL_RTT: core::time::Duration = core::time::Duration::from_millis(50);
+
+/// Packets that a peer may receive without acknowledging them. QUIC's default of one makes every third
+/// packet a bare acknowledgement, which wakes its receiver for nothing. Eight packets fit into the
+/// initial congestion window.
+const UNACKNOWLEDGED_PACKETS: u32 = 7;
+/// How long a peer may delay an acknowledgement. A sender whose window shrank waits this long.
+const ACK_DELAY: core::time::Duration = core::time::Duration::from_millis(5);
 
 /// Bytes in flight in one lane. The connection's window is four times this, so that a full lane never
 /// blocks another.
