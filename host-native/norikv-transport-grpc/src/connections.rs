@@ -21,7 +21,7 @@ use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
 use std::os::fd::AsRawFd;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -81,6 +81,8 @@ pub struct Connections {
     refused: Counter,
 }
 
+type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+
 /// One connection that is open. Dropping it frees its place.
 struct Place(Gauge);
 
@@ -123,6 +125,25 @@ impl Connections {
         router: Router,
         stop: impl Future<Output = ()> + Send + 'static,
     ) -> io::Result<()> {
+        self.serve_boxed(listener, router, Box::pin(stop)).await
+    }
+
+    /// Not generic, so that hyper's server is compiled once, in this crate.
+    fn serve_boxed(
+        self,
+        listener: TcpListener,
+        router: Router,
+        stop: Boxed<()>,
+    ) -> Boxed<io::Result<()>> {
+        Box::pin(self.accept_until(listener, router, stop))
+    }
+
+    async fn accept_until(
+        self,
+        listener: TcpListener,
+        router: Router,
+        mut stop: Boxed<()>,
+    ) -> io::Result<()> {
         // Watches never end by themselves, so they are told to stop.
         let (stopping, stopped) = watch::channel(false);
         let router = router
@@ -138,7 +159,6 @@ impl Connections {
         );
         let mut failures = Rarely::default();
         let strangers = Strangers::default();
-        let mut stop = pin!(stop);
         loop {
             let (stream, address) = tokio::select! {
                 accepted = accept(&listener, &mut failures) => accepted,
