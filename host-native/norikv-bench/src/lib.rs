@@ -5,6 +5,7 @@
 
 mod allocations;
 pub mod cluster;
+mod digits;
 pub mod embedded;
 mod keys;
 mod latencies;
@@ -18,6 +19,7 @@ mod usage;
 mod values;
 
 pub use allocations::{Allocations, CountingAllocator, counted as counted_allocations};
+pub use digits::short;
 pub use keys::{Choice, gather, scatter, write_key};
 pub use latencies::{Latencies, Percentiles};
 pub use machine::Machine;

@@ -5,6 +5,7 @@ use comfy_table::{CellAlignment, Table};
 use serde::Serialize;
 
 use crate::cluster::{self, moves};
+use crate::digits::short;
 use crate::embedded::Spread;
 use crate::machine::Machine;
 use crate::measure::Figure;
@@ -178,27 +179,3 @@ fn table(clients: &str, figures: &[Figure]) -> String {
     }
     table.to_string()
 }
-
-/// Formats `figure` with about three digits, which is all that was measured, and separated
-/// thousands.
-pub(crate) fn short(figure: f64) -> String {
-    match figure {
-        figure if figure >= 1_000.0 => {
-            let whole = format!("{figure:.0}");
-            let mut text = String::new();
-            for (at, digit) in whole.chars().enumerate() {
-                if at > 0 && (whole.len() - at) % 3 == 0 {
-                    text.push(',');
-                }
-                text.push(digit);
-            }
-            text
-        }
-        figure if figure >= 100.0 => format!("{figure:.0}"),
-        figure if figure >= 10.0 => format!("{figure:.1}"),
-        figure => format!("{figure:.2}"),
-    }
-}
-
-#[cfg(test)]
-mod tests;

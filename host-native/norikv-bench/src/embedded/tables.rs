@@ -6,7 +6,7 @@ use comfy_table::presets::ASCII_MARKDOWN;
 use comfy_table::{CellAlignment, Table};
 
 use super::{Report, Row, SyncCount};
-use crate::report::short;
+use crate::digits::short;
 
 impl Report {
     /// Head, figures, ratios to each other engine, syncs, amplification, memory and failures.

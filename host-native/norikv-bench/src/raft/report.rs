@@ -6,9 +6,9 @@ use comfy_table::presets::ASCII_MARKDOWN;
 use comfy_table::{CellAlignment, Table};
 use serde::Serialize;
 
+use crate::digits::short;
 use crate::embedded::Spread;
 use crate::machine::Machine;
-use crate::report::short;
 
 /// The results of a run.
 #[derive(Debug, Clone, Serialize)]
