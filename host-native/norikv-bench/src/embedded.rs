@@ -6,6 +6,7 @@ mod engine;
 mod engines;
 mod group;
 mod groups;
+#[cfg(feature = "full")]
 mod plot;
 mod rounds;
 mod session;

@@ -3,7 +3,9 @@
 //! **Invariant: a wrong answer leads to an error, never to a figure.** Failed calls to a cluster
 //! are counted; any other failure is an error too.
 
+#[cfg(feature = "full")]
 mod allocations;
+#[cfg(feature = "full")]
 pub mod cluster;
 mod digits;
 pub mod embedded;
@@ -11,19 +13,24 @@ mod keys;
 mod latencies;
 mod machine;
 mod measure;
+#[cfg(feature = "full")]
 pub mod meters;
+#[cfg(feature = "full")]
 pub mod raft;
+#[cfg(feature = "full")]
 mod report;
 mod scratch;
 mod usage;
 mod values;
 
+#[cfg(feature = "full")]
 pub use allocations::{Allocations, CountingAllocator, counted as counted_allocations};
 pub use digits::short;
 pub use keys::{Choice, gather, scatter, write_key};
 pub use latencies::{Latencies, Percentiles};
 pub use machine::Machine;
 pub use measure::{Figure, Gate, PATIENCE, Tally, Times, Window, counted, timed};
+#[cfg(feature = "full")]
 pub use report::Run;
 pub use scratch::{Scratch, space_of};
 pub use usage::{Sample, Usage, peak_memory_bytes};
