@@ -1,5 +1,7 @@
 //! `norikv-bench`: measures NoriKV, and prints the figures and the machine.
 
+mod limit;
+
 use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -41,6 +43,9 @@ enum What {
         /// What to do, as JSON.
         spec: String,
     },
+    /// A part of `cluster`: one node of the limit.
+    #[command(hide = true)]
+    Limit(limit::LimitArgs),
 }
 
 #[derive(Debug, Args)]
@@ -102,6 +107,7 @@ fn main() -> Result<()> {
         What::Raft(args) => args.run(&mut out),
         What::Meters => meters::run(&mut out),
         What::Cell { spec } => run_cell(&spec, &mut out),
+        What::Limit(args) => args.run(),
     }
 }
 

@@ -1,0 +1,39 @@
+//! A follower of the limit. It has nothing else to do, so it syncs on its only thread.
+
+use std::io;
+
+use anyhow::{Context, Result};
+use bytes::BytesMut;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+
+use super::frame;
+
+/// Makes all batches that have arrived durable with one call of `sync`, then sends the number of
+/// batches so far to `acks`. Ends with the stream.
+pub(super) async fn follow(
+    mut batches: impl AsyncRead + Unpin,
+    mut acks: impl AsyncWrite + Unpin,
+    mut sync: impl FnMut(&[u8]) -> io::Result<()>,
+) -> Result<()> {
+    let (mut buffer, mut whole, mut count) = (BytesMut::new(), Vec::new(), 0);
+    loop {
+        buffer.reserve(READ_BYTES);
+        if batches.read_buf(&mut buffer).await? == 0 {
+            return Ok(());
+        }
+        while let Some(batch) = frame::take(&mut buffer)? {
+            whole.extend_from_slice(&batch);
+            count += 1;
+        }
+        if !whole.is_empty() {
+            sync(&whole).context("syncing the log")?;
+            whole.clear();
+            acks.write_u64_le(count).await?;
+        }
+    }
+}
+
+const READ_BYTES: usize = 1 << 20;
+
+#[cfg(test)]
+mod tests;
