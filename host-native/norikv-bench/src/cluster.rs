@@ -1,4 +1,7 @@
 //! A cluster in this process: real files, QUIC between the nodes, HTTP to the clients.
+//!
+//! Its figures hide the cost of separate processes. The command `norikv-bench cluster` measures real
+//! ones; [`run`] stays for programs that call it.
 
 pub mod moves;
 mod nodes;

@@ -1,6 +1,8 @@
 //! Small runs of everything: the workloads check every answer, so a run that ends well has read what
 //! was written.
 
+mod processes;
+
 use std::process::Command;
 use std::time::Duration;
 

@@ -1,18 +1,21 @@
 //! `norikv-bench`: measures NoriKV, and prints the figures and the machine.
 
+mod cluster;
 mod limit;
 
 use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use clap::{Args, Parser, Subcommand};
-use norikv_bench::cluster::{self, moves};
+use norikv_bench::cluster::moves;
 use norikv_bench::embedded::{EmbeddedArgs, run_cell};
 use norikv_bench::raft::RaftArgs;
 use norikv_bench::{CountingAllocator, Machine, Run, Scratch, Times, meters};
-use serde::Serialize;
+
+use cluster::ClusterArgs;
+use limit::LimitArgs;
 
 #[global_allocator]
 static ALLOCATOR: CountingAllocator = CountingAllocator;
@@ -27,7 +30,7 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum What {
-    /// A cluster of three nodes in this process.
+    /// Three processes of NoriKV beside etcd, Redis and the limit of this machine.
     Cluster(ClusterArgs),
     /// A cluster of four nodes in this process while replicas move.
     Moves(MovesArgs),
@@ -45,13 +48,13 @@ enum What {
     },
     /// A part of `cluster`: one node of the limit.
     #[command(hide = true)]
-    Limit(limit::LimitArgs),
+    Limit(LimitArgs),
 }
 
 #[derive(Debug, Args)]
-struct ClusterArgs {
+struct MovesArgs {
     /// Seconds for which each figure is measured; before that it warms up for a fifth as long.
-    #[arg(long, default_value_t = 5.0)]
+    #[arg(long, default_value_t = 5.0, value_parser = cluster::seconds)]
     seconds: f64,
     /// Print one line of JSON instead of tables.
     #[arg(long)]
@@ -60,12 +63,6 @@ struct ClusterArgs {
     /// temporary files].
     #[arg(long)]
     dir: Option<PathBuf>,
-}
-
-#[derive(Debug, Args)]
-struct MovesArgs {
-    #[command(flatten)]
-    cluster: ClusterArgs,
     /// Clients, each with one call under way.
     #[arg(long, default_value_t = 16)]
     clients: u32,
@@ -83,26 +80,8 @@ struct MovesArgs {
 fn main() -> Result<()> {
     let mut out = std::io::stdout().lock();
     match Arguments::parse().what {
-        What::Cluster(args) => {
-            let run = args.measure(|times, scratch, progress| {
-                cluster::run(&cluster::Settings::new(times), scratch, progress)
-            })?;
-            args.print(&run, Run::<cluster::Report>::text, &mut out)
-        }
-        What::Moves(args) => {
-            let run = args.cluster.measure(|times, scratch, progress| {
-                let settings = moves::Settings {
-                    times,
-                    clients: args.clients,
-                    rounds: args.rounds,
-                    stored_bytes: u64::from(args.stored_mib) << 20,
-                    bytes_per_second: args.rate_mib.map(|mib| u64::from(mib) << 20),
-                };
-                moves::run(&settings, scratch, progress)
-            })?;
-            args.cluster
-                .print(&run, Run::<moves::Report>::text, &mut out)
-        }
+        What::Cluster(args) => cluster::run(&args, &mut out),
+        What::Moves(args) => args.run(&mut out),
         What::Embedded(args) => args.run(&["cell"], &mut out),
         What::Raft(args) => args.run(&mut out),
         What::Meters => meters::run(&mut out),
@@ -111,19 +90,19 @@ fn main() -> Result<()> {
     }
 }
 
-impl ClusterArgs {
+impl MovesArgs {
     /// Measures in a fresh folder, which is removed at the end.
-    fn measure<R>(
-        &self,
-        measure: impl FnOnce(Times, &Scratch, &mut dyn FnMut(&str)) -> Result<R>,
-    ) -> Result<Run<R>> {
-        ensure!(
-            (0.01..=3_600.0).contains(&self.seconds),
-            "--seconds is between 0.01 and 3600"
-        );
+    fn run(&self, out: &mut dyn Write) -> Result<()> {
         let times = Times {
             measured: Duration::from_secs_f64(self.seconds),
             warm_up: Duration::from_secs_f64(self.seconds / 5.0),
+        };
+        let settings = moves::Settings {
+            times,
+            clients: self.clients,
+            rounds: self.rounds,
+            stored_bytes: u64::from(self.stored_mib) << 20,
+            bytes_per_second: self.rate_mib.map(|mib| u64::from(mib) << 20),
         };
         let scratch = Scratch::make(self.dir.as_deref())?;
         let machine = Machine::of(scratch.path());
@@ -136,23 +115,14 @@ impl ClusterArgs {
             machine,
             seconds: times.measured.as_secs_f64(),
             warm_up_seconds: times.warm_up.as_secs_f64(),
-            cluster: measure(times, &scratch, &mut progress)?,
+            cluster: moves::run(&settings, &scratch, &mut progress)?,
         };
         scratch.remove()?;
-        Ok(run)
-    }
-
-    fn print<R: Serialize>(
-        &self,
-        run: &Run<R>,
-        text: impl FnOnce(&Run<R>) -> String,
-        out: &mut dyn Write,
-    ) -> Result<()> {
         if self.json {
-            serde_json::to_writer(&mut *out, run)?;
+            serde_json::to_writer(&mut *out, &run)?;
             writeln!(out)?;
         } else {
-            write!(out, "{}", text(run))?;
+            write!(out, "{}", run.text())?;
         }
         Ok(())
     }

@@ -1,0 +1,204 @@
+//! `cluster`: NoriKV, its peers and the limit, each as three processes, in turns and rounds.
+//!
+//! **Invariant: one cluster runs at a time, and each turn begins with an empty one.** Each round
+//! begins with another system, so a change in the machine's speed affects all systems alike.
+
+mod args;
+mod failover;
+mod idle;
+mod load;
+mod processes;
+mod ratios;
+mod report;
+mod syncs;
+mod systems;
+mod tables;
+mod usage;
+mod wire;
+
+use std::fs;
+use std::io::Write;
+use std::path::Path;
+
+use anyhow::{Context, Result, bail, ensure};
+use norikv_bench::{Machine, Scratch, short};
+use tokio::signal::unix::{SignalKind, signal};
+
+pub(crate) use args::{ClusterArgs, seconds};
+use args::{Plan, Workload};
+use load::{Cell, Load};
+use report::Report;
+use syncs::SyncCounter;
+use systems::norikv::Norikv;
+use systems::{Program, Running, System};
+
+/// Measures and prints. A turn that fails gives no figures, and makes the run fail at its end.
+pub(crate) fn run(args: &ClusterArgs, out: &mut dyn Write) -> Result<()> {
+    let plan = args.plan()?;
+    if let Some(folder) = &args.out {
+        let made = fs::create_dir_all(folder);
+        made.with_context(|| format!("--out: creating {}", folder.display()))?;
+    }
+    let scratch = Scratch::make(args.dir.as_deref())?;
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    let runtime = runtime.enable_all().build()?;
+    let report = runtime.block_on(unless_interrupted(rounds(plan, scratch.path())))?;
+    scratch.remove()?;
+    let (json, text) = (report.json()?, tables::markdown(&report, args.threads));
+    write!(out, "{}", if args.json { &json } else { &text })?;
+    if let Some(folder) = &args.out {
+        for (name, content) in [("cluster.json", json), ("cluster.md", text)] {
+            let path = folder.join(name);
+            fs::write(&path, content).with_context(|| format!("writing {}", path.display()))?;
+        }
+    }
+    let failures = report.failures.join("\n");
+    ensure!(failures.is_empty(), "turns gave no figures:\n{failures}");
+    Ok(())
+}
+
+/// A signal drops `work`, which ends its processes.
+async fn unless_interrupted<T>(work: impl Future<Output = T>) -> Result<T> {
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut hangup = signal(SignalKind::hangup())?;
+    tokio::select! {
+        biased;
+        _ = interrupt.recv() => {}
+        _ = terminate.recv() => {}
+        _ = hangup.recv() => {}
+        done = work => return Ok(done),
+    }
+    bail!("interrupted; the nodes were stopped and their data was removed")
+}
+
+async fn rounds(mut plan: Plan, scratch: &Path) -> Report {
+    if plan.counts_syncs && !SyncCounter::works().await {
+        plan.counts_syncs = false;
+        let note = "Syncs were not counted: that needs `perf` and the right to trace system calls.";
+        plan.notes.push(note.to_owned());
+    }
+    let mut report = Report::new(&plan, Machine::of(scratch));
+    for round in 0..plan.rounds {
+        let turn = |name: &str| format!("round {} of {}, {name}", round + 1, plan.rounds);
+        for system in rotated(&plan.systems, round) {
+            let turn = turn(&system.name());
+            let done = load_turn(&plan, system, scratch, &turn, &mut report).await;
+            report.note_failure(&turn, done);
+        }
+        for build in rotated(&plan.builds, round) {
+            if plan.has(Workload::Failover) {
+                let turn = turn(&format!("{} failover", build.name));
+                let done = failover_turn(&plan, build, scratch, &turn, &mut report).await;
+                report.note_failure(&turn, done);
+            }
+            if plan.has(Workload::Idle) {
+                let turn = turn(&format!("{} idle", build.name));
+                let done = idle_turn(&plan, build, scratch, &turn, &mut report).await;
+                report.note_failure(&turn, done);
+            }
+        }
+    }
+    report
+}
+
+fn rotated<T>(items: &[T], round: u32) -> impl Iterator<Item = &T> {
+    items.iter().cycle().skip(round as usize).take(items.len())
+}
+
+async fn load_turn(
+    plan: &Plan,
+    system: &System,
+    scratch: &Path,
+    turn: &str,
+    report: &mut Report,
+) -> Result<()> {
+    let folder = Scratch::make(Some(scratch))?;
+    let mut running = system.start(folder.path(), plan.groups).await?;
+    if let Running::Norikv(_, cluster) = &mut running
+        && report.groups_led.is_empty()
+    {
+        let led = cluster.groups_led().await?.map(|led| led.len().try_into());
+        report.groups_led = led.into_iter().collect::<Result<_, _>>()?;
+    }
+    let load = Load::new(running.processes().ids(), plan.times, plan.counts_syncs);
+    let cells = cells(plan, system, &running, load, turn).await;
+    // A node's own last words explain more than a broken connection.
+    running.processes().check()?;
+    for (workload, clients, cell) in cells? {
+        report.add(system.name(), workload, clients, cell);
+    }
+    Ok(())
+}
+
+async fn cells(
+    plan: &Plan,
+    system: &System,
+    running: &Running,
+    mut load: Load,
+    turn: &str,
+) -> Result<Vec<(Workload, u16, Cell)>> {
+    let connections = running.connect(STORING_CLIENTS).await?;
+    load.store(connections, plan.keys).await?;
+    let mut cells = Vec::new();
+    // Gets come first, while all systems hold the same keys.
+    for (workload, name) in [(Workload::Get, "gets"), (Workload::Put, "puts")] {
+        if !plan.has(workload) || (workload == Workload::Get && !system.kind.has_gets()) {
+            continue;
+        }
+        for clients in plan.clients.iter().copied() {
+            let connections = running.connect(clients.into()).await?;
+            let cell = load.measure(workload, connections).await;
+            let cell = cell.with_context(|| format!("{name} at {clients}"))?;
+            let (rate, cpu) = (short(cell.per_second()), short(cell.used().cpu_us));
+            progress(turn, &format!("{name} at {clients}: {rate}/s, {cpu} µs"));
+            cells.push((workload, clients, cell));
+        }
+    }
+    Ok(cells)
+}
+
+async fn failover_turn(
+    plan: &Plan,
+    build: &Program,
+    scratch: &Path,
+    turn: &str,
+    report: &mut Report,
+) -> Result<()> {
+    let folder = Scratch::make(Some(scratch))?;
+    let mut cluster = Norikv::start(&build.path, folder.path(), plan.groups, false).await?;
+    for _ in 0..plan.kills {
+        let kills = &mut report.build(&build.name).kills_ms;
+        let pauses = failover::kill(&mut cluster, kills.len() as u64).await?;
+        let longest = pauses.iter().copied().fold(0.0, f64::max);
+        progress(turn, &format!("writes resumed after {} ms", short(longest)));
+        kills.push(pauses);
+    }
+    Ok(())
+}
+
+async fn idle_turn(
+    plan: &Plan,
+    build: &Program,
+    scratch: &Path,
+    turn: &str,
+    report: &mut Report,
+) -> Result<()> {
+    let folder = Scratch::make(Some(scratch))?;
+    let mut cluster = Norikv::start(&build.path, folder.path(), Some(idle::GROUPS), false).await?;
+    let idle = idle::measure(&cluster.processes.ids(), plan.times.measured).await;
+    cluster.processes.check()?;
+    let idle = idle?;
+    let cpu = short(usage::total(&idle.by_thread).cpu_us);
+    progress(turn, &format!("{cpu} µs a second"));
+    report.build(&build.name).idle.push(idle);
+    Ok(())
+}
+
+fn progress(turn: &str, what: &str) {
+    // The run goes on if the progress cannot be written.
+    let _unread = writeln!(std::io::stderr(), "{turn}: {what}");
+}
+
+/// Clients that store the first keys.
+const STORING_CLIENTS: usize = 64;

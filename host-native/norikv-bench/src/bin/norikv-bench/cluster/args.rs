@@ -1,0 +1,237 @@
+//! The command line of `cluster`, and the plan that follows from it.
+
+use std::env;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use clap::{Args, ValueEnum, value_parser};
+use norikv_bench::Times;
+use serde::Serialize;
+
+use super::systems::{Kind, Program, System};
+
+/// The options of `cluster`.
+#[derive(Debug, Args)]
+pub(crate) struct ClusterArgs {
+    /// The norikv binary [default: the one beside this program].
+    #[arg(long, value_name = "PATH")]
+    norikv: Option<PathBuf>,
+    /// Another norikv binary, which takes turns with the first; may be repeated.
+    #[arg(long, value_name = "NAME=PATH", value_parser = program)]
+    also: Vec<Program>,
+    /// Systems, separated by commas [default: all that are installed].
+    #[arg(long, value_delimiter = ',')]
+    systems: Vec<Kind>,
+    /// Workloads, separated by commas [default: all].
+    #[arg(long, value_delimiter = ',')]
+    workloads: Vec<Workload>,
+    /// Numbers of clients, separated by commas [default: 1,16,64,256].
+    #[arg(long, value_delimiter = ',', value_parser = value_parser!(u16).range(1..=4_096))]
+    clients: Vec<u16>,
+    /// Seconds for which each figure is measured; before that it warms up for a fifth as long
+    /// [default: 1.5].
+    #[arg(long, value_parser = seconds)]
+    seconds: Option<f64>,
+    /// How often each system takes its turn; the tables show medians [default: 3].
+    #[arg(long, value_parser = value_parser!(u32).range(1..=1_000))]
+    rounds: Option<u32>,
+    /// Keys that are stored before the first figure; the gets read these [default: 2000].
+    #[arg(long, value_parser = value_parser!(u64).range(1..=1_000_000_000))]
+    keys: Option<u64>,
+    /// Kills in each round of `failover` [default: 4].
+    #[arg(long, value_parser = value_parser!(u32).range(1..=1_000))]
+    kills: Option<u32>,
+    /// Groups of NoriKV, except in `idle` [default: as `norikv init` chooses].
+    #[arg(long)]
+    groups: Option<u32>,
+    /// Do not count syncs, which saves a sixth of the time.
+    #[arg(long)]
+    no_syncs: bool,
+    /// Shows whether everything works, not how fast. It changes the defaults to one round of 0.1
+    /// seconds, 1 and 16 clients, 100 keys and one kill.
+    #[arg(long)]
+    quick: bool,
+    /// Also print processor time and context switches by the name of the thread.
+    #[arg(long)]
+    pub(super) threads: bool,
+    /// Print one line of JSON instead of tables.
+    #[arg(long)]
+    pub(super) json: bool,
+    /// Also write cluster.md and cluster.json to this folder.
+    #[arg(long, value_name = "DIR")]
+    pub(super) out: Option<PathBuf>,
+    /// Where the data goes, in a fresh folder that is removed at the end [default: the folder for
+    /// temporary files].
+    #[arg(long)]
+    pub(super) dir: Option<PathBuf>,
+}
+
+/// What is measured.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Workload {
+    /// Puts of new keys, durable on a majority.
+    Put,
+    /// Linearizable gets; NoriKV and etcd only.
+    Get,
+    /// The pause of writes after `kill -9` of a leader; NoriKV only.
+    Failover,
+    /// The cost of 1,024 groups without requests; NoriKV only.
+    Idle,
+}
+
+/// What a run measures.
+#[derive(Debug)]
+pub(super) struct Plan {
+    /// The builds of NoriKV; the others are compared with the first.
+    pub(super) builds: Vec<Program>,
+    /// The systems that get puts and gets.
+    pub(super) systems: Vec<System>,
+    pub(super) workloads: Vec<Workload>,
+    pub(super) clients: Vec<u16>,
+    pub(super) times: Times,
+    pub(super) rounds: u32,
+    pub(super) keys: u64,
+    pub(super) kills: u32,
+    pub(super) groups: Option<u32>,
+    pub(super) counts_syncs: bool,
+    /// What was left out, and why.
+    pub(super) notes: Vec<String>,
+}
+
+impl ClusterArgs {
+    /// Applies the defaults and finds the programs.
+    pub(super) fn plan(&self) -> Result<Plan> {
+        let (clients, seconds, rounds, keys, kills): (&[u16], _, _, _, _) = match self.quick {
+            true => (&[1, 16], 0.1, 1, 100, 1),
+            false => (&[1, 16, 64, 256], 1.5, 3, 2_000, 4),
+        };
+        let measured = Duration::from_secs_f64(self.seconds.unwrap_or(seconds));
+        let warm_up = measured / 5;
+        let workloads = chosen(&self.workloads, Workload::value_variants());
+        let mut plan = Plan {
+            builds: Vec::new(),
+            systems: Vec::new(),
+            counts_syncs: !self.no_syncs && workloads.contains(&Workload::Put),
+            workloads,
+            clients: chosen(&self.clients, clients),
+            times: Times { warm_up, measured },
+            rounds: self.rounds.unwrap_or(rounds),
+            keys: self.keys.unwrap_or(keys),
+            kills: self.kills.unwrap_or(kills),
+            groups: self.groups,
+            notes: Vec::new(),
+        };
+        let harness = env::current_exe().context("looking for this program")?;
+        let mut usual = Kind::value_variants().to_vec();
+        usual.retain(|kind| *kind != Kind::EtcdUnshared);
+        let kinds = chosen(&self.systems, &usual);
+        if kinds.iter().any(|kind| kind.is_norikv()) {
+            plan.builds = self.builds(&harness)?;
+        }
+        for kind in kinds {
+            if plan.has(Workload::Put) || (plan.has(Workload::Get) && kind.has_gets()) {
+                plan.add(kind, &harness);
+            }
+        }
+        ensure!(
+            !plan.systems.is_empty() || !plan.builds.is_empty(),
+            "none of --systems can run any of --workloads; `cluster --help` says which can. {}",
+            plan.notes.join(" ")
+        );
+        Ok(plan)
+    }
+
+    fn builds(&self, harness: &Path) -> Result<Vec<Program>> {
+        let beside = || harness.with_file_name("norikv");
+        let mut builds = vec![Program {
+            name: "norikv".to_owned(),
+            path: self.norikv.clone().unwrap_or_else(beside),
+        }];
+        for other in &self.also {
+            ensure!(
+                builds.iter().all(|build| build.name != other.name),
+                "--also: the name {} is taken; choose another",
+                other.name
+            );
+            builds.push(other.clone());
+        }
+        for Program { path, .. } in &mut builds {
+            ensure!(
+                path.is_file(),
+                "there is no norikv binary at {}; build it with `cargo build --release`, or correct the path in --norikv or --also",
+                path.display()
+            );
+            // A bare name would be looked up in PATH.
+            *path = std::path::absolute(&path)?;
+        }
+        Ok(builds)
+    }
+}
+
+impl Plan {
+    pub(super) fn has(&self, workload: Workload) -> bool {
+        self.workloads.contains(&workload)
+    }
+
+    fn add(&mut self, kind: Kind, harness: &Path) {
+        let name = kind.name();
+        let mut peer = |program: &str, package: &str| {
+            let path = installed(program);
+            if path.is_none() {
+                self.notes.push(format!(
+                    "{name} was skipped: {program} is not in PATH (`apt-get install {package}`)."
+                ));
+            }
+            path
+        };
+        let path = match kind {
+            Kind::Etcd | Kind::EtcdUnshared => peer("etcd", "etcd-server"),
+            Kind::Redis => peer("redis-server", "redis-server"),
+            Kind::Limit | Kind::LimitShared => Some(harness.to_path_buf()),
+            Kind::Http | Kind::Grpc | Kind::Client | Kind::Tls => {
+                let builds = self.builds.iter().cloned();
+                (self.systems).extend(builds.map(|program| System { kind, program }));
+                return;
+            }
+        };
+        let program = path.map(|path| Program { name, path });
+        (self.systems).extend(program.map(|program| System { kind, program }));
+    }
+}
+
+/// `given` without repetitions, or `default` if nothing is given.
+fn chosen<T: Copy + PartialEq>(given: &[T], default: &[T]) -> Vec<T> {
+    let mut distinct = Vec::new();
+    for item in if given.is_empty() { default } else { given } {
+        if !distinct.contains(item) {
+            distinct.push(*item);
+        }
+    }
+    distinct
+}
+
+fn installed(program: &str) -> Option<PathBuf> {
+    let folders = env::var_os("PATH")?;
+    let mut paths = env::split_paths(&folders).map(|folder| folder.join(program));
+    paths.find(|path| path.is_file())
+}
+
+fn program(text: &str) -> Result<Program, &'static str> {
+    let is_plain = |letter: char| letter.is_alphanumeric() || "-_.".contains(letter);
+    match text.split_once('=') {
+        Some((name, path)) if !name.is_empty() && name.chars().all(is_plain) => Ok(Program {
+            name: name.to_owned(),
+            path: path.into(),
+        }),
+        _ => Err("write a name of letters and digits, `=` and a path: old=target/old/norikv"),
+    }
+}
+
+/// Parses the length of a measurement.
+pub(crate) fn seconds(text: &str) -> Result<f64, &'static str> {
+    let seconds = text.parse().ok();
+    let seconds = seconds.filter(|seconds| (0.01..=3_600.0).contains(seconds));
+    seconds.ok_or("write a number between 0.01 and 3600")
+}

@@ -1,0 +1,288 @@
+//! Closed-loop clients, and the window in which they are measured.
+//!
+//! **Invariant: a client has one call under way, and every answer is checked.** A wrong answer is an
+//! error. A call that the system refuses is counted apart.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail, ensure};
+use norikv_bench::cluster::{KEY_BYTES, VALUE_BYTES};
+use norikv_bench::{Choice, Latencies, Percentiles, Times, is_value_of, write_key, write_value};
+use parking_lot::Mutex;
+use serde::Serialize;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use super::args::Workload;
+use super::syncs::SyncCounter;
+use super::usage::{ByThread, Sample, Used, total};
+use super::wire::{Answer, Call, Connection};
+
+/// The load on one cluster. It remembers which keys were put.
+#[derive(Debug)]
+pub(super) struct Load {
+    processes: Vec<u32>,
+    times: Times,
+    counts_syncs: bool,
+    /// The keys below this index are stored for the gets.
+    stored_count: u64,
+    tally: Arc<Mutex<Tally>>,
+}
+
+/// One workload at one number of clients in one round.
+#[derive(Debug, Clone, Serialize)]
+pub(super) struct Cell {
+    pub(super) operations: u64,
+    pub(super) failed: u64,
+    /// The reason of the last call that failed.
+    pub(super) failure: Option<String>,
+    pub(super) seconds: f64,
+    #[serde(flatten)]
+    pub(super) percentiles: Percentiles,
+    /// What all nodes used for one operation.
+    pub(super) by_thread: ByThread,
+    /// Processor time of the load generator for one operation.
+    pub(super) generator_cpu_us: f64,
+    /// Syncs of all nodes for one operation.
+    pub(super) syncs: Option<f64>,
+}
+
+/// What the clients share. They run on one thread, so the lock is never contended.
+#[derive(Debug, Default)]
+struct Tally {
+    /// Index of the next new key.
+    next_index: u64,
+    /// Operations since the window opened.
+    latencies: Latencies,
+    failed: u64,
+    failure: Option<String>,
+    is_over: bool,
+}
+
+impl Load {
+    pub(super) fn new(processes: Vec<u32>, times: Times, counts_syncs: bool) -> Self {
+        Self {
+            processes,
+            times,
+            counts_syncs,
+            stored_count: 0,
+            tally: Arc::default(),
+        }
+    }
+
+    /// Puts the `count` keys that the gets will read.
+    pub(super) async fn store(&mut self, connections: Vec<Connection>, count: u64) -> Result<()> {
+        let step = connections.len();
+        let mut clients = JoinSet::new();
+        for (first, mut connection) in (0..).zip(connections) {
+            clients.spawn(async move {
+                for index in (first..count).step_by(step) {
+                    let put = timeout(PATIENCE, put(&mut connection, index)).await;
+                    if let Err(why) = put.context("a put got no answer")?? {
+                        bail!("a put failed: {why}");
+                    }
+                }
+                Ok(())
+            });
+        }
+        all(&mut clients).await.context("storing the first keys")?;
+        self.stored_count = count;
+        self.tally.lock().next_index = count;
+        Ok(())
+    }
+
+    /// Runs a client on each connection, and measures them after the warm-up.
+    pub(super) async fn measure(
+        &self,
+        workload: Workload,
+        connections: Vec<Connection>,
+    ) -> Result<Cell> {
+        self.tally.lock().is_over = false;
+        let mut clients = JoinSet::new();
+        for (seed, connection) in (0..).zip(connections) {
+            let tally = Arc::clone(&self.tally);
+            match workload {
+                Workload::Get => {
+                    let choice = Choice::uniform(self.stored_count, seed);
+                    clients.spawn(keep_getting(connection, tally, choice))
+                }
+                _ => clients.spawn(keep_putting(connection, tally)),
+            };
+        }
+        let cell = tokio::select! {
+            cell = self.watch(workload) => cell?,
+            Err(why) = all(&mut clients) => return Err(why),
+        };
+        self.tally.lock().is_over = true;
+        let ended = timeout(PATIENCE, all(&mut clients)).await;
+        ended.context("a call got no answer")??;
+        Ok(cell)
+    }
+
+    async fn watch(&self, workload: Workload) -> Result<Cell> {
+        sleep(self.times.warm_up).await;
+        let before = Sample::take(&self.processes).await?;
+        let (begin, own_before) = (self.open_window(), own_cpu_us());
+        self.wait(self.times.measured).await?;
+        let after = Sample::take(&self.processes).await?;
+        let mut cell = {
+            let tally = self.tally.lock();
+            let count = tally.latencies.count() as f64;
+            Cell {
+                operations: tally.latencies.count(),
+                failed: tally.failed,
+                failure: tally.failure.clone(),
+                seconds: begin.elapsed().as_secs_f64(),
+                percentiles: tally.latencies.percentiles(),
+                by_thread: after.since(&before, count),
+                generator_cpu_us: (own_cpu_us() - own_before) / count,
+                syncs: None,
+            }
+        };
+        if self.counts_syncs && workload == Workload::Put {
+            cell.syncs = Some(self.count_syncs().await.context("counting syncs")?);
+        }
+        Ok(cell)
+    }
+
+    async fn count_syncs(&self) -> Result<f64> {
+        let mut counter = SyncCounter::start(&self.processes).await?;
+        self.open_window();
+        self.wait(self.times.measured / 10).await?;
+        counter.stop().await?;
+        let operations = self.tally.lock().latencies.count();
+        Ok(counter.count().await? as f64 / operations as f64)
+    }
+
+    fn open_window(&self) -> Instant {
+        let mut tally = self.tally.lock();
+        (tally.latencies, tally.failed, tally.failure) = (Latencies::new(), 0, None);
+        Instant::now()
+    }
+
+    /// Waits for `time`, and then until the window has an operation.
+    async fn wait(&self, time: Duration) -> Result<()> {
+        sleep(time).await;
+        let begin = Instant::now();
+        while self.tally.lock().latencies.count() == 0 {
+            if begin.elapsed() > PATIENCE {
+                let why = self.tally.lock().failure.take();
+                let why = why.as_deref().unwrap_or("no answer");
+                bail!("no call succeeded in {} s: {why}", PATIENCE.as_secs());
+            }
+            sleep(Duration::from_millis(10)).await;
+        }
+        Ok(())
+    }
+}
+
+impl Cell {
+    pub(super) fn per_second(&self) -> f64 {
+        self.operations as f64 / self.seconds
+    }
+
+    /// What all threads of all nodes used for one operation.
+    pub(super) fn used(&self) -> Used {
+        total(&self.by_thread)
+    }
+}
+
+impl Tally {
+    /// Counts a call, and returns whether its client goes on.
+    fn count(&mut self, begin: Instant, outcome: Outcome) -> bool {
+        match outcome {
+            Ok(()) => self.latencies.record(begin.elapsed()),
+            Err(why) => (self.failed, self.failure) = (self.failed + 1, Some(why)),
+        }
+        !self.is_over
+    }
+}
+
+/// A call succeeded, or the system gave a reason why not.
+type Outcome = Result<(), String>;
+
+/// Puts new keys, and reads the last one back.
+async fn keep_putting(mut connection: Connection, tally: Arc<Mutex<Tally>>) -> Result<()> {
+    let mut last_stored = None;
+    loop {
+        let index = {
+            let mut tally = tally.lock();
+            tally.next_index += 1;
+            tally.next_index - 1
+        };
+        let begin = Instant::now();
+        let outcome = put(&mut connection, index).await?;
+        if outcome.is_ok() {
+            last_stored = Some(index);
+        }
+        if !tally.lock().count(begin, outcome) {
+            break;
+        }
+    }
+    if let Some(index) = last_stored.filter(|_| connection.can_get())
+        && let Err(why) = get(&mut connection, index).await?
+    {
+        bail!("key {index} could not be read back: {why}");
+    }
+    Ok(())
+}
+
+async fn keep_getting(
+    mut connection: Connection,
+    tally: Arc<Mutex<Tally>>,
+    mut choice: Choice,
+) -> Result<()> {
+    loop {
+        let begin = Instant::now();
+        let outcome = get(&mut connection, choice.draw()).await?;
+        if !tally.lock().count(begin, outcome) {
+            return Ok(());
+        }
+    }
+}
+
+async fn put(connection: &mut Connection, index: u64) -> Result<Outcome> {
+    let (key, value) = (&mut [0; KEY_BYTES], &mut [0; VALUE_BYTES]);
+    write_key(index, key);
+    write_value(index, 0, value);
+    match connection.call(Call::Put { key, value }).await? {
+        Answer::Stored => Ok(Ok(())),
+        Answer::Failed(why) => Ok(Err(why)),
+        other => bail!("the put of key {index} was answered with {other:?}"),
+    }
+}
+
+async fn get(connection: &mut Connection, index: u64) -> Result<Outcome> {
+    let key = &mut [0; KEY_BYTES];
+    write_key(index, key);
+    match connection.call(Call::Get { key }).await? {
+        Answer::Value(value) => ensure!(
+            is_value_of(index, 0, &value, VALUE_BYTES),
+            "key {index} has a value that nobody wrote"
+        ),
+        Answer::Failed(why) => return Ok(Err(why)),
+        Answer::Absent | Answer::Stored => bail!("key {index} was stored and is not found"),
+    }
+    Ok(Ok(()))
+}
+
+/// Waits for all clients, or for the first error.
+async fn all(clients: &mut JoinSet<Result<()>>) -> Result<()> {
+    while let Some(client) = clients.join_next().await {
+        client??;
+    }
+    Ok(())
+}
+
+/// Processor time of this process so far.
+fn own_cpu_us() -> f64 {
+    let time = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
+    time.tv_sec as f64 * 1e6 + time.tv_nsec as f64 / 1e3
+}
+
+/// How long a system may answer nothing.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,142 @@
+//! The processes of one cluster.
+//!
+//! **Invariant: a process ends when its owner is dropped**, so also after an error or a signal.
+//! Processes are killed by their id, never by their name.
+
+use std::fs::{self, File};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+
+/// The nodes of a cluster, in the order of their numbers.
+#[derive(Debug, Default)]
+pub(super) struct Processes(Vec<Process>);
+
+#[derive(Debug)]
+struct Process {
+    child: Child,
+    command: Command,
+    log: PathBuf,
+}
+
+impl Processes {
+    /// Starts the next node. Its output goes to a file in `folder`.
+    pub(super) fn start(&mut self, mut command: Command, folder: &Path) -> Result<()> {
+        let log = folder.join(format!("node-{}.out", self.0.len() + 1));
+        let file = File::create(&log).with_context(|| format!("creating {}", log.display()))?;
+        command.stdin(Stdio::null());
+        command.stdout(file.try_clone()?).stderr(file);
+        let child = spawn(&mut command)?;
+        self.0.push(Process {
+            child,
+            command,
+            log,
+        });
+        Ok(())
+    }
+
+    /// Sends SIGKILL to the node at `index` and waits for its end.
+    pub(super) fn kill(&mut self, index: usize) -> Result<()> {
+        let child = &mut self.0[index].child;
+        child.kill()?;
+        child.wait()?;
+        Ok(())
+    }
+
+    /// Starts a killed node again.
+    pub(super) fn restart(&mut self, index: usize) -> Result<()> {
+        let process = &mut self.0[index];
+        process.child = spawn(&mut process.command)?;
+        Ok(())
+    }
+
+    /// Repeats `probe` until it succeeds. Fails when a node has ended, or after [`READY`].
+    pub(super) async fn until<T, F>(&mut self, mut probe: impl FnMut() -> F) -> Result<T>
+    where
+        F: Future<Output = Result<T>>,
+    {
+        let begin = Instant::now();
+        loop {
+            self.check()?;
+            let why = match tokio::time::timeout(PROBE, probe()).await {
+                Ok(Ok(found)) => return Ok(found),
+                Ok(Err(why)) => why,
+                Err(elapsed) => elapsed.into(),
+            };
+            if begin.elapsed() > READY {
+                let seconds = READY.as_secs();
+                return Err(why.context(format!("the cluster was not ready in {seconds} s")));
+            }
+            tokio::time::sleep(LOOK_AGAIN).await;
+        }
+    }
+
+    /// Fails with the last output of a node that has ended.
+    pub(super) fn check(&mut self) -> Result<()> {
+        for (number, process) in (1..).zip(&mut self.0) {
+            if let Some(status) = process.child.try_wait()? {
+                let output = fs::read(&process.log).unwrap_or_default();
+                let output = String::from_utf8_lossy(&output);
+                let lines: Vec<&str> = output.lines().collect();
+                let last = lines[lines.len().saturating_sub(LINES_SHOWN)..].join("\n");
+                bail!("node {number} ended ({status}); its last output:\n{last}");
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn ids(&self) -> Vec<u32> {
+        self.0.iter().map(|process| process.child.id()).collect()
+    }
+}
+
+impl Drop for Processes {
+    fn drop(&mut self) {
+        // All are killed first, so that none works on the loss of another.
+        for process in &mut self.0 {
+            let _ended_already = process.child.kill();
+        }
+        for process in &mut self.0 {
+            let _reaped_already = process.child.wait();
+        }
+    }
+}
+
+fn spawn(command: &mut Command) -> Result<Child> {
+    let child = command.spawn();
+    child.with_context(|| format!("starting {}", command.get_program().display()))
+}
+
+/// An address for each of three nodes, with a port that is free for TCP and UDP.
+///
+/// The hosts lie in 127.0.0.0/8 and follow from this process's id. So no other run and no outgoing
+/// connection takes a port before its node binds it, or while the node is down.
+pub(super) fn free_addresses() -> Result<[SocketAddr; 3]> {
+    let first = u32::from(Ipv4Addr::new(127, 1, 0, 0)) + ((std::process::id() % (1 << 21)) << 2);
+    let free = |node: u32| {
+        let host = Ipv4Addr::from(first + node);
+        let draw = || {
+            let address = TcpListener::bind((host, 0))?.local_addr()?;
+            UdpSocket::bind(address).map(|_free| address)
+        };
+        let drawn = (0..100).find_map(|_| draw().ok()).map_or_else(draw, Ok);
+        drawn.with_context(|| format!("looking for a free port on {host}; this needs Linux"))
+    };
+    Ok([free(1)?, free(2)?, free(3)?])
+}
+
+/// `words` with commas between them, as command lines take lists.
+pub(super) fn listed(words: impl IntoIterator<Item = impl ToString>) -> String {
+    let words = words.into_iter().map(|word| word.to_string());
+    words.collect::<Vec<_>>().join(",")
+}
+
+/// How long a cluster may take to start.
+const READY: Duration = Duration::from_secs(60);
+/// How long one probe may take.
+const PROBE: Duration = Duration::from_secs(5);
+const LOOK_AGAIN: Duration = Duration::from_millis(25);
+const LINES_SHOWN: usize = 10;

@@ -1,0 +1,87 @@
+//! Counts the sync calls of running processes with `perf`.
+//!
+//! Tracing slows every system call of the machine, so syncs are never counted while a rate is
+//! measured.
+
+use std::process::Stdio;
+
+use anyhow::{Context, Result, ensure};
+use rustix::process::{Pid, Signal, kill_process};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::process::{Child, Command};
+
+use super::processes::listed;
+
+/// A `perf stat` that is attached to some processes.
+#[derive(Debug)]
+pub(super) struct SyncCounter(Child);
+
+impl SyncCounter {
+    /// Whether `perf` is installed and may trace system calls.
+    pub(super) async fn works() -> bool {
+        let count = async {
+            let mut counter = Self::start(&[std::process::id()]).await?;
+            counter.stop().await?;
+            counter.count().await
+        };
+        count.await.is_ok()
+    }
+
+    /// Returns once it counts.
+    pub(super) async fn start(processes: &[u32]) -> Result<Self> {
+        let mut command = Command::new("perf");
+        command.args(["stat", "-x", ",", "-e", CALLS, "-p", &listed(processes)]);
+        // It begins disabled, takes orders on its input and confirms them on its output.
+        command.args(["--delay", "-1", "--control", "fd:0,1"]);
+        command.stdin(Stdio::piped()).stdout(Stdio::piped());
+        command.stderr(Stdio::piped()).kill_on_drop(true);
+        let mut counter = Self(command.spawn().context("starting perf")?);
+        counter.order(b"enable\n").await?;
+        Ok(counter)
+    }
+
+    /// Returns once it has stopped counting.
+    pub(super) async fn stop(&mut self) -> Result<()> {
+        self.order(b"disable\n").await
+    }
+
+    /// Ends `perf` and returns its count.
+    pub(super) async fn count(mut self) -> Result<u64> {
+        let id = self
+            .0
+            .id()
+            .and_then(|id| Pid::from_raw(id.try_into().ok()?));
+        kill_process(id.context("perf has ended")?, Signal::INT)?;
+        // perf misses a signal that arrives just before it waits; the end of its input wakes it.
+        drop(self.0.stdin.take());
+        let output = self.0.wait_with_output().await?;
+        let text = String::from_utf8_lossy(&output.stderr);
+        sum(&text).with_context(|| format!("perf gave no counts: {text}"))
+    }
+
+    async fn order(&mut self, order: &[u8]) -> Result<()> {
+        let pipes = self.0.stdin.as_mut().zip(self.0.stdout.as_mut());
+        let (orders, confirmations) = pipes.context("perf has no pipes")?;
+        orders.write_all(order).await.context("perf has ended")?;
+        let read = confirmations.read(&mut [0; 16]).await?;
+        ensure!(read > 0, "perf has ended; --no-syncs does without it");
+        Ok(())
+    }
+}
+
+/// The sum of the counts in the output of `perf stat -x ,`; `None` if it has none.
+fn sum(text: &str) -> Option<u64> {
+    let lines = text.lines().filter(|line| line.contains(",syscalls:"));
+    let count = |line: &str| match line.split(',').next()? {
+        // The processes never ran while the counter was on.
+        "<not counted>" => Some(0),
+        digits => digits.parse().ok(),
+    };
+    let counts: Vec<u64> = lines.map(count).collect::<Option<_>>()?;
+    counts.into_iter().reduce(u64::saturating_add)
+}
+
+const CALLS: &str = "syscalls:sys_enter_fsync,syscalls:sys_enter_fdatasync";
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,172 @@
+//! The systems that are measured, and how clients reach each.
+
+mod etcd;
+mod limit;
+pub(super) mod norikv;
+mod redis;
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use clap::ValueEnum;
+use serde::Serialize;
+
+use super::processes::Processes;
+use super::wire::Connection;
+use super::wire::etcd::Etcd;
+use super::wire::http::Http;
+use super::wire::limit::{Own, Shared};
+use super::wire::redis::Redis;
+use super::wire::stream::Stream;
+use norikv::Norikv;
+
+/// A store and the protocol of its clients.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Kind {
+    /// NoriKV over HTTP/1.1: a connection a client, spread over the nodes.
+    Http,
+    /// NoriKV over gRPC: one bidirectional stream to each node.
+    Grpc,
+    /// NoriKV through one `norikv_client::Client`.
+    Client,
+    /// As http, with TLS and a token.
+    Tls,
+    /// etcd over gRPC: one connection to its leader.
+    Etcd,
+    /// As etcd, with a connection a client; only by name.
+    EtcdUnshared,
+    /// Redis with appendfsync always and two replicas: SET and WAIT 1.
+    Redis,
+    /// A program that only groups, replicates, syncs and acknowledges: a connection a client.
+    Limit,
+    /// As limit, with all clients on one connection.
+    LimitShared,
+}
+
+/// A named program: a build of NoriKV, or a peer.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Program {
+    pub(super) name: String,
+    pub(super) path: PathBuf,
+}
+
+/// What takes a turn.
+#[derive(Debug, Clone)]
+pub(super) struct System {
+    pub(super) kind: Kind,
+    pub(super) program: Program,
+}
+
+/// A running cluster.
+pub(super) enum Running {
+    Norikv(Kind, Box<Norikv>),
+    /// Another system, whose clients all ask one node.
+    Peer(Kind, Processes, SocketAddr),
+}
+
+impl Kind {
+    pub(super) const fn is_norikv(self) -> bool {
+        matches!(self, Self::Http | Self::Grpc | Self::Client | Self::Tls)
+    }
+
+    /// Whether it has linearizable reads.
+    pub(super) const fn has_gets(self) -> bool {
+        self.is_norikv() || matches!(self, Self::Etcd | Self::EtcdUnshared)
+    }
+
+    /// Its name on the command line.
+    pub(super) fn name(self) -> String {
+        let value = self.to_possible_value();
+        value.map_or_else(String::new, |value| value.get_name().to_owned())
+    }
+
+    /// The name of its system in the tables; `build` counts only for NoriKV.
+    pub(super) fn system_name(self, build: &str) -> String {
+        match self.is_norikv() {
+            true => format!("{build} {}", self.name()),
+            false => self.name(),
+        }
+    }
+}
+
+impl System {
+    pub(super) fn name(&self) -> String {
+        self.kind.system_name(&self.program.name)
+    }
+
+    /// Starts three processes in the empty `folder` and waits until they serve. NoriKV gets `groups`
+    /// groups, or its default.
+    pub(super) async fn start(&self, folder: &Path, groups: Option<u32>) -> Result<Running> {
+        let (kind, path) = (self.kind, &self.program.path);
+        let (processes, asked) = match kind {
+            Kind::Etcd | Kind::EtcdUnshared => etcd::start(path, folder).await?,
+            Kind::Redis => redis::start(path, folder).await?,
+            Kind::Limit | Kind::LimitShared => limit::start(path, folder).await?,
+            Kind::Http | Kind::Grpc | Kind::Client | Kind::Tls => {
+                let cluster = Norikv::start(path, folder, groups, kind == Kind::Tls).await?;
+                return Ok(Running::Norikv(kind, Box::new(cluster)));
+            }
+        };
+        Ok(Running::Peer(kind, processes, asked))
+    }
+}
+
+impl Running {
+    pub(super) fn processes(&mut self) -> &mut Processes {
+        match self {
+            Self::Norikv(_, cluster) => &mut cluster.processes,
+            Self::Peer(_, processes, _) => processes,
+        }
+    }
+
+    /// The connections of `count` clients.
+    pub(super) async fn connect(&self, count: usize) -> Result<Vec<Connection>> {
+        let mut connections = Vec::new();
+        match self {
+            Self::Norikv(Kind::Grpc, cluster) => {
+                let mut streams = Vec::new();
+                for node in cluster.nodes {
+                    streams.push(Stream::connect(node).await?);
+                }
+                let streams = streams.into_iter().cycle().take(count);
+                connections.extend(streams.map(Connection::Stream));
+            }
+            Self::Norikv(Kind::Client, cluster) => {
+                let client = cluster.client();
+                connections.resize_with(count, || Connection::Client(client.clone()));
+            }
+            Self::Norikv(_, cluster) => {
+                for node in cluster.nodes.into_iter().cycle().take(count) {
+                    let http = Http::connect(node, cluster.credentials.as_ref()).await?;
+                    connections.push(Connection::Http(http));
+                }
+            }
+            Self::Peer(Kind::Etcd, _, leader) => {
+                let etcd = Etcd::connect(*leader).await?;
+                connections.resize_with(count, || Connection::Etcd(etcd.clone()));
+            }
+            Self::Peer(Kind::EtcdUnshared, _, leader) => {
+                for _ in 0..count {
+                    connections.push(Connection::Etcd(Etcd::connect(*leader).await?));
+                }
+            }
+            Self::Peer(Kind::Redis, _, primary) => {
+                for _ in 0..count {
+                    connections.push(Connection::Redis(Redis::connect(*primary).await?));
+                }
+            }
+            Self::Peer(Kind::LimitShared, _, leader) => {
+                let shared = Shared::connect(*leader).await?;
+                connections.resize_with(count, || Connection::SharedLimit(shared.clone()));
+            }
+            Self::Peer(_, _, leader) => {
+                for _ in 0..count {
+                    connections.push(Connection::Limit(Own::connect(*leader).await?));
+                }
+            }
+        }
+        Ok(connections)
+    }
+}

@@ -1,0 +1,48 @@
+//! Three members of etcd with its default settings.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Context, Result};
+
+use crate::cluster::processes::{Processes, free_addresses, listed};
+use crate::cluster::wire::etcd::Etcd;
+
+/// Starts the members and returns the leader's address.
+pub(super) async fn start(program: &Path, folder: &Path) -> Result<(Processes, SocketAddr)> {
+    let clients = free_addresses()?;
+    let mut peers = free_addresses()?;
+    while peers.iter().any(|peer| clients.contains(peer)) {
+        peers = free_addresses()?;
+    }
+    let members = (1..).zip(peers);
+    let members = listed(members.map(|(number, peer)| format!("node-{number}=http://{peer}")));
+    let mut processes = Processes::default();
+    for (number, (client, peer)) in (1..).zip(clients.iter().zip(peers)) {
+        let name = format!("node-{number}");
+        let mut command = Command::new(program);
+        command.arg("--data-dir").arg(folder.join(&name)).args([
+            format!("--name={name}"),
+            format!("--listen-client-urls=http://{client}"),
+            format!("--advertise-client-urls=http://{client}"),
+            format!("--listen-peer-urls=http://{peer}"),
+            format!("--initial-advertise-peer-urls=http://{peer}"),
+            format!("--initial-cluster={members}"),
+        ]);
+        processes.start(command, folder)?;
+    }
+    let leader = processes.until(|| leader(clients)).await?;
+    Ok((processes, leader))
+}
+
+/// The leader, once every member answers.
+async fn leader(members: [SocketAddr; 3]) -> Result<SocketAddr> {
+    let mut leader = None;
+    for member in members {
+        if Etcd::connect(member).await?.leads().await? {
+            leader = Some(member);
+        }
+    }
+    leader.context("no member leads")
+}

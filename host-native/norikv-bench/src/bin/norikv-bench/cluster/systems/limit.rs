@@ -1,0 +1,27 @@
+//! Three processes of the harness that run the limit.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::Result;
+
+use crate::cluster::processes::{Processes, free_addresses, listed};
+use crate::cluster::wire::limit::Own;
+use crate::limit::write_certificate;
+
+/// Starts the nodes and returns the leader's address.
+pub(super) async fn start(harness: &Path, folder: &Path) -> Result<(Processes, SocketAddr)> {
+    let nodes = free_addresses()?;
+    write_certificate(folder)?;
+    let mut processes = Processes::default();
+    for number in ["1", "2", "3"] {
+        let mut command = Command::new(harness);
+        command.args(["limit", "--node", number, "--nodes", &listed(nodes)]);
+        command.arg("--dir").arg(folder);
+        processes.start(command, folder)?;
+    }
+    // The leader listens once it has reached both followers.
+    processes.until(|| Own::connect(nodes[0])).await?;
+    Ok((processes, nodes[0]))
+}

@@ -1,0 +1,115 @@
+//! Three nodes of NoriKV, made by `norikv init` and run by `norikv start`.
+
+use std::fs;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::Command;
+
+use anyhow::{Context, Result, anyhow, ensure};
+use norikv_client::{BearerToken, Client, Config, Security};
+
+use crate::cluster::processes::{Processes, free_addresses, listed};
+use crate::cluster::wire::http::Credentials;
+
+/// A running cluster.
+pub(crate) struct Norikv {
+    pub(crate) processes: Processes,
+    pub(crate) nodes: [SocketAddr; 3],
+    /// `None` if the cluster is open to all.
+    pub(crate) credentials: Option<Credentials>,
+    security: Security,
+}
+
+impl Norikv {
+    /// Starts a cluster with the default settings, and waits until every group has a leader. A
+    /// cluster that `is_closed` requires TLS and a token.
+    pub(crate) async fn start(
+        program: &Path,
+        folder: &Path,
+        groups: Option<u32>,
+        is_closed: bool,
+    ) -> Result<Self> {
+        let (nodes, made) = (free_addresses()?, folder.join("cluster"));
+        init(program, nodes, groups, &made)?;
+        let mut cluster = Self {
+            processes: Processes::default(),
+            nodes,
+            credentials: None,
+            security: Security::default(),
+        };
+        if is_closed {
+            let authority = read(&made.join("authority/ca.crt"))?;
+            let token = read(&made.join("token"))?;
+            cluster.credentials = Some(Credentials::new(&authority, token.trim())?);
+            let token = BearerToken::parse(&token).map_err(|why| anyhow!("the token: {why}"))?;
+            cluster.security = Security::trusting(&authority)?.with_token(token);
+        }
+        for number in 1..=nodes.len() {
+            let file = made.join(format!("node-{number}/norikv.toml"));
+            if !is_closed {
+                let mut settings: toml::Table = read(&file)?.parse()?;
+                settings.remove("access");
+                fs::write(&file, settings.to_string())?;
+            }
+            let mut command = Command::new(program);
+            command.args(["start", "--config"]).arg(file);
+            cluster.processes.start(command, folder)?;
+        }
+        cluster.groups_led().await?;
+        Ok(cluster)
+    }
+
+    /// Waits until all nodes are ready and agree on the leaders. Returns the groups that each leads.
+    pub(crate) async fn groups_led(&mut self) -> Result<[Vec<u32>; 3]> {
+        let client = self.client();
+        self.processes.until(|| agreed_leaders(&client)).await
+    }
+
+    /// A new client with the default settings.
+    pub(crate) fn client(&self) -> Client {
+        let endpoints = self.nodes.map(|node| node.to_string());
+        Client::secured(Config::new(endpoints), self.security.clone())
+    }
+}
+
+fn init(program: &Path, nodes: [SocketAddr; 3], groups: Option<u32>, out: &Path) -> Result<()> {
+    let mut command = Command::new(program);
+    command.args(["init", "--nodes", &listed(nodes), "--out"]);
+    command.arg(out);
+    command.args(groups.map(|groups| format!("--groups={groups}")));
+    let output = command.output();
+    let output = output.with_context(|| format!("starting {}", program.display()))?;
+    ensure!(
+        output.status.success(),
+        "`{} init` failed ({}): {}",
+        program.display(),
+        output.status,
+        String::from_utf8_lossy(&output.stderr).trim()
+    );
+    Ok(())
+}
+
+async fn agreed_leaders(client: &Client) -> Result<[Vec<u32>; 3]> {
+    // This costs the nodes less than a list of all groups.
+    for node in client.endpoints() {
+        ensure!(client.is_ready(node).await, "{node} is not ready");
+    }
+    let mut views = Vec::new();
+    for node in client.endpoints() {
+        let mut led: [Vec<u32>; 3] = Default::default();
+        for group in client.status_of(node).await?.groups {
+            let index = group.leader.and_then(|leader| leader.checked_sub(1));
+            let leader = index.and_then(|index| led.get_mut(usize::try_from(index).ok()?));
+            let missing = || format!("{node} knows no leader of group {}", group.group);
+            leader.with_context(missing)?.push(group.group);
+        }
+        views.push(led);
+    }
+    views.dedup();
+    ensure!(views.len() == 1, "the nodes name different leaders");
+    Ok(views.remove(0))
+}
+
+fn read(path: &Path) -> Result<String> {
+    fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))
+}

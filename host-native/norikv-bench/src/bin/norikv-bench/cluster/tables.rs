@@ -1,0 +1,241 @@
+//! The report as Markdown.
+
+use norikv_bench::cluster::{KEY_BYTES, VALUE_BYTES};
+use norikv_bench::embedded::Spread;
+use norikv_bench::short;
+
+use super::args::Workload;
+use super::idle::{self, Idle};
+use super::load::Cell;
+use super::ratios::{FAILOVER_P99_MS, Goal, ratios};
+use super::report::{Build, Report, Row};
+use super::usage::{ByThread, total};
+
+/// All tables that have figures; `with_threads` adds the shares of the threads.
+pub(super) fn markdown(report: &Report, with_threads: bool) -> String {
+    let mut parts = vec![head(report)];
+    for (workload, operation) in [(Workload::Put, "put"), (Workload::Get, "linearizable get")] {
+        let mut add = |title: String, cell: fn(&Row) -> Option<String>| {
+            parts.push(by_system(report, workload, &title, cell));
+        };
+        add(format!("{operation}s/s (slowest–fastest round)"), rate);
+        add(format!("{operation}: p50 / p99 ms"), latency);
+        let title = format!("{operation}: processor µs of all nodes (of the load generator)");
+        add(title, processor_time);
+        add(
+            format!("{operation}: context switches (voluntary)"),
+            switches,
+        );
+        add(format!("{operation}: syncs of all nodes"), syncs);
+    }
+    parts.extend([ratio_table(report), failover(report), idle(report)]);
+    if with_threads {
+        parts.push(threads(report));
+    }
+    let notes = report.notes.iter().chain(&report.failures);
+    parts.push(notes.map(|note| format!("- {note}\n")).collect());
+    parts.retain(|part| !part.is_empty());
+    parts.join("\n")
+}
+
+fn head(report: &Report) -> String {
+    let machine = &report.machine;
+    let mut versions = vec![format!("NoriKV {}", report.version)];
+    if !report.groups_led.is_empty() {
+        let groups: u32 = report.groups_led.iter().sum();
+        versions[0].push_str(&format!(" with {groups} groups"));
+    }
+    versions.extend_from_slice(&report.peers);
+    let mut text = format!(
+        "{}. {} × {}, {} MiB, Linux {}, {}, load {:.1} before the run.\n\
+         Three processes a system and the load generator share the machine. \
+         Keys of {KEY_BYTES} B, values of {VALUE_BYTES} B.\n\
+         Rounds: {}, of which the tables show medians. Each figure takes {} s after {} s of warm-up.\n",
+        versions.join(", "),
+        machine.cpus,
+        machine.cpu_model,
+        machine.memory_mib,
+        machine.kernel,
+        machine.file_system,
+        machine.load,
+        report.rounds,
+        report.seconds,
+        report.warm_up_seconds,
+    );
+    if machine.debug_build {
+        text.push_str("The harness has debug assertions, which slow the load generator and the limit; use --release.\n");
+    }
+    text
+}
+
+fn rate(row: &Row) -> Option<String> {
+    row.spread(Cell::per_second).map(with_extremes)
+}
+
+fn latency(row: &Row) -> Option<String> {
+    let p50 = median(row, |cell| cell.percentiles.p50_us / 1e3)?;
+    let p99 = median(row, |cell| cell.percentiles.p99_us / 1e3)?;
+    Some(format!("{p50} / {p99}"))
+}
+
+fn processor_time(row: &Row) -> Option<String> {
+    let nodes = median(row, |cell| cell.used().cpu_us)?;
+    let generator = median(row, |cell| cell.generator_cpu_us)?;
+    Some(format!("{nodes} ({generator})"))
+}
+
+fn switches(row: &Row) -> Option<String> {
+    let all = median(row, |cell| cell.used().switches())?;
+    let voluntary = median(row, |cell| cell.used().voluntary)?;
+    Some(format!("{all} ({voluntary})"))
+}
+
+fn syncs(row: &Row) -> Option<String> {
+    let syncs = Spread::of(row.rounds.iter().filter_map(|cell| cell.syncs))?;
+    Some(format!("{:.3}", syncs.median))
+}
+
+fn median(row: &Row, of: fn(&Cell) -> f64) -> Option<String> {
+    row.spread(of).map(|spread| short(spread.median))
+}
+
+/// A line for each system, and a column for each number of clients.
+fn by_system(
+    report: &Report,
+    workload: Workload,
+    title: &str,
+    cell: fn(&Row) -> Option<String>,
+) -> String {
+    let lines = report.systems.iter().map(|system| {
+        let cell = |clients: &u16| cell(report.row(system, workload, *clients)?);
+        (system.clone(), report.clients.iter().map(cell).collect())
+    });
+    table(title, &client_columns(report), lines)
+}
+
+fn ratio_table(report: &Report) -> String {
+    let lines = ratios(report).into_iter().map(|ratio| {
+        let cell = |clients: &u16| {
+            let at = ratio.values.iter().find(|at| at.clients == *clients)?;
+            Some(judged(at.value, at.goal))
+        };
+        let cells = report.clients.iter().map(cell).collect();
+        (ratio.name, cells)
+    });
+    table("ratio (goal)", &client_columns(report), lines)
+}
+
+fn failover(report: &Report) -> String {
+    let killed = report.builds.iter();
+    let lines = killed
+        .filter(|build| !build.kills_ms.is_empty())
+        .map(|build| {
+            let p99 = build.pause_ms(99);
+            let cells = vec![
+                Some(build.kills_ms.len().to_string()),
+                Some(build.kills_ms.concat().len().to_string()),
+                build.pause_ms(50).map(short),
+                p99.map(|p99| judged(p99, Some(FAILOVER_P99_MS))),
+                build.pause_ms(100).map(short),
+            ];
+            (build.name.clone(), cells)
+        });
+    let title = "ms until a group takes writes after `kill -9` of its leader";
+    table(
+        title,
+        &["kills", "groups", "p50", "p99 (goal)", "max"],
+        lines,
+    )
+}
+
+fn idle(report: &Report) -> String {
+    let figures: [fn(&Idle) -> f64; 3] = [
+        |idle| total(&idle.by_thread).cpu_us / 1e4,
+        |idle| total(&idle.by_thread).switches(),
+        |idle| idle.resident_bytes as f64 / f64::from(1 << 20),
+    ];
+    let lines = report.builds.iter().map(|Build { name, idle, .. }| {
+        let cells = figures.map(|of| Spread::of(idle.iter().map(of)).map(with_extremes));
+        (name.clone(), cells.to_vec())
+    });
+    let groups = short(f64::from(idle::GROUPS));
+    let title = format!("{groups} idle groups, all three nodes (lowest–highest round)");
+    let columns = ["% of a core", "context switches/s", "resident MiB"];
+    table(&title, &columns, lines)
+}
+
+/// The threads in the round with the median rate, and in the last round of the idle cluster.
+fn threads(report: &Report) -> String {
+    let loaded = report.rows.iter().filter_map(|row| {
+        let name = format!("{}, {:?} at {}", row.system, row.workload, row.clients);
+        Some((name.to_lowercase(), &row.median_round()?.by_thread))
+    });
+    let idle = report.builds.iter().filter_map(|build| {
+        let name = format!("{}, an idle second", build.name);
+        Some((name, &build.idle.last()?.by_thread))
+    });
+    let lines = loaded.chain(idle);
+    let lines = lines.map(|(name, threads)| (name, vec![Some(busiest_first(threads))]));
+    let column = "processor µs / voluntary / involuntary switches";
+    table("by thread", &[column], lines)
+}
+
+fn busiest_first(threads: &ByThread) -> String {
+    let mut threads: Vec<_> = threads.iter().collect();
+    threads.retain(|(_, used)| used.cpu_us >= 0.05);
+    threads.sort_by(|a, b| b.1.cpu_us.total_cmp(&a.1.cpu_us));
+    let threads = threads.iter().map(|(name, used)| {
+        let figures = [used.cpu_us, used.voluntary, used.involuntary];
+        format!("{name} {}", figures.map(short).join(" / "))
+    });
+    threads.collect::<Vec<_>>().join(" · ")
+}
+
+fn client_columns(report: &Report) -> Vec<String> {
+    let column = |clients: &u16| match clients {
+        1 => "1 client".to_owned(),
+        _ => format!("{clients} clients"),
+    };
+    report.clients.iter().map(column).collect()
+}
+
+fn with_extremes(Spread { median, min, max }: Spread) -> String {
+    match min < max {
+        true => format!("{} ({}–{})", short(median), short(min), short(max)),
+        false => short(median),
+    }
+}
+
+fn judged(value: f64, goal: Option<Goal>) -> String {
+    let figure = short(value);
+    let Some(goal) = goal else {
+        return figure;
+    };
+    let bound = match goal {
+        Goal::AtLeast(bound) => format!("≥ {bound}"),
+        Goal::AtMost(bound) => format!("≤ {bound}"),
+    };
+    match goal.is_met_by(value) {
+        true => format!("{figure} ({bound})"),
+        false => format!("**{figure}** ({bound}: missed)"),
+    }
+}
+
+/// A table of the lines that have a figure; empty if none has.
+fn table(
+    title: &str,
+    columns: &[impl AsRef<str>],
+    lines: impl Iterator<Item = (String, Vec<Option<String>>)>,
+) -> String {
+    let mut body = String::new();
+    for (name, cells) in lines.filter(|(_, cells)| cells.iter().any(Option::is_some)) {
+        let cells: Vec<String> = cells.into_iter().map(Option::unwrap_or_default).collect();
+        body.push_str(&format!("| {name} | {} |\n", cells.join(" | ")));
+    }
+    if body.is_empty() {
+        return body;
+    }
+    let columns: Vec<&str> = columns.iter().map(AsRef::as_ref).collect();
+    let rule = "--:|".repeat(columns.len());
+    format!("| {title} | {} |\n|---|{rule}\n{body}", columns.join(" | "))
+}

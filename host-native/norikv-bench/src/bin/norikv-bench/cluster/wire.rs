@@ -1,0 +1,94 @@
+//! The protocols of the load generator.
+//!
+//! **Invariant: a call costs the generator little, whatever the system.** The generator shares the
+//! processors with the nodes. So it writes requests straight to sockets and HTTP/2 streams, without
+//! pools, middleware or a timer for each call.
+
+pub(super) mod etcd;
+mod grpc;
+pub(super) mod http;
+pub(super) mod limit;
+mod multiplexer;
+pub(super) mod redis;
+pub(super) mod stream;
+
+use std::net::SocketAddr;
+
+use anyhow::{Context, Result};
+use bytes::Bytes;
+use norikv_client::{Client, Consistency, Expect};
+use tokio::net::TcpStream;
+
+/// What a client asks for. Keys consist of letters and digits.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Call<'a> {
+    /// A write that is durable on a majority.
+    Put { key: &'a [u8], value: &'a [u8] },
+    /// A linearizable read.
+    Get { key: &'a [u8] },
+}
+
+/// What a system answers.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Answer {
+    Stored,
+    Value(Bytes),
+    Absent,
+    /// The system refused the call or gave up on it, for this reason.
+    Failed(String),
+}
+
+/// What one client calls through.
+pub(super) enum Connection {
+    Http(http::Http),
+    Stream(stream::Stream),
+    Client(Client),
+    Etcd(etcd::Etcd),
+    Redis(redis::Redis),
+    Limit(limit::Own),
+    SharedLimit(limit::Shared),
+}
+
+impl Connection {
+    /// Makes one call. An error means that the connection is broken.
+    pub(super) async fn call(&mut self, call: Call<'_>) -> Result<Answer> {
+        match self {
+            Self::Http(http) => http.call(call).await,
+            Self::Stream(stream) => stream.call(call).await,
+            Self::Client(client) => Ok(call_client(client, call).await),
+            Self::Etcd(etcd) => etcd.call(call).await,
+            Self::Redis(redis) => redis.call(call).await,
+            Self::Limit(limit) => limit.call(call).await,
+            Self::SharedLimit(limit) => limit.call(call).await,
+        }
+    }
+
+    /// Whether the system can return what was put.
+    pub(super) const fn can_get(&self) -> bool {
+        !matches!(self, Self::Limit(_) | Self::SharedLimit(_))
+    }
+}
+
+async fn call_client(client: &Client, call: Call<'_>) -> Answer {
+    let answer = match call {
+        Call::Put { key, value } => {
+            let put = client.put(key, Bytes::copy_from_slice(value), Expect::Any);
+            put.await.map(|_version| Answer::Stored)
+        }
+        Call::Get { key } => {
+            let got = client.get(key, Consistency::Linearizable).await;
+            got.map(|held| held.map_or(Answer::Absent, |(value, _version)| Answer::Value(value)))
+        }
+    };
+    answer.unwrap_or_else(|why| Answer::Failed(why.to_string()))
+}
+
+async fn connect(address: SocketAddr) -> Result<TcpStream> {
+    let socket = TcpStream::connect(address).await;
+    let socket = socket.with_context(|| format!("connecting to {address}"))?;
+    socket.set_nodelay(true)?;
+    Ok(socket)
+}
+
+/// Free space of a buffer before a read from a socket.
+const READ_BYTES: usize = 4 << 10;

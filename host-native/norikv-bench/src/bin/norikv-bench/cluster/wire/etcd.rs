@@ -1,0 +1,94 @@
+//! etcd over its gRPC API. The messages have only the fields that the harness uses.
+
+use std::net::SocketAddr;
+
+use anyhow::Result;
+use bytes::Bytes;
+use http::Uri;
+use prost::Message;
+
+use super::grpc::{Channel, method};
+use super::{Answer, Call};
+
+/// A connection to one member, which its clones share.
+#[derive(Clone)]
+pub(crate) struct Etcd {
+    channel: Channel,
+    put: Uri,
+    range: Uri,
+    status: Uri,
+}
+
+/// A put, or without a value a range of one key. A range is linearizable by default.
+#[derive(Message)]
+struct KeyRequest {
+    #[prost(bytes = "bytes", tag = "1")]
+    key: Bytes,
+    #[prost(bytes = "bytes", tag = "2")]
+    value: Bytes,
+}
+
+#[derive(Message)]
+struct RangeResponse {
+    #[prost(message, repeated, tag = "2")]
+    found: Vec<Found>,
+}
+
+#[derive(Message)]
+struct Found {
+    #[prost(bytes = "bytes", tag = "5")]
+    value: Bytes,
+}
+
+#[derive(Message)]
+struct StatusResponse {
+    #[prost(message, optional, tag = "1")]
+    header: Option<Header>,
+    #[prost(uint64, tag = "4")]
+    leader: u64,
+}
+
+#[derive(Message)]
+struct Header {
+    #[prost(uint64, tag = "2")]
+    member: u64,
+}
+
+impl Etcd {
+    pub(crate) async fn connect(member: SocketAddr) -> Result<Self> {
+        Ok(Self {
+            channel: Channel::connect(member).await?,
+            put: method(member, "etcdserverpb.KV/Put")?,
+            range: method(member, "etcdserverpb.KV/Range")?,
+            status: method(member, "etcdserverpb.Maintenance/Status")?,
+        })
+    }
+
+    /// Whether this member says that it leads.
+    pub(crate) async fn leads(&mut self) -> Result<bool> {
+        let status = self.channel.unary(&self.status, &()).await?;
+        let status: StatusResponse = status.map_err(anyhow::Error::msg)?;
+        Ok(status.header.is_some_and(|own| own.member == status.leader))
+    }
+
+    pub(super) async fn call(&mut self, call: Call<'_>) -> Result<Answer> {
+        let request = |key, value| KeyRequest {
+            key: Bytes::copy_from_slice(key),
+            value: Bytes::copy_from_slice(value),
+        };
+        let answer = match call {
+            Call::Put { key, value } => {
+                let put = self.channel.unary(&self.put, &request(key, value)).await?;
+                put.map(|()| Answer::Stored)
+            }
+            Call::Get { key } => {
+                let range = self.channel.unary(&self.range, &request(key, &[])).await?;
+                range.map(|mut range: RangeResponse| match range.found.pop() {
+                    Some(found) => Answer::Value(found.value),
+                    None => Answer::Absent,
+                })
+            }
+        };
+        Ok(answer.unwrap_or_else(Answer::Failed))
+    }
+}

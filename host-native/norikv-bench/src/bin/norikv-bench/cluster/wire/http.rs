@@ -1,0 +1,124 @@
+//! NoriKV over HTTP/1.1, with or without TLS: one connection, one request at a time.
+
+use std::io::Write;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use anyhow::{Context, Result, ensure};
+use bytes::BytesMut;
+use httparse::{EMPTY_HEADER, Response, Status};
+use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject;
+use rustls::{ClientConfig, RootCertStore};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio_rustls::TlsConnector;
+
+use super::{Answer, Call, READ_BYTES, connect};
+
+/// A connection to one node.
+pub(crate) struct Http {
+    socket: Box<dyn Socket>,
+    /// What follows the path in every request.
+    head: String,
+    request: Vec<u8>,
+    received: BytesMut,
+}
+
+/// What a client of a closed cluster needs.
+pub(crate) struct Credentials {
+    tls: TlsConnector,
+    token: String,
+}
+
+trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> Socket for S {}
+
+impl Credentials {
+    /// Trusts `authority`, a certificate in PEM, and shows `token`.
+    pub(crate) fn new(authority: &str, token: &str) -> Result<Self> {
+        let mut roots = RootCertStore::empty();
+        roots.add(CertificateDer::from_pem_slice(authority.as_bytes())?)?;
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let config = ClientConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()?
+            .with_root_certificates(roots)
+            .with_no_client_auth();
+        Ok(Self {
+            tls: Arc::new(config).into(),
+            token: token.to_owned(),
+        })
+    }
+}
+
+impl Http {
+    pub(crate) async fn connect(node: SocketAddr, closed: Option<&Credentials>) -> Result<Self> {
+        let socket = connect(node).await?;
+        let mut head = format!(" HTTP/1.1\r\nhost: {node}\r\n");
+        let socket: Box<dyn Socket> = match closed {
+            None => Box::new(socket),
+            Some(Credentials { tls, token }) => {
+                head.push_str(&format!("authorization: Bearer {token}\r\n"));
+                let socket = tls.connect(node.ip().into(), socket).await;
+                Box::new(socket.with_context(|| format!("TLS with {node}"))?)
+            }
+        };
+        Ok(Self {
+            socket,
+            head,
+            request: Vec::new(),
+            received: BytesMut::new(),
+        })
+    }
+
+    pub(super) async fn call(&mut self, call: Call<'_>) -> Result<Answer> {
+        let (start, key, body) = match call {
+            Call::Put { key, value } => (b"PUT /kv/", key, Some(value)),
+            Call::Get { key } => (b"GET /kv/", key, None),
+        };
+        self.request.clear();
+        for part in [start, key, self.head.as_bytes()] {
+            self.request.extend_from_slice(part);
+        }
+        if let Some(body) = body {
+            write!(self.request, "content-length: {}\r\n", body.len())?;
+        }
+        self.request.extend_from_slice(b"\r\n");
+        self.request.extend_from_slice(body.unwrap_or_default());
+        self.socket.write_all(&self.request).await?;
+        self.socket.flush().await?;
+        let (status, body) = loop {
+            self.received.reserve(READ_BYTES);
+            let read = self.socket.read_buf(&mut self.received).await?;
+            ensure!(read > 0, "the node closed the connection");
+            if let Some(response) = take_response(&mut self.received)? {
+                break response;
+            }
+        };
+        Ok(match (call, status) {
+            (Call::Put { .. }, 200) => Answer::Stored,
+            (Call::Get { .. }, 200) => Answer::Value(body.freeze()),
+            (Call::Get { .. }, 404) => Answer::Absent,
+            _ => Answer::Failed(format!("{status} {}", String::from_utf8_lossy(&body))),
+        })
+    }
+}
+
+/// Removes a response from `received` and returns its status and body; `None` while it is incomplete.
+fn take_response(received: &mut BytesMut) -> Result<Option<(u16, BytesMut)>> {
+    let mut headers = [EMPTY_HEADER; 24];
+    let mut response = Response::new(&mut headers);
+    let Status::Complete(head_bytes) = response.parse(received)? else {
+        return Ok(None);
+    };
+    let status = response.code.context("a response has no status")?;
+    let mut headers = response.headers.iter();
+    let length = headers.find(|header| header.name.eq_ignore_ascii_case("content-length"));
+    let length = length.context("a response has no Content-Length")?;
+    let length: usize = str::from_utf8(length.value)?.parse()?;
+    if received.len() - head_bytes < length {
+        return Ok(None);
+    }
+    let mut whole = received.split_to(head_bytes + length);
+    Ok(Some((status, whole.split_off(head_bytes))))
+}
