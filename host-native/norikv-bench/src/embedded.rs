@@ -6,7 +6,6 @@ mod engine;
 mod engines;
 mod group;
 mod groups;
-#[cfg(feature = "full")]
 mod plot;
 mod rounds;
 mod session;

@@ -41,7 +41,7 @@ pub struct EmbeddedArgs {
     /// Print JSON instead of tables.
     #[arg(long)]
     json: bool,
-    /// Also write embedded.json and embedded.md to this folder; `norikv-bench` adds embedded.svg.
+    /// Also write embedded.json, embedded.md and embedded.svg to this folder.
     #[arg(long)]
     out: Option<PathBuf>,
     /// Where the data goes, in a fresh folder that is removed at the end [default: the folder for
@@ -91,7 +91,6 @@ impl EmbeddedArgs {
             };
             write("embedded.json", &json)?;
             write("embedded.md", &report.text())?;
-            #[cfg(feature = "full")]
             write("embedded.svg", &report.svg()?)?;
         }
         let failed = report.failures.len();
