@@ -205,7 +205,12 @@ impl Connections {
 async fn accept(listener: &TcpListener, failures: &mut Rarely) -> (TcpStream, SocketAddr) {
     loop {
         let error = match listener.accept().await {
-            Ok(accepted) => return accepted,
+            Ok((stream, address)) => {
+                // A TLS handshake and the answers of a stream are several writes. Nagle's algorithm
+                // would hold each of them back until the client's delayed acknowledgement.
+                let _slower = stream.set_nodelay(true);
+                return (stream, address);
+            }
             Err(error) => error,
         };
         // When the process is out of descriptors, the client waits in the listener's queue.
@@ -309,3 +314,6 @@ impl Drop for Place {
 
 /// Pause after a failed accept.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+#[cfg(test)]
+mod tests;

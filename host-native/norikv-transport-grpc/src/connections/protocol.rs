@@ -71,8 +71,6 @@ impl Connections {
                 let _gone = stream.write_all(P::FULL).await;
                 continue;
             }
-            // Answers to pipelined requests are several writes; Nagle's algorithm would delay them.
-            let _slower = stream.set_nodelay(true);
             self.open.add(1);
             let place = Place(self.open.clone());
             let (limits, tls) = (self.limits, self.tls.clone());
