@@ -7,6 +7,7 @@
 mod access;
 mod address;
 mod admin;
+pub mod batch;
 mod bearer;
 mod body;
 pub mod cursor;

@@ -241,7 +241,7 @@ impl StepBody {
         }
     }
 
-    fn into_step(self) -> Result<Step, String> {
+    pub(crate) fn into_step(self) -> Result<Step, String> {
         let key = Text::bytes(self.key, self.key_b64).map_err(|why| format!("key: {why}"))?;
         if self.op == StepOp::Put {
             let value = Text::bytes(self.value, self.value_b64);

@@ -1,0 +1,283 @@
+//! Batches: many writes of any groups, each with its own answer.
+//!
+//! A batch is cut into [`Entry`]s: writes of one group that fit into one transaction, and so into
+//! one entry of its log. A node refuses a transaction as a whole, so a refused entry is halved until
+//! each bad write is alone.
+//!
+//! **Invariant: the entries and their idempotency keys depend only on the writes, the batch's name
+//! and the number of groups.** Clients and nodes of every release must cut a batch in the same way,
+//! or a repeated batch is applied twice. **The writes of a group are applied in their order**: an
+//! entry is sent once the one before it was applied or refused for good.
+
+mod body;
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use futures::{StreamExt, stream};
+use norikv_node::{Step, Transaction};
+use norikv_placement::{SHARD_COUNT, shard_of};
+use norikv_types::{Applied, ErrorKind, ShardId, Version};
+use ring::digest::{SHA256, digest};
+
+pub use self::body::{BatchBody, BatchedBody, WriteResultBody};
+use crate::ErrorBody;
+
+/// One write of a batch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Write {
+    key: Bytes,
+    value: Option<Bytes>,
+    ttl_ms: Option<u64>,
+}
+
+/// Writes of one group that are sent together.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Entry {
+    /// What to send.
+    pub writes: Writes,
+    /// Its idempotency key, if the batch has one.
+    pub name: Option<String>,
+}
+
+/// The writes of an [`Entry`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Writes {
+    /// A put or delete of its own. The JSON of a transaction could be too long for a large value.
+    One(Write),
+    /// A transaction without comparisons.
+    Several(Transaction),
+}
+
+/// Carries out the entries of a batch: a client by requests, a node by calls.
+pub trait Sender: Sync {
+    /// Why an entry failed.
+    type Error: Clone + Send + From<ErrorBody>;
+
+    /// Carries out `entry`, and returns the version of its writes.
+    ///
+    /// # Errors
+    /// Why it failed.
+    fn send(&self, entry: Entry) -> impl Future<Output = Result<Version, Self::Error>> + Send;
+
+    /// The node's answer in `error`; `None` if no node answered.
+    fn refusal(error: &Self::Error) -> Option<&ErrorBody>;
+}
+
+/// A write and its position in the batch.
+type Placed = (usize, Write);
+
+impl Write {
+    /// Stores `value` under `key`.
+    #[must_use]
+    pub fn put(key: impl Into<Bytes>, value: impl Into<Bytes>) -> Self {
+        Self {
+            value: Some(value.into()),
+            ..Self::delete(key)
+        }
+    }
+
+    /// Stores `value` under `key` for `ttl_ms` milliseconds, at least 1.
+    #[must_use]
+    pub fn put_for(key: impl Into<Bytes>, value: impl Into<Bytes>, ttl_ms: u64) -> Self {
+        Self {
+            ttl_ms: Some(ttl_ms),
+            ..Self::put(key, value)
+        }
+    }
+
+    /// Removes `key`.
+    #[must_use]
+    pub fn delete(key: impl Into<Bytes>) -> Self {
+        Self {
+            key: key.into(),
+            value: None,
+            ttl_ms: None,
+        }
+    }
+
+    /// The write that `step` makes.
+    ///
+    /// # Errors
+    /// A sentence for the caller when the step reads.
+    pub fn of_step(step: Step) -> Result<Self, String> {
+        match step {
+            Step::Put { key, value, ttl_ms } => Ok(Self {
+                ttl_ms,
+                ..Self::put(key, value)
+            }),
+            Step::Delete { key } => Ok(Self::delete(key)),
+            Step::Get { .. } => Err("a batch only puts and deletes; read in a transaction".into()),
+        }
+    }
+
+    /// Its key.
+    #[must_use]
+    pub const fn key(&self) -> &Bytes {
+        &self.key
+    }
+
+    /// The value that it stores; `None` for a delete.
+    #[must_use]
+    pub const fn value(&self) -> Option<&Bytes> {
+        self.value.as_ref()
+    }
+
+    /// The time to live of its value, in milliseconds.
+    #[must_use]
+    pub const fn ttl_ms(&self) -> Option<u64> {
+        self.ttl_ms
+    }
+
+    fn to_step(&self) -> Step {
+        let (key, ttl_ms) = (self.key.clone(), self.ttl_ms);
+        match self.value.clone() {
+            Some(value) => Step::Put { key, value, ttl_ms },
+            None => Step::Delete { key },
+        }
+    }
+
+    fn bytes(&self) -> usize {
+        self.key.len() + self.value.as_ref().map_or(0, Bytes::len)
+    }
+}
+
+/// The group of `shard` in a cluster of `groups` groups, counted from 0.
+#[must_use]
+pub fn group_of(shard: ShardId, groups: usize) -> usize {
+    usize::from(shard.0) * groups / usize::from(SHARD_COUNT)
+}
+
+/// Carries out `writes` in a cluster of `groups` groups. Returns one answer for each, in their order.
+///
+/// # Errors
+/// `invalid` or `too_large` when `name` is no idempotency key; nothing was sent.
+pub async fn carry_out<S: Sender>(
+    sender: &S,
+    writes: Vec<Write>,
+    groups: usize,
+    name: Option<&[u8]>,
+) -> Result<Vec<Result<Version, S::Error>>, S::Error> {
+    let stem = name.map(stem).transpose().map_err(|refused| *refused)?;
+    let mut by_group = BTreeMap::<usize, Vec<Placed>>::new();
+    for (place, write) in writes.into_iter().enumerate() {
+        let group = group_of(shard_of(&write.key), groups);
+        by_group.entry(group).or_default().push((place, write));
+    }
+    let mut parts = Vec::new();
+    for writes in by_group.values() {
+        parts.push(carry_out_group(sender, writes, stem.as_deref()));
+    }
+    let mut parts = stream::iter(parts).buffer_unordered(GROUPS_AT_ONCE);
+    let mut answers = Vec::new();
+    while let Some(part) = parts.next().await {
+        answers.extend(part);
+    }
+    answers.sort_by_key(|(place, _)| *place);
+    Ok(answers.into_iter().map(|(_, answer)| answer).collect())
+}
+
+async fn carry_out_group<S: Sender>(
+    sender: &S,
+    writes: &[Placed],
+    stem: Option<&str>,
+) -> Vec<(usize, Result<Version, S::Error>)> {
+    let mut answers = Vec::with_capacity(writes.len());
+    // The lengths of the halves that are still to be sent, the next one last.
+    let mut halves = Vec::new();
+    // The number of the entry, and of the requests for it and its halves.
+    let (mut nth, mut tries) = (0, 0);
+    while answers.len() < writes.len() {
+        let rest = &writes[answers.len()..];
+        if halves.is_empty() {
+            (nth, tries) = (nth + 1, 0);
+        }
+        let count = halves.pop().unwrap_or_else(|| fitting(rest));
+        let (own, later) = rest.split_at(count);
+        tries += 1;
+        let name = stem.map(|stem| format!("{stem}.{nth}.{tries}"));
+        let writes = match own {
+            [(_, write)] => Writes::One(write.clone()),
+            _ => Writes::Several(Transaction {
+                then: own.iter().map(|(_, write)| write.to_step()).collect(),
+                ..Transaction::default()
+            }),
+        };
+        let answer = sender.send(Entry { writes, name }).await;
+        let refusal = answer.as_ref().err().and_then(S::refusal);
+        let is_bad = refusal.is_some_and(is_for_a_bad_write);
+        if is_bad && count > 1 {
+            halves.extend([count - count / 2, count / 2]);
+            continue;
+        }
+        answers.extend(own.iter().map(|(place, _)| (*place, answer.clone())));
+        if answer.is_err() && !is_bad {
+            // The entry may still be applied, and would then overwrite later writes.
+            let unsent = S::Error::from(unsent(refusal));
+            answers.extend(later.iter().map(|(place, _)| (*place, Err(unsent.clone()))));
+        }
+    }
+    answers
+}
+
+/// How many of the first `writes` make an entry; at least one.
+fn fitting(writes: &[Placed]) -> usize {
+    let mut bytes = 0;
+    let fit = writes
+        .iter()
+        .take(ENTRY_WRITES_MAX)
+        .take_while(|(_, write)| {
+            bytes += write.bytes();
+            bytes <= ENTRY_BYTES_MAX
+        });
+    fit.count().max(1)
+}
+
+/// Whether a single write can have caused `refusal`, and nothing was applied.
+fn is_for_a_bad_write(refusal: &ErrorBody) -> bool {
+    use ErrorKind::{Forbidden, Invalid, SeveralGroups, TooLarge};
+    refusal.applied == Applied::No
+        && matches!(refusal.code, Invalid | TooLarge | Forbidden | SeveralGroups)
+}
+
+/// The answer to the writes behind an entry that failed with `refusal`.
+fn unsent(refusal: Option<&ErrorBody>) -> ErrorBody {
+    let (code, why) = refusal.map_or((ErrorKind::TimedOut, "no node answered"), |refusal| {
+        (refusal.code, &refusal.message)
+    });
+    let message = format!("not sent, since an earlier write of its group failed: {why}");
+    ErrorBody::refused(code, message)
+}
+
+/// The beginning of the idempotency keys of a batch's entries. It is a hash, so that the longest
+/// name leaves room for their numbers.
+fn stem(name: &[u8]) -> Result<String, Box<ErrorBody>> {
+    let refused = |code, why: String| Err(Box::new(ErrorBody::refused(code, why)));
+    match name.len() {
+        0 => refused(ErrorKind::Invalid, "the idempotency key is empty".into()),
+        1..=NAME_BYTES_MAX => {
+            let hash = digest(&SHA256, name);
+            let half = hash.as_ref().first_chunk().copied().unwrap_or_default();
+            Ok(format!("batch.{:032x}", u128::from_be_bytes(half)))
+        }
+        len => refused(
+            ErrorKind::TooLarge,
+            format!(
+                "an idempotency key of {len} bytes is over the limit of {NAME_BYTES_MAX} bytes"
+            ),
+        ),
+    }
+}
+
+/// Most writes of an entry: the limit of a transaction.
+const ENTRY_WRITES_MAX: usize = 128;
+/// Most bytes of the keys and values of an entry. JSON takes up to six bytes for one, and a request
+/// has at most 2 MiB.
+const ENTRY_BYTES_MAX: usize = 256 << 10;
+/// Longest idempotency key of a batch, bytes.
+const NAME_BYTES_MAX: usize = 256;
+/// Entries of one batch that are in progress at once.
+const GROUPS_AT_ONCE: usize = 32;
+
+#[cfg(test)]
+mod tests;

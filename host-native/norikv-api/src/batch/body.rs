@@ -1,0 +1,52 @@
+//! Batches in JSON.
+
+use norikv_types::Version;
+use serde::{Deserialize, Serialize};
+
+use super::Write;
+use crate::{ErrorBody, StepBody, VersionBody};
+
+/// A batch: `{"writes":[{"op":"put","key":"a","value":"1"},{"op":"delete","key":"b"}]}`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BatchBody {
+    /// Puts and deletes.
+    pub writes: Vec<StepBody>,
+}
+
+/// The answer to a batch: `{"results":[{"version":{"term":3,"index":41}},{"error":{…}}]}`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BatchedBody {
+    /// One for each write, in order.
+    pub results: Vec<WriteResultBody>,
+}
+
+/// The answer to one write of a batch.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WriteResultBody {
+    /// The write was applied, and made this version.
+    Version(VersionBody),
+    /// The write failed.
+    Error(ErrorBody),
+}
+
+impl BatchBody {
+    /// Converts the body into writes.
+    ///
+    /// # Errors
+    /// A sentence for the caller that names the write which is wrong.
+    pub fn into_writes(self) -> Result<Vec<Write>, String> {
+        let write = |(nth, step): (usize, StepBody)| {
+            let write = step.into_step().and_then(Write::of_step);
+            write.map_err(|why| format!("writes[{nth}]: {why}"))
+        };
+        self.writes.into_iter().enumerate().map(write).collect()
+    }
+}
+
+impl From<Result<Version, ErrorBody>> for WriteResultBody {
+    fn from(answer: Result<Version, ErrorBody>) -> Self {
+        answer.map_or_else(Self::Error, |version| Self::Version(version.into()))
+    }
+}
