@@ -24,7 +24,7 @@ use crate::preconditions::{self, Conditions};
 use crate::query::Query;
 use crate::transactions::{increment, transact};
 use crate::watch::watch;
-use crate::{Caller, Guarded, Service, access, admin, grpc, openapi, origin, reply};
+use crate::{Caller, Guarded, Service, access, admin, batch, grpc, openapi, origin, reply};
 
 /// Longest request body, bytes. The node's own limit on values lies below it.
 const REQUEST_BYTES_MAX: usize = 2 << 20;
@@ -42,6 +42,7 @@ pub fn router<S: Service>(service: Arc<S>) -> Router {
         .route("/incr/", post(increment::<S>))
         .route("/incr/{*key}", post(increment::<S>))
         .route("/txn", post(transact::<S>))
+        .route("/batch", post(batch::post::<S>))
         .route("/watch", get(watch::<S>))
         .route("/admin/groups/{group}/replicas", post(admin::replicas::<S>))
         .route("/admin/groups/{group}/leader", post(admin::leader::<S>))
@@ -193,21 +194,25 @@ pub(crate) fn name(headers: &HeaderMap) -> Option<Bytes> {
 
 /// Adds the age of the idempotency key to `write`, if the request has one. An age without a key is ignored.
 pub(crate) fn aged(write: Call, headers: &HeaderMap) -> Result<Call, Refused> {
-    let Some(age) = headers.get(IDEMPOTENCY_KEY_AGE) else {
-        return Ok(write);
-    };
-    let age = String::from_utf8_lossy(age.as_bytes());
-    let age_ms = age.parse().map_err(|_why| {
-        invalid(format!(
-            "{IDEMPOTENCY_KEY_AGE}: {age:?} is no number of milliseconds"
-        ))
-    })?;
-    Ok(match headers.contains_key(IDEMPOTENCY_KEY) {
-        true => Call::Aged {
+    Ok(match age_ms(headers)? {
+        Some(age_ms) if headers.contains_key(IDEMPOTENCY_KEY) => Call::Aged {
             write: Box::new(write),
             age_ms,
         },
-        false => write,
+        _ => write,
+    })
+}
+
+/// The age of the idempotency key, if the request has one.
+pub(crate) fn age_ms(headers: &HeaderMap) -> Result<Option<u64>, Refused> {
+    let Some(age) = headers.get(IDEMPOTENCY_KEY_AGE) else {
+        return Ok(None);
+    };
+    let age = String::from_utf8_lossy(age.as_bytes());
+    age.parse().map(Some).map_err(|_why| {
+        invalid(format!(
+            "{IDEMPOTENCY_KEY_AGE}: {age:?} is no number of milliseconds"
+        ))
     })
 }
 
@@ -352,7 +357,7 @@ async fn metrics<S: Service>(State(service): State<Arc<S>>) -> Response<Body> {
 async fn unknown_path(uri: Uri) -> Response<Body> {
     let path = uri.path();
     let message = format!(
-        "{path} is nothing here; see /kv, /incr, /txn, /watch, /meta/cluster, /admin/map, /livez, /readyz, /metrics, /openapi.json"
+        "{path} is nothing here; see /kv, /incr, /txn, /batch, /watch, /meta/cluster, /admin/map, /livez, /readyz, /metrics, /openapi.json"
     );
     reply::refused(ErrorKind::Invalid, message).with_status(StatusCode::NOT_FOUND)
 }

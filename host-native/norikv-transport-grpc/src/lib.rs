@@ -6,6 +6,7 @@
 
 mod access;
 mod admin;
+mod batch;
 mod connections;
 mod events;
 mod grpc;

@@ -97,7 +97,8 @@ pub(crate) fn json(status: StatusCode, body: &impl serde::Serialize) -> Response
     response
 }
 
-fn of_error(body: &ErrorBody) -> Response<Body> {
+/// The response that carries an error.
+pub(crate) fn of_error(body: &ErrorBody) -> Response<Body> {
     let status =
         StatusCode::from_u16(http_status(body.code)).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     let mut response = json(status, body);

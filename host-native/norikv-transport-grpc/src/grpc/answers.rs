@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use norikv_api::cursor;
+use norikv_api::{ErrorBody, cursor};
 use norikv_node::{Answer, Call, Change, Item, Page, StepAnswer, WatchEvent, WatchPage};
 use norikv_types::{Version, WallMs};
 
@@ -156,6 +156,18 @@ impl From<StepAnswer> for GetResponse {
                 found: true,
                 expires_at_ms: ms(expires_at),
             },
+        }
+    }
+}
+
+impl From<Result<Version, ErrorBody>> for v1::WriteResult {
+    fn from(answer: Result<Version, ErrorBody>) -> Self {
+        let result = match answer {
+            Ok(version) => v1::write_result::Result::Version(version.into()),
+            Err(why) => v1::write_result::Result::Error(why.into()),
+        };
+        Self {
+            result: Some(result),
         }
     }
 }

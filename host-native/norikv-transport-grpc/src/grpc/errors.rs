@@ -48,14 +48,20 @@ pub(super) fn stopping() -> Failure {
 
 impl From<&Failure> for Error {
     fn from(failure: &Failure) -> Self {
-        let body = ErrorBody::from(failure);
+        Self::from(ErrorBody::from(failure))
+    }
+}
+
+impl From<ErrorBody> for Error {
+    fn from(body: ErrorBody) -> Self {
+        let actual = body.actual.map(norikv_types::Version::from);
         Self {
             status: code(body.code).into(),
             code: body.code.code().to_owned(),
             message: body.message,
             applied: body.applied.to_string(),
             next: body.next,
-            actual: failure.actual.map(Version::from),
+            actual: actual.map(Version::from),
         }
     }
 }

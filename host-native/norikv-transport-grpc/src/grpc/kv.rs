@@ -11,9 +11,9 @@ use super::requests::{self, Ask};
 use super::{Front, changes, deadline, errors, operations};
 use crate::v1::kv_server::Kv;
 use crate::v1::{
-    DeleteRequest, DeleteResponse, GetRequest, GetResponse, IncrementRequest, IncrementResponse,
-    Operation, Outcome, PutRequest, PutResponse, ScanRequest, ScanResponse, TransactRequest,
-    TransactResponse, WatchRequest, WatchResponse,
+    BatchRequest, BatchResponse, DeleteRequest, DeleteResponse, GetRequest, GetResponse,
+    IncrementRequest, IncrementResponse, Operation, Outcome, PutRequest, PutResponse, ScanRequest,
+    ScanResponse, TransactRequest, TransactResponse, WatchRequest, WatchResponse,
 };
 use crate::watch::Pages;
 use crate::{Service, query};
@@ -62,6 +62,19 @@ impl<S: Service> Kv for Front<S> {
         request: Request<TransactRequest>,
     ) -> Result<Response<TransactResponse>, Status> {
         self.one(request).await
+    }
+
+    async fn batch(
+        &self,
+        request: Request<BatchRequest>,
+    ) -> Result<Response<BatchResponse>, Status> {
+        let (metadata, extensions, request) = request.into_parts();
+        let batch = requests::batch(request, deadline::of(&metadata))
+            .map_err(|why| errors::status(&Failure::refused(ErrorKind::Invalid, why)))?;
+        let answers = batch.carry_out(&self.node(&extensions)).await;
+        let answers = answers.map_err(|why| errors::with_details(errors::code(why.code), *why))?;
+        let results = answers.into_iter().map(Into::into).collect();
+        Ok(Response::new(BatchResponse { results }))
     }
 
     async fn scan(&self, request: Request<ScanRequest>) -> Result<Response<ScanResponse>, Status> {

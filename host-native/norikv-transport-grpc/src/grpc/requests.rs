@@ -6,10 +6,12 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use norikv_api::batch::Write;
 use norikv_api::{cursor, idempotency};
 use norikv_node::{Answer, Call, Check, Compare, Consistency, Expect, Failure, Step, Transaction};
 use norikv_types::{ErrorKind, LogIndex, Term, Version, WallMs};
 
+use crate::batch::Batch;
 use crate::v1::{
     self, DeleteRequest, GetRequest, IncrementRequest, PutRequest, ScanRequest, TransactRequest,
 };
@@ -134,6 +136,21 @@ pub(super) fn transact(request: TransactRequest) -> Result<Call, String> {
         idempotency: name(&request.idempotency_key),
     };
     Ok(aged(call, request.idempotency_key_age_ms))
+}
+
+pub(super) fn batch(request: v1::BatchRequest, patience: Duration) -> Result<Batch, String> {
+    let write = |(nth, write): (usize, v1::Step)| {
+        let step = write.step.map(step);
+        let step = step.ok_or_else(|| "one of put and delete is needed".to_owned());
+        (step.and_then(Write::of_step)).map_err(|why| format!("writes[{nth}]: {why}"))
+    };
+    let writes = request.writes.into_iter().enumerate().map(write);
+    Ok(Batch {
+        writes: writes.collect::<Result<_, _>>()?,
+        name: name(&request.idempotency_key),
+        age_ms: request.idempotency_key_age_ms,
+        patience,
+    })
 }
 
 pub(super) fn scan(request: ScanRequest) -> Result<Call, String> {

@@ -64,6 +64,7 @@ async fn every_route_asks_for_the_token_that_it_needs() {
     let change = r#"{"pause":true}"#;
     let leader = r#"{"node":1}"#;
     let transaction = r#"{"then":[{"op":"delete","key":"k"}]}"#;
+    let batch = r#"{"writes":[{"op":"delete","key":"k"},{"op":"delete","key":"l"}]}"#;
     // The lowest scope that is allowed; `None`: no token is needed.
     for (method, uri, body, least) in [
         ("GET", "/livez", "", None),
@@ -79,6 +80,7 @@ async fn every_route_asks_for_the_token_that_it_needs() {
         ("DELETE", "/kv/k", "", Some(1)),
         ("POST", "/incr/k", "", Some(1)),
         ("POST", "/txn", transaction, Some(1)),
+        ("POST", "/batch", batch, Some(1)),
         ("GET", "/admin/map", "", Some(2)),
         ("POST", "/admin/map", change, Some(2)),
         ("POST", "/admin/groups/1/leader", leader, Some(2)),

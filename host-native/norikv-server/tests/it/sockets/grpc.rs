@@ -7,8 +7,9 @@ use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
 use norikv_transport_grpc::v1::{
-    DeleteRequest, GetRequest, IncrementRequest, Operation, Outcome, PutRequest, ScanRequest,
-    ShardInfo, ShardReplica, Step, TransactRequest, WatchRequest, operation, outcome, step,
+    BatchRequest, DeleteRequest, GetRequest, IncrementRequest, Operation, Outcome, PutRequest,
+    ScanRequest, ShardInfo, ShardReplica, Step, TransactRequest, WatchRequest, operation, outcome,
+    step,
 };
 use prost::Message;
 use rustls::ClientConfig;
@@ -83,6 +84,12 @@ impl Call<'_> {
                     step: Some(step::Step::Delete(key())),
                 }],
                 ..TransactRequest::default()
+            }),
+            "Kv/Batch" => self.first(BatchRequest {
+                writes: vec![Step {
+                    step: Some(step::Step::Delete(key())),
+                }],
+                ..BatchRequest::default()
             }),
             "Kv/Scan" => self.first(ScanRequest {
                 prefix: key(),
