@@ -8,6 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::client::{Call, foreign};
+use crate::routes::Target;
 use crate::{Client, Error};
 
 impl Client {
@@ -84,6 +85,7 @@ impl Client {
             name: None,
             headers: Vec::new(),
             body,
+            target: Target::Endpoint,
         };
         let (endpoint, answer) = self.call(&call).await?;
         serde_json::from_slice(&answer.body).map_err(|why| foreign(&endpoint, why.to_string()))

@@ -1,17 +1,20 @@
-//! The client. It retries a call while this is safe and time is left.
+//! The client, and its calls for single keys.
 
+mod attempts;
 mod expiry;
 #[cfg(test)]
 mod fake;
+mod keyed;
 mod lock;
 mod name;
+mod routing;
 mod scan;
 mod transactions;
 mod watch;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::Full;
@@ -21,12 +24,15 @@ use hyper_util::client::legacy::Client as Pool;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use norikv_api::{
     CURSOR, ClusterBody, ErrorBody, IDEMPOTENCY_KEY, IDEMPOTENCY_KEY_AGE, ItemBody, WATCH_CURSOR,
-    WrittenBody, cursor, etag, next_step, path,
+    cursor, path,
 };
 use norikv_node::{Consistency, Expect, Page};
-use norikv_types::{Applied, ErrorKind, Remedy, Version};
+use norikv_types::{ErrorKind, Version};
+use parking_lot::Mutex;
 
+use self::attempts::Ask;
 pub use self::expiry::Expiry;
+use self::keyed::{Get, Put};
 pub use self::lock::Lock;
 use self::name::Name;
 pub use self::scan::Scan;
@@ -34,9 +40,11 @@ pub use self::transactions::{Held, Transacted};
 pub use self::watch::{Watch, Watched};
 use crate::config::{Scheme, split};
 use crate::exchange::{Answer, Connections, Failed, exchange};
+use crate::routes::{Routes, Target};
 use crate::{Config, Error, Security};
 
-/// A client of one cluster. Cheap to clone; clones share their connections.
+/// A client of one cluster. Cheap to clone; clones share their connections, so let all tasks use
+/// clones of one client.
 #[derive(Debug, Clone)]
 pub struct Client {
     inner: Arc<Inner>,
@@ -49,9 +57,14 @@ struct Inner {
     connections: Connections,
     /// Index of the endpoint to ask first. Moves on after a failed attempt.
     preferred: AtomicUsize,
+    /// Whether any endpoint is an address, once a call has asked.
+    usable: OnceLock<Result<(), Error>>,
+    /// `None` if the client asks only its endpoints.
+    routes: Option<Mutex<Routes>>,
 }
 
-/// One call, as it is sent in every attempt.
+/// One call, as it is sent over HTTP in every attempt.
+#[derive(Clone)]
 pub(crate) struct Call {
     pub(crate) method: Method,
     pub(crate) path_and_query: String,
@@ -59,6 +72,7 @@ pub(crate) struct Call {
     pub(crate) name: Option<Name>,
     pub(crate) headers: Vec<(&'static str, String)>,
     pub(crate) body: Bytes,
+    pub(crate) target: Target,
 }
 
 impl Call {
@@ -70,11 +84,8 @@ impl Call {
             name: None,
             headers: Vec::new(),
             body: Bytes::new(),
+            target: Target::Endpoint,
         }
-    }
-
-    fn is_write(&self) -> bool {
-        self.method != Method::GET
     }
 }
 
@@ -94,6 +105,18 @@ impl Client {
     /// As [`new`](Self::new).
     #[must_use]
     pub fn secured(config: Config, security: Security) -> Self {
+        Self::of(config, security, Some(Routes::default()))
+    }
+
+    /// A client with the same settings that does not look for leaders. It sends each call to one of
+    /// its endpoints, as an HTTP/1.1 request. Use it if all traffic must pass a proxy, or to test one
+    /// node.
+    #[must_use]
+    pub fn without_routing(&self) -> Self {
+        Self::of(self.config().clone(), self.security().clone(), None)
+    }
+
+    fn of(config: Config, security: Security, routes: Option<Routes>) -> Self {
         assert!(!config.endpoints.is_empty(), "a client needs an endpoint");
         let connector = HttpsConnectorBuilder::new()
             .with_tls_config(security.tls())
@@ -109,6 +132,8 @@ impl Client {
                 security,
                 connections,
                 preferred: AtomicUsize::new(0),
+                usable: OnceLock::new(),
+                routes: routes.map(Mutex::new),
             }),
         }
     }
@@ -139,7 +164,7 @@ impl Client {
         value: impl Into<Bytes>,
         expect: Expect,
     ) -> Result<Version, Error> {
-        self.write(Method::PUT, key, value.into(), expect, Name::fresh())
+        self.put_ending(key, value.into(), expect, Expiry::Never, Name::fresh())
             .await
     }
 
@@ -154,7 +179,7 @@ impl Client {
         expect: Expect,
         name: &str,
     ) -> Result<Version, Error> {
-        self.write(Method::PUT, key, value.into(), expect, Name::given(name))
+        self.put_expiring(key, value, expect, Expiry::Never, name)
             .await
     }
 
@@ -163,8 +188,7 @@ impl Client {
     /// # Errors
     /// See [`put`](Self::put).
     pub async fn delete(&self, key: &[u8], expect: Expect) -> Result<Version, Error> {
-        self.write(Method::DELETE, key, Bytes::new(), expect, Name::fresh())
-            .await
+        self.remove(key, expect, Name::fresh()).await
     }
 
     /// Like [`delete`](Self::delete), with the caller's idempotency key.
@@ -177,8 +201,7 @@ impl Client {
         expect: Expect,
         name: &str,
     ) -> Result<Version, Error> {
-        self.write(Method::DELETE, key, Bytes::new(), expect, Name::given(name))
-            .await
+        self.remove(key, expect, Name::given(name)).await
     }
 
     /// The value of `key` and the version of the write that stored it.
@@ -190,8 +213,10 @@ impl Client {
         key: &[u8],
         consistency: Consistency,
     ) -> Result<Option<(Bytes, Version)>, Error> {
-        let held = self.read(key, consistency).await?;
-        Ok(held.map(|held| (held.value, held.version)))
+        match self.call(&Get { key, consistency }).await {
+            Err(Error::Refused(body)) if body.code == ErrorKind::NotFound => Ok(None),
+            got => got,
+        }
     }
 
     /// Reads a page of the keys that begin with `prefix`, after the key `after`, in byte order. The page
@@ -269,93 +294,21 @@ impl Client {
         answer.is_ok_and(|answer| answer.status.is_success())
     }
 
-    async fn write(
-        &self,
-        method: Method,
-        key: &[u8],
-        body: Bytes,
-        expect: Expect,
-        name: Name,
-    ) -> Result<Version, Error> {
-        self.write_with(method, key, "", body, expect, name).await
+    async fn remove(&self, key: &[u8], expect: Expect, name: Name) -> Result<Version, Error> {
+        let delete = Put {
+            key,
+            value: None,
+            expect,
+            expiry: Expiry::Never,
+            name,
+        };
+        self.write(delete).await
     }
 
-    async fn write_with(
-        &self,
-        method: Method,
-        key: &[u8],
-        query: &str,
-        body: Bytes,
-        expect: Expect,
-        name: Name,
-    ) -> Result<Version, Error> {
-        let condition = match expect {
-            Expect::Any => None,
-            Expect::Absent => Some(("if-none-match", "*".to_owned())),
-            Expect::Version(version) => Some(("if-match", etag::format(version))),
-        };
-        let call = Call {
-            method,
-            path_and_query: path::of_key(key) + query,
-            name: Some(name),
-            headers: condition.into_iter().collect(),
-            body,
-        };
-        let (endpoint, answer) = self.call(&call).await?;
-        serde_json::from_slice::<WrittenBody>(&answer.body)
-            .map(|written| written.version.into())
-            .map_err(|why| foreign(&endpoint, why.to_string()))
-    }
-
-    /// Tries until the call succeeds, must not be repeated, or times out.
-    pub(crate) async fn call(&self, call: &Call) -> Result<(String, Answer), Error> {
-        let config = &self.inner.config;
-        self.check_any()?;
-        let deadline = Instant::now() + config.timeout;
-        let mut backoff = config.backoff;
-        let mut maybe_applied = false;
-        let mut last: Option<Error> = None;
-        for attempt in 0_usize.. {
-            let left = deadline.saturating_duration_since(Instant::now());
-            if left.is_zero() {
-                break;
-            }
-            let at = self.inner.preferred.load(Ordering::Relaxed) % config.endpoints.len();
-            let endpoint = &config.endpoints[at];
-            let patience = left.min(config.attempt_timeout);
-            match self.attempt(endpoint, call, maybe_applied, patience).await {
-                Ok(answer) if answer.status.is_success() => return Ok((endpoint.clone(), answer)),
-                Ok(answer) => {
-                    let mut body = error_body(endpoint, &answer)?;
-                    maybe_applied |= body.applied == Applied::Unknown;
-                    // This attempt had no effect, but an earlier unanswered one may still be applied.
-                    let may_be_yet = call.is_write() && !is_final(body.code);
-                    if maybe_applied && may_be_yet && body.applied == Applied::No {
-                        body.applied = Applied::Unknown;
-                        body.next = next_step(body.code, body.applied).to_owned();
-                    }
-                    if body.code.remedy() != Remedy::Retry {
-                        return Err(Error::Refused(Box::new(body)));
-                    }
-                    last = Some(Error::Refused(Box::new(body)));
-                }
-                Err(failed) => {
-                    let (lost, what) = match failed {
-                        Failed::NotSent(what) => (false, what),
-                        Failed::Lost(what) => (true, what),
-                    };
-                    maybe_applied |= lost;
-                    last = Some(self.no_answer(maybe_applied, format!("{endpoint}: {what}")));
-                }
-            }
-            self.inner.preferred.store(at + 1, Ordering::Relaxed);
-            // Each node is tried once without a pause; then the pauses grow.
-            if attempt + 1 >= config.endpoints.len() {
-                tokio::time::sleep(backoff.min(left)).await;
-                backoff = (backoff * 2).min(config.backoff_max);
-            }
-        }
-        Err(last.unwrap_or_else(|| self.no_answer(maybe_applied, "no time at all".to_owned())))
+    async fn write(&self, put: Put<'_>) -> Result<Version, Error> {
+        let version = self.call(&put).await?;
+        self.written(put.target(), version);
+        Ok(version)
     }
 
     async fn attempt(
@@ -384,8 +337,18 @@ impl Client {
         exchange(&self.inner.connections, request, patience).await
     }
 
+    /// The endpoint to ask first, and its index.
+    fn preferred(&self) -> (usize, &str) {
+        let at = self.inner.preferred.load(Ordering::Relaxed) % self.endpoints().len();
+        (at, &self.endpoints()[at])
+    }
+
     /// Whether there is an endpoint to ask.
     fn check_any(&self) -> Result<(), Error> {
+        self.inner.usable.get_or_init(|| self.find_any()).clone()
+    }
+
+    fn find_any(&self) -> Result<(), Error> {
         let mut endpoints = self.inner.config.endpoints.iter();
         let first = endpoints.next().map(|endpoint| self.uri(endpoint, "/"));
         match first {
@@ -450,17 +413,6 @@ const fn word(consistency: Consistency) -> &'static str {
         Consistency::StaleOk => "stale_ok",
         Consistency::Follower => "follower",
     }
-}
-
-/// Whether the error is the group's final decision about a named write, which every retry gets as well.
-const fn is_final(code: ErrorKind) -> bool {
-    matches!(
-        code,
-        ErrorKind::PreconditionFailed
-            | ErrorKind::IdempotencyMismatch
-            | ErrorKind::NotANumber
-            | ErrorKind::Overflow
-    )
 }
 
 #[cfg(test)]

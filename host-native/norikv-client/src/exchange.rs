@@ -30,6 +30,13 @@ pub(crate) enum Failed {
     Lost(String),
 }
 
+impl Failed {
+    /// No answer came within `patience`.
+    pub(crate) fn after(patience: Duration) -> Self {
+        Self::Lost(format!("nothing within {} ms", patience.as_millis()))
+    }
+}
+
 /// Sends `request` and reads the answer whole, within `patience`.
 pub(crate) async fn exchange(
     connections: &Connections,
@@ -58,10 +65,7 @@ pub(crate) async fn exchange(
     };
     match tokio::time::timeout(patience, whole).await {
         Ok(outcome) => outcome,
-        Err(_elapsed) => Err(Failed::Lost(format!(
-            "nothing within {} ms",
-            patience.as_millis()
-        ))),
+        Err(_elapsed) => Err(Failed::after(patience)),
     }
 }
 

@@ -9,6 +9,9 @@ mod client;
 mod config;
 mod error;
 mod exchange;
+mod leaders;
+mod link;
+mod routes;
 mod security;
 
 pub use client::{Client, Expiry, Held, Lock, Scan, Transacted, Watch, Watched};

@@ -83,6 +83,12 @@ impl Security {
         self.tls.is_some()
     }
 
+    /// Whether the client may dial an address that its user did not give it. Without TLS nothing
+    /// proves that a node is there, so it must not get the token.
+    pub(crate) fn allows_any_address(&self) -> bool {
+        self.is_on() || self.token.is_none()
+    }
+
     /// The TLS configuration. Without authorities it accepts no certificate.
     pub(crate) fn tls(&self) -> ClientConfig {
         let nobody = || {

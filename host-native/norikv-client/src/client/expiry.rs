@@ -1,13 +1,13 @@
 //! Values that expire, after a time to live or at a time of day.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
-use hyper::Method;
 use norikv_api::ClusterBody;
 use norikv_node::Expect;
 use norikv_types::Version;
 
+use super::keyed::Put;
 use super::name::Name;
 use super::{Call, Client, foreign};
 use crate::Error;
@@ -53,16 +53,14 @@ impl Client {
         expiry: Expiry,
         name: Name,
     ) -> Result<Version, Error> {
-        let query = match expiry {
-            Expiry::Never => String::new(),
-            Expiry::After(ttl) => format!("?ttl={}ms", ttl.as_millis()),
-            Expiry::At(at) => {
-                let since = at.duration_since(UNIX_EPOCH).unwrap_or_default();
-                format!("?expires_at_ms={}", since.as_millis())
-            }
+        let put = Put {
+            key,
+            value: Some(value),
+            expect,
+            expiry,
+            name,
         };
-        self.write_with(Method::PUT, key, &query, value, expect, name)
-            .await
+        self.write(put).await
     }
 
     /// The view that the first node to answer has of itself and the cluster.

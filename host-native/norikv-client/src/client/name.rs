@@ -14,9 +14,10 @@ impl Name {
     /// A new unique key: 128 random bits.
     pub(crate) fn fresh() -> Self {
         // Two writes with the same key would count as one, so panic rather than use a weak key.
-        let draw = || getrandom::u64().expect("the system has random bytes");
+        let mut bits = [0; 16];
+        getrandom::fill(&mut bits).expect("the system has random bytes");
         Self {
-            text: format!("{:016x}{:016x}", draw(), draw()),
+            text: format!("{:032x}", u128::from_le_bytes(bits)),
             made: Some((Instant::now(), SystemTime::now())),
         }
     }
@@ -33,13 +34,12 @@ impl Name {
     /// its whole `patience` to arrive. 0 while no attempt can have been applied.
     pub(crate) fn age_ms(&self, maybe_applied: bool, patience: Duration) -> Option<u128> {
         let (at, wall) = self.made?;
+        if !maybe_applied {
+            return Some(0);
+        }
         // The monotonic clock may stop while the machine sleeps, and the wall clock may be set
         // back.
         let age = at.elapsed().max(wall.elapsed().unwrap_or_default());
-        Some(if maybe_applied {
-            (age + patience).as_millis()
-        } else {
-            0
-        })
+        Some((age + patience).as_millis())
     }
 }

@@ -4,13 +4,17 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::Method;
-use norikv_api::{CountedBody, TTL_MS, TransactedBody, TransactionBody, etag, path};
+use norikv_api::{CountedBody, TTL_MS, TransactedBody, TransactionBody, path};
 use norikv_node::{Consistency, Expect, StepAnswer, Transaction};
+use norikv_placement::shard_of;
 use norikv_types::{ErrorKind, Version};
 
+use super::attempts::Ask;
+use super::keyed::{Get, version_of};
 use super::name::Name;
-use super::{Call, Client, Expiry, foreign, word};
+use super::{Call, Client, Expiry, foreign};
 use crate::Error;
+use crate::routes::Target;
 
 /// A value as it was read.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,18 +61,16 @@ impl Client {
     /// # Errors
     /// See [`Error`].
     pub async fn read(&self, key: &[u8], consistency: Consistency) -> Result<Option<Held>, Error> {
-        let query = format!("{}?consistency={}", path::of_key(key), word(consistency));
-        let call = Call::get(query);
+        // Only an answer over HTTP has the time to live by the node's clock.
+        let call = Get { key, consistency }.http();
         let (endpoint, answer) = match self.call(&call).await {
             Ok(answered) => answered,
             Err(Error::Refused(body)) if body.code == ErrorKind::NotFound => return Ok(None),
             Err(error) => return Err(error),
         };
-        let text = |name: &str| answer.headers.get(name).and_then(|text| text.to_str().ok());
-        let version = text("etag")
-            .and_then(|tag| etag::parse(tag).ok())
-            .ok_or_else(|| foreign(&endpoint, "a value without a version"))?;
-        let ttl_ms = text(TTL_MS).and_then(|text| text.parse().ok());
+        let version = version_of(&answer).map_err(|why| foreign(&endpoint, why))?;
+        let ttl_ms = answer.headers.get(TTL_MS);
+        let ttl_ms = ttl_ms.and_then(|text| text.to_str().ok()?.parse().ok());
         Ok(Some(Held {
             value: answer.body,
             version,
@@ -105,6 +107,7 @@ impl Client {
             name: Some(name),
             headers: Vec::new(),
             body: Bytes::new(),
+            target: Target::Leader(shard_of(key)),
         };
         let (endpoint, answer) = self.call(&call).await?;
         serde_json::from_slice::<CountedBody>(&answer.body)
@@ -133,22 +136,25 @@ impl Client {
         self.transact_as(transaction, Name::given(name)).await
     }
 
-    async fn transact_as(
+    pub(super) async fn transact_as(
         &self,
         transaction: &Transaction,
         name: Name,
     ) -> Result<Transacted, Error> {
         let body = serde_json::to_vec(&TransactionBody::of(transaction)).unwrap_or_default();
+        let shard = transaction.keys().next().map(|key| shard_of(key));
         let call = Call {
             method: Method::POST,
             path_and_query: "/txn".to_owned(),
             name: Some(name),
             headers: Vec::new(),
             body: body.into(),
+            target: shard.map_or(Target::Endpoint, Target::Leader),
         };
         let (endpoint, answer) = self.call(&call).await?;
         let body: TransactedBody = serde_json::from_slice(&answer.body)
             .map_err(|why| foreign(&endpoint, why.to_string()))?;
+        self.written(call.target, body.version.into());
         let answers = body
             .results
             .into_iter()

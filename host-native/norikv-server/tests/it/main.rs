@@ -9,6 +9,7 @@ mod access;
 mod addresses;
 mod backup;
 mod bad_input;
+mod client;
 mod client_threads;
 mod cluster;
 #[path = "../../../nori-observe-otlp/tests/it/collector.rs"]

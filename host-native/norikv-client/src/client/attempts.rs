@@ -1,0 +1,210 @@
+//! Repeats a call while this is safe and time is left.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use norikv_api::{ErrorBody, next_step};
+use norikv_types::{Applied, ErrorKind, Remedy};
+
+use super::{Call, Client, error_body, foreign};
+use crate::Error;
+use crate::exchange::{Answer, Failed};
+use crate::link::{Link, wire};
+use crate::routes::{Route, Target};
+
+/// A call, in the forms in which it can be sent.
+pub(crate) trait Ask: Sync {
+    /// Its result.
+    type Output: Send;
+
+    /// The node that should get it.
+    fn target(&self) -> Target;
+
+    /// Whether it changes anything.
+    fn is_write(&self) -> bool;
+
+    /// The HTTP request.
+    fn http(&self) -> Call;
+
+    /// The result in a successful HTTP answer of `endpoint`.
+    ///
+    /// # Errors
+    /// What is wrong with the answer.
+    fn of_http(endpoint: &str, answer: Answer) -> Result<Self::Output, String>;
+
+    /// The request on a link's stream; `None` if only HTTP can carry this call. The arguments decide
+    /// the age of its idempotency key.
+    fn streamed(&self, _maybe_applied: bool, _patience: Duration) -> Option<wire::Request> {
+        None
+    }
+
+    /// The result in an answer on a stream; `None` if it answers another request.
+    fn of_stream(_answer: wire::Answer) -> Option<Self::Output> {
+        None
+    }
+}
+
+/// Why an attempt has no result.
+enum Missed {
+    /// The node has refused it.
+    Refused(Box<ErrorBody>),
+    /// No answer came.
+    Failed(Failed),
+    /// The answer is not that of a node.
+    Foreign(Error),
+}
+
+impl Client {
+    /// Tries until the call succeeds, must not be repeated, or times out.
+    pub(crate) async fn call<A: Ask>(&self, ask: &A) -> Result<A::Output, Error> {
+        let config = self.config();
+        self.check_any()?;
+        let (target, mut now) = (ask.target(), Instant::now());
+        let deadline = now + config.timeout;
+        let mut backoff = config.backoff;
+        let mut maybe_applied = false;
+        let mut last: Option<Error> = None;
+        // The link of the attempt before, which the next one avoids.
+        let mut tried: Option<Arc<Link>> = None;
+        let mut attempts = 0;
+        while now < deadline {
+            let left = deadline - now;
+            let patience = left.min(config.attempt_timeout);
+            let (at, preferred) = self.preferred();
+            let is_new =
+                |route: &Route| tried.take().is_none_or(|it| !Arc::ptr_eq(&it, &route.link));
+            let route = self.route(target, now).filter(is_new);
+            let endpoint = (route.as_ref()).map_or(preferred, |route| &route.link.endpoint);
+            let answered = match &route {
+                Some(route) => self.by_route(route, ask, maybe_applied, patience).await,
+                None => self.by_http(endpoint, ask, maybe_applied, patience).await,
+            };
+            match answered {
+                Ok(output) => return Ok(output),
+                Err(Missed::Foreign(error)) => return Err(error),
+                Err(Missed::Refused(mut body)) => {
+                    maybe_applied |= body.applied == Applied::Unknown;
+                    // This attempt had no effect, but an earlier unanswered one may still be applied.
+                    let may_be_yet = ask.is_write() && !is_final(body.code);
+                    if maybe_applied && may_be_yet && body.applied == Applied::No {
+                        body.applied = Applied::Unknown;
+                        body.next = next_step(body.code, body.applied).to_owned();
+                    }
+                    if body.code.remedy() != Remedy::Retry {
+                        return Err(Error::Refused(body));
+                    }
+                    last = Some(Error::Refused(body));
+                }
+                Err(Missed::Failed(failed)) => {
+                    let (lost, what) = match failed {
+                        Failed::NotSent(what) => (false, what),
+                        Failed::Lost(what) => (true, what),
+                    };
+                    maybe_applied |= lost;
+                    last = Some(self.no_answer(maybe_applied, format!("{endpoint}: {what}")));
+                }
+            }
+            if endpoint == preferred {
+                self.inner.preferred.store(at + 1, Ordering::Relaxed);
+            }
+            attempts += 1;
+            tried = route.map(|route| route.link);
+            // Each node is tried once without a pause; then the pauses grow.
+            if attempts >= config.endpoints.len() {
+                tokio::time::sleep(backoff.min(left)).await;
+                backoff = (backoff * 2).min(config.backoff_max);
+            }
+            now = Instant::now();
+        }
+        Err(last.unwrap_or_else(|| self.no_answer(maybe_applied, "no time at all".to_owned())))
+    }
+
+    /// One attempt at the node of `route`: on its stream if possible.
+    async fn by_route<A: Ask>(
+        &self,
+        route: &Route,
+        ask: &A,
+        maybe_applied: bool,
+        patience: Duration,
+    ) -> Result<A::Output, Missed> {
+        let (link, endpoint) = (&route.link, &route.link.endpoint);
+        let answered = async {
+            let Some(request) = ask.streamed(maybe_applied, patience) else {
+                return self.by_http(endpoint, ask, maybe_applied, patience).await;
+            };
+            let strange = |what: String| Missed::Foreign(foreign(endpoint, what));
+            match link.ask(Some(request)).await.map_err(Missed::Failed)? {
+                wire::Answer::Error(error) => {
+                    let body = error.into_body().map_err(|why| strange(why.to_string()))?;
+                    Err(Missed::Refused(Box::new(body)))
+                }
+                answer => A::of_stream(answer)
+                    .ok_or_else(|| strange("an answer to another request".to_owned())),
+            }
+        };
+        let failed = tokio::select! {
+            biased;
+            answered = answered => return answered,
+            rerouted = tokio::time::timeout(patience, self.rerouted(ask.target(), route)) => {
+                match rerouted {
+                    Ok(()) => Failed::Lost("nothing before another node became leader".to_owned()),
+                    Err(_elapsed) => Failed::after(patience),
+                }
+            }
+        };
+        Err(Missed::Failed(failed))
+    }
+
+    /// One attempt by an HTTP request of its own.
+    async fn by_http<A: Ask>(
+        &self,
+        endpoint: &str,
+        ask: &A,
+        maybe_applied: bool,
+        patience: Duration,
+    ) -> Result<A::Output, Missed> {
+        // Boxed, so that the future of a call that takes a stream stays small.
+        let call = Box::new(ask.http());
+        let answer = Box::pin(self.attempt(endpoint, &call, maybe_applied, patience)).await;
+        let answer = answer.map_err(Missed::Failed)?;
+        if answer.status.is_success() {
+            let output = A::of_http(endpoint, answer);
+            return output.map_err(|why| Missed::Foreign(foreign(endpoint, why)));
+        }
+        let body = error_body(endpoint, &answer).map_err(Missed::Foreign)?;
+        Err(Missed::Refused(Box::new(body)))
+    }
+}
+
+impl Ask for Call {
+    /// The endpoint that has answered, and its answer.
+    type Output = (String, Answer);
+
+    fn target(&self) -> Target {
+        self.target
+    }
+
+    fn is_write(&self) -> bool {
+        self.method != hyper::Method::GET
+    }
+
+    fn http(&self) -> Call {
+        self.clone()
+    }
+
+    fn of_http(endpoint: &str, answer: Answer) -> Result<Self::Output, String> {
+        Ok((endpoint.to_owned(), answer))
+    }
+}
+
+/// Whether the error is the group's final decision about a named write, which every retry gets as well.
+const fn is_final(code: ErrorKind) -> bool {
+    matches!(
+        code,
+        ErrorKind::PreconditionFailed
+            | ErrorKind::IdempotencyMismatch
+            | ErrorKind::NotANumber
+            | ErrorKind::Overflow
+    )
+}

@@ -1,0 +1,185 @@
+//! Puts, deletes and gets: the calls that a link's stream carries.
+//!
+//! **Invariant: a call means the same on a stream and over HTTP.** In the stream's schema an empty
+//! field is an absent one, so a call with an empty name or a time of 0 takes HTTP.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+use bytes::Bytes;
+use hyper::Method;
+use norikv_api::{WrittenBody, etag, path};
+use norikv_node::{Consistency, Expect};
+use norikv_placement::shard_of;
+use norikv_types::Version;
+
+use super::attempts::Ask;
+use super::name::Name;
+use super::{Call, Expiry, word};
+use crate::exchange::Answer;
+use crate::link::wire;
+use crate::routes::Target;
+
+/// A put, or a delete.
+#[derive(Debug)]
+pub(super) struct Put<'a> {
+    pub(super) key: &'a [u8],
+    /// `None` removes the key.
+    pub(super) value: Option<Bytes>,
+    pub(super) expect: Expect,
+    pub(super) expiry: Expiry,
+    pub(super) name: Name,
+}
+
+/// A read of a value and its version.
+#[derive(Debug)]
+pub(super) struct Get<'a> {
+    pub(super) key: &'a [u8],
+    pub(super) consistency: Consistency,
+}
+
+impl Ask for Put<'_> {
+    type Output = Version;
+
+    fn target(&self) -> Target {
+        Target::Leader(shard_of(self.key))
+    }
+
+    fn is_write(&self) -> bool {
+        true
+    }
+
+    fn http(&self) -> Call {
+        let condition = match self.expect {
+            Expect::Any => None,
+            Expect::Absent => Some(("if-none-match", "*".to_owned())),
+            Expect::Version(version) => Some(("if-match", etag::format(version))),
+        };
+        let query = match self.expiry {
+            Expiry::Never => String::new(),
+            Expiry::After(ttl) => format!("?ttl={}ms", ttl.as_millis()),
+            Expiry::At(at) => {
+                let since = at.duration_since(UNIX_EPOCH).unwrap_or_default();
+                format!("?expires_at_ms={}", since.as_millis())
+            }
+        };
+        Call {
+            method: (self.value.as_ref()).map_or(Method::DELETE, |_| Method::PUT),
+            path_and_query: path::of_key(self.key) + &query,
+            name: Some(self.name.clone()),
+            headers: condition.into_iter().collect(),
+            body: self.value.clone().unwrap_or_default(),
+            target: self.target(),
+        }
+    }
+
+    fn of_http(_endpoint: &str, answer: Answer) -> Result<Version, String> {
+        serde_json::from_slice::<WrittenBody>(&answer.body)
+            .map(|written| written.version.into())
+            .map_err(|why| why.to_string())
+    }
+
+    fn streamed(&self, maybe_applied: bool, patience: Duration) -> Option<wire::Request> {
+        let name = &self.name.text;
+        // HTTP trims a header, and refuses some of its bytes.
+        let is_plain = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic());
+        let bytes = self.key.len() + name.len() + self.value.as_ref().map_or(0, Bytes::len);
+        if !is_plain || bytes > STREAMED_BYTES_MAX {
+            return None;
+        }
+        let (key, idempotency_key) = (Bytes::copy_from_slice(self.key), name.clone());
+        let age_ms = self.name.age_ms(maybe_applied, patience);
+        let idempotency_key_age_ms = age_ms.map(u64::try_from).transpose().ok()?;
+        let if_absent = self.expect == Expect::Absent;
+        let if_match = match self.expect {
+            Expect::Version(version) => Some(version.into()),
+            Expect::Any | Expect::Absent => None,
+        };
+        let Some(value) = self.value.clone() else {
+            return (!if_absent).then_some(wire::Request::Delete(wire::DeleteRequest {
+                key,
+                idempotency_key,
+                if_match,
+                idempotency_key_age_ms,
+            }));
+        };
+        let ms = |time: Duration| u64::try_from(time.as_millis()).ok().filter(|ms| *ms > 0);
+        let (ttl_ms, expires_at_ms) = match self.expiry {
+            Expiry::Never => (0, 0),
+            Expiry::After(ttl) => (ms(ttl)?, 0),
+            Expiry::At(at) => (0, ms(at.duration_since(UNIX_EPOCH).ok()?)?),
+        };
+        Some(wire::Request::Put(wire::PutRequest {
+            key,
+            value,
+            ttl_ms,
+            idempotency_key,
+            if_match,
+            if_absent,
+            expires_at_ms,
+            idempotency_key_age_ms,
+        }))
+    }
+
+    fn of_stream(answer: wire::Answer) -> Option<Version> {
+        match answer {
+            wire::Answer::Put(put) => put.version.map(Into::into),
+            wire::Answer::Delete(delete) => delete.version.map(Into::into),
+            wire::Answer::Get(_) | wire::Answer::Error(_) => None,
+        }
+    }
+}
+
+impl Ask for Get<'_> {
+    type Output = Option<(Bytes, Version)>;
+
+    fn target(&self) -> Target {
+        match self.consistency {
+            Consistency::Linearizable | Consistency::Lease => Target::Leader(shard_of(self.key)),
+            Consistency::Follower | Consistency::StaleOk => Target::Nearest,
+        }
+    }
+
+    fn is_write(&self) -> bool {
+        false
+    }
+
+    fn http(&self) -> Call {
+        let (path, consistency) = (path::of_key(self.key), word(self.consistency));
+        Call {
+            target: self.target(),
+            ..Call::get(format!("{path}?consistency={consistency}"))
+        }
+    }
+
+    fn of_http(_endpoint: &str, answer: Answer) -> Result<Self::Output, String> {
+        let version = version_of(&answer)?;
+        Ok(Some((answer.body, version)))
+    }
+
+    fn streamed(&self, _maybe_applied: bool, _patience: Duration) -> Option<wire::Request> {
+        (self.key.len() <= STREAMED_BYTES_MAX).then(|| {
+            wire::Request::Get(wire::GetRequest {
+                key: Bytes::copy_from_slice(self.key),
+                consistency: word(self.consistency).to_owned(),
+            })
+        })
+    }
+
+    fn of_stream(answer: wire::Answer) -> Option<Self::Output> {
+        match answer {
+            wire::Answer::Get(got) if got.found => Some(Some((got.value, got.version?.into()))),
+            wire::Answer::Get(_) => Some(None),
+            wire::Answer::Put(_) | wire::Answer::Delete(_) | wire::Answer::Error(_) => None,
+        }
+    }
+}
+
+/// The version of the value in `answer`.
+pub(super) fn version_of(answer: &Answer) -> Result<Version, String> {
+    let tag = answer.headers.get("etag").and_then(|tag| tag.to_str().ok());
+    let version = tag.and_then(|tag| etag::parse(tag).ok());
+    version.ok_or_else(|| "a value without a version".to_owned())
+}
+
+/// Longest request on a stream, bytes. A longer one would hold up those behind it.
+const STREAMED_BYTES_MAX: usize = 64 << 10;

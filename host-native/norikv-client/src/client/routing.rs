@@ -1,0 +1,104 @@
+//! Opens links and asks for the leaders, in tasks beside the calls: no call waits for them.
+
+use std::future::pending;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use norikv_types::Version;
+use tokio::time::{sleep, timeout};
+
+use super::Client;
+use crate::link::Link;
+use crate::routes::{Route, Routes, Target};
+
+impl Client {
+    /// The route to `target`; `None`: ask the preferred endpoint by a request of its own.
+    pub(super) fn route(&self, target: Target, now: Instant) -> Option<Route> {
+        let routes = self.inner.routes.as_ref();
+        let mut routes = routes.filter(|_| target != Target::Endpoint)?.lock();
+        let route = routes.pick(target, self.preferred().1);
+        let look = routes.look(now);
+        drop(routes);
+        if let Some(links) = look {
+            for link in links {
+                tokio::spawn(self.clone().ask_for_view(link));
+            }
+            self.dial_missing();
+        }
+        route
+    }
+
+    /// Ends once the group of `target` has another leader than `route` was meant for, and the new
+    /// route has another link. A stopped leader closes no connection, so nothing else would end
+    /// an attempt before its timeout.
+    pub(super) async fn rerouted(&self, target: Target, route: &Route) {
+        if !matches!(target, Target::Leader(_)) {
+            return pending().await;
+        }
+        loop {
+            sleep(SLOW).await;
+            self.with_routes(Routes::doubt);
+            let new = self.route(target, Instant::now());
+            let moved =
+                |new: Route| new.leader != route.leader && !Arc::ptr_eq(&new.link, &route.link);
+            if new.is_some_and(moved) {
+                return;
+            }
+        }
+    }
+
+    /// Notes the version of a write, whose term shows whether there was an election.
+    pub(super) fn written(&self, target: Target, version: Version) {
+        if let Target::Leader(shard) = target {
+            self.with_routes(|routes| routes.written(shard, version.term));
+        }
+    }
+
+    pub(super) fn with_routes<T>(&self, with: impl FnOnce(&mut Routes) -> T) -> Option<T> {
+        let routes = self.inner.routes.as_ref()?;
+        Some(with(&mut routes.lock()))
+    }
+
+    async fn ask_for_view(self, link: Arc<Link>) {
+        match timeout(self.config().attempt_timeout, link.status()).await {
+            Ok(Ok(Some(view))) => {
+                self.with_routes(|routes| routes.learn(&view));
+                self.dial_missing();
+            }
+            Ok(Ok(None)) => {}
+            Ok(Err(_)) | Err(_) => drop(self.with_routes(|routes| routes.retire(&link))),
+        }
+    }
+
+    fn dial_missing(&self) {
+        let (preferred, endpoints) = (self.preferred().1, self.endpoints());
+        let advertised = self.security().allows_any_address();
+        let due =
+            |routes: &mut Routes| routes.dials(preferred, endpoints, advertised, Instant::now());
+        for address in self.with_routes(due).unwrap_or_default() {
+            let client = self.clone();
+            tokio::spawn(async move {
+                let patience = client.config().attempt_timeout;
+                if let Ok(Some(())) = timeout(patience, client.dial(address)).await {
+                    client.dial_missing();
+                }
+            });
+        }
+    }
+
+    async fn dial(&self, address: String) -> Option<()> {
+        let is_endpoint = self.endpoints().contains(&address);
+        // An advertised address must not choose its scheme: `http://` would turn TLS off.
+        if !is_endpoint && address.contains("://") {
+            return None;
+        }
+        let origin = self.uri(&address, "").ok()?;
+        let link = Link::open(address, origin, self.security().clone());
+        let link = link.await.ok()?;
+        let view = link.status().await.ok()??;
+        self.with_routes(|routes| routes.add(link, &view, is_endpoint))
+    }
+}
+
+/// An attempt that takes this long makes the client ask whether the leader has changed.
+const SLOW: Duration = Duration::from_millis(100);

@@ -1,0 +1,90 @@
+//! The leaders of a cluster's groups, merged from the views of its nodes.
+//!
+//! **Invariant: a view of an older term never replaces one of a newer term,** so a leader that was
+//! cut off and still believes that it leads gets no requests back.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use norikv_api::ClusterBody;
+use norikv_api::batch::group_of;
+use norikv_types::{ShardId, Term};
+
+/// What a client knows about one cluster.
+#[derive(Debug)]
+pub(crate) struct Leaders {
+    cluster: String,
+    /// By number; never empty.
+    groups: Vec<Group>,
+    /// The address that each node advertises to clients.
+    addresses: BTreeMap<u64, String>,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct Group {
+    leader: Option<u64>,
+    /// The term of the replica that named the leader; 0 if the node had no replica.
+    term: u64,
+    /// The highest term of a write's answer.
+    written_in: u64,
+}
+
+impl Leaders {
+    /// The cluster that `view` shows, still without leaders.
+    pub(crate) fn of(view: &ClusterBody) -> Self {
+        Self {
+            cluster: view.cluster.clone(),
+            groups: vec![Group::default(); view.groups.len().max(1)],
+            addresses: BTreeMap::new(),
+        }
+    }
+
+    /// Merges a node's view. Returns false, and ignores it, if it shows another cluster.
+    pub(crate) fn learn(&mut self, view: &ClusterBody) -> bool {
+        if view.cluster != self.cluster {
+            return false;
+        }
+        for (group, seen) in self.groups.iter_mut().zip(&view.groups) {
+            let term = seen.replica.as_ref().map_or(0, |replica| replica.term);
+            if term > group.term || (term == group.term && seen.leader.is_some()) {
+                (group.leader, group.term) = (seen.leader, term);
+            }
+        }
+        let members = view.members.iter();
+        let addresses = members.filter_map(|member| Some((member.node, member.http.clone()?)));
+        self.addresses = addresses.collect();
+        true
+    }
+
+    /// Notes that a write to `shard` was made in `term`. Returns whether that is news of an election.
+    pub(crate) fn written(&mut self, shard: ShardId, Term(term): Term) -> bool {
+        let at = group_of(shard, self.groups.len());
+        let group = &mut self.groups[at];
+        let is_news = term > group.term.max(group.written_in);
+        group.written_in = group.written_in.max(term);
+        is_news
+    }
+
+    /// The leader of the group of `shard`, if known.
+    pub(crate) fn of_shard(&self, shard: ShardId) -> Option<u64> {
+        self.groups[group_of(shard, self.groups.len())].leader
+    }
+
+    /// The nodes that lead a group.
+    pub(crate) fn nodes(&self) -> BTreeSet<u64> {
+        let groups = self.groups.iter();
+        groups.filter_map(|group| group.leader).collect()
+    }
+
+    /// The address that `node` advertises.
+    pub(crate) fn address(&self, node: u64) -> Option<&String> {
+        self.addresses.get(&node)
+    }
+
+    /// The number of groups.
+    pub(crate) const fn group_count(&self) -> usize {
+        self.groups.len()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,154 @@
+//! One HTTP/2 connection to a node, which carries many requests at once on `norikv.v1.Kv/Stream`.
+//!
+//! **Invariant: the node's status and the stream come over the same connection,** so the status
+//! says which node gets the requests, even behind a load balancer.
+
+mod stream;
+pub(crate) mod wire;
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use h2::client::{Builder, SendRequest};
+use hyper::header::{CONTENT_TYPE, TE};
+use hyper::http::uri::Scheme;
+use hyper::{Request, StatusCode, Uri};
+use norikv_api::ClusterBody;
+use rustls::pki_types::ServerName;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio::sync::{mpsc, oneshot};
+use tokio_rustls::TlsConnector;
+
+use self::stream::Queued;
+use crate::Security;
+use crate::exchange::Failed;
+
+/// A connection to a node. Dropping it closes the connection.
+#[derive(Debug)]
+pub(crate) struct Link {
+    /// The address that was dialled.
+    pub(crate) endpoint: String,
+    /// Its URL, without a path.
+    origin: String,
+    security: Security,
+    requests: SendRequest<Bytes>,
+    /// Unbounded, since each caller waits for its answer.
+    queue: mpsc::UnboundedSender<Queued>,
+}
+
+/// Why a link cannot be used. No caller sees it: calls take the endpoints instead.
+pub(crate) type Broken = Box<dyn std::error::Error + Send + Sync>;
+
+impl Link {
+    /// Connects to `endpoint`, whose URL is `origin`. Sets no time limit.
+    ///
+    /// # Errors
+    /// When nothing answers there, or it serves no stream to this client.
+    pub(crate) async fn open(
+        endpoint: String,
+        origin: String,
+        security: Security,
+    ) -> Result<Self, Broken> {
+        let uri: Uri = origin.parse()?;
+        let (host, port) = uri.host().zip(uri.port_u16()).ok_or("no address")?;
+        let host = host.trim_matches(['[', ']']);
+        let socket = TcpStream::connect((host, port)).await?;
+        socket.set_nodelay(true)?;
+        if uri.scheme() != Some(&Scheme::HTTPS) {
+            return Self::over(socket, endpoint, origin, security).await;
+        }
+        let mut tls = security.tls();
+        tls.alpn_protocols = vec![b"h2".to_vec()];
+        let name = ServerName::try_from(host.to_owned())?;
+        let socket = TlsConnector::from(Arc::new(tls)).connect(name, socket);
+        Self::over(socket.await?, endpoint, origin, security).await
+    }
+
+    async fn over(
+        socket: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+        endpoint: String,
+        origin: String,
+        security: Security,
+    ) -> Result<Self, Broken> {
+        let handshake = Builder::new()
+            .initial_window_size(WINDOW_BYTES)
+            .initial_connection_window_size(2 * WINDOW_BYTES)
+            .handshake(socket);
+        let (mut requests, connection) = handshake.await?;
+        let request = Request::post(format!("{origin}/norikv.v1.Kv/Stream"))
+            .header(CONTENT_TYPE, "application/grpc")
+            .header(TE, "trailers");
+        let request = security.authorized(request).body(())?;
+        let (outcomes, operations) = requests.send_request(request, false)?;
+        let (queue, queued) = mpsc::unbounded_channel();
+        tokio::spawn(async move {
+            // One task does all three, so a request passes no other thread on its way.
+            tokio::select! {
+                biased;
+                () = stream::run(queued, operations, outcomes) => {}
+                _ended = connection => {}
+            }
+        });
+        let link = Self {
+            endpoint,
+            origin,
+            security,
+            requests,
+            queue,
+        };
+        // A node answers an empty operation at once. A proxy that waits for the end of a request
+        // does not, and must not get real ones.
+        match link.ask(None).await {
+            Ok(_refusal) => Ok(link),
+            Err(Failed::NotSent(why) | Failed::Lost(why)) => Err(why.into()),
+        }
+    }
+
+    /// Sends `request` and waits for its answer, without a time limit.
+    ///
+    /// # Errors
+    /// When the connection ends first.
+    pub(crate) async fn ask(&self, request: Option<wire::Request>) -> Result<wire::Answer, Failed> {
+        let ended = || "the connection has ended".to_owned();
+        let (reply, answer) = oneshot::channel();
+        let sent = self.queue.send(Queued { request, reply });
+        sent.map_err(|_closed| Failed::NotSent(ended()))?;
+        answer.await.map_err(|_dropped| Failed::Lost(ended()))
+    }
+
+    /// The node's view of its cluster; `None` while this client is over its rate limit. Sets no
+    /// time limit.
+    ///
+    /// # Errors
+    /// When the connection has ended, or the node refuses this client.
+    pub(crate) async fn status(&self) -> Result<Option<ClusterBody>, Broken> {
+        let request = Request::get(format!("{}/meta/cluster", self.origin));
+        let request = self.security.authorized(request).body(())?;
+        let mut requests = self.requests.clone().ready().await?;
+        let (response, _no_body) = requests.send_request(request, true)?;
+        let (head, mut body) = response.await?.into_parts();
+        if head.status == StatusCode::TOO_MANY_REQUESTS {
+            return Ok(None);
+        }
+        let mut json = Vec::new();
+        while let Some(data) = body.data().await.transpose()? {
+            body.flow_control().release_capacity(data.len())?;
+            json.extend_from_slice(&data);
+            if json.len() > STATUS_BYTES_MAX {
+                return Err("the status is too long".into());
+            }
+        }
+        Ok(Some(serde_json::from_slice(&json)?))
+    }
+
+    /// Whether the connection has ended.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.queue.is_closed()
+    }
+}
+
+/// Bytes of answers that the node may send ahead.
+const WINDOW_BYTES: u32 = 4 << 20;
+/// Longest status, bytes. That of 1,024 groups has less than 1 MiB.
+const STATUS_BYTES_MAX: usize = 16 << 20;

@@ -1,0 +1,130 @@
+//! Writes the requests of a link to its stream, and hands each answer to its caller.
+//!
+//! A gRPC message is one byte that says whether it is compressed ‖ its length, u32 big-endian ‖ its
+//! bytes.
+
+use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::time::Duration;
+
+use bytes::{Buf, BufMut, Bytes, BytesMut};
+use h2::SendStream;
+use h2::client::ResponseFuture;
+use parking_lot::Mutex;
+use prost::Message;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{Instant, sleep};
+
+use super::wire::{Answer, Operation, Outcome, Request};
+
+/// A request that waits to be sent.
+#[derive(Debug)]
+pub(super) struct Queued {
+    pub(super) request: Option<Request>,
+    pub(super) reply: oneshot::Sender<Answer>,
+}
+
+/// The callers whose requests were sent, by the ids of their operations.
+type Waiting = Mutex<BTreeMap<u64, oneshot::Sender<Answer>>>;
+
+/// Runs until the stream fails, the link is dropped, or nobody uses it. Callers that still wait
+/// then see their senders dropped.
+pub(super) async fn run(
+    queued: mpsc::UnboundedReceiver<Queued>,
+    operations: SendStream<Bytes>,
+    outcomes: ResponseFuture,
+) {
+    let waiting = Waiting::default();
+    tokio::select! {
+        biased;
+        _ended = read(outcomes, &waiting) => {}
+        _ended = write(queued, operations, &waiting) => {}
+    }
+}
+
+async fn write(
+    mut queued: mpsc::UnboundedReceiver<Queued>,
+    mut operations: SendStream<Bytes>,
+    waiting: &Waiting,
+) -> Option<()> {
+    let mut bytes = BytesMut::new();
+    let mut idle = pin!(sleep(IDLE));
+    let (mut id, mut id_before) = (0, 0);
+    loop {
+        let first = tokio::select! {
+            biased;
+            first = queued.recv() => first?,
+            () = &mut idle => {
+                if id == id_before {
+                    return None;
+                }
+                id_before = id;
+                idle.as_mut().reset(Instant::now() + IDLE);
+                continue;
+            }
+        };
+        // Other callers that are ready run first, so their requests share one write to the socket.
+        tokio::task::yield_now().await;
+        // While the node reads nothing, requests stay in the queue, where they can still be dropped.
+        operations.reserve_capacity(1);
+        while operations.capacity() == 0 {
+            poll_fn(|cx| operations.poll_capacity(cx)).await?.ok()?;
+        }
+        let mut next = Some(first);
+        while let Some(Queued { request, reply }) = next.take() {
+            if !reply.is_closed() {
+                id += 1;
+                encode(&Operation { id, request }, &mut bytes)?;
+                waiting.lock().insert(id, reply);
+            }
+            if bytes.len() < WRITE_BYTES {
+                next = queued.try_recv().ok();
+            }
+        }
+        if !bytes.is_empty() {
+            operations.send_data(bytes.split().freeze(), false).ok()?;
+        }
+    }
+}
+
+fn encode(operation: &Operation, bytes: &mut BytesMut) -> Option<()> {
+    let len = operation.encoded_len();
+    bytes.reserve(HEAD_BYTES + len);
+    bytes.put_u8(0);
+    bytes.put_u32(u32::try_from(len).ok()?);
+    operation.encode(bytes).ok()
+}
+
+async fn read(outcomes: ResponseFuture, waiting: &Waiting) -> Option<()> {
+    let mut body = outcomes.await.ok()?.into_body();
+    let mut bytes = BytesMut::new();
+    loop {
+        let data = body.data().await?.ok()?;
+        body.flow_control().release_capacity(data.len()).ok()?;
+        bytes.extend_from_slice(&data);
+        while let Some(&[compressed, a, b, c, d]) = bytes.first_chunk() {
+            let len = u32::from_be_bytes([a, b, c, d]) as usize;
+            if compressed != 0 || len > MESSAGE_BYTES_MAX {
+                return None;
+            }
+            let Some(message) = bytes.get(HEAD_BYTES..HEAD_BYTES + len) else {
+                break;
+            };
+            // Decoding from a slice copies a value, so a caller that keeps it keeps no buffer alive.
+            let outcome = Outcome::decode(message).ok()?;
+            bytes.advance(HEAD_BYTES + len);
+            let reply = waiting.lock().remove(&outcome.id)?;
+            let _caller_left = reply.send(outcome.answer?);
+        }
+    }
+}
+
+/// The bytes before a message.
+const HEAD_BYTES: usize = 5;
+/// A write takes no further request once it has this many bytes.
+const WRITE_BYTES: usize = 64 << 10;
+/// Longest answer, bytes: twice the longest value that a group can store.
+const MESSAGE_BYTES_MAX: usize = 8 << 20;
+/// A link without a request in such an interval is closed, since a node has room for only so many.
+const IDLE: Duration = Duration::from_secs(45);
