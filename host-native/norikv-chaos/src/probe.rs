@@ -40,7 +40,8 @@ impl Probe {
             let mut config = Config::new([endpoint]);
             config.timeout = ATTEMPT;
             config.attempt_timeout = ATTEMPT;
-            Client::new(config)
+            // A write must go through this node, not to a leader that was just stopped.
+            Client::new(config).without_routing()
         };
         Self {
             clients: endpoints.into_iter().map(client).collect(),
