@@ -1,6 +1,7 @@
 //! The client, and its calls for single keys.
 
 mod attempts;
+mod batch;
 mod expiry;
 #[cfg(test)]
 mod fake;
@@ -61,6 +62,8 @@ struct Inner {
     usable: OnceLock<Result<(), Error>>,
     /// `None` if the client asks only its endpoints.
     routes: Option<Mutex<Routes>>,
+    /// The number of the cluster's groups, once a batch has needed it.
+    group_count: OnceLock<usize>,
 }
 
 /// One call, as it is sent over HTTP in every attempt.
@@ -134,6 +137,7 @@ impl Client {
                 preferred: AtomicUsize::new(0),
                 usable: OnceLock::new(),
                 routes: routes.map(Mutex::new),
+                group_count: OnceLock::new(),
             }),
         }
     }

@@ -73,6 +73,12 @@ impl Error {
     }
 }
 
+impl From<ErrorBody> for Error {
+    fn from(body: ErrorBody) -> Self {
+        Self::Refused(Box::new(body))
+    }
+}
+
 /// Formats a time that was rounded down to seconds, so that half a second does not read as 0.
 fn time(seconds: u64) -> String {
     match seconds {

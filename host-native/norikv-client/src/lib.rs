@@ -18,6 +18,7 @@ pub use client::{Client, Expiry, Held, Lock, Scan, Transacted, Watch, Watched};
 pub use config::Config;
 pub use error::Error;
 pub use norikv_api::BearerToken;
+pub use norikv_api::batch::Write;
 pub use norikv_node::{
     Change, Check, Compare, Consistency, Expect, Item, Page, Step, StepAnswer, Transaction,
     WatchEvent,

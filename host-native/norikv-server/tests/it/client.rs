@@ -1,5 +1,6 @@
 //! `norikv-client` against real clusters.
 
+mod batches;
 mod routes;
 
 use std::fs;

@@ -1,0 +1,105 @@
+//! Batches. The client cuts them itself, so each entry goes straight to the leader of its group,
+//! and nodes of every release understand it.
+
+use std::time::Duration;
+
+use norikv_api::batch::{self, Entry, Sender, Write, Writes};
+use norikv_api::{ErrorBody, idempotency};
+use norikv_node::Expect;
+use norikv_types::{ErrorKind, Version};
+
+use super::keyed::Put;
+use super::name::Name;
+use super::{Client, Expiry};
+use crate::Error;
+
+/// Sends the entries of a batch.
+struct Entries<'a>(&'a Client);
+
+impl Client {
+    /// Carries out puts and deletes of any keys. Returns one answer for each, in their order.
+    ///
+    /// Up to 128 writes of a group share a log entry. The writes of a group are applied in their
+    /// order; the batch is not atomic. A write that is invalid, too large or forbidden fails alone.
+    /// After any other failure the later writes of its group are not sent. Each entry has the
+    /// client's whole timeout.
+    ///
+    /// # Errors
+    /// See [`Error`]: the first batch asks a node for the number of groups. No write was sent.
+    pub async fn batch(&self, writes: Vec<Write>) -> Result<Vec<Result<Version, Error>>, Error> {
+        batch::carry_out(&Entries(self), writes, self.group_count().await?, None).await
+    }
+
+    /// Like [`batch`](Self::batch), with the caller's idempotency key: the same batch under the same
+    /// key applies only the writes that were not applied yet.
+    ///
+    /// # Errors
+    /// See [`batch`](Self::batch); `invalid` or `too_large` unless the key has 1 to 256 bytes.
+    pub async fn batch_named(
+        &self,
+        writes: Vec<Write>,
+        name: &str,
+    ) -> Result<Vec<Result<Version, Error>>, Error> {
+        let (groups, name) = (
+            self.group_count().await?,
+            idempotency::name(name.as_bytes()),
+        );
+        batch::carry_out(&Entries(self), writes, groups, Some(&name)).await
+    }
+
+    /// The number of groups, which is fixed when a cluster is created.
+    async fn group_count(&self) -> Result<usize, Error> {
+        if let Some(count) = self.inner.group_count.get() {
+            return Ok(*count);
+        }
+        let count = self.status().await?.groups.len();
+        Ok(*self.inner.group_count.get_or_init(|| count))
+    }
+}
+
+impl Sender for Entries<'_> {
+    type Error = Error;
+
+    async fn send(&self, entry: Entry) -> Result<Version, Error> {
+        let name = (entry.name.as_deref()).map_or_else(Name::fresh, Name::given);
+        let write = match entry.writes {
+            Writes::One(write) => write,
+            Writes::Several(transaction) => {
+                let transacted = self.0.transact_as(&transaction, name).await?;
+                return Ok(transacted.version);
+            }
+        };
+        let (key, value) = (write.key(), write.value().cloned());
+        let value_len = value.as_ref().map_or(0, |value| value.len());
+        for (what, len, max) in [
+            ("key", key.len(), KEY_BYTES_MAX),
+            ("value", value_len, VALUE_BYTES_MAX),
+        ] {
+            if len > max {
+                let why = format!("a {what} of {len} bytes is too long");
+                return Err(ErrorBody::refused(ErrorKind::TooLarge, why).into());
+            }
+        }
+        let ttl = write.ttl_ms().map(Duration::from_millis);
+        let put = Put {
+            key,
+            value,
+            expect: Expect::Any,
+            expiry: ttl.map_or(Expiry::Never, Expiry::After),
+            name,
+        };
+        self.0.write(put).await
+    }
+
+    fn refusal(error: &Error) -> Option<&ErrorBody> {
+        match error {
+            Error::Refused(body) => Some(body),
+            _ => None,
+        }
+    }
+}
+
+// A longer request is cut off before it reaches a node. That looks like a lost connection, which
+// would stop the later writes of the group. The nodes' own limits are lower.
+const KEY_BYTES_MAX: usize = 8 << 10;
+const VALUE_BYTES_MAX: usize = 2 << 20;
