@@ -1,4 +1,4 @@
-//! Imports a text into a cluster: with many writes in flight, resumable after a kill, and with
+//! Imports a text into a cluster: in concurrent batches, resumable after a kill, and with
 //! exact counts at the end.
 //!
 //! **Invariant: every record before the saved position has been acknowledged or refused, and
@@ -6,6 +6,7 @@
 //! writes them all.
 
 mod checkpoint;
+mod chunk;
 mod form;
 mod frame;
 mod source;
@@ -13,6 +14,7 @@ mod text;
 mod watermark;
 mod worker;
 
+use std::ops::AddAssign;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -23,11 +25,12 @@ use tokio::sync::mpsc;
 
 use crate::records::Record;
 use checkpoint::{Checkpoint, Terms};
+use chunk::Chunk;
 pub(crate) use form::{Columns, Shape};
 pub(crate) use source::Charset;
 use text::{Item, Text};
-use watermark::{Settled, Watermark};
-use worker::{Ended, Outcome, Run, Workers};
+use watermark::Watermark;
+use worker::{Ended, Run, Workers};
 
 /// What to import, and how.
 #[derive(Debug)]
@@ -40,7 +43,7 @@ pub(crate) struct Import {
     pub(crate) prefix: String,
     /// Time to live of values without an expiry of their own.
     pub(crate) ttl: Option<Duration>,
-    /// Writes in flight.
+    /// Requests in flight.
     pub(crate) in_flight: u16,
 }
 
@@ -76,8 +79,8 @@ pub(crate) struct Preview {
 
 /// How often the progress file is updated.
 const CHECKPOINT_EVERY: Duration = Duration::from_millis(250);
-/// Records that are read ahead, for each write in flight.
-const RECORDS_PER_WRITE: usize = 8;
+/// Chunks that are written at once. A lane that is ahead goes on with the next one.
+const CHUNKS_OPEN_MAX: usize = 3;
 
 impl Import {
     /// The first records, at most `count`. Nothing is written.
@@ -92,9 +95,9 @@ impl Import {
         text.each(None, |item| {
             match item {
                 Ok((line, _, record)) => {
-                    let record = record.map(|record| Record {
-                        key: [self.prefix.as_bytes(), &record.key].concat().into(),
-                        ..record
+                    let record = record.map(|mut record| {
+                        self.put_prefix(&mut record);
+                        record
                     });
                     records.push((line, record));
                 }
@@ -128,8 +131,9 @@ impl Import {
         let identity = identity.as_ref();
         let read = text.source.read.clone();
         let size = identity.map(|file| file.size);
-        let cluster = client.status().await?.cluster;
-        let terms = self.terms(cluster);
+        let status = client.status().await?;
+        let mut chunk = Chunk::new(status.groups.len());
+        let terms = self.terms(status.cluster);
         let mut checkpoint = Checkpoint::resume_or_begin(&self.file, identity, terms, observer)?;
 
         let begins = checkpoint.place.unwrap_or(text.form.begins);
@@ -138,35 +142,41 @@ impl Import {
         let run = Run {
             client: client.clone(),
             name: checkpoint.run.clone(),
-            prefix: self.prefix.clone(),
             ttl: self.ttl,
         };
-        let workers = Workers::start(&run, self.in_flight, &ended_in);
+        let workers = Workers::start(&run, chunk.lanes(), self.in_flight, &ended_in);
         drop(ended_in);
 
         let mut watermark = Watermark::new(begins, checkpoint.counts);
-        let window = usize::from(self.in_flight.max(1)) * RECORDS_PER_WRITE;
         let mut saved = Instant::now();
         let mut all_read = false;
         let mut unreadable = None;
         loop {
+            // The next record of a pipe may be far off. No run continues a pipe, so its chunks may
+            // depend on time.
+            let is_idle = identity.is_none() && watermark.open() == 0 && items.is_empty();
+            if chunk.is_full() || all_read || is_idle {
+                begin(chunk.take(), &mut watermark, &workers);
+            }
             tokio::select! {
-                item = items.recv(), if !all_read && watermark.open() < window => match item {
-                    Some(Ok(item)) => begin(item, &mut watermark, &workers, observer),
+                item = items.recv(), if !all_read && watermark.open() < CHUNKS_OPEN_MAX => match item {
+                    Some(Ok(item)) => {
+                        self.add(item, &mut chunk, observer);
+                        continue;
+                    }
                     // Finish the records that were read before the error.
                     Some(Err(why)) => (all_read, unreadable) = (true, Some(why)),
                     None => all_read = true,
                 },
                 Some(Ended { sequence, outcome }) = ended.recv(), if watermark.open() > 0 => {
                     match outcome {
-                        Outcome::Written => {
-                            watermark.end(sequence, Settled::Written);
+                        Ok(settled) => {
+                            for (line, why) in &settled.refusals {
+                                observer.refused(*line, why);
+                            }
+                            watermark.end(sequence, settled.counts);
                         }
-                        Outcome::Refused(why) => {
-                            let line = watermark.end(sequence, Settled::Refused);
-                            observer.refused(line, &why);
-                        }
-                        Outcome::Failed(error) => {
+                        Err(error) => {
                             checkpoint.advance(identity, &watermark, observer);
                             return Err(anyhow!(error)).context(stopped(&checkpoint, &watermark));
                         }
@@ -188,6 +198,23 @@ impl Import {
         }
         checkpoint.remove();
         Ok(watermark.counts())
+    }
+
+    fn put_prefix(&self, record: &mut Record) {
+        if !self.prefix.is_empty() {
+            record.key = [self.prefix.as_bytes(), &record.key].concat().into();
+        }
+    }
+
+    fn add(&self, item: Item, chunk: &mut Chunk, observer: &mut impl Observer) {
+        let held = item
+            .record
+            .inspect_err(|why| observer.refused(item.line, why));
+        let mut held = held.ok();
+        if let Some(held) = &mut held {
+            self.put_prefix(&mut held.record);
+        }
+        chunk.add(item.line, item.end, held);
     }
 
     /// The settings that must be equal for another run to continue this one.
@@ -222,17 +249,18 @@ impl Import {
     }
 }
 
-fn begin(item: Item, watermark: &mut Watermark, workers: &Workers, observer: &mut impl Observer) {
-    let sequence = watermark.begin(item.line, item.end);
-    match item.record {
-        Ok(held) if held.record.has_ended() => {
-            watermark.end(sequence, Settled::Ended);
-        }
-        Ok(held) => workers.write(sequence, item.end.offset, held),
-        Err(why) => {
-            observer.refused(item.line, &why);
-            watermark.end(sequence, Settled::Refused);
-        }
+/// Hands the parts of `chunk` to their workers.
+fn begin(chunk: Chunk, watermark: &mut Watermark, workers: &Workers) {
+    let Some(end) = chunk.end else { return };
+    // The unreadable records count as one more part, which is finished already.
+    let sequence = watermark.begin(end, chunk.parts.len() + 1);
+    let unreadable = Counts {
+        refused: chunk.unreadable,
+        ..Counts::default()
+    };
+    watermark.end(sequence, unreadable);
+    for (lane, part) in chunk.parts {
+        workers.write(lane, sequence, part);
     }
 }
 
@@ -251,6 +279,14 @@ impl Record {
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         self.expires_at_ms
             .is_some_and(|at| u128::from(at) <= now.unwrap_or_default().as_millis())
+    }
+}
+
+impl AddAssign for Counts {
+    fn add_assign(&mut self, other: Self) {
+        self.written += other.written;
+        self.refused += other.refused;
+        self.ended += other.ended;
     }
 }
 

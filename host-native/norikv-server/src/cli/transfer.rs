@@ -41,7 +41,7 @@ pub(crate) struct ImportArgs {
     /// Show the first records and write nothing.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Writes in flight.
+    /// Requests in flight; each has up to 128 records.
     #[arg(long, default_value_t = 64)]
     pub(crate) in_flight: u16,
 }

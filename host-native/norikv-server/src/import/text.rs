@@ -45,8 +45,9 @@ pub(super) struct Held {
 const SAMPLE_BYTES: usize = 64 << 10;
 /// Maximum bytes of records that are read ahead.
 const HELD_BYTES_MAX: u32 = 64 << 20;
-/// Maximum number of records that are read ahead.
-const READ_AHEAD: usize = 1_024;
+/// Maximum number of records that are read ahead. It is above a usual chunk, so the import takes one
+/// without waking the reader for each record.
+const READ_AHEAD: usize = 8_192;
 
 impl Text {
     /// Opens `path` and determines its format.

@@ -1,41 +1,30 @@
-//! Tracks which records are finished, since writes complete in any order.
+//! Tracks which chunks are finished, since their parts complete in any order.
 //!
-//! **Invariant: the place and the counts cover exactly the records before the first open one.**
+//! **Invariant: the place and the counts cover exactly the chunks before the first open one.**
 
 use std::collections::VecDeque;
 
 use super::Counts;
 use super::frame::Place;
 
-/// A window of records, the oldest first.
+/// A window of chunks, the oldest first.
 #[derive(Debug)]
 pub(super) struct Watermark {
-    /// Sequence number of the oldest record in the window.
+    /// Sequence number of the oldest chunk in the window.
     base: u64,
     window: VecDeque<Slot>,
     place: Place,
     counts: Counts,
 }
 
-/// The result of a record.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Settled {
-    /// It is acknowledged.
-    Written,
-    /// It was refused for good.
-    Refused,
-    /// Its value had already expired.
-    Ended,
-}
-
 #[derive(Debug)]
 struct Slot {
-    /// The line in which the record begins.
-    line: u64,
-    /// The position after it.
+    /// The position after the chunk.
     end: Place,
-    /// `None` while it is open.
-    settled: Option<Settled>,
+    /// Its parts that are not finished.
+    open: usize,
+    /// The results of the others.
+    counts: Counts,
 }
 
 impl Watermark {
@@ -49,51 +38,35 @@ impl Watermark {
         }
     }
 
-    /// Adds the next record, which begins in `line` and ends before `end`. Returns its sequence
-    /// number.
-    pub(super) fn begin(&mut self, line: u64, end: Place) -> u64 {
+    /// Adds the next chunk, which ends before `end` and has `parts` parts, at least one. Returns its
+    /// sequence number.
+    pub(super) fn begin(&mut self, end: Place, parts: usize) -> u64 {
         self.window.push_back(Slot {
-            line,
             end,
-            settled: None,
+            open: parts,
+            counts: Counts::default(),
         });
         self.base + self.window.len() as u64 - 1
     }
 
-    /// Finishes the record `sequence`. Returns the line in which it begins.
+    /// Finishes a part of the chunk `sequence`, whose records had the results `counts`.
     ///
     /// # Panics
-    /// When it is not open, since it would be counted twice.
-    pub(super) fn end(&mut self, sequence: u64, settled: Settled) -> u64 {
+    /// When the chunk has no open part, since one would be counted twice.
+    pub(super) fn end(&mut self, sequence: u64, counts: Counts) {
         let at = usize::try_from(sequence - self.base).expect("the window fits in memory");
-        let slot = self
-            .window
-            .get_mut(at)
-            .expect("only a record that began ends");
-        assert!(
-            slot.settled.replace(settled).is_none(),
-            "record {sequence} ended twice"
-        );
-        let line = slot.line;
-        while let Some(Slot {
-            end,
-            settled: Some(settled),
-            ..
-        }) = self.window.front()
-        {
-            self.place = *end;
-            match settled {
-                Settled::Written => self.counts.written += 1,
-                Settled::Refused => self.counts.refused += 1,
-                Settled::Ended => self.counts.ended += 1,
-            }
-            self.window.pop_front();
+        let slot = (self.window.get_mut(at)).expect("only a chunk that began ends");
+        assert!(slot.open > 0, "a part of chunk {sequence} ended twice");
+        slot.open -= 1;
+        slot.counts += counts;
+        while let Some(slot) = self.window.pop_front_if(|slot| slot.open == 0) {
+            self.place = slot.end;
+            self.counts += slot.counts;
             self.base += 1;
         }
-        line
     }
 
-    /// Records in the window, whose oldest is open.
+    /// Chunks in the window, whose oldest is open.
     pub(super) fn open(&self) -> usize {
         self.window.len()
     }

@@ -1,30 +1,30 @@
-//! The workers that write records. Each writes the records of its keys one after another.
+//! The workers that write records. Each writes the parts of one lane, one after another.
 
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use norikv_client::{Client, Error, Expect, Expiry};
-use norikv_types::Remedy;
-use tokio::sync::mpsc;
-use xxhash_rust::xxh3::xxh3_64;
+use norikv_client::{Client, Error, Expect, Expiry, Write};
+use norikv_types::{Remedy, Version};
+use tokio::sync::{Semaphore, mpsc};
 
-use super::text::Held;
+use super::Counts;
+use super::chunk::Placed;
 
-/// The outcome of a record that was passed to [`Workers::write`].
+/// The outcome of a part that was passed to [`Workers::write`].
 #[derive(Debug)]
 pub(super) struct Ended {
+    /// The number of its chunk.
     pub(super) sequence: u64,
-    pub(super) outcome: Outcome,
+    /// An error if the cluster cannot be written to.
+    pub(super) outcome: Result<Settled, Error>,
 }
 
-/// The result of a write.
-#[derive(Debug)]
-pub(super) enum Outcome {
-    /// It is acknowledged.
-    Written,
-    /// The record was refused for good; the import continues.
-    Refused(String),
-    /// The cluster cannot be written to.
-    Failed(Error),
+/// The results of the records of a part.
+#[derive(Debug, Default)]
+pub(super) struct Settled {
+    pub(super) counts: Counts,
+    /// The line of each record that was refused for good, and the reason.
+    pub(super) refusals: Vec<(u64, String)>,
 }
 
 /// Settings of all writes of a run.
@@ -34,63 +34,49 @@ pub(super) struct Run {
     /// Part of every idempotency key, so that a record that a continued run sends again is written
     /// once.
     pub(super) name: String,
-    /// Put before each key.
-    pub(super) prefix: String,
     /// Time to live of values without an expiry of their own.
     pub(super) ttl: Option<Duration>,
 }
 
-/// A fixed number of workers, each with its queue.
+/// One worker for each lane, with its queue.
 #[derive(Debug)]
-pub(super) struct Workers(Vec<mpsc::UnboundedSender<Task>>);
-
-#[derive(Debug)]
-struct Task {
-    sequence: u64,
-    /// The end of the record in the text, which identifies it within the run.
-    offset: u64,
-    held: Held,
-}
+pub(super) struct Workers(Vec<mpsc::UnboundedSender<(u64, Vec<Placed>)>>);
 
 impl Workers {
-    /// Starts `count` workers, which end when the returned value is dropped.
-    pub(super) fn start(run: &Run, count: u16, ended: &mpsc::UnboundedSender<Ended>) -> Self {
+    /// Starts `lanes` workers, of which `in_flight` write at once. They end when the returned value
+    /// is dropped.
+    pub(super) fn start(
+        run: &Run,
+        lanes: usize,
+        in_flight: u16,
+        ended: &mpsc::UnboundedSender<Ended>,
+    ) -> Self {
+        let turns = Arc::new(Semaphore::new(in_flight.max(1).into()));
         let start = |_| {
-            let (queue, tasks) = mpsc::unbounded_channel();
-            tokio::spawn(work(run.clone(), tasks, ended.clone()));
+            let (queue, parts) = mpsc::unbounded_channel();
+            tokio::spawn(work(run.clone(), parts, Arc::clone(&turns), ended.clone()));
             queue
         };
-        Self((0..count.max(1)).map(start).collect())
+        Self((0..lanes).map(start).collect())
     }
 
-    /// Queues a write after those of the same key.
-    pub(super) fn write(&self, sequence: u64, offset: u64, held: Held) {
-        let pick = xxh3_64(&held.record.key) % self.0.len() as u64;
-        let queue = usize::try_from(pick).ok().and_then(|pick| self.0.get(pick));
-        if let Some(queue) = queue {
-            // A worker ends early only after reporting a failure, which ends the import.
-            let _gone = queue.send(Task {
-                sequence,
-                offset,
-                held,
-            });
-        }
+    /// Queues a part of the chunk `sequence` after the earlier parts of its lane.
+    pub(super) fn write(&self, lane: usize, sequence: u64, part: Vec<Placed>) {
+        // A worker ends early only after reporting a failure, which ends the import.
+        let _gone = self.0[lane].send((sequence, part));
     }
 }
 
 async fn work(
     run: Run,
-    mut tasks: mpsc::UnboundedReceiver<Task>,
+    mut parts: mpsc::UnboundedReceiver<(u64, Vec<Placed>)>,
+    turns: Arc<Semaphore>,
     ended: mpsc::UnboundedSender<Ended>,
 ) {
-    while let Some(Task {
-        sequence,
-        offset,
-        held,
-    }) = tasks.recv().await
-    {
-        let outcome = run.write(offset, &held).await;
-        let failed = matches!(outcome, Outcome::Failed(_));
+    while let Some((sequence, part)) = parts.recv().await {
+        let _turn = turns.acquire().await;
+        let outcome = run.write(&part).await;
+        let failed = outcome.is_err();
         if ended.send(Ended { sequence, outcome }).is_err() || failed {
             return;
         }
@@ -98,35 +84,90 @@ async fn work(
 }
 
 impl Run {
-    async fn write(&self, offset: u64, held: &Held) -> Outcome {
-        let record = &held.record;
-        let key = [self.prefix.as_bytes(), &record.key].concat();
+    /// Writes a part: as one batch, except for records with a time of expiry, which a batch cannot
+    /// carry.
+    async fn write(&self, part: &[Placed]) -> Result<Settled, Error> {
+        let mut settled = Settled::default();
+        let mut batch: Vec<&Placed> = Vec::new();
+        for placed in part {
+            let record = &placed.held.record;
+            let Some(at_ms) = record.expires_at_ms else {
+                batch.push(placed);
+                continue;
+            };
+            // Also for an expired record: the batches must not depend on the clock.
+            if batch.iter().any(|own| own.held.record.key == record.key) {
+                self.write_batch(&batch, &mut settled).await?;
+                batch.clear();
+            }
+            match record.has_ended() {
+                true => settled.counts.ended += 1,
+                false => self.write_expiring(placed, at_ms, &mut settled).await?,
+            }
+        }
+        self.write_batch(&batch, &mut settled).await?;
+        Ok(settled)
+    }
+
+    async fn write_batch(&self, batch: &[&Placed], settled: &mut Settled) -> Result<(), Error> {
+        let (Some(first), Some(last)) = (batch.first(), batch.last()) else {
+            return Ok(());
+        };
+        let name = format!("import-{}-{}-{}", self.name, first.offset, last.offset);
+        let ttl_ms = (self.ttl).map(|ttl| u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX));
+        let mut writes = Vec::with_capacity(batch.len());
+        for placed in batch {
+            let record = &placed.held.record;
+            let (key, value) = (record.key.clone(), record.value.clone());
+            writes.push(match ttl_ms {
+                Some(ttl_ms) => Write::put_for(key, value, ttl_ms),
+                None => Write::put(key, value),
+            });
+        }
+        let answers = self.client.batch_named(writes, &name).await?;
+        let mut answers = batch.iter().zip(answers);
+        answers.try_for_each(|(placed, answer)| settled.count(placed.line, answer))
+    }
+
+    async fn write_expiring(
+        &self,
+        placed: &Placed,
+        at_ms: u64,
+        settled: &mut Settled,
+    ) -> Result<(), Error> {
+        let (key, value) = (&placed.held.record.key, &placed.held.record.value);
         for (what, size, limit) in [
             ("key", key.len(), KEY_BYTES_MAX),
-            ("value", record.value.len(), VALUE_BYTES_MAX),
+            ("value", value.len(), VALUE_BYTES_MAX),
         ] {
             if size > limit {
-                return Outcome::Refused(format!("a {what} of {size} bytes is too long"));
+                settled.refuse(placed.line, format!("a {what} of {size} bytes is too long"));
+                return Ok(());
             }
         }
-        let expiry = match (record.expires_at_ms, self.ttl) {
-            (Some(at), _) => Expiry::At(SystemTime::UNIX_EPOCH + Duration::from_millis(at)),
-            (None, Some(ttl)) => Expiry::After(ttl),
-            (None, None) => Expiry::Never,
-        };
-        let name = format!("import-{}-{offset}", self.name);
-        let value = record.value.clone();
-        let written = self
-            .client
-            .put_expiring(&key, value, Expect::Any, expiry, &name)
-            .await;
-        match written {
-            Ok(_version) => Outcome::Written,
+        let expiry = Expiry::At(SystemTime::UNIX_EPOCH + Duration::from_millis(at_ms));
+        let name = format!("import-{}-{}", self.name, placed.offset);
+        let put = (self.client).put_expiring(key, value.clone(), Expect::Any, expiry, &name);
+        settled.count(placed.line, put.await)
+    }
+}
+
+impl Settled {
+    /// Counts the answer to the record in `line`, or returns an error that ends the import.
+    fn count(&mut self, line: u64, answer: Result<Version, Error>) -> Result<(), Error> {
+        match answer {
+            Ok(_version) => self.counts.written += 1,
             Err(Error::Refused(why)) if why.code.remedy() == Remedy::Fix => {
-                Outcome::Refused(why.message)
+                self.refuse(line, why.message);
             }
-            Err(error) => Outcome::Failed(error),
+            Err(error) => return Err(error),
         }
+        Ok(())
+    }
+
+    fn refuse(&mut self, line: u64, why: String) {
+        self.counts.refused += 1;
+        self.refusals.push((line, why));
     }
 }
 

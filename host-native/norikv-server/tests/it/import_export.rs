@@ -4,6 +4,7 @@ mod ends;
 mod forms;
 mod runs;
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::TcpListener;
@@ -92,6 +93,31 @@ fn the_last_of_two_lines_with_one_key_counts() {
         .map(|n| format!("key-{n}\t{}\n", 1_990 + n))
         .collect();
     assert_eq!(cluster.export(&[]), expected);
+}
+
+#[test]
+fn lines_of_a_key_keep_their_order_across_batches_expiries_and_refusals() {
+    let cluster = Cluster::start();
+    let line = |n: u32| {
+        let ends = match n % 7 {
+            0 => ",\"expires_at_ms\":99999999999999",
+            _ => "",
+        };
+        let key = match n {
+            9_000 => "k".repeat(1_025),
+            _ => format!("{:04}", n % 3_001 / 2),
+        };
+        format!("{{\"key\":\"{key}\",\"value\":\"{n}\"{ends}}}\n")
+    };
+    let file = cluster.file("many.ndjson", (1..=15_000).map(line).collect::<String>());
+    let output = cluster.import(&file, &["--format", "ndjson"]);
+    let said = said(&output);
+    assert!(said.contains(r#""written":14999,"refused":1}"#), "{said}");
+    assert!(said.contains("line 9000: a key of 1025 bytes"), "{said}");
+    let lines = (1..=15_000).filter(|n| *n != 9_000);
+    let last: BTreeMap<_, _> = lines.map(|n| (n % 3_001 / 2, line(n))).collect();
+    let expected: String = last.into_values().collect();
+    assert!(cluster.export(&["--format", "ndjson"]) == expected);
 }
 
 #[test]

@@ -7,34 +7,35 @@ const fn at(offset: u64) -> Place {
     }
 }
 
+const fn counts(written: u64, refused: u64, ended: u64) -> Counts {
+    Counts {
+        written,
+        refused,
+        ended,
+    }
+}
+
 #[test]
-fn the_place_waits_for_the_oldest_open_record() {
-    let mut counts = Counts {
-        written: 4,
-        refused: 1,
-        ended: 0,
-    };
-    let mut watermark = Watermark::new(at(100), counts);
-    let [first, second, third] = [110, 120, 130].map(|end| watermark.begin(end / 10, at(end)));
-    watermark.end(third, Settled::Ended);
-    assert_eq!(watermark.end(second, Settled::Refused), 12);
+fn the_place_waits_for_the_last_part_of_the_oldest_open_chunk() {
+    let mut watermark = Watermark::new(at(100), counts(4, 1, 0));
+    let chunks = [(110, 2), (120, 1), (130, 1)];
+    let [first, second, third] = chunks.map(|(end, parts)| watermark.begin(at(end), parts));
+    watermark.end(third, counts(0, 0, 1));
+    watermark.end(second, counts(0, 1, 0));
+    watermark.end(first, counts(7, 0, 0));
     assert_eq!((watermark.place(), watermark.open()), (at(100), 3));
-    assert_eq!(watermark.end(first, Settled::Written), 11);
+    assert_eq!(watermark.counts(), counts(4, 1, 0));
+    watermark.end(first, counts(1, 0, 0));
     assert_eq!((watermark.place(), watermark.open()), (at(130), 0));
-    counts = Counts {
-        written: 5,
-        refused: 2,
-        ended: 1,
-    };
-    assert_eq!(watermark.counts(), counts);
+    assert_eq!(watermark.counts(), counts(12, 2, 1));
 }
 
 #[test]
 #[should_panic(expected = "ended twice")]
-fn a_record_cannot_end_twice() {
+fn a_part_cannot_end_twice() {
     let mut watermark = Watermark::new(at(0), Counts::default());
-    let _open = watermark.begin(1, at(1));
-    let late = watermark.begin(2, at(2));
-    watermark.end(late, Settled::Written);
-    watermark.end(late, Settled::Written);
+    let _open = watermark.begin(at(1), 1);
+    let late = watermark.begin(at(2), 1);
+    watermark.end(late, counts(1, 0, 0));
+    watermark.end(late, counts(1, 0, 0));
 }

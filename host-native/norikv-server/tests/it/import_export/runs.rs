@@ -1,10 +1,11 @@
 //! What an import writes after earlier imports, finished or interrupted.
 
 use std::fs;
+use std::io::Write;
 use std::process::Stdio;
 
 use super::{ndjson, one_node};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Started};
 use crate::{said, wait_for};
 
 const KEYED: [&str; 4] = ["--format", "ndjson", "--key", "id"];
@@ -12,11 +13,12 @@ const KEYED: [&str; 4] = ["--format", "ndjson", "--key", "id"];
 #[test]
 fn an_import_goes_on_where_it_stood_when_it_was_killed() {
     let cluster = Cluster::start();
-    let text = ndjson(20_000, 1);
+    let text = ndjson(200_000, 1);
     let path = cluster.file("records.ndjson", &text);
     let import = [&["import", path.to_str().unwrap()][..], &KEYED].concat();
     let mut killed = cluster
         .command(&import)
+        .args(["--in-flight", "1"])
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .spawn()
@@ -33,10 +35,12 @@ fn an_import_goes_on_where_it_stood_when_it_was_killed() {
         "it was killed in its middle"
     );
     assert!(offset < text.len() as u64);
+    let mut left: serde_json::Value =
+        serde_json::from_slice(&fs::read(&progress).unwrap()).unwrap();
     let output = cluster.import(&path, &KEYED);
     let said = said(&output);
     assert!(
-        said.contains(r#"{"lines":20000,"written":20000,"refused":0}"#),
+        said.contains(r#"{"lines":200000,"written":200000,"refused":0}"#),
         "{said}"
     );
     assert!(said.contains("going on in line"), "{said}");
@@ -48,6 +52,13 @@ fn an_import_goes_on_where_it_stood_when_it_was_killed() {
         cluster.export(&KEYED) == text,
         "the export differs from the input"
     );
+
+    // The same run from its first line sends the same batches, so none is applied again.
+    assert!(cluster.run(&["del", "pkg_199999"]).status.success());
+    left["offset"] = 0.into();
+    fs::write(&progress, left.to_string()).unwrap();
+    assert!(cluster.import(&path, &KEYED).status.success());
+    assert_eq!(cluster.export(&["--prefix", "pkg_199999"]), "");
 }
 
 #[test]
@@ -76,6 +87,21 @@ fn a_pipe_is_read_to_its_end_and_says_that_it_cannot_go_on() {
     assert!(said.contains(r#""written":2"#), "{said}");
     assert!(said.contains("begin anew"), "{said}");
     assert_eq!(cluster.export(&[]), "one\t1\ntwo\t2\n");
+}
+
+#[test]
+fn the_records_of_a_pipe_are_written_while_it_stays_open() {
+    let cluster = one_node();
+    let mut import = cluster.command(&["import", "-", "--format", "tsv"]);
+    let import = import.stdin(Stdio::piped()).stderr(Stdio::null());
+    let mut import = Started(import.stdout(Stdio::null()).spawn().unwrap());
+    // More than the sample that decides the format, and less than a chunk.
+    let text: String = (0..1_000).map(|n| format!("{n:04}\t{n:0100}\n")).collect();
+    let pipe = import.0.stdin.as_mut().unwrap();
+    pipe.write_all(text.as_bytes()).unwrap();
+    wait_for("the records", || {
+        (cluster.export(&[]) == text).then_some(())
+    });
 }
 
 #[cfg(unix)]
