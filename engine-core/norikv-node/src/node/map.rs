@@ -31,7 +31,7 @@ use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId};
 pub(crate) use self::changes::MapTaskId;
 use self::changes::{Asker, MapTasks, Want};
 use self::placing::Placing;
-use self::planner::Planner;
+use self::planner::{Planner, Rest};
 use super::Node;
 use crate::mismatch::Ids;
 use crate::wire::Item;
@@ -82,6 +82,7 @@ impl MapCopy {
             self.nodes = map.members.iter().map(|member| member.node).collect();
         }
         self.map = map;
+        self.planner.rest = Rest::default();
     }
 
     fn revision(&self) -> Option<u64> {

@@ -24,6 +24,25 @@ pub(super) struct Planner {
     /// Members that held no replica in the last survey.
     pub(super) empty: BTreeSet<NodeId>,
     pub(super) survey: Survey,
+    pub(super) rest: Rest,
+}
+
+/// Remembers that the current map needs no moves. Planning a thousand groups takes tens of
+/// milliseconds, and its result depends only on the map and on the members that are away.
+#[derive(Debug, Default)]
+pub(super) struct Rest {
+    /// The members that were away when the map was found to be as planned.
+    away: Option<BTreeSet<NodeId>>,
+}
+
+impl Rest {
+    /// Whether the map needs no moves without `away`. Calls `is_placed` only if that is not known.
+    fn holds(&mut self, away: BTreeSet<NodeId>, is_placed: impl FnOnce() -> bool) -> bool {
+        if self.away.as_ref() != Some(&away) {
+            self.away = is_placed().then_some(away);
+        }
+        self.away.is_some()
+    }
 }
 
 impl Node {
@@ -53,17 +72,38 @@ impl Node {
         let leaving = |member: &norikv_placement::NodeEntry| member.role == NodeRole::Leaving;
         let mut members = map.members.iter();
         let lingers = members.any(|member| leaving(member) && !map.places_on(member.node));
-        if self.planned(map) != *map {
+        if !self.is_as_planned() {
             self.map_task_once(Want::Plan);
         } else if lingers {
             self.survey();
         }
     }
 
-    /// The map as it should be: without expired entries, and with every replica where it belongs.
-    pub(super) fn planned(&self, map: &ClusterMap) -> ClusterMap {
+    /// Whether [`planned`](Self::planned) would leave this node's map as it is.
+    fn is_as_planned(&mut self) -> bool {
+        let mut rest = core::mem::take(&mut self.map.planner.rest);
+        let is_as_planned = self.map().is_some_and(|map| {
+            let is_placed = || self.planned(map) == *map;
+            if self.tidied(map) == *map && self.awaited_by_planner(map).is_empty() {
+                rest.holds(self.away(map), is_placed)
+            } else {
+                is_placed()
+            }
+        });
+        self.map.planner.rest = rest;
+        is_as_planned
+    }
+
+    /// The map without expired and dismissed entries, and with the version that all understand.
+    fn tidied(&self, map: &ClusterMap) -> ClusterMap {
         let mut next = map.expire(self.wall()).dismiss(&self.map.planner.empty);
         next.version = next.version.max(self.understood(map));
+        next
+    }
+
+    /// The map as it should be: without expired entries, and with every replica where it belongs.
+    pub(super) fn planned(&self, map: &ClusterMap) -> ClusterMap {
+        let mut next = self.tidied(map);
         if self.awaited_by_planner(&next).is_empty() {
             let placed = next.replan(&self.away(&next));
             let plans = next.groups.iter_mut().zip(placed.groups);
@@ -168,3 +208,6 @@ impl Node {
 fn replication(map: &ClusterMap) -> usize {
     usize::try_from(map.replication).unwrap_or(usize::MAX)
 }
+
+#[cfg(test)]
+mod tests;
