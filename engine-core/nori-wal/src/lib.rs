@@ -54,3 +54,7 @@ pub use nori_env::{
 #[cfg(any(unix, windows))]
 pub use nori_env::{DirStore, OsEntropy, SystemClock};
 pub use norikv_types::Mono;
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/crates/nori-wal.md")]
+struct Manual;
