@@ -60,3 +60,7 @@ pub const KEY_BYTES_MAX: u32 = 65_535;
 pub const VALUE_BYTES_MAX: u32 = 16 << 20;
 /// The format version that this crate writes.
 pub const FORMAT_VERSION: u32 = 1;
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/crates/nori-sstable.md")]
+struct Manual;
