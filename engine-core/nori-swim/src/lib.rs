@@ -39,3 +39,7 @@ pub use swim::{Input, Output, Stats, Swim};
 // The types of other crates that appear in this crate's signatures.
 pub use bytes::Bytes;
 pub use norikv_types::{Mono, NodeId};
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/crates/nori-swim.md")]
+struct Manual;
