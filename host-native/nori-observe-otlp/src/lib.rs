@@ -14,3 +14,7 @@ mod spans;
 pub use context::{SpanContext, SpanId, TraceId};
 pub use exporter::{Config, Error, Exporter, Reading};
 pub use spans::{Span, SpanKind};
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/crates/nori-observe.md")]
+struct Manual;
