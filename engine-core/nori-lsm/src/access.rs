@@ -32,7 +32,7 @@ impl Lsm {
 
     /// Whether [`get`](Self::get) of `key` needs no disk now. An event loop can read such keys
     /// itself and pass the others to a thread. The answer is a hint: a block may be evicted at any
-    /// time.
+    /// time. It is false for a key with merge operands, and for a value in a value file.
     #[must_use]
     pub fn is_cached(&self, key: &[u8]) -> bool {
         let key = keyspace::tree_key(keyspace::DEFAULT, key);
