@@ -13,6 +13,7 @@ extern crate std;
 mod clock;
 mod counters;
 mod crash;
+mod description;
 mod disk;
 mod drawing;
 mod entropy;
@@ -29,6 +30,7 @@ mod watched;
 
 pub use clock::{DriftingClock, VirtualClock};
 pub use crash::{CrashDevice, CrashDisk, CrashFault, UnitFate, fates};
+pub use description::describe;
 pub use disk::{
     CrashReport, Damage, DamageKind, DiskCounters, DiskOptions, FailPoint, Lie, LieKind, Scope,
     SimDisk,

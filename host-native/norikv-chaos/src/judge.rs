@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use norikv_testkit::{Model, Outcome, Verdict, draw, linearizable};
+use norikv_testkit::{Verdict, describe, draw, linearizable};
 use serde::Serialize;
 
 use crate::record::{KeyHistory, KeyModel};
@@ -48,48 +48,12 @@ impl Verdicts {
                 self.no += 1;
                 Some(Violation::NotLinearizable {
                     epoch,
-                    window: describe(history, &violation),
+                    window: describe(&format!("key {}", violation.key), history, &violation),
                     drawing: draw(history, &violation),
                 })
             }
         }
     }
-}
-
-/// Describes the operations of a violation, one in each line.
-fn describe(
-    history: &KeyHistory,
-    violation: &norikv_testkit::Violation<u32, <KeyModel as Model>::State>,
-) -> String {
-    let mut text = format!("key {}", violation.key);
-    if !violation.states.is_empty() {
-        text.push_str("\n  possible before:");
-        for state in &violation.states {
-            let relation = if state.exact { "at" } else { "above" };
-            text.push_str(&format!(
-                "\n    {:?} {relation} {:?}",
-                state.value, state.version
-            ));
-        }
-    }
-    for id in &violation.window {
-        let operation = history.operation(*id);
-        let mark = if *id == violation.unexplained {
-            "=>"
-        } else {
-            "  "
-        };
-        let (end, output) = match &operation.outcome {
-            Outcome::Returned { output, at } => (format!("{}", at.at), format!("{output:?}")),
-            Outcome::Unknown => ("…".to_owned(), "unknown".to_owned()),
-            Outcome::Refused => ("-".to_owned(), "refused".to_owned()),
-        };
-        text.push_str(&format!(
-            "\n{mark} client {} [{}, {end}] {:?} → {output}",
-            operation.process, operation.invoked.at, operation.input
-        ));
-    }
-    text
 }
 
 fn seconds<S: serde::Serializer>(took: &Duration, out: S) -> Result<S::Ok, S::Error> {

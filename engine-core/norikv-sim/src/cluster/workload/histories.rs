@@ -9,8 +9,8 @@ use core::fmt::Debug;
 
 use norikv_testkit::{
     Counter, CounterInput, CounterOutput, History, Model, MortalInput, MortalKey, OperationId,
-    Outcome, Transaction, TransactionOutput, Transactions, ValueId, Verdict, VersionedInput,
-    VersionedKey, VersionedOutput, Violation, draw, linearizable,
+    Transaction, TransactionOutput, Transactions, ValueId, Verdict, VersionedInput, VersionedKey,
+    VersionedOutput, describe, draw, linearizable,
 };
 use norikv_types::Version;
 
@@ -118,41 +118,8 @@ where
         Verdict::Unknown { key } => Judged::Unknown { key },
         Verdict::No(violation) => Judged::No {
             key: violation.key,
-            text: describe(history, &violation, kind),
+            text: describe(&format!("{kind} {}", violation.key), history, &violation),
             svg: draw(history, &violation),
         },
     }
-}
-
-/// The text of a violation: one operation a line.
-fn describe<I: Debug, O: Debug, S: Debug>(
-    history: &History<u32, I, O>,
-    violation: &Violation<u32, S>,
-    kind: &str,
-) -> String {
-    let mut text = format!("{kind} {}", violation.key);
-    if !violation.states.is_empty() {
-        text.push_str("\n  possible before:");
-        for state in &violation.states {
-            text.push_str(&format!("\n    {state:?}"));
-        }
-    }
-    for id in &violation.window {
-        let operation = history.operation(*id);
-        let mark = if *id == violation.unexplained {
-            "=>"
-        } else {
-            "  "
-        };
-        let (end, output) = match &operation.outcome {
-            Outcome::Returned { output, at } => (format!("{}", at.at), format!("{output:?}")),
-            Outcome::Unknown => (String::from("…"), String::from("unknown")),
-            Outcome::Refused => (String::from("-"), String::from("refused")),
-        };
-        text.push_str(&format!(
-            "\n{mark} client {} [{}, {end}] {:?} -> {output}",
-            operation.process, operation.invoked.at, operation.input
-        ));
-    }
-    text
 }
