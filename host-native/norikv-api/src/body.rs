@@ -1,6 +1,5 @@
 //! The JSON bodies of successful answers.
 
-use bytes::Bytes;
 use norikv_node::Item;
 use norikv_types::{LogIndex, Term, Version, WallMs};
 use serde::{Deserialize, Serialize};
@@ -69,10 +68,8 @@ impl ItemBody {
     /// # Errors
     /// A sentence for the caller when a field is missing or malformed.
     pub fn into_item(self) -> Result<Item, String> {
-        let key: Bytes =
-            Text::bytes(self.key, self.key_b64).map_err(|why| format!("key: {why}"))?;
-        let value =
-            Text::bytes(self.value, self.value_b64).map_err(|why| format!("value: {why}"))?;
+        let key = Text::required("key", self.key, self.key_b64)?;
+        let value = Text::required("value", self.value, self.value_b64)?;
         Ok(Item {
             key,
             value,

@@ -35,6 +35,38 @@ impl Text {
         }
     }
 
+    /// The two fields for bytes that may be absent.
+    #[must_use]
+    pub fn fields(bytes: Option<&[u8]>) -> (Option<String>, Option<String>) {
+        bytes.map_or((None, None), |bytes| Self::of(bytes).into_fields())
+    }
+
+    /// Decodes the fields `name` and `name_b64`, of which one must be present.
+    ///
+    /// # Errors
+    /// As [`bytes`](Self::bytes); the sentence begins with `name`.
+    pub fn required(
+        name: &str,
+        plain: Option<String>,
+        base64: Option<String>,
+    ) -> Result<Bytes, String> {
+        Self::bytes(plain, base64).map_err(|why| format!("{name}: {why}"))
+    }
+
+    /// Decodes the fields `name` and `name_b64`, which may both be absent.
+    ///
+    /// # Errors
+    /// A sentence that begins with `name` when both are present, or the base64 is invalid.
+    pub fn optional(
+        name: &str,
+        plain: Option<String>,
+        base64: Option<String>,
+    ) -> Result<Option<Bytes>, String> {
+        let is_present = plain.is_some() || base64.is_some();
+        let bytes = is_present.then(|| Self::required(name, plain, base64));
+        bytes.transpose()
+    }
+
     /// Decodes the two optional fields.
     ///
     /// # Errors

@@ -201,13 +201,8 @@ impl CompareBody {
     }
 
     fn into_compare(self) -> Result<Compare, String> {
-        let key = Text::bytes(self.key, self.key_b64).map_err(|why| format!("key: {why}"))?;
-        let value = match (self.value, self.value_b64) {
-            (None, None) => None,
-            (plain, base64) => {
-                Some(Text::bytes(plain, base64).map_err(|why| format!("value: {why}"))?)
-            }
-        };
+        let key = Text::required("key", self.key, self.key_b64)?;
+        let value = Text::optional("value", self.value, self.value_b64)?;
         let check = match (self.exists, self.version, value) {
             (Some(true), None, None) => Check::Exists,
             (Some(false), None, None) => Check::Absent,
@@ -222,10 +217,7 @@ impl CompareBody {
 impl StepBody {
     fn of(step: &Step) -> Self {
         let (key, key_b64) = Text::of(step.key()).into_fields();
-        let (value, value_b64) = match step.value() {
-            Some(value) => Text::of(value).into_fields(),
-            None => (None, None),
-        };
+        let (value, value_b64) = Text::fields(step.value().map(AsRef::as_ref));
         let (op, ttl_ms) = match step {
             Step::Put { ttl_ms, .. } => (StepOp::Put, *ttl_ms),
             Step::Delete { .. } => (StepOp::Delete, None),
@@ -242,10 +234,9 @@ impl StepBody {
     }
 
     pub(crate) fn into_step(self) -> Result<Step, String> {
-        let key = Text::bytes(self.key, self.key_b64).map_err(|why| format!("key: {why}"))?;
+        let key = Text::required("key", self.key, self.key_b64)?;
         if self.op == StepOp::Put {
-            let value = Text::bytes(self.value, self.value_b64);
-            let value = value.map_err(|why| format!("value: {why}"))?;
+            let value = Text::required("value", self.value, self.value_b64)?;
             let ttl_ms = self.ttl_ms;
             return Ok(Step::Put { key, value, ttl_ms });
         }
@@ -295,8 +286,7 @@ impl ResultBody {
             None => StepAnswer::Done,
             Some(false) => StepAnswer::Absent,
             Some(true) => StepAnswer::Value {
-                value: Text::bytes(self.value, self.value_b64)
-                    .map_err(|why| format!("value: {why}"))?,
+                value: Text::required("value", self.value, self.value_b64)?,
                 version: self
                     .version
                     .map(Version::from)

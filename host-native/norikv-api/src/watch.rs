@@ -84,15 +84,14 @@ impl EventBody {
     pub fn into_event(self, stored: bool) -> Result<WatchEvent, String> {
         let change = match stored {
             true => Change::Put {
-                value: Text::bytes(self.value, self.value_b64)
-                    .map_err(|why| format!("value: {why}"))?,
+                value: Text::required("value", self.value, self.value_b64)?,
                 expires_at: self.expires_at_ms.map(WallMs),
             },
             false => Change::Delete,
         };
         Ok(WatchEvent {
             group: GroupId(self.group),
-            key: Text::bytes(self.key, self.key_b64).map_err(|why| format!("key: {why}"))?,
+            key: Text::required("key", self.key, self.key_b64)?,
             version: self.version.into(),
             change,
         })

@@ -21,3 +21,13 @@ fn both_forms_at_once_are_refused() {
     assert!(Text::bytes(None, None).is_err());
     assert!(Text::bytes(None, Some("not base64!".into())).is_err());
 }
+
+#[test]
+fn an_optional_field_may_be_absent_but_not_malformed() {
+    assert_eq!(Text::optional("value", None, None), Ok(None));
+    let (plain, base64) = Text::fields(Some(b"\xff"));
+    let bytes = Text::optional("value", plain, base64).unwrap();
+    assert_eq!(bytes.as_deref(), Some(&b"\xff"[..]));
+    let why = Text::optional("value", None, Some("!".into())).unwrap_err();
+    assert!(why.starts_with("value: not base64"), "{why}");
+}

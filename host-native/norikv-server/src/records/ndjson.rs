@@ -46,12 +46,7 @@ impl Change {
         let key = Text::bytes(line.key, line.key_b64).map_err(|why| {
             format!("key: {why} (is the key in another field? then name it with --key)")
         })?;
-        let value = match (line.value, line.value_b64) {
-            (None, None) => None,
-            (plain, base64) => {
-                Some(Text::bytes(plain, base64).map_err(|why| format!("value: {why}"))?)
-            }
-        };
+        let value = Text::optional("value", line.value, line.value_b64)?;
         Ok(Self {
             key,
             value,
@@ -75,7 +70,7 @@ fn write_line(
     out: &mut Vec<u8>,
 ) -> Result<(), String> {
     let (key, key_b64) = Text::of(key).into_fields();
-    let (value, value_b64) = value.map_or((None, None), |value| Text::of(value).into_fields());
+    let (value, value_b64) = Text::fields(value);
     let line = Line {
         key,
         key_b64,
