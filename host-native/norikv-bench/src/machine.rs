@@ -1,5 +1,6 @@
 //! The machine that the figures were taken on.
 
+use std::fmt;
 use std::fs;
 use std::path::Path;
 
@@ -45,6 +46,17 @@ impl Machine {
             file_system: file_system(&read("/proc/self/mountinfo"), &folder),
             debug_build: cfg!(debug_assertions),
         }
+    }
+}
+
+/// The processors, the memory and the kernel.
+impl fmt::Display for Machine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} × {}, {} MiB, Linux {}",
+            self.cpus, self.cpu_model, self.memory_mib, self.kernel
+        )
     }
 }
 

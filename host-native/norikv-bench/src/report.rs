@@ -49,17 +49,9 @@ impl<R> Run<R> {
     fn head(&self) -> String {
         let machine = &self.machine;
         let mut text = format!(
-            "NoriKV {}, {} × {}, {} MiB, Linux {}\n\
+            "NoriKV {}, {machine}\n\
              data on {}; load by others {:.1}; {} s a figure after {} s of warm-up\n",
-            self.version,
-            machine.cpus,
-            machine.cpu_model,
-            machine.memory_mib,
-            machine.kernel,
-            machine.file_system,
-            machine.load,
-            self.seconds,
-            self.warm_up_seconds,
+            self.version, machine.file_system, machine.load, self.seconds, self.warm_up_seconds,
         );
         if machine.debug_build {
             text.push_str("A DEBUG BUILD: none of these figures means anything; use --release\n");

@@ -95,14 +95,10 @@ impl Report {
             .map(|(name, version)| format!("{name} {version}"))
             .collect();
         let mut text = format!(
-            "{} × {}, {} MiB, Linux {}, data on {}{load}\n\
+            "{machine}, data on {}{load}\n\
              {}\n\
              {} rounds, {} keys of {} B, half-compressible values of {} B, {} s a timed workload\n\
              memtable {} MiB, cache {} MiB, tables {} MiB, blocks 4 KiB, LZ4, filters of 10 bits\n",
-            machine.cpus,
-            machine.cpu_model,
-            machine.memory_mib,
-            machine.kernel,
             machine.file_system,
             engines.join(", "),
             self.rounds,

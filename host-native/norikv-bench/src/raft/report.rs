@@ -67,17 +67,10 @@ impl RaftReport {
     pub fn text(&self) -> String {
         let machine = &self.machine;
         let mut text = format!(
-            "{} × {}, {} MiB, Linux {}; load by others {:.1}\n\
+            "{machine}; load by others {:.1}\n\
              one thread, three replicas in memory, payloads of {} B copied into and out of each log; \
              medians of {} rounds of {} s\n\n",
-            machine.cpus,
-            machine.cpu_model,
-            machine.memory_mib,
-            machine.kernel,
-            machine.load,
-            self.payload_bytes,
-            self.rounds,
-            self.seconds,
+            machine.load, self.payload_bytes, self.rounds, self.seconds,
         );
         if machine.debug_build {
             text.push_str("A DEBUG BUILD: none of these figures means anything; use --release\n\n");

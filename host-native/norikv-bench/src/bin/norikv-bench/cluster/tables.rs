@@ -47,15 +47,11 @@ fn head(report: &Report) -> String {
     }
     versions.extend_from_slice(&report.peers);
     let mut text = format!(
-        "{}. {} × {}, {} MiB, Linux {}, {}, load {:.1} before the run.\n\
+        "{}. {machine}, {}, load {:.1} before the run.\n\
          Three processes a system and the load generator share the machine. \
          Keys of {KEY_BYTES} B, values of {VALUE_BYTES} B.\n\
          Rounds: {}, of which the tables show medians. Each figure takes {} s after {} s of warm-up.\n",
         versions.join(", "),
-        machine.cpus,
-        machine.cpu_model,
-        machine.memory_mib,
-        machine.kernel,
         machine.file_system,
         machine.load,
         report.rounds,
