@@ -1,8 +1,10 @@
-//! Chooses the link for a call, and decides when to ask for the leaders and whom to dial.
+//! Chooses the link for a call. Also decides when to refresh the leaders and which nodes to dial.
 //!
-//! **Invariant: routes only make calls faster.** Every node forwards a call, so a wrong leader costs
-//! a hop, and a call without a link goes to the endpoints. **A link is used only after its node has
-//! shown the cluster of the endpoints:** an advertised address may lead elsewhere from here.
+//! **Invariant: routes only make calls faster.** Every node forwards calls, so a wrong leader costs
+//! one hop. A call without a link goes to the endpoints.
+//!
+//! **A link is used only after its node has reported the same cluster as the endpoints.** From the
+//! client's network, an advertised address may reach a different cluster.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! `client_threads`: both ways to serve connections, whatever this machine's default is.
+//! `client_threads`: serves clients on the node's thread, and on threads of their own.
 
 use std::fs;
 
