@@ -1,13 +1,15 @@
-//! Backups of a running cluster, and a new cluster from one.
+//! Backs up a running cluster, and restores a backup into a new cluster.
 //!
-//! **Invariant: a backup shows each group at one position of its log.** A client makes the backup. It watches
-//! all changes from one position of each group on, scans all keys meanwhile, and stops watching once the
-//! watch has passed every position at which the scan read. The watched changes include every change made
-//! after the scan read a key, so they take precedence over the scan.
+//! **Invariant: a backup contains the state of each Raft group at a single log position.** A client
+//! makes the backup. It starts a watch at the current position of each group and scans all keys
+//! concurrently. It stops watching once the watch has passed every position at which the scan read.
+//! The watch delivers every change made after the scan read a key, so watched changes take
+//! precedence over scanned values.
 //!
-//! A backup consists of sorted runs, of which later ones take precedence, and a manifest that names their
-//! objects. The manifest is written last: without it there is no backup. A later backup holds only the
-//! changes since the previous one. `docs/formats/backup.md` describes the bytes.
+//! A backup consists of sorted runs and a manifest that lists their objects. Later runs take
+//! precedence over earlier ones. The manifest is written last, and the backup exists only from then
+//! on. An incremental backup holds only the changes since the previous backup.
+//! `docs/formats/backup.md` describes the format.
 
 mod changes;
 mod create;
@@ -34,9 +36,9 @@ pub(crate) use verify::{Verified, verify};
 
 /// Receives the progress of a backup or a restore.
 pub(crate) trait Progress {
-    /// `more` further keys were processed.
+    /// Reports that `more` additional keys were processed.
     fn keys(&self, more: u64);
 
-    /// Reading of all keys starts over.
+    /// Reports that the scan of all keys has restarted.
     fn begins_anew(&self);
 }

@@ -1,4 +1,4 @@
-//! The command line, as clap sees it.
+//! The clap definition of the command line.
 
 mod backup;
 mod cluster;
@@ -56,9 +56,9 @@ pub(crate) struct Cli {
 #[derive(Debug, Args)]
 #[command(next_help_heading = EVERYWHERE)]
 pub(crate) struct Target {
-    /// Where a node serves clients: HOST:PORT or http://HOST:PORT. Several are separated by commas,
-    /// or by repeating the flag; the next one is asked when one does not answer. Without it, the
-    /// nodes in --data-dir are asked.
+    /// The client address of a node: HOST:PORT or http://HOST:PORT. To give several, separate them
+    /// with commas or repeat the flag. If one does not answer, the next is tried. Defaults to the
+    /// nodes in --data-dir.
     #[arg(
         long = "endpoint",
         value_name = "ENDPOINT",
@@ -67,7 +67,8 @@ pub(crate) struct Target {
         value_delimiter = ','
     )]
     pub(crate) endpoints: Vec<String>,
-    /// Where the nodes of `norikv dev` or `norikv init` are; for `start --join`, the new node's folder.
+    /// The folder with the nodes of `norikv dev` or `norikv init`. For `start --join`, the new
+    /// node's folder.
     #[arg(
         long,
         global = true,
@@ -75,24 +76,24 @@ pub(crate) struct Target {
         env = "NORIKV_DATA_DIR"
     )]
     pub(crate) data_dir: PathBuf,
-    /// Trust nodes whose certificates an authority in this file issued (PEM), and speak TLS with them [default, with
-    /// a token: `authority/ca.crt` in --data-dir]
+    /// Use TLS, and trust the certificate authorities in this PEM file [default, with a token:
+    /// `authority/ca.crt` in --data-dir]
     #[arg(long, value_name = "FILE", global = true, env = "NORIKV_CA")]
     pub(crate) ca: Option<PathBuf>,
-    /// A file with the token to show, where the cluster asks for one [default: NORIKV_TOKEN, or the
+    /// A file with the access token, if the cluster requires one [default: NORIKV_TOKEN, or the
     /// file `token` in --data-dir]
     #[arg(long, value_name = "FILE", global = true)]
     pub(crate) token_file: Option<PathBuf>,
-    /// How long to go on trying, in seconds.
+    /// How long to keep retrying, in seconds.
     #[arg(long, value_name = "SECONDS", global = true, default_value_t = 10.0, value_parser = seconds)]
     timeout: f64,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Start a cluster on this machine, each node a process of its own.
+    /// Start a cluster on this machine, with one process per node.
     Dev(Dev),
-    /// Write the folders of a new cluster, one a machine.
+    /// Write the folders of a new cluster, one per machine.
     #[command(after_help = "Example:
   norikv init --nodes db1.example:7000,db2.example:7000,db3.example:7000 --out cluster")]
     Init(Init),
@@ -101,7 +102,7 @@ pub(crate) enum Command {
   norikv start --config node-1/norikv.toml
   norikv start --join node.invitation --data-dir norikv --quic 10.0.0.4:7000 --http 10.0.0.4:7000")]
     Start(Start),
-    /// Make an authority or a node's certificate.
+    /// Create a certificate authority or a node's certificate.
     #[command(subcommand)]
     Cert(Cert),
     /// Store a value.
@@ -114,11 +115,11 @@ pub(crate) enum Command {
     Get {
         /// The key.
         key: OsString,
-        /// How new the value must be.
+        /// The consistency level of the read.
         #[arg(long, value_enum, default_value_t)]
         consistency: Freshness,
     },
-    /// Remove a key, if it is there.
+    /// Remove a key, if it exists.
     Del {
         /// The key.
         key: OsString,
@@ -126,7 +127,7 @@ pub(crate) enum Command {
     /// List the keys that begin with a prefix, in byte order.
     #[command(after_help = SCAN_HELP)]
     Scan(Scan),
-    /// Store a value only if the key still has the version that you know, or is absent.
+    /// Store a value only if the key still has the expected version, or is absent as expected.
     #[command(
         after_help = "Examples:\n  norikv cas hello 3-41 moon     if its version is 3-41\n  norikv cas hello absent moon   if there is no such key"
     )]
@@ -144,7 +145,7 @@ pub(crate) enum Command {
     Incr {
         /// The key.
         key: OsString,
-        /// What to add.
+        /// The amount to add.
         #[arg(
             long,
             value_name = "NUMBER",
@@ -154,7 +155,7 @@ pub(crate) enum Command {
         )]
         by: i64,
     },
-    /// Compare some keys, then read and write others, all at one moment.
+    /// Compare some keys, then read and write others, in one atomic transaction.
     #[command(after_help = TXN_HELP)]
     Txn(Txn),
     /// Print every change of the keys that begin with a prefix, as it happens.
@@ -162,32 +163,32 @@ pub(crate) enum Command {
     /// Run a command while no other machine runs one under the same lock.
     #[command(after_help = LOCK_HELP)]
     Lock(Lock),
-    /// Write the records of a file; goes on where it was interrupted when it is run again.
+    /// Write the records of a file to the cluster. Run it again to resume an interrupted import.
     #[command(after_help = "Examples:
   norikv import packages.ndjson --format ndjson --key id
   norikv import customers.csv --format csv --key email --prefix customer: --dry-run
   zcat dump.tsv.gz | norikv import - --format tsv
 
-Exit code 3: everything but some lines, which are named, was written.")]
+Exit code 3: some lines were refused and are listed; all others were written.")]
     Import(ImportArgs),
     /// Write all records to a file or the terminal.
     Export(ExportArgs),
-    /// Back up a running cluster, and make a new one from a backup.
+    /// Back up a running cluster, or restore a backup into a new cluster.
     #[command(subcommand)]
     Backup(Backup),
-    /// Show the nodes of the cluster, and change who they are.
+    /// Show the nodes of the cluster, and change its membership.
     #[command(subcommand)]
     Cluster(Cluster),
-    /// Make, list and revoke the tokens that clients show.
+    /// Create, list and revoke access tokens for clients.
     #[command(subcommand)]
     Token(Token),
-    /// Show and move the groups that keep the keys.
+    /// Show and move the Raft groups that hold the keys.
     #[command(subcommand)]
     Shard(Shard),
-    /// Show what is in a file of a store, sound or damaged.
+    /// Show the contents of a storage file, even if it is damaged.
     #[command(subcommand)]
     Inspect(Inspect),
-    /// Check every byte that a stopped node, a store or a store of backups has on disk.
+    /// Check every byte on disk of a stopped node, a store or a store's backups.
     #[command(after_help = "Examples:
   norikv verify ./norikv-data            every node of `norikv dev`
   norikv verify ./norikv-data/node-1
@@ -201,25 +202,25 @@ Exit code 1: something is damaged; each finding names the file and the bytes.")]
         #[arg(long)]
         json: bool,
     },
-    /// Look for what will hurt: disks, limits, certificates, clocks, nodes that are away, groups with too few
-    /// replicas. Each finding says what to do.
+    /// Check for problems with disks, limits, certificates, clocks, unreachable nodes and
+    /// under-replicated groups. Each finding includes a remedy.
     #[command(after_help = DOCTOR_HELP)]
     Doctor(Doctor),
-    /// Measure this machine.
+    /// Run benchmarks on this machine.
     #[command(subcommand)]
     Bench(Bench),
-    /// Run the simulator by seed.
+    /// Run the deterministic simulator with given seeds.
     #[command(after_help = "Examples:
   norikv sim --seed 42                          the standard swarm of a seed
-  norikv sim --seeds 1..1000 --summary swarm.md of a thousand, and what happened in them
+  norikv sim --seeds 1..1000 --summary swarm.md a thousand seeds, with a summary
   norikv sim --scenario slow-disk.toml          a scenario of your own
   norikv sim --world storage --seeds 1..100     one store on a faulty disk
-  norikv sim --seed 42 --trace run.trace        write the run down, whole
-  norikv sim --replay run.trace                 is it still the same?
+  norikv sim --seed 42 --trace run.trace        record the whole run
+  norikv sim --replay run.trace                 check that the run is unchanged
   norikv sim --until not-linearizable --minimise --out small.toml --svg why.svg
-  norikv sim --seed 42 --steps 2000 --nodes 5   what the page shows after as many steps
+  norikv sim --seed 42 --steps 2000 --nodes 5   the web demo's state after 2000 steps
 
-Exit code 1: a promise was broken, or a trace is not what its scenario does.")]
+Exit code 1: an invariant was violated, or a replay differs from its trace.")]
     Sim(Sim),
     /// Print a completion script for a shell.
     #[command(after_help = "Example:\n  source <(norikv completion bash)")]
@@ -240,11 +241,12 @@ pub(crate) struct Dev {
     /// cluster is made [default: 8].
     #[arg(long, value_parser = groups)]
     pub(crate) groups: Option<u32>,
-    /// The new cluster is for a backup from here (see `norikv backup restore`): it begins behind all
-    /// backups there, so that no old version counts.
+    /// Prepare the new cluster for restoring a backup from this store (see
+    /// `norikv backup restore`). Its versions start above those of all backups in the store, so
+    /// that no old version matches a new one.
     #[arg(long, value_name = "STORE")]
     pub(crate) after_backup: Option<String>,
-    /// Serve clients of Redis on this port, at the first node: 6379 is where they look.
+    /// Serve Redis clients on this port of the first node. Redis clients use 6379 by default.
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) redis: Option<u16>,
     /// Start a node again when it dies.
@@ -254,8 +256,8 @@ pub(crate) struct Dev {
 
 #[derive(Debug, Clone, Copy, Subcommand)]
 pub(crate) enum DevMore {
-    /// Add a node to the cluster that `norikv dev` runs, and watch over it until Ctrl-C. The next
-    /// `norikv dev` starts it, too.
+    /// Add a node to the cluster that `norikv dev` runs, and supervise it until Ctrl-C. The next
+    /// `norikv dev` also starts the new node.
     AddNode,
 }
 
@@ -264,8 +266,8 @@ pub(crate) struct Start {
     /// The node's norikv.toml.
     #[arg(long, required_unless_present = "join")]
     pub(crate) config: Option<PathBuf>,
-    /// The file of an invitation (`norikv cluster invite`), or - for standard input: the new node's
-    /// folder, --data-dir, is written, and the node joins the cluster. Later it is started with --config.
+    /// Join the cluster with the invitation in this file (see `norikv cluster invite`), or - for
+    /// standard input. Writes the new node's folder to --data-dir. Use --config for later starts.
     #[arg(
         long,
         value_name = "FILE",
@@ -273,15 +275,15 @@ pub(crate) struct Start {
         requires_all = ["http", "quic"]
     )]
     pub(crate) join: Option<PathBuf>,
-    /// The disk was lost and this directory is empty: the node holds nothing and votes for nobody
-    /// until the leaders have brought its replicas back.
+    /// Start with an empty directory after the node's disk was lost. The node holds no data and
+    /// does not vote until the leaders have restored its replicas.
     #[arg(long)]
     pub(crate) replace: bool,
-    /// The cluster is new and some of its nodes come later: the node does not wait for all of them, a
-    /// majority is enough. Of no account once the node has data.
+    /// Start a new cluster with a majority of its nodes, without waiting for the others. Has no
+    /// effect once the node has data.
     #[arg(long, conflicts_with = "replace")]
     pub(crate) found: bool,
-    /// Stop when standard input ends: the node never outlives who started it.
+    /// Stop when standard input is closed, so that the node never outlives its parent process.
     #[arg(long, hide = true)]
     pub(crate) until_stdin_ends: bool,
     #[command(flatten)]
@@ -290,11 +292,11 @@ pub(crate) struct Start {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Cert {
-    /// Make a cluster's authority.
+    /// Create a cluster's certificate authority.
     Authority {
         /// Where to put it.
         folder: PathBuf,
-        /// The cluster, 16 hexadecimal digits; drawn when absent.
+        /// The cluster id, as 16 hexadecimal digits. Random by default.
         #[arg(long)]
         cluster: Option<String>,
     },
@@ -307,18 +309,18 @@ pub(crate) enum Cert {
         /// The node's number.
         #[arg(long, value_parser = number(1..=u64::MAX))]
         node: u64,
-        /// A name or address under which peers reach it; may be repeated.
+        /// A name or address at which peers reach the node. May be repeated.
         #[arg(long = "address", default_values_t = ["127.0.0.1".to_owned()])]
         addresses: Vec<String>,
     },
 }
 
-/// Above the options that every command takes.
+/// The help heading for global options.
 const EVERYWHERE: &str = "Options of every command";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Shard {
-    /// The shard and group of a key; asks no node.
+    /// Compute the shard and group of a key, without contacting a node.
     Locate {
         /// The key.
         key: OsString,
@@ -326,15 +328,16 @@ pub(crate) enum Shard {
         #[arg(long, value_parser = groups)]
         groups: Option<u32>,
     },
-    /// Every group: who leads it, votes in it, learns, and is behind.
+    /// List every group with its leader, voters, learners and lagging replicas.
     List,
-    /// Have a node hold a replica of a group: it learns until it has caught up, then it votes.
+    /// Add a replica of a group to a node. The replica is a learner until it has caught up, and
+    /// then becomes a voter.
     #[command(after_help = MOVES_HELP)]
     AddReplica(Replica),
-    /// Have a node hold nothing of a group any more.
+    /// Remove a node's replica of a group.
     #[command(after_help = MOVES_HELP)]
     RemoveReplica(Replica),
-    /// Have a node take another one's place in a group, in one change.
+    /// Move a replica of a group from one node to another, in a single configuration change.
     #[command(after_help = MOVES_HELP)]
     MoveReplica {
         /// The group.
@@ -343,11 +346,11 @@ pub(crate) enum Shard {
         /// The node that holds a replica.
         #[arg(value_parser = number(0..=u64::MAX))]
         from: u64,
-        /// The node that is to hold it.
+        /// The node that receives the replica.
         #[arg(value_parser = number(0..=u64::MAX))]
         to: u64,
     },
-    /// Have a voter of a group lead it.
+    /// Transfer the leadership of a group to one of its voters.
     #[command(after_help = MOVES_HELP)]
     Transfer(Replica),
 }
@@ -365,31 +368,31 @@ pub(crate) struct Replica {
 const MOVES_HELP: &str = "Examples:
   norikv shard list
   norikv shard add-replica 2 4         node 4 gets a replica of group 2
-  norikv shard remove-replica 2 1      node 1 gives its own up
+  norikv shard remove-replica 2 1      node 1 loses its replica of group 2
   norikv shard move-replica 2 1 4      both in one change
   norikv shard transfer 2 4            node 4 leads group 2
 
-Asking again for what is done, or was begun and interrupted, is fine.";
+It is safe to repeat a command that has completed or was interrupted.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Inspect {
     /// A segment of a log: header, groups, records.
     #[command(after_help = INSPECT_HELP)]
     Wal(InspectFile),
-    /// A sorted table: what is known of it, its blocks, its entries.
+    /// A sorted table: its properties, blocks and entries.
     #[command(after_help = INSPECT_HELP)]
     Sst(InspectFile),
-    /// A value file: what is known of it, its values.
+    /// A value file: its properties and values.
     #[command(after_help = INSPECT_HELP)]
     Values(InspectFile),
-    /// A manifest: its edits, and the tables that are live behind them.
+    /// A manifest: its edits, and the tables that are live after the last edit.
     #[command(after_help = INSPECT_HELP)]
     Manifest(InspectFile),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct InspectFile {
-    /// The file, under the name that the store gave it.
+    /// The file. It must still have the name that the store gave it.
     pub(crate) file: PathBuf,
     /// Also show each record or entry.
     #[arg(long)]
@@ -403,10 +406,10 @@ pub(crate) struct InspectFile {
 pub(crate) enum Bench {
     /// The embedded store.
     Embedded(norikv_bench::embedded::EmbeddedArgs),
-    /// A part of `embedded`, in a process of its own.
+    /// Run one part of `embedded` in a separate process.
     #[command(hide = true)]
     Cell {
-        /// What to do, as JSON.
+        /// The specification of the run, as JSON.
         spec: String,
     },
 }
@@ -419,4 +422,4 @@ impl Target {
 }
 
 const INSPECT_HELP: &str =
-    "Exit code 1: something in the file fails its checks; it is shown where.";
+    "Exit code 1: part of the file fails its checks; the output shows which part.";

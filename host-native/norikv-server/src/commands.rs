@@ -124,7 +124,7 @@ fn client(target: &Target) -> Result<Client> {
     client_with(target, target.patience())
 }
 
-/// A client for long operations, which waits through an election instead of failing.
+/// A client for long operations. Its timeout is long enough to outlast a leader election.
 fn patient_client(target: &Target) -> Result<Client> {
     client_with(target, target.patience().max(Duration::from_secs(60)))
 }
@@ -161,7 +161,7 @@ fn security(target: &Target) -> Result<Security> {
 }
 
 fn endpoints(target: &Target) -> Result<Vec<String>> {
-    // A list may end in a comma, and a variable may be set to nothing.
+    // Skip empty entries, which come from a trailing comma or an empty environment variable.
     let named = target.endpoints.iter().filter(|it| !it.trim().is_empty());
     let named: Vec<String> = named.cloned().collect();
     match named.is_empty() {

@@ -1,7 +1,7 @@
 //! `norikv.toml`: the configuration of a node.
 //!
-//! **Invariant: an unknown or invalid field is an error that names it;** no field silently falls back to
-//! its default.
+//! **Invariant: an unknown or invalid field causes an error that names the field.** No field
+//! silently falls back to its default.
 
 mod access;
 mod advertise;
@@ -30,7 +30,7 @@ pub(crate) use telemetry::Telemetry;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NodeFile {
-    /// The cluster, 16 hexadecimal digits: nodes of another one are refused.
+    /// The cluster id, as 16 hexadecimal digits. Nodes of other clusters are refused.
     pub(crate) cluster: String,
     /// This node's number, 1 and up.
     pub(crate) node: u64,
@@ -40,14 +40,15 @@ pub(crate) struct NodeFile {
     /// Where it listens for peers (UDP).
     #[serde(deserialize_with = "address")]
     pub(crate) quic: SocketAddr,
-    /// A separate address for operators and monitoring (TCP), so that clients cannot reach their routes.
+    /// A separate address for operators and monitoring (TCP). If it is set, the client address does
+    /// not serve the operator routes.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
         deserialize_with = "some_address"
     )]
     pub(crate) operators: Option<SocketAddr>,
-    /// Where it serves Redis clients (TCP); absent: not at all.
+    /// The address for Redis clients (TCP). If absent, the Redis protocol is disabled.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -63,13 +64,13 @@ pub(crate) struct NodeFile {
     /// Its share of the replicas, relative to the others; 100 by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) weight: Option<u32>,
-    /// The nodes that the cluster was made with; only in files of nodes that joined later.
+    /// The cluster's founding nodes. Set only on nodes that joined later.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) founders: Vec<u64>,
-    /// The access rules of a new cluster; later its map has them.
+    /// The initial access rules of a new cluster. Afterwards the cluster map holds the rules.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) access: Option<FoundingAccess>,
-    /// Where the groups begin; only in clusters that are restored from a backup.
+    /// The position at which the groups' logs start. Set only in clusters restored from a backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) begin: Option<Begin>,
     /// Its advertised addresses, if they differ from those above.
@@ -78,10 +79,10 @@ pub(crate) struct NodeFile {
     /// Settings that differ from the defaults.
     #[serde(default, skip_serializing_if = "Tuning::is_default")]
     pub(crate) tuning: Tuning,
-    /// Where its metrics and traces are pushed; absent: not at all.
+    /// Where to push metrics and traces. If absent, nothing is pushed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) telemetry: Option<Telemetry>,
-    /// The other nodes that the cluster was made with; for a node that joined later, some members.
+    /// The other founding nodes. On a node that joined later, some members of the cluster.
     #[serde(default)]
     pub(crate) peers: Vec<PeerEntry>,
 }
@@ -95,7 +96,7 @@ pub(crate) struct PeerEntry {
     pub(crate) quic: HostPort,
 }
 
-/// Settings that differ from the defaults; absent fields keep them.
+/// Overrides of default settings. An absent field keeps its default.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Tuning {
@@ -108,33 +109,39 @@ pub(crate) struct Tuning {
     /// Bytes of flushed log that a group keeps for followers that are behind.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) keep_log_bytes: Option<u64>,
-    /// Snapshots that are sent concurrently, and as many that are received; the others wait.
+    /// Maximum number of snapshots that a node sends concurrently, and also that it receives.
+    /// Further snapshots wait.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) snapshot_streams: Option<u32>,
-    /// Bytes of snapshots that a node sends in a second, all of them together; 0 for no limit.
+    /// Limit on the total rate at which a node sends snapshots, in bytes per second. 0 means no
+    /// limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) snapshot_bytes_per_second: Option<u64>,
     /// Interval of a leader's heartbeats, in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) heartbeat_ms: Option<u64>,
-    /// Time without requests after which a group goes to sleep, in milliseconds; 0: never. Must be the
-    /// same on every node.
+    /// Idle time after which a group quiesces (stops sending heartbeats), in milliseconds. 0
+    /// disables quiescence. Must be the same on every node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) quiesce_after_ms: Option<u64>,
-    /// Whether a leader answers `lease` reads by its lease alone. Otherwise a majority confirms them.
+    /// Whether a leader answers `lease` reads by its lease alone. Otherwise a majority confirms
+    /// them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) lease_reads: Option<bool>,
     /// Shortest and longest time without a leader before an election, in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) election_timeout_ms: Option<[u64; 2]>,
-    /// How long a node is gone before its replicas are replaced on other nodes, in milliseconds.
+    /// How long a node must be down before its replicas are replaced on other nodes, in
+    /// milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) replace_after_ms: Option<u64>,
-    /// Requests that one client may make to this node in a second; 0 for no limit, the default.
+    /// Limit on the requests per second from one client to this node. The default, 0, means no
+    /// limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) client_requests_per_second: Option<u32>,
-    /// Threads for the connections of clients; with 0 the node's own thread serves them. The
-    /// default is 0 on up to two processors, and one less than their number above that.
+    /// Number of threads for client connections. With 0, the node's own thread serves them. The
+    /// default is 0 on machines with up to two processors, and otherwise the number of processors
+    /// minus one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) client_threads: Option<u8>,
 }
@@ -171,7 +178,7 @@ impl NodeFile {
         advertised.map_or_else(|| self.http.to_string(), ToString::to_string)
     }
 
-    /// The cluster as a number.
+    /// Parses the cluster id.
     pub(crate) fn cluster_id(&self) -> Result<u64> {
         parse_cluster(&self.cluster)
     }
@@ -200,7 +207,7 @@ impl NodeFile {
         if let Some([min, max]) = self.tuning.election_timeout_ms {
             ensure!(
                 min > 0 && min <= max,
-                "election_timeout_ms is [{min}, {max}]; write the shorter time first, and none of 0"
+                "election_timeout_ms is [{min}, {max}]; write the shorter time first, and make both greater than 0"
             );
         }
         if let Some(rate @ 1..SNAPSHOT_RATE_MIN) = self.tuning.snapshot_bytes_per_second {
@@ -218,7 +225,7 @@ impl Tuning {
     }
 }
 
-/// Lowest rate at which transfers do not time out.
+/// The lowest snapshot rate, in bytes per second, at which transfers do not time out.
 const SNAPSHOT_RATE_MIN: u64 = 1 << 20;
 
 /// An IP address and a port to listen on.
@@ -226,7 +233,7 @@ fn address<'de, D: Deserializer<'de>>(from: D) -> Result<SocketAddr, D::Error> {
     let text = String::deserialize(from)?;
     text.parse().map_err(|_other| {
         D::Error::custom(format!(
-            "{text:?} is no IP address with a port, such as 127.0.0.1:7001; a host name cannot stand here, but under [advertise]"
+            "{text:?} is no IP address with a port, such as 127.0.0.1:7001; host names are allowed only under [advertise]"
         ))
     })
 }
@@ -246,7 +253,7 @@ pub(crate) fn check_groups(groups: u32) -> Result<(), norikv_placement::Error> {
 /// Parses a cluster id of 16 hexadecimal digits.
 ///
 /// # Errors
-/// When they are something else.
+/// When `text` is not 16 hexadecimal digits.
 pub(crate) fn parse_cluster(text: &str) -> Result<u64> {
     ensure!(
         text.len() == 16,
@@ -259,13 +266,13 @@ pub(crate) fn parse_cluster(text: &str) -> Result<u64> {
 /// 64 random bits.
 ///
 /// # Errors
-/// When the system has none.
+/// When the system's random source fails.
 pub(crate) fn draw() -> Result<u64> {
     getrandom::u64().context("the system has no random bytes")
 }
 
-/// The configuration files of the nodes under `data_dir`, in order of their numbers. If `data_dir` is
-/// itself a node's folder, its file comes first.
+/// The configuration files of the nodes under `data_dir`, in order of their numbers. If `data_dir`
+/// is itself a node's folder, its file comes first.
 ///
 /// # Errors
 /// When the folder cannot be read. A missing folder has no nodes.
@@ -294,10 +301,10 @@ pub(crate) fn files_in(data_dir: &Path) -> Result<Vec<PathBuf>> {
     Ok(found.into_iter().map(|(_, path)| path).collect())
 }
 
-/// Where clients reach the nodes under `data_dir`.
+/// Returns the client addresses of the nodes under `data_dir`.
 ///
 /// # Errors
-/// When there is none, or a file is malformed.
+/// When there are no nodes, or a configuration file is malformed.
 pub(crate) fn endpoints_in(data_dir: &Path) -> Result<Vec<String>> {
     let files = files_in(data_dir)?;
     if files.is_empty() {

@@ -1,8 +1,9 @@
 //! The folders of a new cluster: one for each node, and one for the authority that issues their
 //! certificates.
 //!
-//! **Invariant: a cluster's folder is complete if it has the file [`MADE`], and a node's folder if
-//! it has a configuration file.** Incomplete folders of an earlier attempt are written again.
+//! **Invariant: a cluster's folder is complete if it contains the file [`MADE`]. A node's folder is
+//! complete if it contains a configuration file.** Incomplete folders from an earlier attempt are
+//! rewritten.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
@@ -41,8 +42,8 @@ impl Site {
     }
 }
 
-/// Creates a cluster in `folder` with a node at each site, numbered from 1. Without `access` it
-/// requires no tokens. Its groups begin after `begin`.
+/// Creates a cluster in `folder` with one node per site, numbered from 1. Without `access`, the
+/// cluster requires no tokens. The logs of its groups start after the position `begin`.
 ///
 /// # Errors
 /// When something cannot be written, or a host is not valid in a certificate.
@@ -136,7 +137,7 @@ pub(crate) fn of_node(folder: &Path, node: u64) -> std::path::PathBuf {
     folder.join(format!("node-{node}"))
 }
 
-/// The name or address alone, without brackets.
+/// Returns the host of `address`, without the port and without IPv6 brackets.
 fn host(address: &HostPort) -> String {
     let text = address.to_string();
     let host = text

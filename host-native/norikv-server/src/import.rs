@@ -1,9 +1,9 @@
-//! Imports a text into a cluster: in concurrent batches, resumable after a kill, and with
-//! exact counts at the end.
+//! Imports a text file into a cluster in concurrent batches. An import can resume after it is
+//! killed, and still reports exact counts at the end.
 //!
-//! **Invariant: every record before the saved position has been acknowledged or refused, and
-//! counted.** Records with the same key are written in their order in the text, since one worker
-//! writes them all.
+//! **Invariant: every record before the saved position has been acknowledged or refused, and has
+//! been counted.** Records with the same key are written in input order, because the same worker
+//! writes all of them.
 
 mod checkpoint;
 mod chunk;
@@ -32,18 +32,18 @@ use text::{Item, Text};
 use watermark::Watermark;
 use worker::{Ended, Run, Workers};
 
-/// What to import, and how.
+/// The input and options of an import.
 #[derive(Debug)]
 pub(crate) struct Import {
-    /// `-`: standard input.
+    /// The input file, or `-` for standard input.
     pub(crate) file: PathBuf,
     pub(crate) shape: Shape,
     pub(crate) charset: Charset,
-    /// Put before each key.
+    /// The prefix added to each key.
     pub(crate) prefix: String,
     /// Time to live of values without an expiry of their own.
     pub(crate) ttl: Option<Duration>,
-    /// Requests in flight.
+    /// Maximum number of requests in flight.
     pub(crate) in_flight: u16,
 }
 
@@ -58,7 +58,7 @@ pub(crate) struct Counts {
 
 /// Receives the progress of an import.
 pub(crate) trait Observer {
-    /// The record in line `number` was refused, because of `why`.
+    /// Reports that the record at line `number` was refused for the reason `why`.
     fn refused(&mut self, number: u64, why: &str);
     /// A message for the user.
     fn note(&mut self, what: &str);
@@ -73,17 +73,19 @@ pub(crate) struct Preview {
     pub(crate) found: Vec<String>,
     /// Messages for the user.
     pub(crate) notes: Vec<String>,
-    /// The first line of each record, and the record or why it is refused.
+    /// For each record, the number of its first line and either the record or the reason it is
+    /// refused.
     pub(crate) records: Vec<(u64, Result<Record, String>)>,
 }
 
 /// How often the progress file is updated.
 const CHECKPOINT_EVERY: Duration = Duration::from_millis(250);
-/// Chunks that are written at once. A lane that is ahead goes on with the next one.
+/// Maximum number of chunks (runs of consecutive records) in progress. A worker that has finished
+/// its part of one chunk continues with the next chunk.
 const CHUNKS_OPEN_MAX: usize = 3;
 
 impl Import {
-    /// The first records, at most `count`. Nothing is written.
+    /// Returns up to `count` records from the start of the input, without writing anything.
     ///
     /// # Errors
     /// When the input cannot be read, or has another format.
@@ -152,8 +154,9 @@ impl Import {
         let mut all_read = false;
         let mut unreadable = None;
         loop {
-            // The next record of a pipe may be far off. No run continues a pipe, so its chunks may
-            // depend on time.
+            // A pipe may not deliver its next record for a long time, so send a partial chunk when
+            // idle. An import from a pipe is never resumed, so its chunk boundaries may depend on
+            // timing.
             let is_idle = identity.is_none() && watermark.open() == 0 && items.is_empty();
             if chunk.is_full() || all_read || is_idle {
                 begin(chunk.take(), &mut watermark, &workers);
@@ -217,7 +220,7 @@ impl Import {
         chunk.add(item.line, item.end, held);
     }
 
-    /// The settings that must be equal for another run to continue this one.
+    /// Returns the settings that a later run must match in order to resume this one.
     fn terms(&self, cluster: String) -> Terms {
         let mut terms = Terms::from([("cluster".to_owned(), cluster)]);
         let mut tell = |name: &str, value: Option<String>| {
@@ -264,12 +267,12 @@ fn begin(chunk: Chunk, watermark: &mut Watermark, workers: &Workers) {
     }
 }
 
-/// Says where the import stopped, and what to do.
+/// Builds the message that explains where the import stopped and how to continue.
 fn stopped(checkpoint: &Checkpoint, watermark: &Watermark) -> String {
     let line = watermark.place().line;
     match checkpoint.is_kept() {
-        true => format!("stopped before line {line}; run the same command again to go on there"),
-        false => format!("stopped before line {line}; the next import begins anew"),
+        true => format!("stopped before line {line}; run the same command again to resume there"),
+        false => format!("stopped before line {line}; the next import starts over"),
     }
 }
 

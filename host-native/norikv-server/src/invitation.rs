@@ -1,10 +1,11 @@
 //! An invitation: all that a new machine needs to join a cluster, in one line of text.
 //!
-//! **Invariant: an invitation is valid for one node.** The cluster assigns the node's number with
-//! it, and frees the number when the invitation expires. It contains the node's key, so anyone who
-//! has it can join as that node.
+//! **Invariant: an invitation is valid for one node.** The cluster assigns the node's number when
+//! it creates the invitation, and frees the number when the invitation expires. The invitation
+//! contains the node's private key, so anyone who has it can join as that node.
 //!
-//! The line is `norikv1` and base64url of JSON. A later release may add fields.
+//! The line is the prefix `norikv1` followed by base64url-encoded JSON. A later release may add
+//! fields.
 
 use std::path::Path;
 
@@ -20,19 +21,19 @@ use crate::config::{NodeFile, PeerEntry};
 /// The contents of an invitation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Invitation {
-    /// The cluster, 16 hexadecimal digits.
+    /// The cluster id, as 16 hexadecimal digits.
     pub(crate) cluster: String,
     /// The number of the new node.
     pub(crate) node: u64,
     /// How many groups the cluster has.
     pub(crate) groups: u32,
-    /// The nodes that the cluster was made with.
+    /// The cluster's founding nodes.
     pub(crate) founders: Vec<u64>,
-    /// Members that were alive, for the new node to ask.
+    /// Members that the new node can contact. They were alive when the invitation was created.
     pub(crate) members: Vec<PeerEntry>,
     /// The addresses at which these members serve clients.
     pub(crate) endpoints: Vec<String>,
-    /// An admin token that ends with the invitation, where the cluster asks for one.
+    /// An admin token that expires with the invitation. Absent if the cluster does not use tokens.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) token: Option<String>,
     /// The certificates of the authorities to trust, PEM.
@@ -44,7 +45,7 @@ pub(crate) struct Invitation {
 }
 
 impl Invitation {
-    /// The line of text.
+    /// Encodes the invitation as a line of text.
     ///
     /// # Errors
     /// None at present.
@@ -63,12 +64,12 @@ impl Invitation {
             bail!("this is no invitation of this release; `norikv cluster invite` prints one");
         };
         let json = URL_SAFE_NO_PAD.decode(body);
-        let json = json.context("the invitation is not whole; copy all of its line")?;
-        serde_json::from_slice(&json).context("the invitation is not whole; copy all of its line")
+        let json = json.context("the invitation is incomplete; copy the whole line")?;
+        serde_json::from_slice(&json).context("the invitation is incomplete; copy the whole line")
     }
 
-    /// Writes the folder of the new node: `tls/`, `log/`, and `file` last, so that a folder with a
-    /// configuration file is complete. Creates `folder` if necessary.
+    /// Writes the folder of the new node, creating it if necessary. `tls/` and `log/` are written
+    /// before the configuration `file`, so a folder with a configuration file is complete.
     ///
     /// # Errors
     /// When the credentials are not the node's, or files cannot be written.
@@ -92,7 +93,7 @@ impl Invitation {
 /// Refuses a folder that already belongs to a node or a cluster.
 ///
 /// # Errors
-/// Names what exists, and what to do.
+/// When the folder is in use. The error names the existing node or cluster and suggests a fix.
 pub(crate) fn check_vacant(folder: &Path) -> Result<()> {
     let file = folder.join(crate::config::FILE_NAME);
     ensure!(

@@ -24,8 +24,8 @@ pub(crate) fn start(folder: &Path) -> Result<()> {
         .and_then(|()| OpenOptions::new().create(true).append(true).open(&path))
         .with_context(|| format!("opening {}", path.display()))?;
     let levels = EnvFilter::try_from_env("NORIKV_LOG").unwrap_or_else(|_| EnvFilter::new("info"));
-    // An event that cannot be written, for example to a full disk, is dropped. Reporting this on
-    // standard error would panic if that fails too.
+    // An event that cannot be written, for example to a full disk, is dropped silently. Reporting
+    // the failure would panic if standard error cannot be written either.
     tracing_subscriber::registry()
         .with(
             fmt::layer()

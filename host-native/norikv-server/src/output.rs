@@ -14,12 +14,12 @@ pub(crate) enum Output {
     /// For people.
     #[default]
     Table,
-    /// One JSON value a line.
+    /// One JSON value per line.
     Json,
 }
 
 impl Output {
-    /// JSON if `json`, else as it is.
+    /// Returns `Json` if `json` is set, otherwise `self`.
     pub(crate) const fn or_json(self, json: bool) -> Self {
         if json { Self::Json } else { self }
     }
@@ -37,8 +37,8 @@ pub(crate) fn line(line: impl AsRef<str>) -> anyhow::Result<()> {
     raw(format!("{}\n", line.as_ref()).as_bytes())
 }
 
-/// An error and what caused it, in one sentence. A cause that the error's own text already contains
-/// is not repeated.
+/// Formats an error and its causes as one sentence. A cause is skipped if the text so far already
+/// ends with it.
 pub(crate) fn sentence(error: &anyhow::Error) -> String {
     let mut sentence = error.to_string();
     for cause in error.chain().skip(1).map(ToString::to_string) {
@@ -57,18 +57,19 @@ pub(crate) fn counted(count: u64, what: &str) -> String {
     }
 }
 
-/// Prints `line`, which is not a result, to standard error.
+/// Prints a diagnostic `line` to standard error.
 pub(crate) fn note(line: impl AsRef<str>) {
     // Standard error may be closed; only the results matter.
     let _gone = writeln!(io::stderr().lock(), "{}", line.as_ref());
 }
 
-/// Whether standard error shows colours: on a terminal, unless `NO_COLOR` says otherwise.
+/// Whether to use colours on standard error. It must be a terminal, and `NO_COLOR` must not disable
+/// them.
 pub(crate) fn has_colours() -> bool {
     io::stderr().is_terminal() && allows_colours(std::env::var_os("NO_COLOR").as_deref())
 }
 
-/// <https://no-color.org>: any value but an empty one forbids them.
+/// Any non-empty value of `NO_COLOR` disables colours. See <https://no-color.org>.
 fn allows_colours(no_color: Option<&OsStr>) -> bool {
     no_color.is_none_or(OsStr::is_empty)
 }
@@ -111,7 +112,7 @@ pub(crate) fn text(bytes: &[u8]) -> String {
 /// The beginning of [`text`], short enough for a table.
 pub(crate) fn excerpt(bytes: &[u8]) -> String {
     const LETTERS_MAX: usize = 60;
-    // A letter is four bytes at most.
+    // A character takes at most four bytes.
     let shown = &bytes[..bytes.len().min(LETTERS_MAX * 4)];
     let text = text(shown);
     match text.char_indices().nth(LETTERS_MAX) {

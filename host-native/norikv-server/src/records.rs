@@ -26,7 +26,7 @@ pub(crate) struct Record {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Change {
     pub(crate) key: Bytes,
-    /// `None`: it was removed.
+    /// The new value, or `None` if the key was removed.
     pub(crate) value: Option<Bytes>,
     /// The same as in a [`Record`].
     pub(crate) expires_at_ms: Option<u64>,
@@ -35,11 +35,13 @@ pub(crate) struct Change {
 /// How a record is written.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Format {
-    /// A JSON object a line: the fields `key` or `key_b64`, `value` or `value_b64`, `expires_at_ms`.
+    /// One JSON object per line, with the fields `key` or `key_b64`, `value` or `value_b64`, and
+    /// `expires_at_ms`.
     Ndjson,
-    /// The value a line: a JSON object whose field `name` is the key, or the key without `prefix`.
+    /// One value per line. The value is a JSON object whose field `name` holds the key, with or
+    /// without `prefix`.
     Field {
-        /// The field, or a path to it with dots.
+        /// The name of the field, or a dot-separated path to it.
         name: String,
         /// A prefix that the key may have before the field's content.
         prefix: String,
@@ -51,11 +53,11 @@ pub(crate) enum Format {
 /// How the text of one record is read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Reading {
-    /// What [`Format::Ndjson`] writes.
+    /// The output of [`Format::Ndjson`].
     Ndjson,
-    /// Any JSON object, which is the value; this field of it is the key.
+    /// Any JSON object. The whole object is the value, and the named field holds the key.
     Field(String),
-    /// What [`Format::Tsv`] writes.
+    /// The output of [`Format::Tsv`].
     Tsv {
         /// Number of empty columns after the value in each line.
         empty_columns: usize,
@@ -68,7 +70,7 @@ impl Reading {
     /// The record in `text`; `None` for an empty line or row.
     ///
     /// # Errors
-    /// A sentence that says what is wrong with it.
+    /// A message that explains why the record is invalid.
     pub(crate) fn read(&self, text: &[u8]) -> Result<Option<Record>, String> {
         match self {
             Self::Ndjson | Self::Field(_) if text.trim_ascii().is_empty() => Ok(None),
@@ -84,7 +86,7 @@ impl Format {
     /// Appends the line of `record` and its line feed to `out`.
     ///
     /// # Errors
-    /// A sentence when the format cannot hold the record; `out` is unchanged then.
+    /// When the format cannot represent the record. `out` is unchanged in that case.
     pub(crate) fn write(&self, record: &Record, out: &mut Vec<u8>) -> Result<(), String> {
         match self {
             Self::Ndjson => ndjson::write(record, out),

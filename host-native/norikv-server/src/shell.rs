@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 
 /// Quotes `bytes` as one word of a shell; `None` if no command line can contain them.
 ///
-/// Text is quoted as every POSIX shell reads it. Control characters and invalid UTF-8 would be lost
-/// in a terminal, so they are written as `$'\x1b'`, which bash, zsh and ksh understand.
+/// Printable text uses POSIX shell quoting. Control characters and invalid UTF-8 would be lost in a
+/// terminal, so they are written as `$'\x1b'`, which bash, zsh and ksh understand.
 pub(crate) fn word(bytes: &[u8]) -> Option<Cow<'_, str>> {
     match str::from_utf8(bytes) {
         Ok(text) if !text.contains(char::is_control) => shlex::try_quote(text).ok(),

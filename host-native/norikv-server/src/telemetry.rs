@@ -42,7 +42,7 @@ pub(crate) struct Asked {
     at: Mono,
 }
 
-/// When a request's head arrived, and the client's span, if the request has one.
+/// The arrival time of a request's headers, and the client's span if the request carries one.
 #[derive(Debug, Clone, Copy)]
 struct Arrival {
     at: Mono,
@@ -52,7 +52,7 @@ struct Arrival {
 /// A call that was answered.
 struct Answered {
     asked: Asked,
-    /// What it wrote, if that is traced.
+    /// The group and version of the call's write, if the write is traced.
     write: Option<(GroupId, Version)>,
     /// Whether another node leads the group.
     forwarded: bool,
@@ -64,8 +64,8 @@ tokio::task_local! {
 }
 
 impl Telemetry {
-    /// Creates what `[telemetry]` in the configuration file asks for, with its exporter; `None`
-    /// without it.
+    /// Creates the span buffers and the exporter from the `[telemetry]` section of the
+    /// configuration file. Returns `None` if there is no such section.
     ///
     /// # Errors
     /// When the settings are invalid.
@@ -146,7 +146,7 @@ impl Telemetry {
         }
     }
 
-    /// Pushes telemetry until `stop` ends, then pushes the rest.
+    /// Pushes telemetry periodically until `stop` completes, then pushes once more.
     pub(crate) async fn push(
         self: Arc<Self>,
         exporter: Exporter,
@@ -176,7 +176,8 @@ impl Telemetry {
         exporter.run(read, stop).await;
     }
 
-    /// The first span of a write's trace: the request at the node that the client asked.
+    /// The root span of a write's trace. It covers the request on the node that the client
+    /// contacted.
     fn root(&self, (group, version): (GroupId, Version)) -> SpanContext {
         let fields = [
             self.cluster,
@@ -191,7 +192,8 @@ impl Telemetry {
         }
     }
 
-    /// A span of the same trace. This node uses each `name` at most once in a trace.
+    /// Derives the context of a span in the same trace as `root`. This node must use each `name` at
+    /// most once per trace.
     fn within(&self, root: SpanContext, name: &str) -> SpanContext {
         let id = [
             &root.span.0.to_le_bytes(),

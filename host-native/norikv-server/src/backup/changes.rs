@@ -1,8 +1,8 @@
 //! Collects the changes of a cluster since a position, as they happen.
 //!
-//! **Invariant: the collected changes are exactly those of each group between its first position
-//! and [`cursor`](Changes::cursor).** Memory is bounded: collected changes are written as sorted
-//! runs, of which later ones take precedence.
+//! **Invariant: for each group, exactly the changes between the starting position and
+//! [`cursor`](Changes::cursor) have been collected.** To bound memory, collected changes are
+//! written out as sorted runs. Later runs take precedence over earlier ones.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ use super::run::{Names, RunWriter};
 use super::seen::Seen;
 use crate::records::Change;
 
-/// Where each group was read, ascending by group.
+/// The log position at which each group was read, sorted by group.
 pub(super) type Positions = Vec<(GroupId, LogIndex)>;
 
 /// Collects changes.
@@ -56,7 +56,7 @@ impl Changes {
         }
     }
 
-    /// Waits for the next changes and adds them. Dropping this future loses none.
+    /// Waits for the next changes and adds them. Cancel safe: dropping the future loses no changes.
     ///
     /// # Errors
     /// Those of [`Watch::next`].
@@ -126,16 +126,16 @@ impl Changes {
         Ok(())
     }
 
-    /// Inserts `run` before all others, so that it has the lowest precedence. `seen` are the
-    /// versions and expiries in it.
+    /// Inserts `run` before all others, so that it has the lowest precedence. `seen` describes the
+    /// versions and expiry times in the run.
     pub(super) fn put_first(&mut self, run: Vec<Object>, seen: Seen) {
         self.runs
             .splice(0..0, Some(run).filter(|run| !run.is_empty()));
         self.seen.add(seen);
     }
 
-    /// Writes the remaining changes, and returns all runs with the position of each group up to
-    /// which they are complete. Later changes are collected for the next backup.
+    /// Writes the remaining changes. Returns all runs, the cursor up to which they are complete,
+    /// and the versions and expiry times seen. Later changes are collected for the next backup.
     pub(super) async fn cut(&mut self) -> Result<(Vec<Vec<Object>>, String, Seen)> {
         self.write().await?;
         let runs = core::mem::take(&mut self.runs);
@@ -143,7 +143,7 @@ impl Changes {
     }
 }
 
-/// Bytes of changes that are held in memory.
+/// Size in bytes at which the changes in memory are written as a run.
 const GATHERED_BYTES_MAX: usize = 64 << 20;
-/// Approximate memory of a change besides its key and value.
+/// Approximate memory overhead of a change, excluding its key and value.
 const CHANGE_BYTES: usize = 160;

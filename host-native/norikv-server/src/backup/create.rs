@@ -1,4 +1,4 @@
-//! Creates backups, one after the other.
+//! Creates a series of backups.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -13,16 +13,16 @@ use super::manifest::{FORMAT, Manifest};
 use super::run::Names;
 use super::{Progress, Store};
 
-/// A backup that was made.
+/// A newly created backup.
 #[derive(Debug)]
 pub(crate) struct Created {
     pub(crate) manifest: Manifest,
-    /// Why it is a full backup although there was an earlier one to build on.
+    /// The reason for making a full backup even though an earlier backup exists.
     pub(crate) whole_because: Option<&'static str>,
 }
 
-/// Backups of one cluster, each with the changes since the previous one. It watches the cluster continuously,
-/// so no node has to keep the changes between two backups.
+/// A series of backups of one cluster, each with the changes since the previous backup. The series
+/// watches the cluster continuously, so nodes need not retain the changes between two backups.
 #[derive(Debug)]
 pub(crate) struct Series {
     client: Client,
@@ -32,8 +32,9 @@ pub(crate) struct Series {
 }
 
 impl Series {
-    /// Creates the first backup of the series. It holds the changes since the last one in the store. It holds
-    /// every key if there is none, if `whole` is set, or if the cluster no longer has all changes.
+    /// Creates the first backup of the series, normally as an increment on the last backup in the
+    /// store. Makes a full backup instead if the store is empty, if `whole` is set, or if the
+    /// cluster no longer has all changes.
     ///
     /// # Errors
     /// When the cluster or the store fails. No backup is added then, and the others are unchanged.
@@ -51,12 +52,12 @@ impl Series {
         let mut changed = None;
         if let Some(last) = base {
             if last.cluster != client.status().await?.cluster {
-                whole_because = Some("the last backup is one of another cluster");
+                whole_because = Some("the last backup belongs to another cluster");
             } else {
                 changed = changes(client, store, &names, last).await?;
                 if changed.is_none() {
                     whole_because =
-                        Some("the cluster does not remember all changes since the last backup");
+                        Some("the cluster no longer has all changes since the last backup");
                 }
             }
         }
@@ -82,8 +83,8 @@ impl Series {
         Ok((series, created))
     }
 
-    /// Creates the next backup at the time `at`; `None` if the cluster lost changes, as a node does when it
-    /// restarts.
+    /// Creates the next backup at the time `at`. Returns `None` if the cluster no longer has all
+    /// changes, for example because a node restarted.
     ///
     /// # Errors
     /// As [`begin`](Self::begin).
@@ -117,8 +118,8 @@ impl Series {
     }
 }
 
-/// Writes the remaining changes, and the manifest under `number` or the next free number. `base` is the backup
-/// that the changes build on.
+/// Writes the remaining changes, then stores the manifest under `number` or the next free number.
+/// `base` is the backup that the changes build on.
 async fn publish(
     client: &Client,
     store: &Store,

@@ -8,7 +8,7 @@ use object_store::Error;
 /// Adds a remedy to an error of a store, if one is known. `what` names the failed operation.
 pub(super) fn explain(error: Error, store: &str, what: &str) -> anyhow::Error {
     let text = error.to_string();
-    // S3 answers with a page of XML.
+    // S3 returns errors as an XML document.
     let [code, message] = ["Code", "Message"].map(|name| element(&text, name));
     let denied = matches!(
         &error,
@@ -17,7 +17,7 @@ pub(super) fn explain(error: Error, store: &str, what: &str) -> anyhow::Error {
     let remedy = match code {
         Some("NoSuchBucket") => "; make the bucket first",
         _ if denied || text.contains("403 Forbidden") => {
-            "; may these keys, or this user, read and write there?"
+            "; check that these credentials, or this user, may read and write there"
         }
         _ if is_full(&error) => {
             "; the disk is full: free some of it, for instance with `norikv backup prune`"

@@ -13,7 +13,7 @@ use super::seen::Seen;
 use super::{Progress, Store};
 use crate::records::Change;
 
-/// All changes since a backup; `None` if the cluster no longer has them.
+/// Collects all changes since the backup `base`. Returns `None` if the cluster no longer has them.
 pub(super) async fn changes(
     client: &Client,
     store: &Store,
@@ -23,7 +23,7 @@ pub(super) async fn changes(
     let target = read_position(client).await?;
     let base_at = positions(&base.cursor)?;
     if base_at.iter().zip(&target).any(|(base, now)| base > now) {
-        // A group's log is shorter than before, since it was recovered without its majority.
+        // A group's log has shrunk, because the group was recovered after losing its majority.
         return Ok(None);
     }
     let seen = Seen::nothing(target.len())?;
@@ -34,8 +34,8 @@ pub(super) async fn changes(
     }
 }
 
-/// Reads every key. Starts over if a node restarts meanwhile, since it then loses the changes that
-/// the watch needs.
+/// Reads every key. Starts over if the changes that the watch needs are no longer available, for
+/// example because a node restarted.
 pub(super) async fn everything_patiently(
     client: &Client,
     store: &Store,
@@ -51,13 +51,13 @@ pub(super) async fn everything_patiently(
     let last = everything(client, store, names, progress).await;
     last.map_err(|error| match is_compacted(&error) {
         true => error.context(
-            "more is written than the nodes remember while a backup reads it; run the command again when less is written",
+            "the nodes cannot retain all changes made during the backup; run the command again under a lower write load",
         ),
         false => error,
     })
 }
 
-/// Reads every key: a scan, plus the changes during it.
+/// Reads every key with a scan, and collects the changes made during the scan.
 async fn everything(
     client: &Client,
     store: &Store,
@@ -107,7 +107,7 @@ async fn scan(
     let mut run = RunWriter::new(store, names);
     let mut after = None;
     loop {
-        // Any replica can answer, to take load off the leader, and the result is still up to date.
+        // A follower read takes load off the leader and is still up to date.
         let page = client.scan(b"", after.as_deref(), PAGE, Consistency::Follower);
         let page = page.await?;
         for (own, (_, index)) in read_at.iter_mut().zip(&page.cursor) {
@@ -150,7 +150,7 @@ pub(super) fn is_compacted(error: &anyhow::Error) -> bool {
     matches!(refused, Some(Error::Refused(body)) if body.code == ErrorKind::Compacted)
 }
 
-/// Keys asked for at once.
+/// Number of keys requested per scan page.
 const PAGE: u32 = 2_000;
-/// Attempts for a backup of every key.
+/// Maximum number of attempts at a full backup.
 const ATTEMPTS: u32 = 3;

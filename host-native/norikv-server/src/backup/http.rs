@@ -1,4 +1,4 @@
-//! HTTP for object stores, with the HTTP stack that the binary already includes.
+//! An HTTP client for object stores, built on the HTTP stack that the binary already includes.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ pub(super) struct Connector;
 #[derive(Debug)]
 struct Service(Client<HttpsConnector<Tcp>, HttpRequestBody>);
 
-/// How long a store may take until it begins to answer.
+/// Timeout for the start of the store's response.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 impl HttpConnector for Connector {
@@ -31,7 +31,7 @@ impl HttpConnector for Connector {
             store: "S3",
             source: why.into(),
         })?;
-        // Plain HTTP is used only if AWS_ENDPOINT_URL has it.
+        // Plain HTTP is used only if `AWS_ENDPOINT_URL` is an `http://` URL.
         let https = builder.https_or_http().enable_http1().build();
         let client = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())

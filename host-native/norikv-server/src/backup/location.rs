@@ -1,4 +1,4 @@
-//! Where a store is: a directory, or a bucket of an object store.
+//! Opens the location of a backup store: a directory or an S3 bucket.
 
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
@@ -13,12 +13,12 @@ use object_store::{ObjectStore, RetryConfig};
 
 use super::http::Connector;
 
-/// Opens what `location` names: a path, `file://PATH`, or `s3://BUCKET/FOLDER`; and returns the
-/// store with the folder in it. A missing directory is created if `make` is set.
+/// Opens `location`, which is a path, `file://PATH`, or `s3://BUCKET/FOLDER`. Returns the object
+/// store and the folder within it. A missing directory is created if `make` is set.
 ///
 /// # Errors
-/// When `location` has another form, the directory cannot be used, or the environment has no keys
-/// for the bucket.
+/// When `location` has another form, the directory cannot be used, or the environment has no
+/// credentials for the bucket.
 pub(super) fn open(location: &str, make: bool) -> Result<(Arc<dyn ObjectStore>, String)> {
     match location.split_once("://") {
         None => directory(Path::new(location), make),
@@ -43,7 +43,7 @@ fn directory(path: &Path, make: bool) -> Result<(Arc<dyn ObjectStore>, String)> 
     let path: PathBuf =
         path::absolute(path).with_context(|| format!("{}: no directory", path.display()))?;
     if make && !path.exists() {
-        // Only the owner may read backups, which hold all data.
+        // Backups contain all data, so only the owner may read them.
         let mut builder = DirBuilder::new();
         let made = builder.recursive(true).mode(0o700).create(&path);
         made.with_context(|| format!("creating {}", path.display()))?;
@@ -57,8 +57,8 @@ fn directory(path: &Path, make: bool) -> Result<(Arc<dyn ObjectStore>, String)> 
 
 fn bucket_of(bucket: &str) -> Result<impl ObjectStore> {
     let builder = AmazonS3Builder::from_env();
-    // Require an explicit source of keys. The default would query the cloud's metadata service, and
-    // a machine without a role would wait for it.
+    // Require an explicit source of credentials. The default is to query the cloud's metadata
+    // service, which stalls on a machine without an IAM role.
     let sources = [
         Key::AccessKeyId,
         Key::WebIdentityTokenFile,

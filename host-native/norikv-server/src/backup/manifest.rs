@@ -1,4 +1,4 @@
-//! What a backup consists of.
+//! The manifest, which describes a backup and lists its objects.
 
 use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
@@ -8,27 +8,29 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::config::Begin;
 
-/// One backup. Written once everything that it names is stored, and never changed.
+/// Describes one backup. It is written after all of its objects are stored, and never changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Manifest {
-    /// The version of this layout.
+    /// The version of the manifest format.
     pub(super) format: u32,
-    /// Counts the backups of a store from 1.
+    /// The sequence number of the backup within its store, starting at 1.
     pub(crate) number: u64,
-    /// The backup whose changes these are; `None`: it holds every key.
+    /// The base of an incremental backup. `None` for a full backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) since: Option<u64>,
-    /// When it was finished, in milliseconds since 1970, by the clock of the machine that made it.
+    /// When the backup finished, in milliseconds since 1970, by the clock of the machine that made
+    /// it.
     pub(crate) made_at_ms: u64,
-    /// The cluster, 16 hexadecimal digits.
+    /// The cluster id, as 16 hexadecimal digits.
     pub(crate) cluster: String,
-    /// The position of each group that it shows: a cursor of a watch.
+    /// The log position of each group that the backup captures, encoded as a watch cursor.
     pub(crate) cursor: String,
-    /// No version in the cluster had a higher term, nor a higher index.
+    /// Upper bounds on the term and on the index of all versions in the cluster.
     pub(crate) highest: VersionBody,
-    /// The highest replicated time that was met, in milliseconds since 1970; 0 where no value ended.
+    /// The highest replicated time (a group's clock for expiry) that was observed, in milliseconds
+    /// since 1970. 0 if no value had an expiry time.
     pub(crate) time_ms: u64,
-    /// The runs; of one key the last one counts that has it.
+    /// The sorted runs. If several runs contain a key, the last of them takes precedence.
     pub(crate) runs: Vec<Vec<Object>>,
 }
 
@@ -40,28 +42,29 @@ pub(crate) struct Object {
     pub(super) bytes: u64,
     /// xxh3-64 of its bytes, 16 hexadecimal digits.
     pub(super) hash: String,
-    /// Keys that it has, with a value or as removed.
+    /// Number of keys in the object, including tombstones.
     pub(super) keys: u64,
 }
 
 impl Manifest {
-    /// Every object that belongs to it.
+    /// Iterates over all objects of the backup.
     pub(crate) fn objects(&self) -> impl Iterator<Item = &Object> {
         self.runs.iter().flatten()
     }
 
-    /// Keys in its runs, with a value or as removed.
+    /// Number of keys in all runs, including tombstones.
     pub(crate) fn keys(&self) -> u64 {
         self.objects().map(|object| object.keys).sum()
     }
 
-    /// Bytes that it takes in the store, without this manifest.
+    /// Size of the backup in the store, in bytes, excluding the manifest.
     pub(crate) fn bytes(&self) -> u64 {
         self.objects().map(|object| object.bytes).sum()
     }
 
-    /// The beginning for a new cluster whose versions, positions and times are above those of these
-    /// backups and of their clusters' later writes.
+    /// Computes the starting term, index and time for a new cluster. They are at least as high as
+    /// those in `backups`. Term and index include a margin for writes that the old clusters
+    /// accepted after their last backup.
     pub(crate) fn begin_after<'a>(backups: impl Iterator<Item = &'a Self>) -> Begin {
         let mut begin = Begin {
             term: 0,
@@ -95,10 +98,7 @@ impl Manifest {
         let (Some(text), Some(told)) = (lines.next(), lines.next()) else {
             bail!("it is no manifest of a backup");
         };
-        ensure!(
-            hash(text).as_bytes() == told,
-            "its bytes are not those that were written"
-        );
+        ensure!(hash(text).as_bytes() == told, "its checksum does not match");
         #[derive(Deserialize)]
         struct Versioned {
             format: u32,

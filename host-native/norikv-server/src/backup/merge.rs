@@ -11,13 +11,13 @@ use super::manifest::Manifest;
 use super::run::RunReader;
 use crate::records::Record;
 
-/// The merged keys and values of a chain of backups, in byte order. One object of each run is in
-/// memory.
+/// Iterates over the merged records of a chain of backups (a full backup and its increments), in
+/// key order. Keeps one object of each run in memory.
 #[derive(Debug)]
 pub(super) struct Merged<'a> {
     /// In order of precedence, the lowest first.
     runs: Vec<RunReader<'a>>,
-    /// The next key of each unfinished run. Among equal keys, that of the last run comes first.
+    /// The next key of each unfinished run. If keys are equal, the latest run is popped first.
     next: BinaryHeap<Reverse<(Bytes, Reverse<usize>)>>,
 }
 

@@ -1,8 +1,8 @@
 //! Removes old backups.
 //!
-//! **Invariant: every remaining backup can be restored.** A backup is kept while others build on it. Manifests
-//! are deleted before their objects, the newest first, so that an interrupted prune leaves only complete
-//! backups.
+//! **Invariant: every remaining backup can be restored.** A backup is kept while others build on
+//! it. Manifests are deleted first, from newest to oldest, and objects afterwards. An interrupted
+//! prune therefore leaves only complete backups.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -22,7 +22,8 @@ pub(crate) struct Pruned {
     pub(crate) bytes: u64,
 }
 
-/// Keeps the newest `keep` backups, at least one, and those that they build on.
+/// Removes all backups except the newest `keep` and the backups that they build on. `keep` must be
+/// at least 1.
 ///
 /// # Errors
 /// When there is no backup, or the store fails; some backups may then already be removed.
@@ -62,8 +63,8 @@ pub(crate) async fn prune(store: &Store, keep: usize) -> Result<Pruned> {
     }
     let mut bytes = 0;
     for objects in folders.into_values() {
-        // A backup in progress has no manifest yet. Its age tells it from an interrupted one, which no longer
-        // writes.
+        // Neither a running backup nor an interrupted one has a manifest. An interrupted backup is
+        // recognised by the age of its objects, because it has stopped writing.
         let is_old = objects.iter().all(|object| object.age > UNFINISHED_FOR);
         for object in objects {
             let name = object.name.as_str();
@@ -80,5 +81,5 @@ pub(crate) async fn prune(store: &Store, keep: usize) -> Result<Pruned> {
     })
 }
 
-/// An unfinished backup that has written nothing for this long was interrupted.
+/// An unfinished backup is considered interrupted if it has written nothing for this long.
 const UNFINISHED_FOR: Duration = Duration::from_secs(24 * 3_600);

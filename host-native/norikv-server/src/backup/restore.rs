@@ -1,7 +1,8 @@
 //! Writes a backup into a new cluster.
 //!
-//! **Invariant: an existing key is never overwritten.** A cluster with any data that is not in the backup is
-//! refused before the first write. So an interrupted restore can be run again, and continues.
+//! **Invariant: an existing key is never overwritten.** If the cluster holds any data that is not
+//! in the backup, the restore fails before its first write. An interrupted restore can be run again
+//! and resumes where it stopped.
 
 use anyhow::{Result, ensure};
 use norikv_api::VersionBody;
@@ -20,20 +21,21 @@ use crate::records::Record;
 /// The result of a restore.
 #[derive(Debug, Serialize)]
 pub(crate) struct Restored {
-    /// The backup.
+    /// The number of the restored backup.
     #[serde(rename = "backup")]
     pub(crate) number: u64,
-    /// Keys that it wrote.
+    /// Number of keys written by this run.
     pub(crate) written: u64,
-    /// Keys that an earlier run had written.
+    /// Number of keys that an earlier run had already written.
     pub(crate) found: u64,
 }
 
 /// Writes the backup `number`, by default the newest, into the cluster.
 ///
 /// # Errors
-/// When the cluster holds other data, or its groups do not begin above the backup's versions; nothing was
-/// written then. When the cluster or the store fails; running the restore again continues it.
+/// Fails without writing anything if the cluster holds other data, or if its log indexes do not
+/// start above the backup's versions. Also fails if the cluster or the store fails. In that case,
+/// running the restore again resumes it.
 pub(crate) async fn restore(
     client: &Client,
     store: &Store,
@@ -50,7 +52,7 @@ pub(crate) async fn restore(
     let page = client.scan(b"", None, 1, Consistency::Linearizable).await?;
     ensure!(
         page.cursor.iter().all(|(_, index)| index.0 > highest.index),
-        "this cluster counts its versions from the beginning, so that old ones of clients would be taken for new ones; make it with `norikv init --after-backup {}`",
+        "this cluster does not start its versions above those of the backup, so old versions held by clients could match new ones; create it with `norikv init --after-backup {}`",
         store.name()
     );
     let mut found = 0;
@@ -76,7 +78,7 @@ pub(crate) async fn restore(
     })
 }
 
-/// Counts the keys of the cluster, which all must be in the backup.
+/// Counts the keys of the cluster. Fails if any record differs from the backup or is not in it.
 async fn compare(client: &Client, store: &Store, chain: &[&Manifest]) -> Result<u64> {
     let mut there = There::of(client, true).await?;
     let mut records = Merged::open(store, chain).await?;
@@ -90,7 +92,7 @@ async fn compare(client: &Client, store: &Store, chain: &[&Manifest]) -> Result<
     }
 }
 
-/// What the cluster holds, in byte order.
+/// A cursor over the records that the cluster already holds, in key order.
 struct There {
     scan: Scan,
     page: std::vec::IntoIter<Item>,
@@ -98,7 +100,7 @@ struct There {
 }
 
 impl There {
-    /// The cluster's keys; none if `any` is false.
+    /// Opens a cursor over the cluster's keys. The cursor is empty if `any` is false.
     async fn of(client: &Client, any: bool) -> Result<Self> {
         let mut there = Self {
             scan: client.scan_all(b"", Consistency::Linearizable),
@@ -138,10 +140,10 @@ impl There {
 
 fn foreign(item: &Item) -> anyhow::Error {
     anyhow::anyhow!(
-        "the cluster holds {}, which is not as in the backup; a backup is restored into a new cluster",
+        "the cluster holds {}, which does not match the backup; restore into a new cluster",
         output::excerpt(&item.key)
     )
 }
 
-/// Keys asked for at once.
+/// Number of keys requested per scan page.
 const PAGE: u32 = 2_000;

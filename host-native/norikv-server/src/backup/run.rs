@@ -1,7 +1,7 @@
 //! Sorted runs of keys: written as objects of bounded size, read back one object at a time.
 //!
-//! An object is what `norikv export --format ndjson` writes, compressed with zstd. A line without a
-//! value stands for a removed key.
+//! An object has the format of `norikv export --format ndjson`, compressed with zstd. A line
+//! without a value is a tombstone.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -41,7 +41,7 @@ pub(super) struct RunReader<'a> {
 }
 
 impl Names {
-    /// Names for a new backup, in a new folder.
+    /// Creates the names for a new backup, in a folder with a random name.
     pub(super) fn draw() -> Result<Self> {
         Ok(Self {
             folder: format!("{DATA}/{:016x}", crate::config::draw()?),
@@ -76,7 +76,7 @@ impl<'a> RunWriter<'a> {
         Ok(())
     }
 
-    /// Stores the rest, and returns all objects of the run.
+    /// Stores the buffered changes, and returns all objects of the run.
     pub(super) async fn finish(mut self) -> Result<Vec<Object>> {
         if self.keys > 0 {
             self.flush().await?;
@@ -132,7 +132,7 @@ pub(super) async fn read(store: &Store, object: &Object) -> Result<Vec<Change>> 
         let changes = changes.map_err(|why| anyhow!(why))?;
         ensure!(
             changes.len() as u64 == keys,
-            "it has another number of keys"
+            "its number of keys differs from the manifest"
         );
         ensure!(
             changes.is_sorted_by(|a, b| a.key < b.key),
@@ -144,7 +144,8 @@ pub(super) async fn read(store: &Store, object: &Object) -> Result<Vec<Change>> 
     read.with_context(|| format!("{} in {}", object.name, store.name()))
 }
 
-/// Uncompressed size at which an object ends. A restore holds one object of each run in memory.
+/// Uncompressed size at which the writer starts a new object. A restore holds one object of each
+/// run in memory.
 const OBJECT_BYTES: usize = 4 << 20;
-/// Compression level of zstd: as fast as a scan, and at most half the size of the text.
+/// The zstd compression level. It keeps up with a scan and at least halves the size of the text.
 const LEVEL: i32 = 3;

@@ -14,7 +14,7 @@ pub(super) struct Seen {
     placement: Placement,
     /// The highest term and the highest index of all versions.
     pub(super) highest: Version,
-    /// The value of each group that expires last.
+    /// For each group, the expiry time, key and version of the value that expires last.
     ending: BTreeMap<GroupId, (WallMs, Bytes, Version)>,
 }
 
@@ -57,9 +57,9 @@ impl Seen {
         }
     }
 
-    /// The highest replicated time among groups that hold an expiring value; 0 if there are none.
-    /// It is derived from the remaining time to live, which the cluster measures by the group's
-    /// time.
+    /// Returns the highest replicated time among the groups that hold an expiring value, or 0 if
+    /// there are none. Replicated time is the clock by which a group expires values, so it equals a
+    /// value's expiry time minus its remaining TTL.
     pub(super) async fn replicated_time(&self, client: &Client) -> Result<u64> {
         let mut time = 0;
         for (end, key, version) in self.ending.values() {

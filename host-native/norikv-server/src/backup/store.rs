@@ -26,18 +26,18 @@ pub(crate) struct Store {
     name: String,
 }
 
-/// An object as a listing shows it.
+/// An entry of an object listing.
 #[derive(Debug)]
 pub(super) struct Listed {
     pub(super) name: String,
     pub(super) bytes: u64,
-    /// How long ago it was written, by the clocks of this machine and the store.
+    /// Time since the object was written. Compares the store's timestamp with the local clock.
     pub(super) age: Duration,
 }
 
 impl Store {
-    /// The store at `location`: a directory, or `s3://BUCKET/FOLDER`. A missing directory is
-    /// created if `make` is set.
+    /// Opens the store at `location`, which is a directory or `s3://BUCKET/FOLDER`. A missing
+    /// directory is created if `make` is set.
     ///
     /// # Errors
     /// When it cannot be opened.
@@ -109,7 +109,7 @@ impl Store {
         }
     }
 
-    /// Removes the manifest of a backup, and so the backup.
+    /// Removes a backup by deleting its manifest.
     pub(super) async fn withdraw(&self, number: u64) -> Result<()> {
         self.delete(&manifest_name(number)).await
     }
@@ -132,12 +132,12 @@ impl Store {
     /// Reads an object and verifies its length and hash.
     ///
     /// # Errors
-    /// When it is missing or differs, with its name.
+    /// When the object is missing or damaged. The error names the object.
     pub(super) async fn get_whole(&self, object: &Object) -> Result<Bytes> {
         let bytes = self.get(&object.name).await?;
         if bytes.len() as u64 != object.bytes || hash(&bytes) != object.hash {
             bail!(
-                "{} in {} is damaged: its bytes are not those that were written",
+                "{} in {} is damaged: its length or checksum does not match",
                 object.name,
                 self.name
             );
@@ -154,7 +154,7 @@ impl Store {
         })
     }
 
-    /// The objects of a folder, by name.
+    /// Lists the objects of a folder, sorted by name.
     pub(super) async fn list(&self, folder: &str) -> Result<Vec<Listed>> {
         let now = SystemTime::now();
         let path = self.path(folder);
@@ -194,7 +194,7 @@ impl Store {
     }
 }
 
-/// The backup `number` and those that it builds on, the full backup first.
+/// Returns the backup `number` and the backups that it builds on, starting with the full backup.
 ///
 /// # Errors
 /// When one of them is missing.

@@ -18,7 +18,7 @@ pub(crate) struct Verified {
     pub(crate) findings: Vec<Finding>,
 }
 
-/// Something that is damaged or missing.
+/// A damaged or missing part of a backup.
 #[derive(Debug, Serialize)]
 pub(crate) struct Finding {
     /// The backups that cannot be restored because of it.

@@ -14,14 +14,14 @@ use tokio::task::JoinSet;
 use crate::config;
 use crate::records::Record;
 
-/// Writes keys that are absent.
+/// Writes records into the cluster without overwriting existing keys.
 #[derive(Debug)]
 pub(super) struct Writers {
     client: Client,
     placement: Placement,
     /// The versions of all writes must be above this.
     highest: Version,
-    /// Records that wait to be written in one transaction.
+    /// For each group, the records that are buffered for its next transaction.
     batches: BTreeMap<GroupId, Batch>,
     /// Bytes in `batches`.
     waiting: usize,
@@ -46,7 +46,7 @@ impl Writers {
         }
     }
 
-    /// Writes a record, now or together with later ones.
+    /// Writes a record, either immediately or as part of a later batch.
     ///
     /// # Errors
     /// When an earlier write failed.
@@ -146,7 +146,8 @@ async fn write_together(client: Client, records: Vec<Record>) -> Result<Version>
     Ok(version)
 }
 
-/// Writes a record, unless it already exists: writes of an interrupted restore may arrive late.
+/// Writes a record unless it already exists. It may exist because the writes of an interrupted
+/// restore can arrive late.
 async fn write_alone(client: Client, record: Record) -> Result<Version> {
     let Record { key, value, .. } = &record;
     let end = record.expires_at_ms.map(Duration::from_millis);
@@ -168,13 +169,15 @@ async fn write_alone(client: Client, record: Record) -> Result<Version> {
     }
 }
 
-/// A larger record is written alone: a byte can take up to six in a transaction's JSON.
+/// Records larger than this are written individually, because JSON escaping can make them six times
+/// as large in a transaction.
 const TOGETHER_BYTES_MAX: usize = 32 << 10;
-/// Keys of a transaction, which takes 128 parts: each key is compared and written.
+/// Maximum number of keys in a transaction. A transaction allows 128 operations, and each key needs
+/// a comparison and a write.
 const KEYS_MAX: usize = 64;
-/// Size at which a transaction is sent. Its JSON then always fits into a request.
+/// Size at which a batch is sent. At this size, the transaction's JSON always fits into a request.
 const BYTES_MAX: usize = 256 << 10;
-/// Bytes that wait to be written.
+/// Total size of the buffered records at which all batches are sent.
 const WAITING_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of concurrent writes.
 const UNDER_WAY_MAX: usize = 64;

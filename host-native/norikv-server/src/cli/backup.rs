@@ -6,16 +6,16 @@ use super::values::number;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Backup {
-    /// Back the running cluster up: what changed since the last backup, or every key.
+    /// Back up the running cluster, either incrementally or in full.
     #[command(after_help = CREATE_HELP)]
     Create {
         #[command(flatten)]
         store: StoreArg,
-        /// Every key, also where the changes since the last backup would do.
+        /// Make a full backup, even if an incremental one is possible.
         #[arg(long)]
         full: bool,
-        /// Go on until Ctrl-C, with a backup of the changes after each such time, like 10m. Then no node has
-        /// to remember what happened between two backups.
+        /// Keep running until Ctrl-C, and make an incremental backup at this interval, such as 10m.
+        /// The nodes then need not retain the changes between two backups.
         #[arg(long, value_name = "TIME", value_parser = norikv_api::ttl::parse)]
         every: Option<u64>,
     },
@@ -24,12 +24,13 @@ pub(crate) enum Backup {
         #[command(flatten)]
         store: StoreArg,
     },
-    /// Read every byte of the backups and say what is damaged. Exit code 1: something is.
+    /// Read every byte of the backups and report any damage. Exits with code 1 if there is damage.
     Verify {
         #[command(flatten)]
         store: StoreArg,
     },
-    /// Write a backup into a new cluster, which may have other nodes and another number of groups.
+    /// Restore a backup into a new cluster, which may have different nodes and a different number
+    /// of groups.
     #[command(after_help = RESTORE_HELP)]
     Restore {
         #[command(flatten)]
@@ -42,7 +43,7 @@ pub(crate) enum Backup {
     Prune {
         #[command(flatten)]
         store: StoreArg,
-        /// How many of the newest stay; those they stand on stay, too.
+        /// How many of the newest backups to keep. The backups that they build on are also kept.
         #[arg(long, value_name = "NUMBER", value_parser = number(1..=u32::MAX))]
         keep: u32,
     },
@@ -60,10 +61,10 @@ const CREATE_HELP: &str = "Examples:
   norikv backup create s3://backups/norikv       with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY set
   norikv backup create /mnt/backups/norikv --every 10m
 
-AWS_REGION names the region, AWS_ENDPOINT_URL a store that is not Amazon's.";
+AWS_REGION names the region, and AWS_ENDPOINT_URL selects a store other than Amazon S3.";
 
 const RESTORE_HELP: &str = "Examples:
   norikv init --nodes db1:7000,db2:7000,db3:7000 --out cluster --after-backup /mnt/backups/norikv
   norikv backup restore /mnt/backups/norikv      once its nodes run
 
-Running it again goes on where it was interrupted.";
+Run the command again to resume an interrupted restore.";

@@ -11,25 +11,29 @@ use super::values::{groups, number};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Cluster {
-    /// A table of the nodes: which are alive, which serve, what they lead; and what is still to move.
+    /// Show which nodes are alive and ready, which groups they lead, and how many replicas still
+    /// have to move.
     Status,
-    /// Make an invitation for a new node: one line with all that its machine needs.
+    /// Create an invitation for a new node: one line of text with everything the node needs to
+    /// join.
     #[command(after_help = INVITE_HELP)]
     Invite(Invite),
-    /// Have a node hold nothing until it is restored, for instance before its machine is repaired.
+    /// Move all replicas off a node until it is restored, for instance before its machine is
+    /// repaired.
     Drain(Member),
-    /// Have a drained node hold its share again.
+    /// Give a drained node its share of the replicas again.
     Restore(Member),
-    /// Have a node hold nothing, and be no member any more once it does.
+    /// Move all replicas off a node, then remove it from the cluster.
     Remove(Member),
-    /// Go on without a majority that is lost for good. Shows what would happen, unless --yes is given.
+    /// Recover groups that have permanently lost their majority. Only shows the plan, unless --yes
+    /// is given.
     #[command(after_help = RECOVER_HELP)]
     Recover(Recover),
-    /// Have replicas stay where they are.
+    /// Pause the automatic movement of replicas.
     Pause,
-    /// Have replicas move to where they belong again.
+    /// Resume the automatic movement of replicas.
     Resume,
-    /// Spread all groups anew, those too that `norikv shard` placed by hand.
+    /// Redistribute all groups, including those placed by hand with `norikv shard`.
     Rebalance,
     /// Change a setting of the whole cluster.
     #[command(subcommand)]
@@ -38,14 +42,15 @@ pub(crate) enum Cluster {
 
 #[derive(Debug, Args)]
 pub(crate) struct Invite {
-    /// Write it to a new file that only you can read, instead of printing it.
+    /// Write the invitation to a new file that only you can read, instead of printing it.
     #[arg(long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
-    /// How long it counts.
+    /// How long the invitation is valid.
     #[arg(long, default_value_t = 60, value_parser = number(1..=100_000_u32))]
     pub(crate) minutes: u32,
-    /// A name or IP address that clients will reach the node by, for its certificate. Clients that trust the
-    /// cluster's authority by `norikv` or `norikv-client` need none.
+    /// A name or IP address at which clients will reach the node, to include in its certificate.
+    /// Not needed for `norikv` or `norikv-client` if they trust the cluster's certificate
+    /// authority.
     #[arg(long = "address", value_name = "HOST", value_delimiter = ',')]
     pub(crate) addresses: Vec<String>,
     /// The folder of the cluster's authority [default: `authority` in --data-dir].
@@ -62,10 +67,10 @@ pub(crate) struct Member {
 
 #[derive(Debug, Args)]
 pub(crate) struct Recover {
-    /// The nodes that never come back.
+    /// The nodes that are permanently lost.
     #[arg(long, value_name = "NODES", value_delimiter = ',', required = true, value_parser = number(1..=u64::MAX))]
     pub(crate) gone: Vec<u64>,
-    /// Do it. What only the lost nodes had is lost then.
+    /// Carry out the recovery. Writes that only the lost nodes had are lost for good.
     #[arg(long)]
     pub(crate) yes: bool,
 }
@@ -85,7 +90,7 @@ pub(crate) enum Setting {
     },
 }
 
-/// What `start --join` is told besides the invitation.
+/// The options of `start --join` besides the invitation.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Options of --join")]
 pub(crate) struct Join {
@@ -95,39 +100,40 @@ pub(crate) struct Join {
     /// Where the new node listens for the other nodes (UDP).
     #[arg(long, value_name = "IP:PORT", requires = "join")]
     pub(crate) quic: Option<SocketAddr>,
-    /// What clients reach it by, where that is something else than --http.
+    /// The address at which clients reach the node, if it differs from --http.
     #[arg(long, value_name = "HOST:PORT", requires = "join")]
     pub(crate) advertise_http: Option<HostPort>,
-    /// What the other nodes reach it by, where that is something else than --quic.
+    /// The address at which the other nodes reach the node, if it differs from --quic.
     #[arg(long, value_name = "HOST:PORT", requires = "join")]
     pub(crate) advertise_quic: Option<HostPort>,
-    /// What it shares with nodes that may fail together with it, such as a room or a rack.
+    /// The node's failure domain, such as a room or a rack. Nodes in one zone may fail together.
     #[arg(long, requires = "join")]
     pub(crate) zone: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Init {
-    /// What each machine is reached by: names or IP addresses. A node serves clients on the port over
-    /// TCP and the other nodes over UDP.
+    /// The name or IP address of each machine, with a port. A node uses the port over TCP for
+    /// clients and over UDP for the other nodes.
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', required = true)]
     pub(crate) nodes: Vec<HostPort>,
-    /// A new folder for the authority and a folder a machine.
+    /// The folder to create. It will hold the certificate authority and one folder per machine.
     #[arg(long, value_name = "FOLDER")]
     pub(crate) out: PathBuf,
     /// How many Raft groups share the 1,024 shards: a power of two up to 1,024, fixed when the
     /// cluster is made.
     #[arg(long, default_value_t = 64, value_parser = groups)]
     pub(crate) groups: u32,
-    /// The cluster is for a backup from here (see `norikv backup restore`): it begins behind all backups
-    /// there, so that no old version counts.
+    /// Prepare the cluster for restoring a backup from this store (see `norikv backup restore`).
+    /// Its versions start above those of all backups in the store, so that no old version matches a
+    /// new one.
     #[arg(long, value_name = "STORE")]
     pub(crate) after_backup: Option<String>,
 }
 
 const RECOVER_HELP: &str = "Examples:
-  norikv cluster recover --gone 2,3          says which groups are concerned and what may be missing
-  norikv cluster recover --gone 2,3 --yes    has the survivors go on";
+  norikv cluster recover --gone 2,3          shows the affected groups and what may be lost
+  norikv cluster recover --gone 2,3 --yes    lets the surviving replicas take over";
 
 const INVITE_HELP: &str = "Examples:
   norikv cluster invite --out node.invitation      then copy the file to the new machine

@@ -34,42 +34,44 @@ pub(crate) struct Txn {
     /// A condition: `KEY exists`, `KEY absent`, `KEY version 3-41` or `KEY is VALUE`.
     #[arg(long = "if", value_name = "COMPARISON")]
     pub(crate) compares: Vec<String>,
-    /// What to do if every condition holds: `put KEY VALUE`, `put KEY --ttl 30s VALUE`, `del KEY` or `get KEY`.
+    /// A step to run if every condition holds: `put KEY VALUE`, `put KEY --ttl 30s VALUE`,
+    /// `del KEY` or `get KEY`.
     #[arg(long, value_name = "STEP")]
     pub(crate) then: Vec<String>,
-    /// What to do if one does not hold; steps as for --then.
+    /// A step to run if any condition fails, written as for --then.
     #[arg(long = "else", value_name = "STEP")]
     pub(crate) otherwise: Vec<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Watch {
-    /// What the keys begin with; all keys when absent.
+    /// The key prefix. Defaults to all keys.
     #[arg(default_value = "", hide_default_value = true)]
     pub(crate) prefix: OsString,
-    /// Begin where an earlier watch or scan ended, at the cursor that it printed; now when absent.
+    /// Resume from the cursor that an earlier watch or scan printed. By default, the watch starts
+    /// now.
     #[arg(long)]
     pub(crate) cursor: Option<String>,
-    /// Also print cursors, from which a later watch can go on.
+    /// Also print cursors, from which a later watch can resume.
     #[arg(long)]
     pub(crate) cursors: bool,
-    /// End after this many changes; a few more may come with the last.
+    /// Stop after this many changes. The last batch is printed in full, so there may be a few more.
     #[arg(long, value_parser = number(0..=u64::MAX))]
     pub(crate) limit: Option<u64>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Scan {
-    /// What the keys begin with; all keys when absent.
+    /// The key prefix. Defaults to all keys.
     #[arg(default_value = "", hide_default_value = true)]
     pub(crate) prefix: OsString,
     /// Print this many keys at most.
     #[arg(long, default_value_t = 100, value_parser = number(0..=u32::MAX))]
     pub(crate) limit: u32,
-    /// Begin behind this key: the last one of an earlier scan.
+    /// Start after this key, typically the last key of an earlier scan.
     #[arg(long, value_name = "KEY", allow_hyphen_values = true)]
     pub(crate) after: Option<OsString>,
-    /// How new the values must be.
+    /// The consistency level of the reads.
     #[arg(long, value_enum, default_value_t)]
     pub(crate) consistency: Freshness,
     /// Also print a cursor: `norikv watch --cursor` shows what changed since the scan.
@@ -79,31 +81,31 @@ pub(crate) struct Scan {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub(crate) enum Freshness {
-    /// The newest value: every write that was acknowledged before.
+    /// The newest value, which reflects every write acknowledged before the read.
     #[default]
     Linearizable,
-    /// The same, and faster, as long as the nodes' clocks run at nearly the same speed.
+    /// Like linearizable but faster. Requires that the nodes' clocks run at nearly the same speed.
     Lease,
-    /// The newest value, read by the node that is asked: takes load off the leader.
+    /// The newest value, read from the contacted node's replica. Takes load off the leader.
     Follower,
-    /// What the node that is asked has, which may be old: asks no other node.
+    /// The contacted node's local value, which may be stale. No other node is asked.
     #[value(name = "stale_ok")]
     StaleOk,
 }
 
 pub(super) const GET_HELP: &str =
-    "Prints the value's bytes and nothing else; on a terminal, a line end behind them.
+    "Prints the value's bytes and nothing else; on a terminal, a newline follows them.
 
 Examples:
   norikv get hello
   norikv get photo > photo.jpg
-  norikv get hello --output json     with its version, and when it ends";
+  norikv get hello --output json     with its version, and its expiry time";
 
 pub(super) const SCAN_HELP: &str = "Examples:
   norikv scan user:
   norikv scan user: --limit 1000
-  norikv scan user: --after user:41    what comes behind user:41
+  norikv scan user: --after user:41    the keys after user:41
 
-When there are more keys, standard error says with which --after to go on.";
+When there are more keys, standard error shows the --after value for the next page.";
 
-pub(super) const TXN_HELP: &str = "Keys that share a tag in braces are in one group.\n\nExample:\n  norikv txn --if '{shop}.stock is 5' --then 'put {shop}.stock 4' --then 'put {shop}.order-7 ann' --else 'get {shop}.stock'\n\nExit code 1: a comparison did not hold, so the steps of --else happened.";
+pub(super) const TXN_HELP: &str = "Keys that share a tag in braces are in one group.\n\nExample:\n  norikv txn --if '{shop}.stock is 5' --then 'put {shop}.stock 4' --then 'put {shop}.order-7 ann' --else 'get {shop}.stock'\n\nExit code 1: a comparison did not hold, so the steps of --else ran.";

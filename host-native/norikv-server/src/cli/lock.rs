@@ -8,12 +8,12 @@ use norikv_api::ttl;
 
 #[derive(Debug, Args)]
 pub(crate) struct Lock {
-    /// The key that is the lock.
+    /// The key that represents the lock.
     pub(crate) name: OsString,
-    /// How soon others get the lock when this machine is gone, such as 500ms, 30s or 5m.
+    /// How soon others can take the lock if this machine fails, such as 500ms, 30s or 5m.
     #[arg(long, default_value = "10s", value_parser = duration)]
     pub(crate) ttl: Duration,
-    /// Fail when somebody holds the lock.
+    /// Fail instead of waiting if the lock is held.
     #[arg(long)]
     pub(crate) no_wait: bool,
     /// The command and its arguments.

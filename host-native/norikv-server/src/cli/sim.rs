@@ -9,47 +9,50 @@ pub(crate) struct Sim {
     /// One seed.
     #[arg(long, conflicts_with = "seeds", value_parser = clap::value_parser!(u64).range(..=SEED_MAX))]
     pub(crate) seed: Option<u64>,
-    /// Seeds from A up to and including B, as A..B. Without any, and without a scenario, 1..20.
+    /// An inclusive range of seeds, written A..B. Defaults to 1..20 if no seed or scenario is
+    /// given.
     #[arg(long, value_parser = seeds)]
     pub(crate) seeds: Option<(u64, u64)>,
-    /// Run this scenario; with its own seed when none is given.
+    /// Run this scenario. Uses the scenario's own seed unless one is given.
     #[arg(long, value_name = "FILE")]
     pub(crate) scenario: Option<PathBuf>,
-    /// What the swarm runs in, where no scenario says so.
+    /// The system to simulate, if no scenario is given.
     #[arg(long, value_enum, default_value_t, conflicts_with_all = ["scenario", "steps"])]
     pub(crate) world: SimWorld,
-    /// Nodes of the cluster; 3, or 5 with `--steps`.
+    /// The number of nodes. Defaults to 3, or to 5 with `--steps`.
     #[arg(long, conflicts_with = "scenario", value_parser = clap::value_parser!(u32).range(1..=9))]
     pub(crate) nodes: Option<u32>,
-    /// Stop after so many steps, without a verdict at the end; without a scenario the page's world
-    /// runs instead of the swarm.
+    /// Stop after this many steps and skip the final checks. Without a scenario, this simulates the
+    /// web demo's cluster instead of the standard randomised runs (the swarm).
     #[arg(long)]
     pub(crate) steps: Option<u64>,
-    /// Runs at the same time; as many as there are processors.
+    /// The number of parallel runs. Defaults to the number of processors.
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub(crate) jobs: Option<u32>,
-    /// Run seeds, without end if none are given, until one breaks this promise.
+    /// Run seeds until one violates this invariant. Without --seeds, the search is unbounded.
     #[arg(long, value_name = "INVARIANT", value_parser = invariant, conflicts_with = "seed")]
     pub(crate) until: Option<&'static str>,
-    /// Make the first run that breaks a promise small.
+    /// Minimise the first run that violates an invariant.
     #[arg(long, conflicts_with = "steps")]
     pub(crate) minimise: bool,
     /// How long to look for a smaller run.
     #[arg(long, default_value_t = 2.0, requires = "minimise")]
     pub(crate) minutes: f64,
-    /// Where the small scenario goes; standard output when absent.
+    /// The file for the minimised scenario. Defaults to standard output.
     #[arg(long, value_name = "FILE", requires = "minimise")]
     pub(crate) out: Option<PathBuf>,
-    /// Write the trace of the first run that breaks a promise, or of the only one, to a file.
+    /// Write a trace to a file: that of the first run that violates an invariant, or of the only
+    /// run.
     #[arg(long, value_name = "FILE")]
     pub(crate) trace: Option<PathBuf>,
-    /// Draw the operations that no order explains, where a run is not linearizable.
+    /// If a run is not linearizable, draw the operations that have no valid order.
     #[arg(long, value_name = "FILE", conflicts_with = "steps")]
     pub(crate) svg: Option<PathBuf>,
-    /// Write what struck, in which states, and what never did, as Markdown.
+    /// Write a Markdown summary of which faults occurred, in which states, and which never
+    /// occurred.
     #[arg(long, value_name = "FILE", conflicts_with = "steps")]
     pub(crate) summary: Option<PathBuf>,
-    /// Run what a trace says again, and compare.
+    /// Repeat the run recorded in a trace, and compare the result with the trace.
     #[arg(
         long,
         value_name = "TRACE",
@@ -65,11 +68,11 @@ pub(crate) enum SimWorld {
     Cluster,
     /// One store with its log on a faulty disk.
     Storage,
-    /// The membership alone.
+    /// Only the membership protocol.
     Gossip,
 }
 
-/// `A..B`, both included.
+/// Parses the inclusive range `A..B`.
 fn seeds(text: &str) -> Result<(u64, u64), String> {
     let number = |part: &str| {
         part.parse::<u64>()
@@ -78,7 +81,7 @@ fn seeds(text: &str) -> Result<(u64, u64), String> {
     let (first, last) = text.split_once("..").ok_or("seeds are written A..B")?;
     let (first, last) = (number(first)?, number(last)?);
     if first > last {
-        Err(format!("{first} is behind {last}"))
+        Err(format!("{first} is greater than {last}"))
     } else if last > SEED_MAX {
         Err(format!("{last} is above {SEED_MAX}"))
     } else {
@@ -86,13 +89,13 @@ fn seeds(text: &str) -> Result<(u64, u64), String> {
     }
 }
 
-/// The name of a promise.
+/// Parses the name of an invariant.
 fn invariant(text: &str) -> Result<&'static str, String> {
     let known = norikv_sim::Violation::NAMES;
     let found = known.iter().find(|name| **name == text);
     found.copied().ok_or_else(|| {
         let known = known.join(", ");
-        format!("no promise is broken under that name; there are {known}")
+        format!("no invariant has that name; choose one of {known}")
     })
 }
 

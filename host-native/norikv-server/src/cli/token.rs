@@ -11,12 +11,12 @@ use super::values::number;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Token {
-    /// Make a token. The cluster keeps only its hash: it cannot be shown again.
+    /// Create a token. The cluster keeps only its hash, so the token cannot be shown again.
     #[command(after_help = CREATE_HELP)]
     Create(CreateToken),
     /// Show what each token allows.
     List,
-    /// Let no client in any more that shows this token.
+    /// Revoke a token, so that clients can no longer use it.
     Revoke {
         /// Its id, as `token list` shows it: 8 hexadecimal digits.
         #[arg(value_parser = parse_id)]
@@ -26,18 +26,18 @@ pub(crate) enum Token {
 
 #[derive(Debug, Args)]
 pub(crate) struct CreateToken {
-    /// What it is for.
+    /// A name that describes the token's purpose.
     pub(crate) name: String,
-    /// What it allows; each scope includes those before it.
+    /// The token's permissions. Each scope includes the ones listed before it.
     #[arg(long)]
     pub(crate) scope: ScopeArg,
     /// Allow only keys that begin with this; may be repeated.
     #[arg(long = "prefix", value_name = "PREFIX")]
     pub(crate) prefixes: Vec<OsString>,
-    /// After how many days it ends; without, it is there until it is revoked.
+    /// The number of days until the token expires. By default it is valid until revoked.
     #[arg(long, value_parser = number(1..=36_500_u32))]
     pub(crate) days: Option<u32>,
-    /// A new file for it, which only you can read; without, it is printed.
+    /// Write the token to a new file that only you can read, instead of printing it.
     #[arg(long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
 }
@@ -45,11 +45,11 @@ pub(crate) struct CreateToken {
 /// What a token allows.
 #[derive(Debug, Clone, Copy, ValueEnum)]
 pub(crate) enum ScopeArg {
-    /// To read keys, and how the cluster is.
+    /// Read keys and the cluster's status.
     Read,
-    /// To change keys.
+    /// Change keys.
     Write,
-    /// To change the cluster.
+    /// Change the cluster.
     Admin,
 }
 
@@ -58,7 +58,8 @@ pub(crate) enum ScopeArg {
 pub(crate) enum AccessArg {
     /// No client is asked for a token.
     Off,
-    /// A client without a token may do everything; one with a token, what that allows.
+    /// A client without a token may do everything. A client with a token is limited to that token's
+    /// permissions.
     Optional,
     /// Every client needs a token.
     Required,

@@ -8,34 +8,35 @@ use crate::import::Charset;
 
 #[derive(Debug, Args)]
 pub(crate) struct ImportArgs {
-    /// The file, compressed with gzip or zstd or not; `-` is standard input.
+    /// The file, optionally compressed with gzip or zstd; `-` is standard input.
     pub(crate) file: PathBuf,
     #[arg(long, value_enum)]
     pub(crate) format: ImportFormat,
-    /// The field of each JSON object, or the column of the table, that is the key. `user.id` reaches
-    /// into objects. The whole object or row is the value.
+    /// The JSON field or table column that holds the key. Use dots for nested fields, as in
+    /// `user.id`. The whole object or row is the value.
     #[arg(long)]
     pub(crate) key: Option<String>,
-    /// The column of the table that is the value; without it the row is, as a JSON object.
+    /// The table column that holds the value. By default, the value is the whole row as a JSON
+    /// object.
     #[arg(long)]
     pub(crate) value: Option<String>,
     /// Put this before each key.
     #[arg(long, default_value = "")]
     pub(crate) prefix: String,
-    /// How long the values live that do not say when they end, such as 30s, 5m, 2h, 7d.
+    /// The time to live of records without an expiry time of their own, such as 30s, 5m, 2h, 7d.
     #[arg(long, value_parser = norikv_api::ttl::parse)]
     pub(crate) ttl: Option<u64>,
-    /// What the text is in where it has no byte-order mark, such as windows-1252; `bytes` takes the
-    /// lines of tsv as they are.
+    /// The encoding of a text without a byte-order mark, such as windows-1252. `bytes` reads tsv
+    /// lines without decoding them.
     #[arg(long)]
     pub(crate) encoding: Option<Charset>,
-    /// The line with the names of the columns, where it is not the first.
+    /// The number of the header line, if it is not the first line.
     #[arg(long, value_name = "LINE")]
     pub(crate) header_line: Option<u64>,
-    /// Call a second column `name` `name_2`.
+    /// Number duplicate column names: a second column `name` becomes `name_2`.
     #[arg(long)]
     pub(crate) number_duplicates: bool,
-    /// Take the fields that a row lacks at its end as empty.
+    /// Treat fields that are missing at the end of a row as empty.
     #[arg(long)]
     pub(crate) fill_rows: bool,
     /// Show the first records and write nothing.
@@ -52,22 +53,22 @@ pub(crate) struct ExportArgs {
     pub(crate) file: Option<PathBuf>,
     #[arg(long, value_enum, default_value_t = FileFormat::Tsv)]
     pub(crate) format: FileFormat,
-    /// Print each value as its line; it must be a JSON object with its key in this field, with the
-    /// prefix or without it.
+    /// Print only the values, one per line. Each value must be a JSON object that has its key in
+    /// this field, with or without the prefix.
     #[arg(long)]
     pub(crate) key: Option<String>,
     /// Only keys that begin with this.
     #[arg(long, default_value = "")]
     pub(crate) prefix: String,
-    /// Leave the prefix away from the keys; `import --prefix` puts one before them again.
+    /// Remove the prefix from the keys. `import --prefix` adds a prefix back.
     #[arg(long)]
     pub(crate) strip_prefix: bool,
 }
 
-/// What can be read.
+/// The input formats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ImportFormat {
-    /// JSON objects: one a line, in an array, or over several lines.
+    /// JSON objects: one per line, in an array, or over several lines.
     Ndjson,
     /// Key, tab, value, with \t \n \\ \xHH.
     Tsv,
@@ -75,10 +76,10 @@ pub(crate) enum ImportFormat {
     Csv,
 }
 
-/// What can be written.
+/// The output formats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum FileFormat {
-    /// A JSON object a line.
+    /// One JSON object per line.
     Ndjson,
     /// Key, tab, value, with \t \n \\ \xHH.
     Tsv,

@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use crate::config::check_groups;
 
-/// A number of groups that the shards can be spread over.
+/// Parses a number of groups. The shards must divide evenly among them.
 pub(super) fn groups(text: &str) -> Result<u32, String> {
     let groups = text.parse().ok();
     let groups = groups.filter(|groups| check_groups(*groups).is_ok());
     groups.ok_or_else(|| "write a power of two from 1 to 1024".to_owned())
 }
 
-/// A whole number within a range.
+/// Returns a parser for a whole number within `range`.
 pub(super) fn number<T>(range: RangeInclusive<T>) -> impl Fn(&str) -> Result<T, String> + Clone
 where
     T: FromStr + PartialOrd + Display + Clone,
@@ -26,7 +26,7 @@ where
     }
 }
 
-/// A time.
+/// Parses a duration in seconds.
 pub(super) fn seconds(text: &str) -> Result<f64, String> {
     let seconds = text.parse().ok();
     let seconds = seconds.filter(|seconds| Duration::try_from_secs_f64(*seconds).is_ok());

@@ -1,4 +1,4 @@
-//! `backup`: backups of a running cluster, and a new cluster from one.
+//! `backup`: backs up a running cluster, and restores a backup into a new cluster.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -21,7 +21,7 @@ struct Line {
     /// Milliseconds since 1970.
     made_at_ms: u64,
     cluster: String,
-    /// The backup whose changes these are; absent: it has every key.
+    /// The base of an incremental backup. Absent for a full backup.
     #[serde(skip_serializing_if = "Option::is_none")]
     changes_since: Option<u64>,
     keys: u64,
@@ -75,7 +75,8 @@ pub(super) async fn run(
     Ok(ExitCode::SUCCESS)
 }
 
-/// The position at which the groups of a new cluster begin, if it is for a backup from `store`.
+/// Returns the log position at which a new cluster's groups must start in order to restore a backup
+/// from `store`. Returns `None` if no store is given.
 pub(super) async fn begin_after(store: Option<&str>) -> Result<Option<Begin>> {
     let Some(store) = store else {
         return Ok(None);
@@ -226,7 +227,7 @@ impl Line {
     }
 }
 
-/// A time of day in UTC, to the second.
+/// Formats a timestamp as a UTC date and time, to the second.
 fn time(ms: u64) -> String {
     let secs = i64::try_from(ms / 1_000).ok();
     let time = secs.and_then(|secs| chrono::DateTime::from_timestamp(secs, 0));
@@ -257,7 +258,7 @@ impl Progress for Bar {
     fn begins_anew(&self) {
         self.0.set_position(0);
         self.0.suspend(|| {
-            output::note("the cluster forgot what was written meanwhile; the backup begins anew");
+            output::note("the cluster no longer has the changes made during the scan; the backup starts over");
         });
     }
 }

@@ -1,6 +1,6 @@
 //! `cluster`: shows and changes the members of the cluster.
 //!
-//! `status` shows every node as its peers see it, as it sees itself, and as the cluster's map has it.
+//! `status` combines three views of every node: that of its peers, its own, and the cluster map's.
 
 mod change;
 pub(super) mod invite;
@@ -21,25 +21,25 @@ use moves::Moves;
 #[derive(Serialize)]
 struct Row {
     node: u64,
-    /// Where clients reach it.
+    /// The node's client address.
     address: Option<String>,
-    /// What SWIM says of it, as the answering node sees it.
+    /// The node's SWIM state, as the answering node sees it.
     state: String,
     /// The groups it leads, as the answering node sees it.
     groups_led: Vec<u32>,
-    /// Its highest term, from itself; absent when it does not answer.
+    /// The node's highest term, as it reports it. Absent if it does not answer.
     term: Option<u64>,
-    /// Entries applied over all its groups, from itself.
+    /// The sum of the applied indexes of all its groups, as it reports them.
     applied: Option<u64>,
-    /// Whether it can serve, from itself.
+    /// Whether the node reports that it is ready to serve.
     ready: Option<bool>,
-    /// What it does, by the cluster's map: `invited`, `active`, `draining` or `leaving`.
+    /// Its role in the cluster map: `invited`, `active`, `draining` or `leaving`.
     role: Option<String>,
-    /// Its zone, by the cluster's map.
+    /// Its zone in the cluster map.
     zone: Option<String>,
-    /// Groups that it is to hold and does not vote in yet.
+    /// Groups that it should hold but does not vote in yet.
     gets: Vec<u32>,
-    /// Groups that it holds and is not to.
+    /// Groups that it holds but should not.
     gives: Vec<u32>,
 }
 
@@ -174,8 +174,8 @@ fn table(rows: &[Row]) -> comfy_table::Table {
     table
 }
 
-/// Formats groups for a table cell: a run of three or more as `first-last`, and many runs only as
-/// the number of groups.
+/// Formats group numbers for a table cell. Three or more consecutive groups are shown as
+/// `first-last`. If there are more than `RUNS_MAX` ranges, only the number of groups is shown.
 pub(super) fn led(groups: &[u32]) -> String {
     let mut runs: Vec<(u32, u32)> = Vec::new();
     for &group in groups {
@@ -198,7 +198,7 @@ pub(super) fn led(groups: &[u32]) -> String {
     }
 }
 
-/// Maximum number of runs in a table cell.
+/// Maximum number of ranges of consecutive groups in a table cell.
 const RUNS_MAX: usize = 8;
 
 #[cfg(test)]

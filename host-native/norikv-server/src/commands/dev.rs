@@ -1,7 +1,7 @@
-//! `dev`: a cluster on this machine, each node a process of its own.
+//! `dev`: runs a cluster on this machine, with one process per node.
 //!
 //! **Invariant: no node outlives `dev`.** Each node's standard input is a pipe from `dev`. The pipe
-//! closes however `dev` ends, and the node then stops.
+//! closes when `dev` exits for any reason, and the node then stops.
 
 mod add_node;
 mod layout;
@@ -26,8 +26,8 @@ use crate::shell;
 use layout::Layout;
 use nodes::Nodes;
 
-/// Starts the cluster in `data_dir`, which is created if necessary, and supervises it until told to
-/// stop. The groups of a new cluster begin after `begin`.
+/// Starts the cluster in `data_dir`, creating it if necessary, and supervises it until Ctrl-C or
+/// SIGTERM. The logs of a new cluster start after the position `begin`.
 pub(super) async fn run(
     args: &Dev,
     begin: Option<Begin>,
@@ -41,7 +41,7 @@ pub(super) async fn run(
                 && args.groups.is_none()
                 && begin.is_none()
                 && args.redis.is_none(),
-            "`dev add-node` adds one node to the groups that there are; leave the other options out"
+            "`dev add-node` adds one node to the existing cluster; leave the other options out"
         );
         return add_node::run(target, args.restart, output).await;
     }
@@ -67,7 +67,7 @@ async fn keep_running(
 ) -> Result<ExitCode> {
     let mut nodes = Nodes::start(layout, restart)?;
     let outcome = watch_over(&mut nodes, layout, stop, restart, what, output).await;
-    // Stop the nodes also after an error, such as a closed output.
+    // Stop the nodes even after an error, such as a closed standard output.
     nodes.stop().await;
     outcome.map(|()| ExitCode::SUCCESS)
 }
@@ -149,7 +149,7 @@ fn report_nodes(nodes: &Nodes, layout: &Layout, output: Output) -> Result<()> {
     Ok(())
 }
 
-/// Waits until every node says that it can serve.
+/// Waits until every node reports that it is ready.
 async fn wait_until_ready(layout: &Layout) -> Result<()> {
     const LOOK_EVERY: Duration = Duration::from_millis(10);
     const PATIENCE: Duration = Duration::from_secs(60);

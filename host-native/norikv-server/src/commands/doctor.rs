@@ -1,7 +1,7 @@
-//! `doctor`: looks for problems of a node or a cluster, and says how to solve them.
+//! `doctor`: checks a node or a cluster for problems, and suggests remedies.
 //!
-//! **Invariant: exit code 0 means that no check found a problem.** Nothing is changed: the file for
-//! measuring a disk is deleted again.
+//! **Invariant: exit code 0 means that no check found a problem.** The command changes nothing. It
+//! deletes the temporary file with which it measures a disk.
 
 mod certificates;
 mod clocks;
@@ -30,7 +30,7 @@ struct Finding {
     /// The file, the node or the groups that it is about.
     place: String,
     found: String,
-    /// What to do; `None` where all is well.
+    /// The suggested fix. `None` if the check found no problem.
     remedy: Option<String>,
 }
 
@@ -59,7 +59,8 @@ impl Finding {
     }
 }
 
-/// Checks the nodes whose folders are in --data-dir, and the cluster behind --endpoint or these folders.
+/// Checks the node folders in `--data-dir`, then the cluster. The cluster is reached through
+/// `--endpoint` or, by default, through the addresses in those folders.
 pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> {
     let files = config::files_in(&target.data_dir)?;
     let mut findings = Vec::new();
@@ -74,11 +75,12 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
         findings.push(sync::check(folder));
     }
     if target.endpoints.is_empty() {
-        // Nodes with valid files may know the others.
+        // Contact the nodes whose files are valid. They may know the addresses of the others.
         let sound = files.iter().filter_map(|path| NodeFile::load(path).ok());
         target.endpoints = sound.map(|file| file.endpoint()).collect();
     }
-    // With neither folders nor endpoints, `client` fails and says which options to give.
+    // If there are neither folders nor endpoints, `client` fails with an error that names the
+    // options to use.
     if files.is_empty() || !target.endpoints.is_empty() {
         let client = super::client(&target)?;
         match survey::Survey::take(&client).await {
@@ -96,7 +98,7 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
             )),
         }
     }
-    // Problems come last, where a terminal shows them.
+    // Print problems last, so that they remain visible in a terminal.
     findings.sort_by_key(|finding| finding.remedy.is_some());
     report(&findings, output)
 }

@@ -1,4 +1,4 @@
-//! `export`: every record of the cluster, in byte order of the keys.
+//! `export`: writes every record of the cluster, in byte order of the keys.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -13,7 +13,7 @@ use crate::cli::{ExportArgs, FileFormat};
 use crate::output;
 use crate::records::{Format, Record};
 
-/// Keys asked for at once.
+/// Number of keys requested per scan page.
 const PAGE: u32 = 2_000;
 
 pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
@@ -27,7 +27,7 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
     let ends_left_out = ends_left_out?;
     if ends_left_out > 0 {
         output::note(format!(
-            "values whose end is left out: {ends_left_out}; \
+            "values whose expiry time is left out: {ends_left_out}; \
              --format ndjson without --key keeps it"
         ));
     }
@@ -39,7 +39,7 @@ fn format(args: &ExportArgs) -> Result<Format> {
     match (args.format, &args.key) {
         (FileFormat::Ndjson, None) => Ok(Format::Ndjson),
         (FileFormat::Ndjson, Some(_)) if args.strip_prefix => {
-            bail!("with --key the values are written as they are; leave --strip-prefix away")
+            bail!("with --key the values are written as they are; omit --strip-prefix")
         }
         (FileFormat::Ndjson, Some(name)) => Ok(Format::Field {
             name: name.clone(),

@@ -16,16 +16,16 @@ use crate::records::Record;
 
 /// Exit code if some records were refused.
 const SOME_REFUSED: u8 = 3;
-/// Records that a dry run shows.
+/// Number of records that a dry run shows.
 const SHOWN: usize = 10;
 
 #[derive(Serialize)]
 struct Done {
-    /// Records, whatever became of them.
+    /// The total number of records, regardless of outcome.
     lines: u64,
     written: u64,
     refused: u64,
-    /// Values that had ended before.
+    /// Number of values that had already expired.
     #[serde(skip_serializing_if = "is_zero")]
     ended: u64,
 }
@@ -83,7 +83,7 @@ pub(super) async fn run(
         Output::Table => {
             let ended = match done.ended {
                 0 => String::new(),
-                ended => format!(", {ended} had ended before"),
+                ended => format!(", {ended} had already expired"),
             };
             output::line(format!(
                 "{} lines: {} written, {} refused{ended}",
@@ -101,7 +101,7 @@ fn exit_code(some_refused: bool) -> ExitCode {
     }
 }
 
-/// The form that the flags select.
+/// Returns the input format and options that the flags select.
 fn shape(args: &ImportArgs) -> Result<Shape> {
     let of_tables = args.value.is_some()
         || args.header_line.is_some()

@@ -13,7 +13,7 @@ use crate::config::{Advertise, Begin, FILE_NAME, FoundingAccess};
 use crate::folders::{self, Site};
 use crate::{output, shell, token};
 
-/// Writes the folders. The cluster's groups begin after `begin`.
+/// Writes the folders. The logs of the cluster's groups start after the position `begin`.
 pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
     let Init {
         nodes, out, groups, ..
@@ -26,7 +26,7 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
     let sites = nodes.iter().map(site).collect::<Result<Vec<Site>>>()?;
     std::fs::create_dir(out).with_context(|| {
         format!(
-            "creating {}; --out takes a folder that is not there yet",
+            "creating {}; --out takes a folder that does not exist yet",
             out.display()
         )
     })?;
@@ -44,15 +44,15 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
     }
     output::line(table.to_string())?;
     output::line(format!(
-        "Copy each folder to its machine and start the nodes; the cluster is there once all of them run. Keep {}, which invites further nodes, and {}, which allows you everything; neither leaves this machine",
+        "Copy each folder to its machine and start the nodes; the cluster forms once all of them run. Keep {}, which invites further nodes, and {}, which allows you everything; neither leaves this machine",
         shell::path(&out.join(folders::AUTHORITY)),
         shell::path(&out.join(token::FILE_NAME))
     ))?;
     Ok(ExitCode::SUCCESS)
 }
 
-/// A node with an IP address listens on that; a node with a host name listens on all addresses of
-/// its machine.
+/// Chooses a node's addresses. A node given by IP address listens on that address. A node given by
+/// host name listens on all addresses of its machine.
 fn site(address: &HostPort) -> Result<Site> {
     if let Some(address) = address.ip_address() {
         ensure!(

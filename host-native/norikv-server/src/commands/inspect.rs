@@ -1,7 +1,7 @@
 //! `norikv inspect`: shows the contents of one file of a store.
 //!
-//! **Invariant: nothing is written, and damage is shown at its position instead of ending the
-//! command.**
+//! **Invariant: nothing is written, and damage does not abort the command.** Damage is reported at
+//! its position in the file.
 
 mod manifest;
 mod sst;
@@ -74,7 +74,8 @@ fn open(file: &InspectFile, kind: ObjectKind) -> Result<(Arc<dyn BlockStore>, Ob
     Ok((Arc::new(store), id))
 }
 
-/// The first bytes of a user key. Those of a store begin with the number of their keyspace.
+/// Formats the first bytes of a user key. Keys written by a store begin with their keyspace number,
+/// which is shown separately.
 fn key(bytes: &[u8]) -> String {
     match bytes.split_first_chunk() {
         Some((keyspace, rest)) if !is_text(bytes) && is_text(rest) => {
@@ -88,7 +89,7 @@ fn is_text(bytes: &[u8]) -> bool {
     std::str::from_utf8(bytes).is_ok_and(|text| text.chars().all(|letter| !letter.is_control()))
 }
 
-/// The first bytes of a key or value: as text where they are text, else as hexadecimal digits.
+/// Formats the first bytes of a key or value, as text if printable and in hexadecimal otherwise.
 fn excerpt(bytes: &[u8]) -> String {
     let shown = &bytes[..bytes.len().min(EXCERPT_BYTES)];
     let text = match std::str::from_utf8(shown) {

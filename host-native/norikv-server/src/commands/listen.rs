@@ -6,16 +6,16 @@ use std::path::Path;
 
 use crate::config::NodeFile;
 
-/// An address that a node listens on, as its configuration file has it.
+/// An address that a node listens on, as given in its configuration file.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Listen<'a> {
     node: u64,
-    /// `http`, `operators`, `redis` or `quic`: the field of the file.
+    /// The name of the configuration field: `http`, `operators`, `redis` or `quic`.
     field: &'a str,
     address: SocketAddr,
     /// Whether the node advertises another address.
     advertised: bool,
-    /// The file.
+    /// The path of the configuration file.
     path: &'a Path,
 }
 
@@ -58,7 +58,7 @@ impl<'a> Listen<'a> {
         }
     }
 
-    /// The message for the system's error `why`.
+    /// Builds the error message for a bind that failed with `why`.
     pub(super) fn refused(&self, why: &io::Error) -> String {
         let Self {
             node,
@@ -79,7 +79,7 @@ impl<'a> Listen<'a> {
             ErrorKind::AddrInUse => format!(
                 "node {node}: its {field} port {address} is taken; stop the program that has it, or change `{field}` in {file}{also}"
             ),
-            // The advertised address may be correct.
+            // The advertised address may be correct, so do not suggest changing it.
             ErrorKind::AddrNotAvailable if *advertised => format!(
                 "node {node}: this machine has no address {}; correct `{field}` in {file}",
                 address.ip()
@@ -89,7 +89,7 @@ impl<'a> Listen<'a> {
                 address.ip()
             ),
             ErrorKind::AddrNotAvailable => format!(
-                "node {node}: this machine has no address {}; correct `{field}` in {file}{also}, or write it under [advertise] if it leads here from elsewhere",
+                "node {node}: this machine has no address {}; correct `{field}` in {file}{also}, or write it under [advertise] if it is forwarded to this machine",
                 address.ip()
             ),
             ErrorKind::PermissionDenied => format!(

@@ -18,17 +18,18 @@ use crate::output::{self, Output};
 
 #[derive(Serialize)]
 struct Located {
-    /// The key, where it is UTF-8.
+    /// The key, if it is valid UTF-8.
     #[serde(skip_serializing_if = "Option::is_none")]
     key: Option<String>,
-    /// The key in base64, where it is not.
+    /// The key in base64, if it is not valid UTF-8.
     #[serde(skip_serializing_if = "Option::is_none")]
     key_b64: Option<String>,
     shard: u16,
     group: u32,
 }
 
-/// Takes the number of groups from `groups`, else from `data_dir`, else the default.
+/// Prints the shard and group of `key`. The number of groups comes from `groups` if given,
+/// otherwise from the nodes in `data_dir`, otherwise from the default.
 pub(super) fn locate(
     key: &OsStr,
     groups: Option<u32>,

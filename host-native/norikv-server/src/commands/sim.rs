@@ -54,7 +54,8 @@ pub(super) fn run(args: &Sim, output: Output) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Writes the trace and the drawing of a run that breaks a promise, and minimises it, as requested.
+/// Handles a run that violates an invariant. Depending on the flags, writes its trace, draws it and
+/// minimises it.
 fn explain(case: &Case, config: &SimConfig, args: &Sim, output: Output) -> Result<()> {
     if let Some(path) = &args.trace {
         record(case, config, path)?;
@@ -62,7 +63,7 @@ fn explain(case: &Case, config: &SimConfig, args: &Sim, output: Output) -> Resul
     if let Some(path) = &args.svg {
         match case.run(config.clone()).drawing() {
             Some(svg) => write(path, svg.as_bytes())?,
-            None => output::note("some order explains every answer: there is nothing to draw"),
+            None => output::note("the history is linearizable: there is nothing to draw"),
         }
     }
     if args.minimise {

@@ -42,13 +42,13 @@ use crate::log;
 use crate::telemetry::Telemetry;
 
 /// Logged if the configuration does not say how others reach the node.
-const UNREACHED: &str = "this node listens on every address of its machine and cannot tell what others \
+const UNREACHED: &str = "this node listens on every address of its machine and cannot tell which address others \
     reach it by: write `http` and `quic` under [advertise] in its norikv.toml";
 
 /// Maximum time for transferring leadership to other nodes before a stop.
 const HAND_OVER: Duration = Duration::from_secs(2);
 
-/// Maximum time for requests in progress after the node was told to stop.
+/// How long a stopping node waits for in-flight requests.
 const DRAIN: Duration = Duration::from_secs(5);
 
 /// How long the last push of telemetry may take.
@@ -56,7 +56,7 @@ const LAST_PUSH: Duration = Duration::from_secs(1);
 
 /// Runs the node of a configuration file.
 ///
-/// With an invitation, that file is written first.
+/// With `--join`, the configuration file is first created from the invitation.
 pub(super) async fn run(args: &Start, data_dir: &Path) -> Result<ExitCode> {
     let config = match (&args.config, &args.join) {
         (Some(config), _) => config.clone(),
@@ -177,7 +177,10 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     service_manager::tell(node, NotifyState::Stopping);
     stops.store(true, Ordering::Relaxed);
     if failed.is_none() && !handle.hand_over(HAND_OVER).await {
-        tracing::warn!(node, "no other node could lead in time what this one leads");
+        tracing::warn!(
+            node,
+            "could not transfer the leadership of all groups in time"
+        );
     }
     stop.send_replace(true);
     let served = async {
@@ -207,7 +210,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     closed.with_context(|| format!("node {node} did not stop cleanly"))
 }
 
-/// Converts the configuration file into that of the runtime.
+/// Builds the runtime's configuration from the configuration file.
 fn runtime_config(
     file: &NodeFile,
     address: Option<NodeAddress>,
@@ -275,7 +278,7 @@ async fn asked_to_stop(until_stdin_ends: bool) {
     }
 }
 
-/// The running node, for the client transports.
+/// Exposes the running node to the client transports.
 struct Node {
     handle: RuntimeHandle,
     /// Whether it was told to stop.

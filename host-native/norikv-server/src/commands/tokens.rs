@@ -53,11 +53,11 @@ async fn create(client: &Client, args: CreateToken, output: Output) -> Result<()
                 None => output::line(token.reveal())?,
             }
             output::note(format!(
-                "keep it: it is not shown again. `norikv token revoke {id}` ends it"
+                "keep it: it is not shown again. `norikv token revoke {id}` revokes it"
             ));
             if map.access.mode == AccessMode::Off {
                 output::note(
-                    "the cluster asks for no tokens yet; `norikv cluster set access optional` begins that",
+                    "the cluster asks for no tokens yet; `norikv cluster set access optional` enables them",
                 );
             }
             Ok(())
@@ -98,13 +98,13 @@ fn ends(at_ms: u64) -> String {
 }
 
 async fn revoke(client: &Client, id: TokenId) -> Result<()> {
-    // The cluster accepts any id, so that a retried revocation succeeds. So check here that the
-    // token exists.
+    // The cluster accepts any id, so that a retried revocation succeeds. The check that the token
+    // exists therefore has to happen here.
     let known = client.map().await?.access.tokens;
     ensure!(
         known.iter().any(|token| token.id == id),
         "there is no token {id}; `norikv token list` shows them"
     );
     client.change_map(MapChangeBody::RevokeToken(id)).await?;
-    output::line(format!("token {id} counts no more"))
+    output::line(format!("token {id} is revoked"))
 }

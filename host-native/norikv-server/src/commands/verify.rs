@@ -31,7 +31,7 @@ struct Finding {
     what: String,
 }
 
-/// A directory to verify, by its contents.
+/// A directory to verify, classified by its contents.
 #[derive(Debug)]
 enum Part {
     /// A store with its own log, or backups.
@@ -74,7 +74,8 @@ pub(super) fn run(dir: &Path, output: Output) -> Result<ExitCode> {
         };
         match found {
             Ok(found) => report.add(path, found),
-            // A node makes its log before its data.
+            // A node creates its log before its data, so data without a log means that the log was
+            // lost.
             Err(Error::NoStore) if matches!(part, Part::Log(_)) && report.objects > 0 => {
                 report.findings.push(Finding {
                     file: path.display().to_string(),
@@ -109,8 +110,9 @@ pub(super) fn run(dir: &Path, output: Output) -> Result<ExitCode> {
     })
 }
 
-/// The directories to verify in `dir`: those of all nodes for the data directory of `norikv dev`,
-/// data and log for a node's directory, else one store.
+/// Returns the directories to verify in `dir`. For a node's directory, these are its data and its
+/// log. For the data directory of `norikv dev`, they are the data and log of every node. Any other
+/// directory is treated as a single store.
 fn parts(dir: &Path) -> Result<Vec<Part>> {
     let nodes = config::files_in(dir)?;
     let nodes: Vec<&Path> = nodes.iter().filter_map(|file| file.parent()).collect();
@@ -153,7 +155,7 @@ impl Part {
     }
 
     /// Locks the directory against writers, if it is writable. Every process that opens a store
-    /// creates its lock file, so without that file no process uses it.
+    /// creates its lock file, so a directory without that file is not in use.
     fn lock(&self) -> Result<Option<DirStore>> {
         let path = self.path();
         if !path.join("lock").exists() {
@@ -222,7 +224,7 @@ impl Report {
         );
         if self.orphans > 0 {
             text += &format!(
-                "; {} files that nothing names, which opening deletes",
+                "; {} unreferenced files, which are deleted when the store is opened",
                 self.orphans
             );
         }
@@ -232,7 +234,7 @@ impl Report {
 
 /// The folder with all stores of a node.
 const STORE: &str = "store";
-/// The folder of the replicated state in it.
+/// The subfolder of `STORE` that holds the replicated state.
 const DATA: &str = "data";
-/// The folder of the replicated log in it.
+/// The subfolder of `STORE` that holds the replicated log.
 const LOG: &str = "log";

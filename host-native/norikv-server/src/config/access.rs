@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::NodeFile;
 
-/// `[access]`: the same in the file of every node that a cluster is made with.
+/// The `[access]` section. It is the same on every founding node of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct FoundingAccess {
@@ -20,7 +20,8 @@ pub(crate) struct FoundingAccess {
 }
 
 impl FoundingAccess {
-    /// Every client needs a token, and this is the first one.
+    /// Creates rules that require a token from every client, with `token` as the only initial
+    /// token.
     pub(crate) fn closed(token: CreateTokenBody) -> Self {
         Self {
             mode: AccessMode::Required,
@@ -30,8 +31,8 @@ impl FoundingAccess {
 }
 
 impl NodeFile {
-    /// The access rules until the cluster has a map, and in its first map; `None` for a node that
-    /// joined later.
+    /// Returns the access rules that apply until the cluster map exists. The first map starts with
+    /// the same rules. Returns `None` for a node that joined later.
     ///
     /// # Errors
     /// When the tokens are invalid.
@@ -42,7 +43,7 @@ impl NodeFile {
         let Some(FoundingAccess { mode, tokens }) = &self.access else {
             return Ok(Some(Access::default()));
         };
-        // Let a map validate the tokens.
+        // Validate the tokens by adding them to a temporary cluster map.
         let mut map = ClusterMap::founding(&[NodeId(1)], 1, 1)?;
         let create = |token: &CreateTokenBody| MapChange::CreateToken(token.clone().at(WallMs(0)));
         let changes = tokens.iter().map(create);

@@ -1,7 +1,7 @@
 //! The addresses that a node advertises to others.
 //!
-//! **Invariant: an unspecified address, such as 0.0.0.0, is never advertised:** to other machines
-//! it means themselves.
+//! **Invariant: an unspecified address, such as 0.0.0.0, is never advertised.** Another machine
+//! that connected to it would reach itself.
 
 use std::net::SocketAddr;
 
@@ -22,7 +22,8 @@ pub(crate) struct Advertise {
     /// For clients (TCP).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) http: Option<HostPort>,
-    /// Further names that browsers may reach it by, without ports: that of a proxy, for example.
+    /// Additional host names, without ports, under which browsers may reach the node, such as a
+    /// proxy's name.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) names: Vec<String>,
 }
@@ -54,11 +55,11 @@ impl Advertise {
 }
 
 impl NodeFile {
-    /// The advertised addresses. `None` if they are unknown: the node listens on every address of
-    /// its machine, and the file names none.
+    /// Returns the advertised addresses. Returns `None` if the node listens on an unspecified
+    /// address and the file has no advertised address for it.
     ///
     /// # Errors
-    /// When they are too long for SWIM.
+    /// When the addresses do not fit into a node's SWIM metadata.
     pub(crate) fn advertised(&self) -> Result<Option<NodeAddress>> {
         let Advertise { quic, http, .. } = &self.advertise;
         let quic = reached_by(self.quic, quic.as_ref());
@@ -70,7 +71,7 @@ impl NodeFile {
         let size = address.to_string().len();
         ensure!(
             size <= usize::from(METADATA_BYTES_MAX),
-            "{address:?} takes {size} bytes, and nodes tell each other {METADATA_BYTES_MAX} at most; write shorter names or IP addresses under [advertise]",
+            "{address:?} takes {size} bytes, but nodes can advertise at most {METADATA_BYTES_MAX}; write shorter names or IP addresses under [advertise]",
             address = address.to_string()
         );
         Ok(Some(address))

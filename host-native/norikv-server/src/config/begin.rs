@@ -1,4 +1,4 @@
-//! Where the groups of a restored cluster begin.
+//! The log position and time at which the groups of a restored cluster start.
 
 use anyhow::{Result, ensure};
 use norikv_node::Beginning;
@@ -17,7 +17,7 @@ pub(crate) struct Begin {
 }
 
 impl Begin {
-    /// Checks that groups can begin there.
+    /// Checks that all numbers are in range.
     ///
     /// # Errors
     /// Names the invalid number.
@@ -48,5 +48,5 @@ impl From<Begin> for Beginning {
     }
 }
 
-/// Leaves room for later numbers within the 53 bits of JavaScript.
+/// Leaves room for the numbers to grow within the 53 bits that JavaScript represents exactly.
 const NUMBER_MAX: u64 = 1 << 52;

@@ -8,8 +8,8 @@ use norikv_types::NodeId;
 use super::NodeFile;
 
 impl NodeFile {
-    /// The nodes that the cluster was made with, ascending. If the file has no `founders`, they are
-    /// this node and its peers.
+    /// Returns the cluster's founding nodes in ascending order. If the file has no `founders`, they
+    /// are this node and its peers.
     pub(crate) fn founders(&self) -> Vec<NodeId> {
         let own = [self.node];
         let listed = || self.peers.iter().map(|peer| peer.node).chain(own);
@@ -30,7 +30,7 @@ impl NodeFile {
         for node in &self.founders {
             ensure!(
                 *node > 0 && seen.insert(*node),
-                "founders is {:?}; write the number of each node that the cluster was made with once",
+                "founders is {:?}; list the number of each founding node exactly once",
                 self.founders
             );
         }
@@ -54,5 +54,6 @@ impl NodeFile {
     }
 }
 
-/// Keeps the map small, which is sent to every node whenever it changes.
+/// Maximum length of a zone name. The cluster map contains the names and is sent to every node on
+/// each change, so it must stay small.
 const ZONE_BYTES_MAX: usize = 64;

@@ -10,12 +10,12 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Telemetry {
-    /// The collector's OTLP over HTTP, such as `http://127.0.0.1:4318`.
+    /// The collector's OTLP/HTTP endpoint, such as `http://127.0.0.1:4318`.
     pub(crate) otlp: String,
-    /// The share of writes that are traced, 0 to 1. The same on every node.
+    /// The fraction of writes that are traced, from 0 to 1. Must be the same on every node.
     #[serde(default = "sample")]
     pub(crate) sample: f64,
-    /// How often it is pushed, in milliseconds.
+    /// The interval between pushes, in milliseconds.
     #[serde(default = "interval_ms")]
     pub(crate) interval_ms: u64,
 }

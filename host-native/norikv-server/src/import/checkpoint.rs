@@ -1,9 +1,9 @@
-//! The saved progress of an import: in `FILE.progress`, or in the user's state folder if that
-//! cannot be written.
+//! Saves the progress of an import in `FILE.progress`. If that file cannot be written, the user's
+//! state folder is used instead.
 //!
-//! **Invariant: a run continues an interrupted one only if both have the same settings.**
-//! Idempotency keys contain the name of the run, so a continued run applies each write once, and a
-//! new run applies all its writes again. The file is replaced atomically.
+//! **Invariant: a run resumes an interrupted run only if both have the same settings.** Idempotency
+//! keys contain the name of the run. A resumed run keeps the name and so applies each write once,
+//! whereas a new run applies all writes again. The file is replaced atomically.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -27,11 +27,12 @@ pub(super) struct Checkpoint {
     /// The progress file; `None` if no progress is saved.
     path: Option<PathBuf>,
     terms: Terms,
-    /// Names the run and its writes.
+    /// The name of the run, which is part of the idempotency key of each write.
     pub(super) run: String,
-    /// Every record before it is acknowledged or refused; `None`: the run has just begun.
+    /// Every record before this position has been acknowledged or refused. `None` if the run has
+    /// just started.
     pub(super) place: Option<Place>,
-    /// The results of those records.
+    /// The results of the records before `place`.
     pub(super) counts: Counts,
 }
 
@@ -44,15 +45,15 @@ struct OnDisk {
     refused: u64,
     #[serde(default)]
     ended: u64,
-    /// The line that begins at the offset.
+    /// The number of the line that begins at `offset`.
     line: u64,
     run: String,
     terms: Terms,
 }
 
 impl Checkpoint {
-    /// Continues an interrupted import of the same file with the same settings, or begins a new
-    /// run. The observer is told why a new run begins, and if no progress can be saved.
+    /// Resumes an interrupted import of the same file with the same settings, or starts a new run.
+    /// Notifies the observer if saved progress cannot be used, or if progress cannot be saved.
     ///
     /// # Errors
     /// When the system has no random bytes to name the run.
@@ -91,7 +92,7 @@ impl Checkpoint {
                     path.display()
                 )),
                 Err(why) => observer.note(&format!(
-                    "beginning anew: {} is left of an interrupted import, and {why}",
+                    "beginning anew: {} is left over from an interrupted import, and {why}",
                     path.display()
                 )),
             }
@@ -118,7 +119,7 @@ impl Checkpoint {
     /// cannot continue.
     fn take_over(&mut self, identity: &Identity, text: &[u8]) -> Result<u64, String> {
         let left: OnDisk = serde_json::from_slice(text)
-            .map_err(|_other| "it is of another version of norikv".to_owned())?;
+            .map_err(|_other| "it was written by another version of norikv".to_owned())?;
         if left.file_hash != format!("{:016x}", identity.hash) {
             return Err("the file has changed since".to_owned());
         }
@@ -127,7 +128,7 @@ impl Checkpoint {
         if let Some(name) = names.into_iter().find(differ) {
             return Err(match left.terms.get(name) {
                 Some(before) => format!("its {name} was {before}"),
-                None => format!("it was told no {name}"),
+                None => format!("it had no {name}"),
             });
         }
         self.run = left.run;
@@ -145,7 +146,8 @@ impl Checkpoint {
         Ok(left.line)
     }
 
-    /// Saves the position of `watermark`. An import continues if that fails.
+    /// Saves the position of `watermark`. If saving fails, the import continues without a progress
+    /// file.
     pub(super) fn advance(
         &mut self,
         identity: Option<&Identity>,
@@ -174,7 +176,8 @@ impl Checkpoint {
     /// Deletes the saved progress.
     pub(super) fn remove(&mut self) {
         if let Some(path) = self.path.take() {
-            // A file that remains has the end position, so continuing from it does nothing.
+            // If the file cannot be removed, it holds the end position, so resuming from it does
+            // nothing.
             let _left = fs::remove_file(path);
         }
     }

@@ -1,9 +1,10 @@
-//! Cuts the records of a text into chunks, and each chunk into one part for each lane.
+//! Splits the records of a text into chunks, and each chunk into one part per lane. A lane is the
+//! subset of keys that one worker writes.
 //!
 //! **Invariant: the chunks of a file depend only on the file, the cluster's number of groups and
-//! where the first one begins.** Progress is saved between chunks, so a continued run sends the same
-//! batches under the same names. **All records of a key are in one lane, and all keys of a lane in
-//! one group.**
+//! the start of the first chunk.** Progress is saved between chunks, so a resumed run sends the
+//! same batches with the same idempotency keys. **All records with the same key are in the same
+//! lane, and all keys of a lane belong to the same Raft group.**
 
 use std::collections::BTreeMap;
 
@@ -22,7 +23,7 @@ pub(super) struct Chunk {
     pub(super) parts: BTreeMap<usize, Vec<Placed>>,
     /// Records that could not be read.
     pub(super) unreadable: u64,
-    /// The position after the last record; `None` while there is none.
+    /// The position after the last record. `None` while the chunk is empty.
     pub(super) end: Option<Place>,
     records: usize,
     bytes: usize,
@@ -33,7 +34,7 @@ pub(super) struct Chunk {
 pub(super) struct Placed {
     /// The line in which it begins.
     pub(super) line: u64,
-    /// Its end, which identifies it within a run.
+    /// The byte offset of the record's end, which identifies the record within a run.
     pub(super) offset: u64,
     pub(super) held: Held,
 }
@@ -51,7 +52,8 @@ impl Chunk {
         }
     }
 
-    /// Adds the record that begins in `line` and ends before `end`; `None` if it is unreadable.
+    /// Adds the record that begins in `line` and ends before `end`. `held` is `None` if the record
+    /// is unreadable.
     pub(super) fn add(&mut self, line: u64, end: Place, held: Option<Held>) {
         self.end = Some(end);
         self.records += 1;
@@ -78,17 +80,19 @@ impl Chunk {
         self.records >= self.lanes() * RECORDS_A_LANE || self.bytes >= BYTES
     }
 
-    /// The number of lanes: the same for each group.
+    /// The total number of lanes. Every group has the same number of lanes.
     pub(super) fn lanes(&self) -> usize {
         LANES_MIN.next_multiple_of(self.groups)
     }
 }
 
-/// Lanes are written concurrently, so a group has several entries under way.
+/// Minimum number of lanes. Lanes are written concurrently, so a group can have several log entries
+/// in flight.
 const LANES_MIN: usize = 64;
-/// Records of a full chunk for each lane. The parts vary, and nearly all stay within the 128 writes
-/// of a log entry.
+/// Average number of records per lane in a full chunk. Parts vary in size, but nearly all stay
+/// within the limit of 128 writes per log entry.
 const RECORDS_A_LANE: usize = 100;
-/// Bytes of keys and values that fill a chunk. With the longest record they are far below what the
-/// reader may hold, or it would wait for a chunk that waits for it.
+/// Total size of keys and values at which a chunk is full. This size plus the longest record must
+/// stay far below the reader's memory limit. Otherwise the reader would wait for memory while the
+/// chunk waits for more records, which is a deadlock.
 const BYTES: usize = 8 << 20;

@@ -1,8 +1,8 @@
 //! Determines the format of a text from its first 64 KiB, before anything is written.
 //!
 //! **Invariant: a text that is not in the requested format is refused as a whole**, with a guess at
-//! its actual format. If some of the first records can be read, the others are refused
-//! individually.
+//! its actual format. If any record in the sample is readable, the text is accepted and unreadable
+//! records are refused individually.
 
 mod guess;
 mod header;
@@ -26,7 +26,8 @@ pub(super) struct Sample<'a> {
 /// The requested format and its options.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Shape {
-    /// JSON objects with the key in this field; `None`: objects as `norikv export` writes them.
+    /// JSON objects with the key in the field `key`. If `key` is `None`, the objects have the
+    /// format of `norikv export`.
     Json { key: Option<String> },
     /// Key, tab, value.
     Tsv,
@@ -39,13 +40,13 @@ pub(crate) enum Shape {
 pub(crate) struct Columns {
     /// The name of the column that holds the key.
     pub(crate) key: String,
-    /// The column that is the value; `None`: the whole row.
+    /// The column that holds the value. If `None`, the whole row is the value.
     pub(crate) value: Option<String>,
-    /// The line of the header; `None`: the first one that is not empty.
+    /// The line number of the header. If `None`, the header is the first non-empty line.
     pub(crate) header_line: Option<u64>,
-    /// A second column `name` is called `name_2`.
+    /// Whether to number duplicate column names, so that a second `name` becomes `name_2`.
     pub(crate) number_duplicates: bool,
-    /// Fields that a row lacks at its end are empty.
+    /// Whether fields missing at the end of a row are treated as empty.
     pub(crate) fill_rows: bool,
 }
 
@@ -65,7 +66,8 @@ impl Form {
     /// Determines how to read a text that begins with `sample` as `shape`.
     ///
     /// # Errors
-    /// A sentence if it cannot be read so: what it seems to be, and what to do.
+    /// When the text does not have this format. The message guesses the actual format and suggests
+    /// a fix.
     pub(super) fn judge(shape: &Shape, sample: Sample<'_>) -> Result<Self, String> {
         if sample.unnamed_encoding {
             guess::refuse_other_encoding(sample)?;
@@ -114,7 +116,7 @@ impl Form {
         Ok(form)
     }
 
-    /// The records of a text from the position `at` on.
+    /// Splits a text into records, starting at the position `at`.
     pub(super) fn frames<R: std::io::BufRead>(&self, input: R, at: Place) -> Frames<R> {
         Frames::new(input, self.framing.clone(), self.line_end, at)
     }
@@ -143,7 +145,8 @@ impl Form {
     }
 }
 
-/// Why a text is not in the format `shape`, and what it seems to be.
+/// Builds the message that explains why a text is not in the format `shape`, with a guess at its
+/// actual format.
 fn refusal(shape: &Shape, sample: Sample<'_>, why: &str) -> String {
     match guess::looks_like(sample, shape) {
         Some(what) => format!("{what}; {why}"),

@@ -11,16 +11,16 @@ use std::io::{self, BufRead, ErrorKind, Read};
 pub(super) use json::Json;
 pub(super) use rows::Rows;
 
-/// Longest record, bytes. A value takes up to 1 MiB, and six times that where each of its bytes is
-/// escaped.
+/// Maximum length of a record in bytes. A value can be 1 MiB long, or six times that if every byte
+/// is escaped.
 pub(super) const RECORD_BYTES_MAX: usize = 8 << 20;
 
 /// A position in the text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Place {
-    /// Bytes before it.
+    /// The byte offset from the start of the text.
     pub(super) offset: u64,
-    /// The number of its line, the first being 1.
+    /// The line number, starting at 1.
     pub(super) line: u64,
 }
 
@@ -42,7 +42,7 @@ pub(super) enum Framing {
     Lines,
     /// A record is a JSON object, in an array or not, over any number of lines.
     Json(Json),
-    /// A record is a row of a spreadsheet, whose quotes may hold line ends.
+    /// A record is a spreadsheet row. Quoted fields may contain line breaks.
     Rows(Rows),
 }
 
@@ -63,7 +63,7 @@ enum Step {
     Keep,
     /// It is between records or has no meaning.
     Drop,
-    /// It is the last of the record.
+    /// It is the last byte of the record.
     KeepAndEnd,
     /// It ends the record but does not belong to it.
     DropAndEnd,
@@ -75,7 +75,8 @@ impl Place {
 }
 
 impl<R: BufRead> Frames<R> {
-    /// The records of `input`, which is at the position `at`, between two records.
+    /// Creates a reader of the records in `input`. `input` must be at the position `at`, which must
+    /// be a record boundary.
     pub(super) const fn new(input: R, framing: Framing, line_end: u8, at: Place) -> Self {
         Self {
             input,

@@ -40,7 +40,8 @@ pub(super) struct Identity {
     pub(super) hash: u64,
     /// Its length in bytes.
     pub(super) size: u64,
-    /// Holds a lock on the file while it is imported; `None`: another import has it.
+    /// The handle that keeps the file locked during the import. `None` if another import holds the
+    /// lock.
     pub(super) lock: Option<File>,
 }
 
@@ -134,15 +135,15 @@ pub(super) fn name(path: &Path) -> String {
     }
 }
 
-/// Whether `path` means this process's standard input. Opening it by its path would start a redirected
-/// file from its beginning, and fails for a socket.
+/// Whether `path` means this process's standard input. Opening it by its path would start a
+/// redirected file from its beginning, and fails for a socket.
 fn is_standard_input(path: &Path) -> bool {
     ["-", "/dev/stdin", "/dev/fd/0", "/proc/self/fd/0"]
         .iter()
         .any(|name| path == Path::new(name))
 }
 
-/// Counts what is read.
+/// A reader that counts the bytes read.
 struct Counted {
     input: Box<dyn Read + Send>,
     read: Arc<AtomicU64>,
@@ -156,7 +157,8 @@ impl Read for Counted {
     }
 }
 
-/// Returns up to `count` first bytes of `input`, and a reader of the whole input.
+/// Returns the first `count` bytes of `input` (fewer if it is shorter), and a reader of the whole
+/// input.
 fn peek(
     mut input: Box<dyn Read + Send>,
     count: u64,

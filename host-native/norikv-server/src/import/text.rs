@@ -28,13 +28,13 @@ pub(super) struct Text {
 pub(super) struct Item {
     /// The line in which it begins.
     pub(super) line: u64,
-    /// The position behind it.
+    /// The position after the record.
     pub(super) end: Place,
     /// The record, or why it is refused.
     pub(super) record: Result<Held, String>,
 }
 
-/// A record, and its share of the memory limit until it is dropped.
+/// A record that counts towards the read-ahead memory limit until it is dropped.
 #[derive(Debug)]
 pub(super) struct Held {
     pub(super) record: Record,
@@ -45,8 +45,8 @@ pub(super) struct Held {
 const SAMPLE_BYTES: usize = 64 << 10;
 /// Maximum bytes of records that are read ahead.
 const HELD_BYTES_MAX: u32 = 64 << 20;
-/// Maximum number of records that are read ahead. It is above a usual chunk, so the import takes one
-/// without waking the reader for each record.
+/// Maximum number of records that are read ahead. This exceeds the size of a typical chunk, so the
+/// import can fill a chunk without waking the reader for each record.
 const READ_AHEAD: usize = 8_192;
 
 impl Text {
@@ -76,7 +76,7 @@ impl Text {
         })
     }
 
-    /// The records from `at` on, which must be between two records.
+    /// Streams the records starting at `at`, which must be a record boundary.
     pub(super) fn records(self, at: Option<Place>) -> mpsc::Receiver<io::Result<Item>> {
         let (sender, receiver) = mpsc::channel(READ_AHEAD);
         let room = Arc::new(Semaphore::new(HELD_BYTES_MAX as usize));
@@ -105,7 +105,8 @@ impl Text {
         receiver
     }
 
-    /// Calls `take` with line, end and content of each record until it returns false.
+    /// Calls `take` with the line number, end position and content of each record, until `take`
+    /// returns false.
     pub(super) fn each(
         self,
         at: Option<Place>,
@@ -160,7 +161,7 @@ fn read(form: &Form, charset: Charset, frame: &Frame) -> Result<Option<Record>, 
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     if let Err(why) = std::str::from_utf8(bytes) {
         return Err(format!(
-            "byte {} is no text in the encoding of the file; name another with --encoding",
+            "byte {} is not valid in the encoding of the file; name another with --encoding",
             why.valid_up_to() + 1
         ));
     }

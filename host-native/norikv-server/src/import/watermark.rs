@@ -1,6 +1,6 @@
 //! Tracks which chunks are finished, since their parts complete in any order.
 //!
-//! **Invariant: the place and the counts cover exactly the chunks before the first open one.**
+//! **Invariant: `place` and `counts` cover exactly the chunks before the first unfinished chunk.**
 
 use std::collections::VecDeque;
 
@@ -21,14 +21,14 @@ pub(super) struct Watermark {
 struct Slot {
     /// The position after the chunk.
     end: Place,
-    /// Its parts that are not finished.
+    /// Number of unfinished parts.
     open: usize,
-    /// The results of the others.
+    /// The results of the finished parts.
     counts: Counts,
 }
 
 impl Watermark {
-    /// Begins at `place`; the records before it had the results `counts`.
+    /// Creates a watermark at `place`. `counts` holds the results of the records before it.
     pub(super) fn new(place: Place, counts: Counts) -> Self {
         Self {
             base: 0,
@@ -38,8 +38,8 @@ impl Watermark {
         }
     }
 
-    /// Adds the next chunk, which ends before `end` and has `parts` parts, at least one. Returns its
-    /// sequence number.
+    /// Adds the next chunk, which ends before `end` and has `parts` parts, at least one. Returns
+    /// its sequence number.
     pub(super) fn begin(&mut self, end: Place, parts: usize) -> u64 {
         self.window.push_back(Slot {
             end,
@@ -52,7 +52,7 @@ impl Watermark {
     /// Finishes a part of the chunk `sequence`, whose records had the results `counts`.
     ///
     /// # Panics
-    /// When the chunk has no open part, since one would be counted twice.
+    /// When the chunk has no unfinished part, because a part would then be counted twice.
     pub(super) fn end(&mut self, sequence: u64, counts: Counts) {
         let at = usize::try_from(sequence - self.base).expect("the window fits in memory");
         let slot = (self.window.get_mut(at)).expect("only a chunk that began ends");
@@ -66,7 +66,7 @@ impl Watermark {
         }
     }
 
-    /// Chunks in the window, whose oldest is open.
+    /// Number of chunks in the window. The oldest of them is always unfinished.
     pub(super) fn open(&self) -> usize {
         self.window.len()
     }

@@ -1,4 +1,5 @@
-//! The workers that write records. Each writes the parts of one lane, one after another.
+//! The workers that write records. Each worker owns one lane (a subset of the keys) and writes that
+//! lane's part of each chunk, in order.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -31,8 +32,8 @@ pub(super) struct Settled {
 #[derive(Debug, Clone)]
 pub(super) struct Run {
     pub(super) client: Client,
-    /// Part of every idempotency key, so that a record that a continued run sends again is written
-    /// once.
+    /// The name of the run. It is part of every idempotency key, so a record is written only once
+    /// even if a resumed run sends it again.
     pub(super) name: String,
     /// Time to live of values without an expiry of their own.
     pub(super) ttl: Option<Duration>,
@@ -43,8 +44,8 @@ pub(super) struct Run {
 pub(super) struct Workers(Vec<mpsc::UnboundedSender<(u64, Vec<Placed>)>>);
 
 impl Workers {
-    /// Starts `lanes` workers, of which `in_flight` write at once. They end when the returned value
-    /// is dropped.
+    /// Starts `lanes` workers, of which at most `in_flight` write concurrently. The workers exit
+    /// when the returned value is dropped.
     pub(super) fn start(
         run: &Run,
         lanes: usize,
@@ -84,8 +85,8 @@ async fn work(
 }
 
 impl Run {
-    /// Writes a part: as one batch, except for records with a time of expiry, which a batch cannot
-    /// carry.
+    /// Writes a part as one batch. Records with an absolute expiry time are written individually,
+    /// because batches do not support them.
     async fn write(&self, part: &[Placed]) -> Result<Settled, Error> {
         let mut settled = Settled::default();
         let mut batch: Vec<&Placed> = Vec::new();
@@ -95,7 +96,8 @@ impl Run {
                 batch.push(placed);
                 continue;
             };
-            // Also for an expired record: the batches must not depend on the clock.
+            // Flush earlier writes of the same key first. Do so even if this record has expired,
+            // because batch boundaries must not depend on the clock.
             if batch.iter().any(|own| own.held.record.key == record.key) {
                 self.write_batch(&batch, &mut settled).await?;
                 batch.clear();
@@ -171,7 +173,7 @@ impl Settled {
     }
 }
 
-// A longer request would be cut off before it reaches a node, which looks like a lost connection.
-// The nodes' own limits are lower.
+// The nodes' own limits are lower than these. A request above these limits would be cut off before
+// it reaches a node, which looks like a lost connection.
 const KEY_BYTES_MAX: usize = 8 << 10;
 const VALUE_BYTES_MAX: usize = 2 << 20;

@@ -38,7 +38,7 @@ fn half_an_invitation_and_other_text_are_told_apart() {
         Ok(_) => panic!("{text} was taken"),
         Err(why) => why.to_string(),
     };
-    assert!(refused(&line[..line.len() / 2]).contains("not whole"));
+    assert!(refused(&line[..line.len() / 2]).contains("is incomplete"));
     for other in ["", "norikv2AAAA", "hello"] {
         assert!(refused(other).contains("norikv cluster invite"));
     }

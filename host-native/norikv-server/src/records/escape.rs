@@ -21,7 +21,7 @@ pub(super) fn escape(bytes: &[u8], out: &mut Vec<u8>) {
 /// Decodes an escaped text.
 ///
 /// # Errors
-/// A sentence that names the invalid escape.
+/// A message that names the invalid escape.
 pub(super) fn unescape(text: &[u8]) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.iter();

@@ -1,4 +1,4 @@
-//! Arbitrary JSON objects: the object is the value, and one of its fields the key.
+//! Records as arbitrary JSON objects. The object is the value, and one of its fields holds the key.
 
 use std::fmt;
 
@@ -35,7 +35,7 @@ pub(super) fn write(
         return Err(match shown.strip_suffix(&field) {
             Some(before) => format!(
                 "field {name} of the value of {shown} is {field}; \
-                 say --prefix {before} to export what has that before its key"
+                 use --prefix {before} to export the keys with that prefix"
             ),
             None => format!(
                 "field {name} of the value of {shown} is {field}, not the key; \

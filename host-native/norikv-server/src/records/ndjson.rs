@@ -37,10 +37,10 @@ pub(super) fn write(record: &Record, out: &mut Vec<u8>) -> Result<(), String> {
 }
 
 impl Change {
-    /// Reads a line. A line without a value stands for a removed key.
+    /// Parses a line. A line without a value represents a removed key.
     ///
     /// # Errors
-    /// A sentence that says what is wrong with it.
+    /// A message that explains why the line is invalid.
     pub(crate) fn read(text: &[u8]) -> Result<Self, String> {
         let line: Line = serde_json::from_slice(text).map_err(|why| format!("not JSON: {why}"))?;
         let key = Text::bytes(line.key, line.key_b64).map_err(|why| {
@@ -57,7 +57,7 @@ impl Change {
     /// Appends its line and a line feed to `out`.
     ///
     /// # Errors
-    /// A sentence; `out` is unchanged then.
+    /// When the change cannot be serialised. `out` is unchanged in that case.
     pub(crate) fn write(&self, out: &mut Vec<u8>) -> Result<(), String> {
         write_line(&self.key, self.value.as_deref(), self.expires_at_ms, out)
     }

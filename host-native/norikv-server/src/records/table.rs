@@ -1,5 +1,5 @@
-//! A row of a spreadsheet as a record: one column is the key, the whole row or another column the
-//! value.
+//! Reads a spreadsheet row as a record. One column holds the key. The value is either another
+//! column or the whole row.
 
 use bytes::Bytes;
 
@@ -9,13 +9,13 @@ use super::Record;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Table {
     pub(crate) separator: u8,
-    /// The names of the columns, from the left; empty where there is none.
+    /// The column names, from left to right. An unnamed column has an empty string.
     pub(crate) names: Vec<String>,
     /// The column that holds the key.
     pub(crate) key: usize,
-    /// The column that is the value; `None`: the row as a JSON object.
+    /// The column that holds the value. If `None`, the value is the row as a JSON object.
     pub(crate) value: Option<usize>,
-    /// Fields that a row lacks at its end are empty.
+    /// Whether fields missing at the end of a row are treated as empty.
     pub(crate) fill_rows: bool,
 }
 
@@ -25,7 +25,7 @@ pub(crate) type Cell = String;
 /// The fields of a row.
 ///
 /// # Errors
-/// A sentence when the row is not UTF-8, or a quote is not closed.
+/// When the row is not UTF-8, or a quote is not closed.
 pub(crate) fn cells(row: &[u8], separator: u8) -> Result<Vec<Cell>, String> {
     let mut cells = csv::StringRecord::new();
     reader(row, separator)

@@ -1,4 +1,4 @@
-//! Key, tab, value.
+//! The TSV format: each line holds a key, a tab and a value.
 
 use bytes::Bytes;
 

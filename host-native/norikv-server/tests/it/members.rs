@@ -182,7 +182,7 @@ fn an_invitation_that_was_taken_back_or_is_none_is_refused() {
     );
     fs::write(&invitation, &line[..line.len() / 2]).unwrap();
     let half = refused(&folder, &invitation, &address(107));
-    assert!(half.contains("not whole"), "{half}");
+    assert!(half.contains("is incomplete"), "{half}");
 }
 
 #[test]

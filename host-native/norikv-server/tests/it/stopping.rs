@@ -60,7 +60,7 @@ fn a_node_that_is_told_to_stop_leads_nothing_before_it_goes() {
     wait_for("others to lead", || (led(goes)? == 0).then_some(()));
     let log = std::fs::read_to_string(node.folder.join("log/norikv.log")).unwrap();
     assert!(
-        log.contains("stopping") && !log.contains("could lead"),
+        log.contains("stopping") && !log.contains("could not transfer"),
         "{log}"
     );
 }

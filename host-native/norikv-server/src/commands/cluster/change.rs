@@ -1,4 +1,5 @@
-//! `drain`, `restore`, `remove`, `pause`, `resume`, `rebalance`, `set`: changes of the cluster's map.
+//! `drain`, `restore`, `remove`, `pause`, `resume`, `rebalance`, `set`: changes of the cluster's
+//! map.
 
 use std::process::ExitCode;
 
@@ -29,7 +30,7 @@ pub(in crate::commands) async fn run(
     Ok(ExitCode::SUCCESS)
 }
 
-/// Describes the consequences of a change, and where to follow them.
+/// Describes the consequences of a change, and how to monitor its progress.
 fn next(change: &MapChangeBody, map: &MapBody) -> String {
     let held = |node: &u64| {
         let groups = map.groups.iter();
@@ -41,7 +42,7 @@ fn next(change: &MapChangeBody, map: &MapBody) -> String {
                 .to_owned();
         }
         MapChangeBody::Access(AccessMode::Optional) => {
-            return "a token is checked where a client shows one; without one, a client may do everything".to_owned();
+            return "a token is checked if a client sends one; without one, a client may do everything".to_owned();
         }
         MapChangeBody::Access(AccessMode::Required) => {
             return "every client needs a token; `norikv token create` makes one".to_owned();
@@ -51,20 +52,20 @@ fn next(change: &MapChangeBody, map: &MapBody) -> String {
         }
         MapChangeBody::Invite(_) => "a new node is expected".to_owned(),
         MapChangeBody::Drain(node) => format!(
-            "node {node} is to hold nothing: its replicas move to others, and it stays a member; `norikv cluster restore {node}` takes that back"
+            "node {node} is draining: its replicas move to others, and it stays a member; `norikv cluster restore {node}` undoes this"
         ),
         MapChangeBody::Restore(node) => {
             format!("node {node} gets its share of the replicas again")
         }
         MapChangeBody::Remove(node) if map.member(*node).is_none() => {
-            return format!("node {node} is no member; an invitation for it counts no more");
+            return format!("node {node} is no member; any invitation for it is no longer valid");
         }
         MapChangeBody::Remove(node) => format!(
-            "node {node} leaves: others take over what it holds ({} groups). Once `cluster status` does not show it any more, stop it and delete its folder",
+            "node {node} leaves: other nodes take over its replicas ({} groups). Once `cluster status` does not show it any more, stop it and delete its folder",
             held(node)
         ),
         MapChangeBody::Replication(replicas) => {
-            format!("each group gets {replicas} replicas, where there are as many nodes")
+            format!("each group gets {replicas} replicas, if there are enough nodes")
         }
         MapChangeBody::Pause(true) => {
             return "replicas stay where they are until `norikv cluster resume`".to_owned();
@@ -73,7 +74,7 @@ fn next(change: &MapChangeBody, map: &MapBody) -> String {
         MapChangeBody::GiveUp(node) => {
             return format!("node {node} is no member any more, and refused if it comes back");
         }
-        MapChangeBody::Rebalance {} => "all groups are spread anew over the nodes".to_owned(),
+        MapChangeBody::Rebalance {} => "all groups are redistributed over the nodes".to_owned(),
     };
     format!("{what}.\n`norikv cluster status` shows what is still to move")
 }

@@ -73,7 +73,7 @@ pub(in crate::commands) async fn make(
     let seen = first_answer(client).await?;
     ensure!(
         !seen.founders.is_empty(),
-        "node {} runs an older release, which knows no invitations; upgrade it",
+        "node {} runs an older release, which does not support invitations; upgrade it",
         seen.node
     );
     let alive = || seen.members.iter().filter(|member| member.state == "alive");
@@ -86,7 +86,7 @@ pub(in crate::commands) async fn make(
     let members: Vec<PeerEntry> = members.take(MEMBERS_MAX).collect();
     ensure!(
         !members.is_empty(),
-        "no member says what others reach it by; write that under [advertise] in the norikv.toml of node {} and start it again",
+        "no member advertises its address; set it under [advertise] in the norikv.toml of node {} and start it again",
         seen.node
     );
     let endpoints = alive().filter_map(|member| member.http.clone());

@@ -7,7 +7,7 @@ use norikv_node::SnapshotOptions;
 
 use crate::commands::shard::moves::held;
 
-/// The replicas that a node still has to get and to give up.
+/// The replicas that a node still has to receive or remove.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(in crate::commands) struct Moves {
     /// Groups that it should hold but does not vote in yet.
@@ -63,8 +63,8 @@ pub(in crate::commands) fn summary(
     }
 }
 
-/// Estimated time for the node that gets the most replicas, assuming replicas of equal size; `None`
-/// if nothing moves or sizes are unknown.
+/// Estimates the remaining time from the node that receives the most replicas, assuming replicas of
+/// equal size. Returns `None` if nothing moves or sizes are unknown.
 fn seconds_left(moves: &BTreeMap<u64, Moves>, views: &[ClusterBody]) -> Option<u64> {
     let most = moves.values().map(|moves| moves.gets.len() as u64).max();
     let held = views.iter().map(|view| {
@@ -83,7 +83,9 @@ fn seconds_left(moves: &BTreeMap<u64, Moves>, views: &[ClusterBody]) -> Option<u
 pub(super) fn standstill(map: &MapBody) -> Option<String> {
     let awaited: Vec<String> = map.awaited.iter().map(u64::to_string).collect();
     match (map.paused, awaited.first()) {
-        (true, _) => Some("nothing moves: paused; `norikv cluster resume` ends that".to_owned()),
+        (true, _) => {
+            Some("nothing moves: paused; `norikv cluster resume` resumes the moves".to_owned())
+        }
         (false, Some(first)) => Some(format!(
             "nothing moves: nodes {} are gone at once, and the cluster waits for all but one; start them, or give one up with `norikv cluster remove {first}`",
             awaited.join(" and ")

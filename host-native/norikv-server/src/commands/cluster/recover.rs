@@ -1,11 +1,12 @@
-//! `cluster recover`: lets the surviving replicas continue after a group's majority was lost for good.
+//! `cluster recover`: lets the surviving replicas continue after a group's majority was lost for
+//! good.
 //!
-//! **Invariant: every node that is not listed as gone must answer first.** A node that does not answer
-//! might have the newest log. Each run decides by the nodes' current state, so an interrupted command can
-//! be repeated.
+//! **Invariant: nothing is changed until every node that is not listed as gone has answered.** A
+//! node that does not answer might have the newest log. Each run plans from the nodes' current
+//! state, so an interrupted command can be repeated.
 //!
-//! The map's own group goes first: the map then forgets the lost nodes, and every group's replicas belong
-//! on the others.
+//! The Raft group that stores the cluster map is recovered first. The lost nodes are then removed
+//! from the map, which assigns every group's replicas to the remaining nodes.
 
 mod plan;
 
@@ -80,7 +81,7 @@ impl Survey {
         let seen = first_answer(client).await?;
         ensure!(
             seen.map.is_some(),
-            "node {} knows no map of the cluster, and a cluster without one cannot go on without a majority; restore a backup",
+            "node {} has no cluster map, which is required to recover from a lost majority; restore a backup",
             seen.node
         );
         let map = client.map().await?;
@@ -94,7 +95,7 @@ impl Survey {
         // Each answer may name members that were not known before.
         while let Some(node) = survey.next_to_ask(gone) {
             let address = survey.addresses.get(&node).with_context(|| {
-                format!("nobody knows where node {node} serves clients; name it with --endpoint")
+                format!("it is not known where node {node} serves clients; name it with --endpoint")
             })?;
             let view = client.status_of(address).await.with_context(|| {
                 format!(
@@ -123,7 +124,8 @@ impl Survey {
         }
     }
 
-    /// A member that was not asked yet. Nodes that are only invited are skipped, since they hold nothing.
+    /// A member that was not asked yet. Nodes that are only invited are skipped, since they hold
+    /// nothing.
     fn next_to_ask(&self, gone: &BTreeSet<u64>) -> Option<u64> {
         let joined = self.map.members.iter();
         let joined = joined.filter(|member| member.role != "invited");
@@ -205,7 +207,7 @@ fn nothing_to_do(gone: &BTreeSet<u64>, map: &MapBody) -> String {
     let why = format!("every group has a majority without {}", named(gone));
     match members.next() {
         Some(first) => format!(
-            "{why}, so nothing is lost; `norikv cluster remove {first}` has the others take over what a node holds"
+            "{why}, so nothing is lost; `norikv cluster remove {first}` moves a node's replicas to the others"
         ),
         None => format!("{why}, given up already: nothing is left to do"),
     }
@@ -222,5 +224,6 @@ fn numbers(nodes: &BTreeSet<u64>, between: &str) -> String {
     nodes.join(between)
 }
 
-/// Maximum time for one group, including the wait until its replica notices that the leader is gone.
+/// Timeout for recovering one group. It includes the time until the replica notices that the leader
+/// is gone.
 const PATIENCE: Duration = Duration::from_secs(30);

@@ -1,4 +1,4 @@
-//! `dev add-node`: one more node for the cluster that `dev` runs.
+//! `dev add-node`: adds a node to the cluster that `dev` runs.
 
 use std::process::ExitCode;
 

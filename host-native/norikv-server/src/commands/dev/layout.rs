@@ -18,7 +18,7 @@ pub(super) struct Layout {
     pub(super) nodes: Vec<NodeLayout>,
 }
 
-/// One node of it.
+/// One node of a local cluster.
 #[derive(Debug)]
 pub(super) struct NodeLayout {
     pub(super) folder: PathBuf,
@@ -42,7 +42,7 @@ impl Layout {
     /// none.
     ///
     /// # Errors
-    /// When the existing cluster has another size, or files cannot be read or written.
+    /// When the existing cluster has a different size, or files cannot be read or written.
     pub(super) fn load_or_make(
         data_dir: &Path,
         count: Option<u64>,
@@ -56,7 +56,7 @@ impl Layout {
             make(data_dir, count, groups, begin)?;
         } else if begin.is_some() {
             bail!(
-                "{} holds a cluster already, which begins where it began; leave --after-backup out, or choose another folder with --data-dir",
+                "{} holds a cluster already, and its starting position is fixed; leave --after-backup out, or choose another folder with --data-dir",
                 data_dir.display()
             );
         }
@@ -84,7 +84,7 @@ impl Layout {
             && made != groups
         {
             bail!(
-                "{} holds a cluster of {made} groups, and their number is fixed; say --groups {made} or nothing, or choose another folder with --data-dir",
+                "{} holds a cluster of {made} groups, and their number is fixed; use --groups {made} or omit the option, or choose another folder with --data-dir",
                 data_dir.display(),
             );
         }
@@ -116,7 +116,7 @@ impl Layout {
 
 /// Makes a cluster of `count` nodes on free ports.
 fn make(data_dir: &Path, count: u64, groups: u32, begin: Option<Begin>) -> Result<()> {
-    // Keeps the ports bound until all are drawn, so that none is drawn twice.
+    // Keep the ports bound until all are chosen, so that no port is chosen twice.
     let mut ports = Ports::default();
     let sites = (0..count).map(|_| {
         let (http, quic) = ports.draw()?;

@@ -22,7 +22,7 @@ use crate::shell;
 /// The processes of a cluster.
 #[derive(Debug)]
 pub(super) struct Nodes {
-    /// The path of this binary at the start, since the file may be replaced later.
+    /// The path of this binary, resolved at startup because the file may be replaced later.
     binary: PathBuf,
     running: BTreeMap<u64, Running>,
     deaths_in: mpsc::UnboundedSender<Death>,
@@ -35,27 +35,28 @@ struct Running {
     pid: u32,
     /// The node stops when this closes.
     stdin: Option<ChildStdin>,
-    /// Ends when the process has ended.
+    /// The task that waits for the process to exit.
     watch: tokio::task::JoinHandle<()>,
     starts: u32,
 }
 
-/// A node that ended without being told to.
+/// A node that exited unexpectedly.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct Death {
     pub(super) node: u64,
     pid: u32,
-    /// How it ended, in words.
+    /// The exit status, as text.
     exited: String,
-    /// The error that ended it; absent if the node reported none.
+    /// The fatal error. Absent if the node reported none.
     why: Option<String>,
     /// What to do to start it again.
     next: String,
 }
 
-/// How long a node may take to stop by itself.
+/// How long a node may take to stop before it is killed.
 const STOP_PATIENCE: Duration = Duration::from_secs(15);
-/// The pause before a node is started again; doubles up to 32 times itself.
+/// The initial delay before restarting a node. It doubles with each restart, up to 32 times this
+/// value.
 const RESTART_PAUSE: Duration = Duration::from_millis(100);
 
 impl Nodes {
@@ -89,7 +90,7 @@ impl Nodes {
             .filter_map(|node| Some((node, self.running.get(&node.file.node)?.pid)))
     }
 
-    /// Waits for a node to end by itself.
+    /// Waits until a node exits unexpectedly.
     pub(super) async fn next_death(&mut self) -> Death {
         match self.deaths.recv().await {
             Some(death) => death,
@@ -124,7 +125,7 @@ impl Nodes {
                 .await
                 .is_err()
             {
-                // Dropping the child, which the watch owns, kills it.
+                // The task owns the child. Aborting it drops the child, which kills the process.
                 watch.abort();
             }
         }
@@ -191,12 +192,12 @@ impl Nodes {
 }
 
 impl Death {
-    /// The error that ended it, else how it ended.
+    /// The fatal error if there is one, otherwise the exit status.
     fn reason(&self) -> &str {
         self.why.as_ref().unwrap_or(&self.exited)
     }
 
-    /// Converts it into the error that the cluster did not start.
+    /// Converts the node's exit into an error, for a cluster that failed to start.
     pub(super) fn into_error(self) -> anyhow::Error {
         anyhow!("node {} ended: {}", self.node, self.reason())
     }
@@ -215,7 +216,7 @@ impl fmt::Display for Death {
     }
 }
 
-/// How a process ended, in words, and the error that it printed.
+/// Returns the exit status of a process as text, and the error that it printed.
 fn ended(output: io::Result<Output>, log: &Path) -> (String, Option<String>) {
     let Output { status, stdout, .. } = match output {
         Ok(output) => output,

@@ -1,7 +1,7 @@
 //! Finds free ports for nodes on this machine.
 //!
-//! **Invariant: a node's ports lie below the system's ephemeral ports**, so that no outgoing
-//! connection of another program takes them while the node is down.
+//! **Invariant: a node's ports are below the system's ephemeral port range**, so that another
+//! program's outgoing connection cannot take them while the node is down.
 
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
@@ -10,18 +10,18 @@ use anyhow::{Context, Result, bail};
 
 use crate::config;
 
-/// Free ports, which stay bound while this exists, so that no other process takes them.
+/// Free ports. They stay bound until this value is dropped, so that no other process takes them.
 #[derive(Debug, Default)]
 pub(super) struct Ports {
     held: Vec<(TcpListener, UdpSocket)>,
 }
 
 impl Ports {
-    /// Draws an address for HTTP (TCP) and one for peers (UDP).
+    /// Picks a random free address for HTTP (TCP) and another for peers (UDP).
     ///
     /// # Errors
-    /// When a socket cannot be bound for another reason than a port in use, or when nearly all
-    /// ports are in use.
+    /// When binding fails for a reason other than the port being in use, or when nearly all ports
+    /// are in use.
     pub(super) fn draw(&mut self) -> Result<(SocketAddr, SocketAddr)> {
         let http = free(TcpListener::bind)?;
         let quic = free(UdpSocket::bind)?;
@@ -31,7 +31,7 @@ impl Ports {
     }
 }
 
-/// A socket on a free port, drawn at random.
+/// Binds a socket to a random free port.
 fn free<S>(bind: impl Fn(SocketAddr) -> std::io::Result<S>) -> Result<S> {
     for _ in 0..TRIES {
         let port = FIRST + u16::try_from(config::draw()? % u64::from(END - FIRST))?;
@@ -46,10 +46,10 @@ fn free<S>(bind: impl Fn(SocketAddr) -> std::io::Result<S>) -> Result<S> {
             Err(why) => return Err(why).context("looking for a free port"),
         }
     }
-    bail!("looking for a free port: {TRIES} drawn between {FIRST} and {END} are all taken")
+    bail!("looking for a free port: {TRIES} random ports between {FIRST} and {END} are all taken")
 }
 
-/// Above the ports of well-known services.
+/// The lowest port to use. It is above the ports of well-known services.
 const FIRST: u16 = 10_240;
 /// First ephemeral port of Linux (`net.ipv4.ip_local_port_range`); other systems begin at 49152.
 const END: u16 = 32_768;

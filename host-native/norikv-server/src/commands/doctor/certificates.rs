@@ -10,12 +10,12 @@ use x509_parser::pem::Pem;
 use super::Finding;
 use crate::commands::start::certificates::CERTIFICATE_FILE;
 
-/// Every certificate in a node's `tls` folder.
+/// Checks every certificate in a node's `tls` folder.
 pub(super) fn check(folder: &Path) -> Vec<Finding> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.map_or(0, |since| since.as_secs().cast_signed());
     let authority = "make a new authority, and have the nodes trust both for a while";
-    let own = "put another one there; a running node takes it up by itself";
+    let own = "replace the certificate; a running node reloads it automatically";
     let files = [
         (Credentials::AUTHORITY_FILE, authority),
         (Credentials::CERTIFICATE_FILE, own),
@@ -48,7 +48,7 @@ fn judge(path: &Path, end: i64, now: i64, remedy: &str) -> Finding {
     }
 }
 
-/// When the first certificate in a file expires, in seconds since 1970.
+/// Returns the earliest expiry time of the certificates in a file, in seconds since 1970.
 fn end_of(path: &Path) -> Result<i64, String> {
     let text = fs::read(path).map_err(|why| why.to_string())?;
     let ends = Pem::iter_from_buffer(&text).map(|pem| {
@@ -62,7 +62,7 @@ fn end_of(path: &Path) -> Result<i64, String> {
 }
 
 const DAY: i64 = 24 * 3_600;
-/// A certificate that expires sooner is reported as a problem.
+/// A certificate that expires within this many days is reported as a problem.
 const DAYS_LEFT: i64 = 30;
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Checks how far the nodes' clocks differ.
 //!
-//! Differences lose no data: leaders stamp each write, and a group's time never goes back. But
-//! after a change of leader, values expire early or late by the difference.
+//! Clock skew does not cause data loss, because leaders timestamp each write and a group's time
+//! never decreases. After a leader change, however, values expire early or late by the skew.
 
 use super::Finding;
 use super::survey::{Clock, Survey};
@@ -14,7 +14,7 @@ fn judge(clocks: &[Clock]) -> Finding {
     let first = clocks.iter().min_by_key(|clock| clock.ahead_ms);
     let last = clocks.iter().max_by_key(|clock| clock.ahead_ms);
     let (Some(first), Some(last)) = (first, last) else {
-        return Finding::well("clocks", "cluster", "the nodes do not tell their time");
+        return Finding::well("clocks", "cluster", "the nodes do not report their time");
     };
     let apart = last.ahead_ms - first.ahead_ms;
     match apart - first.error_ms - last.error_ms > APART_MS {
@@ -25,7 +25,7 @@ fn judge(clocks: &[Clock]) -> Finding {
                 "its clock is {apart} ms ahead of that of node {}",
                 first.node
             ),
-            "have both machines set their clocks by NTP; values end early or late by as much",
+            "synchronise both clocks with NTP; values expire early or late by the difference",
         ),
         false => Finding::well(
             "clocks",
@@ -38,7 +38,7 @@ fn judge(clocks: &[Clock]) -> Finding {
     }
 }
 
-/// Clocks that are set by NTP differ by less.
+/// The largest acceptable clock skew. Clocks synchronised by NTP differ by less.
 const APART_MS: i64 = 500;
 
 #[cfg(test)]

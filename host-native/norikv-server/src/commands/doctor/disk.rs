@@ -9,7 +9,7 @@ use super::Finding;
 pub(super) fn check(folder: &Path) -> Vec<Finding> {
     let place = folder.display();
     let (Ok(kind), Ok(space)) = (statfs(folder), statvfs(folder)) else {
-        let remedy = "mount the disk, or have the folder readable for this user";
+        let remedy = "mount the disk, or make the folder readable for this user";
         return vec![Finding::bad(
             "disk",
             place,
@@ -31,7 +31,7 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
         ),
         false => Finding::well("disk", &place, found),
     };
-    // The numbers are those of statfs(2).
+    // The magic numbers of the file systems are listed in statfs(2).
     let file_system = match u32::try_from(kind.f_type) {
         Ok(0x0102_1994 | 0x8584_58f6) => Some((
             "the folder is in memory",
@@ -39,7 +39,7 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
         )),
         Ok(0x6969 | 0xff53_4d42 | 0xfe53_4d42) => Some((
             "the folder is on a network file system",
-            "move it to a local disk: others decide there what a sync means",
+            "move it to a local disk: on a network file system, the durability of a sync depends on the server",
         )),
         _ => None,
     };

@@ -1,5 +1,4 @@
-//! Groups with fewer live replicas than they should have, and replicas that cannot move to where
-//! they belong.
+//! Checks for groups with too few live replicas, and for replica moves that are blocked.
 
 use norikv_api::ReplicasBody;
 

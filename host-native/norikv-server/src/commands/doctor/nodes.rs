@@ -1,4 +1,4 @@
-//! Nodes that do not answer or cannot serve.
+//! Checks for nodes that do not answer or are not ready.
 
 use norikv_api::{ClusterBody, MemberBody};
 
@@ -30,11 +30,11 @@ pub(super) fn check(survey: &Survey) -> Vec<Finding> {
     findings
 }
 
-/// What is wrong with a node, and what to do; `view` is its answer.
+/// Returns a node's problem and its remedy. `view` is the node's status, if it answered.
 fn trouble(member: &MemberBody, view: Option<&ClusterBody>) -> Option<(String, String)> {
     let (found, remedy) = match view {
         None if member.state == "alive" && member.http.is_none() => (
-            "it does not tell where clients reach it",
+            "it does not advertise a client address",
             "write `http` under [advertise] in its norikv.toml",
         ),
         None => {

@@ -1,4 +1,4 @@
-//! Checks how many files a node that is started here may open.
+//! Checks the open-file limit that a node started from this shell would have.
 
 use rustix::process::{Resource, getrlimit};
 
@@ -22,5 +22,5 @@ pub(super) fn check() -> Finding {
     }
 }
 
-/// With fewer, a node refuses clients that it could serve.
+/// With a lower limit, a node refuses clients that it could otherwise serve.
 const AT_LEAST: u64 = 16_384;

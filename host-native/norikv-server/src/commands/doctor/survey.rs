@@ -10,7 +10,7 @@ use crate::commands::cluster::first_answer;
 pub(super) struct Survey {
     /// The view of the first node that answered.
     pub(super) seen: ClusterBody,
-    /// Where replicas belong; `None` while the cluster has no map.
+    /// The cluster map, which assigns replicas to nodes. `None` while the cluster has no map.
     pub(super) map: Option<MapBody>,
     /// The view of each node that answered.
     pub(super) views: Vec<ClusterBody>,
@@ -22,14 +22,14 @@ pub(super) struct Survey {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Clock {
     pub(super) node: u64,
-    /// How far it is ahead, in milliseconds.
+    /// How far the node's clock is ahead of the local clock, in milliseconds.
     pub(super) ahead_ms: i64,
     /// The maximum error of `ahead_ms`.
     pub(super) error_ms: i64,
 }
 
 impl Survey {
-    /// Asks every node that the first one to answer names.
+    /// Gets the member list from the first node that answers, then asks each member for its status.
     pub(super) async fn take(client: &Client) -> Result<Self, Error> {
         let seen = first_answer(client).await?;
         let map = match &seen.map {
@@ -69,8 +69,8 @@ impl Survey {
 }
 
 impl Clock {
-    /// Computes the difference from a node's time `told`, the time `asked` of the request and its
-    /// duration `took`.
+    /// Estimates the clock offset. `told` is the time that the node reported, `asked` is the local
+    /// time at which the request was sent, and `took` is the round-trip time.
     fn read(node: u64, told: u64, asked: i64, took: Duration) -> Self {
         let half = i64::try_from(took.as_millis() / 2).unwrap_or(i64::MAX);
         Self {

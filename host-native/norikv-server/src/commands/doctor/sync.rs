@@ -1,5 +1,5 @@
-//! Measures how long a small durable write takes. With three replicas, every put waits for it on
-//! two nodes.
+//! Measures how long a small durable write takes. With three replicas, every put waits for such a
+//! write on two nodes.
 
 use std::io::{self, Write};
 use std::path::Path;
@@ -19,7 +19,8 @@ pub(super) fn check(folder: &Path) -> Finding {
     }
 }
 
-/// Appends to a new file and syncs each time, as the log does. Returns the sorted times.
+/// Appends to a new file repeatedly and syncs after each append, as the log does. Returns the sync
+/// times, sorted.
 fn measure(folder: &Path) -> io::Result<Vec<Duration>> {
     let path = folder.join(format!("doctor-{}.tmp", std::process::id()));
     let mut file = std::fs::File::create_new(&path)?;

@@ -1,4 +1,4 @@
-//! Whether all nodes run the same release.
+//! Checks that all nodes run the same release.
 
 use std::collections::BTreeMap;
 

@@ -25,7 +25,7 @@ struct Live {
     bytes: u64,
     entries: u64,
     tombstones: u64,
-    /// Bytes of the values that it points to.
+    /// Total size of the values in value files that the table points to.
     elsewhere: u64,
     smallest: String,
     largest: String,
@@ -33,7 +33,7 @@ struct Live {
     seqno_max: u64,
 }
 
-/// Shows the manifest in `object`; whether everything in it verifies.
+/// Shows the manifest in `object`. Returns whether everything in it verifies.
 pub(super) fn show(object: &dyn BlockObject, all: bool, output: Output) -> Result<bool> {
     let (found, live) = inspect_manifest(object)?;
     let mut parts = Vec::new();
@@ -103,10 +103,10 @@ fn describe(what: &ManifestContent, all: bool) -> (&'static str, String, bool) {
         ),
         ManifestContent::Base(edit) => ("base", said(edit, all), false),
         ManifestContent::Edit(edit) => ("edit", said(edit, all), false),
-        ManifestContent::Seal => ("seal", "proves what stands before it".to_owned(), false),
+        ManifestContent::Seal => ("seal", "confirms the preceding records".to_owned(), false),
         ManifestContent::Superseded { number, .. } => (
             "superseded",
-            format!("manifest {number} counts instead"),
+            format!("replaced by manifest {number}"),
             false,
         ),
         ManifestContent::Bad(damage) => ("bad", format!("BAD: {damage}"), true),
@@ -119,7 +119,7 @@ fn describe(what: &ManifestContent, all: bool) -> (&'static str, String, bool) {
     }
 }
 
-/// What an edit says, in words.
+/// Describes an edit in words.
 fn said(edit: &EditInfo, all: bool) -> String {
     let mut words = vec![format!(
         "seqno {}, {} flushed, next table {}",

@@ -134,7 +134,7 @@ pub(super) fn show(object: &Arc<dyn BlockObject>, all: bool, output: Output) -> 
     if output == Output::Table {
         output::line(format!("\n{rows}"))?;
     }
-    // Check what spans several blocks: order, counts and filters.
+    // Check the properties that span several blocks: order, counts and filters.
     if damage.is_empty()
         && let Err(error) = table.verify()
     {
@@ -147,7 +147,8 @@ pub(super) fn show(object: &Arc<dyn BlockObject>, all: bool, output: Output) -> 
     Ok(sound)
 }
 
-/// Shows damage; anything else is an error of the command.
+/// Prints `error` if it reports corruption or an unsupported format. Returns any other error to the
+/// caller.
 pub(super) fn bad(error: &Error, output: Output) -> Result<()> {
     let start = match error {
         Error::Corrupt { offset, .. } => Some(*offset),

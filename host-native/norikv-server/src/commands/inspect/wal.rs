@@ -90,8 +90,10 @@ fn line(part: Inspected<'_>, all: bool) -> Option<Line> {
             let (part, note) = match frame.kind {
                 FrameKind::Group => ("group", String::new()),
                 FrameKind::Table => ("table", String::new()),
-                FrameKind::Seal => ("seal", "proves what stands before it".to_owned()),
-                FrameKind::Link { number, .. } => ("link", format!("goes on in segment {number}")),
+                FrameKind::Seal => ("seal", "confirms the preceding frames".to_owned()),
+                FrameKind::Link { number, .. } => {
+                    ("link", format!("continues in segment {number}"))
+                }
                 FrameKind::Close => ("close", "closed cleanly".to_owned()),
                 _ => ("frame", String::new()),
             };
@@ -116,7 +118,7 @@ fn line(part: Inspected<'_>, all: bool) -> Option<Line> {
             let end = offset + Wal::RECORD_OVERHEAD + payload.len() as u64;
             let note = match verifies {
                 true => format!("log {}: {}", log.0, excerpt(payload)),
-                false => "BAD: its own checksum does not fit".to_owned(),
+                false => "BAD: its own checksum does not match".to_owned(),
             };
             Line {
                 lsn: Some(lsn.0),
@@ -142,8 +144,8 @@ fn line(part: Inspected<'_>, all: bool) -> Option<Line> {
             }
             let note = match rest {
                 Rest::Zeros => "zeros, not written yet",
-                Rest::Stale => "bytes of an earlier life of the file, or a torn tail",
-                Rest::Torn => "a torn tail, or damage that only the whole log can tell from one",
+                Rest::Stale => "stale bytes from an earlier use of the file, or a torn tail",
+                Rest::Torn => "a torn tail, or damage; telling them apart requires the whole log",
                 _ => "",
             };
             plain(start, end, "rest", note.to_owned())

@@ -17,27 +17,28 @@ struct Row {
     /// The leader, if known.
     leader: Option<u64>,
     voters: Vec<u64>,
-    /// Voters before a change that is under way.
+    /// The old voters of a joint configuration.
     outgoing: Vec<u64>,
     learners: Vec<u64>,
-    /// The leader's term, where it answers.
+    /// The leader's term, if the leader answered.
     term: Option<u64>,
-    /// The last entry of its log.
+    /// The index of the last entry in the leader's log.
     last_index: Option<u64>,
-    /// Members that are not beside the leader, or whose vote is in doubt.
+    /// Members that lag behind the leader, or that may have lost their record of a vote.
     behind: Vec<Behind>,
 }
 
 #[derive(Serialize)]
 struct Behind {
     node: u64,
-    /// Up to here its log is the leader's.
+    /// The index up to which the member's log matches the leader's.
     match_index: u64,
-    /// `probe`, `replicate` or `snapshot`; `in_doubt` where the node's vote may be lost.
+    /// `probe`, `replicate` or `snapshot`, or `in_doubt` if the node may have lost its record of a
+    /// vote.
     state: String,
 }
 
-/// Lists every group, by its leader's view or, without one, by that of any node.
+/// Lists every group as its leader sees it. If no leader answers, uses another node's view.
 pub(crate) async fn list(client: &Client, output: Output) -> Result<ExitCode> {
     let seen = super::super::cluster::first_answer(client).await?;
     let mut views = vec![seen.clone()];
@@ -60,7 +61,8 @@ pub(crate) async fn list(client: &Client, output: Output) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// The replicas of a group, by its leader's view or, without one, by that of any node.
+/// Returns the replicas of a group as its leader sees them. If no leader answered, uses another
+/// node's view.
 pub(in crate::commands) fn held(group: &GroupBody, views: &[ClusterBody]) -> ReplicasBody {
     let row = row(group, views);
     ReplicasBody {
@@ -166,9 +168,8 @@ pub(crate) async fn change(
     let changed = changed.map_err(|error| match &error {
         Error::Refused(body) if body.code.remedy() == Remedy::Fix => anyhow::Error::from(error),
         Error::Unreachable { .. } => anyhow::Error::from(error),
-        _ => {
-            anyhow::Error::from(error).context("the change may go on; ask again to see it through")
-        }
+        _ => anyhow::Error::from(error)
+            .context("the change may still be in progress; repeat the command to complete it"),
     })?;
     show(group, changed, output)
 }

@@ -1,6 +1,6 @@
 //! The simulation that a command line selects.
 //!
-//! **Invariant: a seed always gives the same run**, which one command can repeat.
+//! **Invariant: a seed always gives the same run**, so a single command can reproduce it.
 
 use std::fs;
 
@@ -11,11 +11,11 @@ use norikv_sim::{Report, Scenario, SimConfig, Simulation, Violation, World};
 
 use crate::cli::{Sim, SimWorld};
 
-/// A configuration for each seed.
+/// Maps each seed to a simulator configuration.
 #[derive(Debug)]
 pub(super) struct Case {
     base: Base,
-    /// Number of steps after which a run is stopped without a verdict.
+    /// Number of steps after which a run stops, skipping the final checks.
     steps: Option<u64>,
     /// The command that repeats a run, without the seed.
     command: String,
@@ -23,27 +23,29 @@ pub(super) struct Case {
 
 #[derive(Debug)]
 enum Base {
-    /// The standard swarm with this many nodes.
+    /// The standard swarm (a cluster with settings and faults derived from the seed) with this many
+    /// nodes.
     Swarm(u32),
-    /// The world of the demo page with this many nodes.
+    /// The cluster of the web demo with this many nodes.
     Page(u32),
-    /// The standard swarm of another world.
+    /// The standard swarm of the storage or gossip simulation.
     Other(SimWorld),
     /// A scenario file.
     Scenario(Box<World>),
 }
 
-/// The result of a run in any world.
+/// The result of a cluster, storage or gossip run.
 #[derive(Debug)]
 pub(super) struct Outcome {
     pub(super) hash: u64,
     pub(super) steps: u64,
-    /// The events that the speed is based on: inputs and outputs of nodes, or steps.
+    /// The event count for the speed report: node inputs and outputs in a cluster run, steps in
+    /// other runs.
     pub(super) events: u64,
     /// Virtual time.
     pub(super) nanos: u64,
     pub(super) violation: Option<String>,
-    /// The name of the broken promise.
+    /// The name of the violated invariant.
     pub(super) invariant: Option<&'static str>,
     /// The full report, for runs of a cluster.
     pub(super) report: Option<Report>,
@@ -109,7 +111,7 @@ impl Case {
         }
     }
 
-    /// The configuration of a cluster for a seed; `None` in other worlds.
+    /// Returns the cluster configuration for a seed, or `None` for storage and gossip simulations.
     pub(super) fn config(&self, seed: u64) -> Option<SimConfig> {
         Some(match &self.base {
             Base::Swarm(NODES) => SimConfig::standard(seed),

@@ -5,7 +5,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-/// The lowest index whose item `holds`. Items after one that holds are skipped.
+/// Returns the lowest index whose item satisfies `holds`. Items after a known match are skipped.
 pub(super) fn first<T: Sync>(
     items: &[T],
     jobs: usize,

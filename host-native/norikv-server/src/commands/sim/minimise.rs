@@ -1,4 +1,4 @@
-//! `sim --minimise`: reduces a run that breaks a promise to its cause.
+//! `sim --minimise`: shrinks a run that violates an invariant to a small reproduction.
 
 use std::time::{Duration, Instant};
 
@@ -22,7 +22,7 @@ struct Smaller {
     tried: u64,
     seconds: f64,
     violation: Option<String>,
-    /// The scenario, unless it went to a file.
+    /// The scenario, unless it was written to a file.
     scenario: Option<String>,
 }
 

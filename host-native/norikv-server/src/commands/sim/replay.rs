@@ -20,7 +20,7 @@ struct Replay {
     /// The hash of this run.
     hash_now: String,
     same: bool,
-    /// The first record that is another now, from 0.
+    /// The zero-based index of the first record that differs from the trace.
     first_difference: Option<u64>,
     violation: Option<String>,
 }

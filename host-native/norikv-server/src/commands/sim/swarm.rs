@@ -1,6 +1,6 @@
 //! Runs many seeds in parallel and reports them in order.
 //!
-//! **Invariant: results are printed in the order of the seeds**, whichever run ends first.
+//! **Invariant: results are printed in seed order**, regardless of which run finishes first.
 
 use std::collections::BTreeMap;
 use std::panic::{self, AssertUnwindSafe};
@@ -22,7 +22,8 @@ use crate::output::{self, Output};
 /// The results of all runs.
 pub(super) struct Swarm {
     pub(super) summary: Summary,
-    /// The run with the lowest seed that broke a promise, or the promise that was asked for.
+    /// The failing run with the lowest seed. With `--until`, only violations of that invariant
+    /// count.
     pub(super) first_broken: Option<Run>,
     seeds: (u64, u64),
     runs: u64,
@@ -43,13 +44,13 @@ pub(super) struct Run {
     events: u64,
     virtual_seconds: f64,
     processor_seconds: f64,
-    /// The promise that was broken, if one was.
+    /// A description of the violation, if any.
     violation: Option<String>,
-    /// Its name.
+    /// The name of the violated invariant.
     invariant: Option<&'static str>,
     #[serde(skip)]
     report: Option<Report>,
-    /// Whether no assertion ended it.
+    /// Whether the run ended without a failed assertion.
     #[serde(skip)]
     whole: bool,
     #[serde(skip)]
@@ -130,7 +131,8 @@ impl Swarm {
         Ok(())
     }
 
-    /// Adds a run. Returns whether it broke the wanted promise.
+    /// Adds a run. Returns whether it violated the invariant `wanted`, or any invariant if `wanted`
+    /// is `None`.
     fn add(&mut self, run: Run, wanted: Option<&str>) -> bool {
         if let Some(report) = &run.report {
             self.summary.add(report);
@@ -252,5 +254,5 @@ fn bar((first, last): (u64, u64)) -> ProgressBar {
 fn words(panic: &(dyn std::any::Any + Send)) -> &str {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     text.or_else(|| panic.downcast_ref::<&str>().copied())
-        .unwrap_or("without words")
+        .unwrap_or("no message")
 }

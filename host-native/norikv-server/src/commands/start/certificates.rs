@@ -1,7 +1,7 @@
 //! The certificates of a running node.
 //!
-//! **Invariant: new connections use a renewed certificate without a restart.** While only some of the files have
-//! been replaced and they do not match, the old certificate stays in use.
+//! **Invariant: new connections use a renewed certificate without a restart.** If the files do not
+//! match each other because only some have been replaced, the old certificate stays in use.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -13,11 +13,11 @@ use norikv_transport_grpc::Certificate;
 use norikv_transport_quic::Credentials;
 use tokio::sync::watch;
 
-/// Returns the certificate for clients: [`CERTIFICATE_FILE`] if it exists, else the node's own. From now on,
-/// certificates are reloaded when their files change, also those for peers.
+/// Returns the certificate for clients: [`CERTIFICATE_FILE`] if it exists, otherwise the node's
+/// own. Also starts a task that reloads the client and peer certificates when their files change.
 ///
 /// # Errors
-/// When a file cannot be read or its certificate not be used.
+/// When a file cannot be read or its certificate is unusable.
 pub(super) fn keep_current(folder: PathBuf, node: RuntimeHandle) -> Result<Certificate> {
     let mut seen = texts(&folder);
     let (shown, certificate) = watch::channel(Arc::new(for_clients(&folder)?));
@@ -60,10 +60,11 @@ fn for_clients(folder: &Path) -> Result<rustls::ServerConfig> {
         false => Credentials::load_from(folder),
     };
     let shown = credentials.and_then(|credentials| credentials.for_clients());
-    shown.with_context(|| format!("what clients are shown, in {}", folder.display()))
+    shown.with_context(|| format!("the certificate for clients, in {}", folder.display()))
 }
 
-/// The files' contents. Their modification times could miss a change within the same second.
+/// Reads the certificate and key files. Contents are compared because modification times could miss
+/// a change within the same second.
 fn texts(folder: &Path) -> Vec<Option<Vec<u8>>> {
     let files = [
         Credentials::AUTHORITY_FILE,
@@ -76,7 +77,8 @@ fn texts(folder: &Path) -> Vec<Option<Vec<u8>>> {
     files.into_iter().map(read).collect()
 }
 
-/// A separate certificate for clients, for example from a public authority, with any intermediate ones.
+/// The file of a separate certificate for clients, for example from a public authority. It includes
+/// any intermediate certificates.
 pub(in crate::commands) const CERTIFICATE_FILE: &str = "clients.crt";
 /// Its key.
 const KEY_FILE: &str = "clients.key";

@@ -41,14 +41,15 @@ impl ClientThreads {
 
 impl Drop for ClientThreads {
     fn drop(&mut self) {
-        // An ordinary drop would block, which async code must not.
+        // Dropping a runtime normally blocks, which is not allowed in async code.
         if let Some(own) = self.own.take() {
             own.shutdown_background();
         }
     }
 }
 
-/// On two processors the node and its log take one each, and a third thread only adds hand-overs.
+/// The default number of client threads. With two processors, the node and its log use one each,
+/// and a third thread would only add handoffs between threads.
 const fn suitable(processors: usize) -> usize {
     if processors <= 2 { 0 } else { processors - 1 }
 }

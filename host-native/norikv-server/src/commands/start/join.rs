@@ -32,7 +32,7 @@ pub(super) async fn prepare(args: &Join, source: &Path, folder: &Path) -> Result
     file.check()?;
     ensure!(
         file.advertised()?.is_some(),
-        "no other machine reaches node {} by {quic} and {http}; say what they reach it by with --advertise-quic HOST:PORT and --advertise-http HOST:PORT",
+        "no other machine reaches node {} by {quic} and {http}; give its reachable addresses with --advertise-quic HOST:PORT and --advertise-http HOST:PORT",
         file.node
     );
     check_valid(&invitation).await?;
@@ -78,7 +78,7 @@ async fn check_valid(invitation: &Invitation) -> Result<()> {
         security = security.with_token(token);
     }
     let map = Client::secured(config, security).map().await;
-    let map = map.context("asking the cluster whether the invitation still counts")?;
+    let map = map.context("asking the cluster whether the invitation is still valid")?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now_ms = now.map_or(0, |since| since.as_millis());
     match map.member(node) {

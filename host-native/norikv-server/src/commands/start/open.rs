@@ -1,11 +1,11 @@
-//! Warns the operator of a node that anyone can use.
+//! Warns the operator if a node accepts remote clients without a token.
 
 use std::net::SocketAddr;
 
 use norikv_node::KnownAccess;
 use norikv_placement::AccessMode;
 
-/// The warning for a node that lets clients at `address` change `what` without a token.
+/// Returns a warning if remote clients can change `what` through `address` without a token.
 pub(super) fn warning(address: SocketAddr, what: &str, access: &KnownAccess) -> Option<String> {
     let is_open = match access {
         KnownAccess::Founding(access) | KnownAccess::Map(access) => {

@@ -31,8 +31,8 @@ pub(super) fn raise() -> Result<u64> {
     Ok(open_files)
 }
 
-/// Files that a process may have open on every system that has no hard limit.
+/// A soft limit that every system without a hard limit accepts.
 const WITHOUT_HARD_LIMIT: u64 = 10_240;
 
-/// Files that an empty node and a few clients need.
+/// The minimum number of open files for an empty node and a few clients.
 const AT_LEAST: u64 = 128;

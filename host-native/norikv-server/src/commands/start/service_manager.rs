@@ -5,6 +5,6 @@ use sd_notify::NotifyState;
 /// Notifies the service manager, if there is one.
 pub(super) fn tell(node: u64, state: NotifyState<'_>) {
     if let Err(why) = sd_notify::notify(&[state]) {
-        tracing::warn!(node, %why, "the service manager cannot be told");
+        tracing::warn!(node, %why, "the service manager could not be notified");
     }
 }

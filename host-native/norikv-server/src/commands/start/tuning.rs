@@ -7,7 +7,7 @@ use norikv_runtime::StorageOptions;
 
 use crate::config::Tuning;
 
-/// Default time without requests after which a group goes to sleep.
+/// Default idle time after which a group quiesces (stops sending heartbeats).
 const QUIESCE_AFTER_MS: u64 = 1_000;
 
 /// Applies the settings in the file; the others keep their defaults.

@@ -10,8 +10,8 @@ pub(super) const SEPARATORS: [(u8, &str); 4] = [
     (b'|', "vertical bars"),
 ];
 
-/// Refuses a text whose non-ASCII characters are all invalid UTF-8, since its encoding is another
-/// one.
+/// Refuses a text that has non-ASCII bytes but no valid non-ASCII UTF-8 character. Such a text must
+/// be in a different encoding.
 pub(super) fn refuse_other_encoding(sample: Sample<'_>) -> Result<(), String> {
     let mut at = 0;
     let mut first = None;
@@ -56,7 +56,8 @@ pub(super) fn is_all_quoted(sample: Sample<'_>, line_end: u8) -> bool {
     lines.peek().is_some() && lines.all(|line| line.split(|byte| *byte == b'\t').all(quoted))
 }
 
-/// A guess at the format of a text without any record in the requested format, and what to do.
+/// Guesses the format of a text that has no record in the requested format. Returns a hint for the
+/// user.
 pub(super) fn looks_like(sample: Sample<'_>, wanted: &Shape) -> Option<String> {
     let text = sample.text.trim_ascii_start();
     let is_json = matches!(wanted, Shape::Json { .. });
@@ -68,8 +69,8 @@ pub(super) fn looks_like(sample: Sample<'_>, wanted: &Shape) -> Option<String> {
     }
     let line_end = if text.contains(&b'\n') { b'\n' } else { b'\r' };
     let count = |line: &[u8], separator| line.iter().filter(|byte| **byte == separator).count();
-    // Quoted fields may hold separators, and some rows may be short, so the majority of lines
-    // decides.
+    // Quoted fields may contain separators and some rows may be short, so only a majority of the
+    // lines must have the same number of columns.
     let columns = |separator| {
         let counts = full_lines(sample, line_end).map(|line| count(line, separator));
         let first = counts.clone().next().filter(|first| *first > 0)?;

@@ -21,7 +21,8 @@ pub(super) struct Header {
 /// Number of rows that are searched for the header.
 const ROWS: usize = 50;
 
-/// Finds the header in the first rows. The separator is the one with which the key column is found.
+/// Finds the header in the first rows. Tries each separator and picks one that yields the key
+/// column.
 pub(super) fn find(columns: &Columns, sample: Sample<'_>, line_end: u8) -> Result<Header, String> {
     let rows = |separator| -> Vec<(Frame, Vec<Cell>)> {
         let framing = Framing::Rows(Rows::new(separator, false));
@@ -43,7 +44,7 @@ pub(super) fn find(columns: &Columns, sample: Sample<'_>, line_end: u8) -> Resul
         Some(separator) => vec![separator],
         None => SEPARATORS.map(|(separator, _)| separator).to_vec(),
     };
-    // Skip the line with the separator.
+    // Skip the `sep=` line, if there is one.
     let above = usize::from(told.is_some());
     let candidates: Vec<_> = separators
         .into_iter()
@@ -75,8 +76,8 @@ pub(super) fn find(columns: &Columns, sample: Sample<'_>, line_end: u8) -> Resul
     let Some((separator, frame, names)) = best else {
         return Err(match (elsewhere, shown) {
             (Some(line), _) => format!(
-                "column {key} is named in line {line}, and other text stands above it; \
-                 say --header-line {line}"
+                "column {key} is named in line {line}, which was not read as the header; \
+                 use --header-line {line}"
             ),
             (None, Some(names)) => format!(
                 "there is no column {key}; the columns are {}",
@@ -118,7 +119,7 @@ fn told_separator(text: &[u8]) -> Option<u8> {
     }
 }
 
-/// The column with this name; if there is none, the only one that differs just in case.
+/// Finds the column with this name. Falls back to a case-insensitive match if that match is unique.
 fn column(names: &[Cell], name: &str) -> Option<usize> {
     let exact = names.iter().position(|other| other.trim() == name);
     exact.or_else(|| {
@@ -165,7 +166,7 @@ fn is_spaced(text: &[u8], header: &Frame, separator: u8) -> bool {
         let mut fields = row.split(|byte| *byte == separator).skip(1).peekable();
         fields.peek().is_some() && fields.all(|field| matches!(field.first(), Some(b' ' | b'"')))
     };
-    // Check a row as well: only the names may have spaces around them.
+    // Check the first data row as well, because the spaces may occur only in the header.
     let rows = text.get(end..).unwrap_or_default();
     let first = rows
         .split(|byte| matches!(byte, b'\n' | b'\r'))

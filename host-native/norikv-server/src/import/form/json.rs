@@ -1,4 +1,4 @@
-//! Tells JSON lines from a JSON document.
+//! Distinguishes JSON lines from a JSON document.
 
 use serde::de::IgnoredAny;
 use serde_json::Deserializer;

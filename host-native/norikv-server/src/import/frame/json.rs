@@ -1,9 +1,10 @@
-//! JSON objects one after another, in arrays or not, over any number of lines.
+//! Finds the boundaries of consecutive JSON objects. The objects may be in arrays and may span
+//! several lines.
 
 use super::Step;
 
-/// The state of a scan. It only considers braces, brackets and quotes, so a record with any other
-/// error does not affect the next ones.
+/// The scanner's state. The scanner only tracks braces, brackets and quotes, so any other syntax
+/// error in a record does not affect the following records.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(in crate::import) struct Json {
     /// Number of open braces and brackets.

@@ -22,8 +22,8 @@ enum State {
     /// In an unquoted field, where a quote is an ordinary character.
     Plain,
     Quoted,
-    /// After a quote in a quoted field: a second quote stands for a quote; any other byte ends the
-    /// quoted part.
+    /// After a quote in a quoted field. A second quote makes an escaped quote, and any other byte
+    /// ends the quoted part.
     Quote,
 }
 

@@ -1,4 +1,5 @@
-//! Decompresses input, which is recognised by its first bytes, not by its name.
+//! Decompresses the input. The compression is detected from the first bytes, not from the file
+//! name.
 
 use std::io::{self, BufRead, BufReader, Read};
 
@@ -6,7 +7,7 @@ use flate2::bufread::GzDecoder;
 
 use super::peek;
 
-/// First bytes of files that are not text, and what to do with such files.
+/// Magic numbers of unsupported file types, each with advice for the user.
 const OTHERS: [(&[u8], &str); 9] = [
     (
         b"PK\x03\x04",
@@ -31,7 +32,8 @@ const OTHERS: [(&[u8], &str); 9] = [
     (b"%PDF-", "a PDF document, not a table"),
 ];
 
-/// `input` without its compression: gzip with any number of members, zstd with any number of frames.
+/// Decompresses `input` if necessary. Supports gzip with any number of members and zstd with any
+/// number of frames.
 ///
 /// # Errors
 /// When it cannot be read, or is not text.

@@ -1,4 +1,4 @@
-//! Text in other encodings, as UTF-8.
+//! Converts text in other encodings to UTF-8.
 
 use std::io::{self, Read};
 use std::str::FromStr;
@@ -10,12 +10,12 @@ use super::peek;
 /// How the bytes of a text are to be read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Charset {
-    /// The encoding of the byte-order mark; without one, UTF-8.
+    /// Use the encoding that the byte-order mark indicates, or UTF-8 if there is no mark.
     #[default]
     Marked,
     /// This encoding, unless a byte-order mark gives another.
     Named(&'static Encoding),
-    /// No text: the bytes stay as they are.
+    /// The input is not treated as text, and its bytes stay unchanged.
     Bytes,
 }
 
@@ -40,16 +40,16 @@ impl FromStr for Charset {
         Encoding::for_label(name.as_bytes())
             .map(Self::Named)
             .ok_or_else(|| {
-                format!("{name} is no encoding such as utf-8, utf-16le, windows-1252, shift_jis")
+                format!("{name} is not a known encoding; use one such as utf-8, utf-16le, windows-1252, shift_jis")
             })
     }
 }
 
-/// Enough to tell UTF-16 without a byte-order mark.
+/// Number of bytes to inspect. This is enough to detect UTF-16 without a byte-order mark.
 const HEAD: u64 = 256;
 
-/// The text of `input` in UTF-8, without a byte-order mark, and the encoding that it was in if that
-/// was another one.
+/// Converts `input` to UTF-8 without a byte-order mark. Also returns the name of the original
+/// encoding, unless it was UTF-8.
 ///
 /// # Errors
 /// When it cannot be read, or is in UTF-32.
@@ -118,7 +118,8 @@ struct Decoded {
     finished: bool,
 }
 
-/// Stands in UTF-8 for what was no text before: it is none there either.
+/// Replaces malformed input in the decoded text. This byte is invalid in UTF-8, so the record is
+/// still rejected later.
 const NO_TEXT: u8 = 0xff;
 
 impl Decoded {

@@ -27,7 +27,7 @@ fn an_export_with_ends_imports_and_exports_the_same() {
     }
     let output = other.run(&["export", "--format", "tsv"]);
     assert!(
-        said(&output).contains("values whose end is left out: 2"),
+        said(&output).contains("values whose expiry time is left out: 2"),
         "{}",
         said(&output)
     );

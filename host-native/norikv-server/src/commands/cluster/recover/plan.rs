@@ -1,7 +1,7 @@
-//! Determines the groups that lost their majority, and the survivor that continues each of them.
+//! Determines which groups lost their majority, and which surviving replica takes over each group.
 //!
-//! **Invariant: the survivor with the newest log comes first** (last term, then last index), as in an
-//! election of all survivors.
+//! **Invariant: the survivor with the newest log is tried first.** Logs are compared by last term
+//! and then by last index, as in a Raft election among all survivors.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -17,7 +17,7 @@ use crate::output;
 #[derive(Debug)]
 pub(super) struct Plan {
     gone: BTreeSet<u64>,
-    /// How many groups there are, that of the map included.
+    /// The total number of groups, including the group that stores the cluster map.
     groups: usize,
     pub(super) losses: Vec<Loss>,
 }
@@ -26,14 +26,15 @@ pub(super) struct Plan {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(super) struct Loss {
     pub(super) group: u32,
-    /// The nodes that hold it, the one that is to go on first; none: it begins anew, without keys.
+    /// The surviving replicas, starting with the one that should take over. If there are none, the
+    /// group restarts without any keys.
     pub(super) survivors: Vec<Survivor>,
-    /// Where it begins anew.
+    /// The node on which the group restarts if it has no survivors.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) begins_on: Option<u64>,
-    /// The latest term that any of them knows.
+    /// The highest term that any survivor knows.
     pub(super) term: u64,
-    /// The newest entry that any of them knows to be committed.
+    /// The newest entry that any survivor knows to be committed.
     pub(super) committed: VersionBody,
 }
 
@@ -46,7 +47,7 @@ pub(super) struct Survivor {
 }
 
 impl Plan {
-    /// Derives the plan from `views`, one of each surviving node.
+    /// Derives the plan from `views`, which holds the status of each surviving node.
     pub(super) fn of(gone: &BTreeSet<u64>, views: &BTreeMap<u64, ClusterBody>) -> Self {
         let groups = views.values().map(|view| view.groups.len()).max();
         let groups = u32::try_from(groups.unwrap_or(0)).unwrap_or(u32::MAX);
@@ -115,12 +116,12 @@ impl Loss {
         })
     }
 
-    /// Whether no surviving node holds it.
+    /// Whether the group has no surviving replica.
     pub(super) const fn is_empty(&self) -> bool {
         self.survivors.is_empty()
     }
 
-    /// The nodes to ask, one after the other.
+    /// The nodes to ask to take over the group, in order of preference.
     pub(super) fn candidates(&self) -> impl Iterator<Item = u64> {
         let survivors = self.survivors.iter().map(|survivor| survivor.node);
         survivors.chain(self.begins_on)
@@ -140,7 +141,7 @@ impl fmt::Display for Plan {
         let gone = named(&self.gone);
         writeln!(
             f,
-            "{count} of {all} groups lost the majority of their replicas with {gone}. In each the survivor with the newest log goes on:\n"
+            "{count} of {all} groups lost the majority of their replicas with {gone}. In each group, the survivor with the newest log takes over:\n"
         )?;
         let mut table = output::table(["GROUP", "GOES ON AT", "LAST ENTRY", "FOLLOWED BY"]);
         for loss in &self.losses {
@@ -162,14 +163,14 @@ impl fmt::Display for Plan {
         }
         write!(
             f,
-            "{table}\n\nThe last writes to these groups may be missing. A write is acknowledged once a majority of the replicas has it, which may have been the lost ones alone. No survivor can tell."
+            "{table}\n\nThe last writes to these groups may be missing. A write is acknowledged once a majority of the replicas has it, and that majority may have consisted only of lost nodes. No survivor can tell."
         )?;
         let empty = self.losses.iter().filter(|loss| loss.is_empty());
         let empty: Vec<String> = empty.map(Loss::name).collect();
         if !empty.is_empty() {
             write!(
                 f,
-                "\nLost entirely, because every replica was on a lost node: {}. It begins anew without keys; a backup has them.",
+                "\nLost entirely, because every replica was on a lost node: {}. Each restarts empty; its keys can only be recovered from a backup.",
                 empty.join(", ")
             )?;
         }
