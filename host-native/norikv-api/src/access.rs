@@ -1,9 +1,9 @@
-//! The JSON bodies of tokens.
+//! JSON bodies for access tokens.
 //!
-//! **Invariant: no answer holds the hash of a token,** and no request its secret.
+//! **Invariant: no response contains a token's hash, and no request body contains its secret.**
 //!
-//! Ids are 8 hexadecimal digits. In prefixes, `%`, control characters and non-ASCII bytes are
-//! percent-encoded, so that any bytes fit.
+//! Token ids are 8 hexadecimal digits. In key prefixes, `%`, control characters and non-ASCII bytes
+//! are percent-encoded, so a prefix can contain arbitrary bytes.
 
 use norikv_placement::{Access, AccessMode, Scope, Token, TokenId};
 use norikv_types::WallMs;
@@ -28,15 +28,15 @@ pub struct TokenBody {
     /// Its id.
     #[serde(with = "id")]
     pub id: TokenId,
-    /// What it is for.
+    /// A label that describes the token's purpose.
     pub name: String,
-    /// `read`, `write` or `admin`; each includes those before it.
+    /// `read`, `write` or `admin`. Each scope includes the ones listed before it.
     pub scope: Scope,
-    /// The keys that it allows begin with one of these; empty: every key.
+    /// The key prefixes that the token may access. An empty list allows every key.
     pub prefixes: Vec<String>,
-    /// When it was made, in milliseconds since 1970.
+    /// The creation time, in milliseconds since 1970.
     pub created_ms: u64,
-    /// When it ends, in milliseconds since 1970.
+    /// The expiry time, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_ms: Option<u64>,
 }
@@ -45,20 +45,20 @@ pub struct TokenBody {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CreateTokenBody {
-    /// Drawn at random.
+    /// The token's id, chosen at random.
     #[serde(with = "id")]
     pub id: TokenId,
-    /// What it is for: 1 to 64 bytes.
+    /// A label of 1 to 64 bytes that describes the token's purpose.
     pub name: String,
-    /// `read`, `write` or `admin`; each includes those before it.
+    /// `read`, `write` or `admin`. Each scope includes the ones listed before it.
     pub scope: Scope,
-    /// The keys that it allows begin with one of these; empty: every key.
+    /// The key prefixes that the token may access. An empty list allows every key.
     #[serde(default, with = "prefixes", skip_serializing_if = "Vec::is_empty")]
     pub prefixes: Vec<Vec<u8>>,
     /// The SHA-256 of its secret, 64 hexadecimal digits.
     #[serde(with = "hash")]
     pub sha256: [u8; 32],
-    /// Minutes until it expires; absent: it is valid until it is revoked.
+    /// Minutes until the token expires. If absent, the token is valid until it is revoked.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -68,7 +68,7 @@ pub struct CreateTokenBody {
 }
 
 impl CreateTokenBody {
-    /// The token, asked for at `now`.
+    /// Builds the token, with `now` as its creation time.
     #[must_use]
     pub fn at(self, now: WallMs) -> Token {
         let ends = |minutes: u32| WallMs(now.0.saturating_add(u64::from(minutes) * 60_000));
@@ -111,7 +111,7 @@ pub fn prefix_text(prefix: &[u8]) -> String {
 /// Parses an id of 8 hexadecimal digits.
 ///
 /// # Errors
-/// A sentence for the caller when they are something else.
+/// Returns an error message if `text` is not 8 hexadecimal digits.
 pub fn parse_id(text: &str) -> Result<TokenId, String> {
     let is_id = text.len() == 8 && text.bytes().all(|digit| digit.is_ascii_hexdigit());
     let id = u32::from_str_radix(text, 16).ok().filter(|_| is_id);
@@ -119,7 +119,7 @@ pub fn parse_id(text: &str) -> Result<TokenId, String> {
         .ok_or_else(|| format!("{text:?} is no id of a token; it has 8 hexadecimal digits"))
 }
 
-/// 32 bytes in hexadecimal digits.
+/// Formats a hash as 64 hexadecimal digits.
 #[must_use]
 pub fn hash_text(hash: &[u8; 32]) -> String {
     hash.iter().map(|byte| format!("{byte:02x}")).collect()
@@ -128,9 +128,9 @@ pub fn hash_text(hash: &[u8; 32]) -> String {
 /// Parses a hash of 64 hexadecimal digits.
 ///
 /// # Errors
-/// A sentence for the caller when they are something else.
+/// Returns an error message if `text` is not 64 hexadecimal digits.
 pub fn parse_hash(text: &str) -> Result<[u8; 32], String> {
-    let why = || format!("{text:?} is no SHA-256; it has 64 hexadecimal digits");
+    let why = || format!("{text:?} is not a SHA-256 hash; expected 64 hexadecimal digits");
     if text.len() != 64 || !text.bytes().all(|digit| digit.is_ascii_hexdigit()) {
         return Err(why());
     }
@@ -141,7 +141,7 @@ pub fn parse_hash(text: &str) -> Result<[u8; 32], String> {
     Ok(hash)
 }
 
-/// An id in JSON.
+/// Serializes and deserializes a token id as a JSON string.
 pub(crate) mod id {
     use super::*;
 

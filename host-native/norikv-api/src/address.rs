@@ -7,8 +7,8 @@ use crate::HostPort;
 
 /// The addresses of a node. As text: `quic=10.0.0.7:7001,http=db2.example:8001`.
 ///
-/// The first release accepts only IP addresses here; to it, a node with a host name has no known
-/// address.
+/// The first release accepts only IP addresses here. If a node publishes a host name, that release
+/// treats the node's address as unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeAddress {
     /// The address for peers (UDP).
@@ -17,7 +17,7 @@ pub struct NodeAddress {
     pub http: HostPort,
 }
 
-/// The text is not an address of a node.
+/// The text is not a valid [`NodeAddress`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0:?} is not of the form quic=HOST:PORT,http=HOST:PORT")]
 pub struct AddressError(String);

@@ -1,4 +1,4 @@
-//! The JSON bodies of changes to a group's replicas and leader.
+//! JSON bodies for requests that change a group's replicas or leader.
 
 use nori_raft::Recovery;
 use norikv_node::{Admin, Replicas};
@@ -11,10 +11,10 @@ use crate::{VersionBody, whole};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ChangeReplicasBody {
-    /// Nodes that shall hold a voting replica.
+    /// Nodes to add as voters.
     #[serde(deserialize_with = "whole::numbers")]
     pub add: Vec<u64>,
-    /// Nodes that shall hold no replica.
+    /// Nodes whose replicas are to be removed.
     #[serde(deserialize_with = "whole::numbers")]
     pub remove: Vec<u64>,
 }
@@ -23,17 +23,18 @@ pub struct ChangeReplicasBody {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TransferBody {
-    /// The node that shall lead the group.
+    /// The node to transfer leadership to.
     #[serde(deserialize_with = "whole::number")]
     pub node: u64,
 }
 
-/// `POST /admin/groups/{group}/recover`: makes the answering node's replica the leader without a
-/// majority, after the majority was lost for good. The map's own group has the number 1024.
+/// `POST /admin/groups/{group}/recover`: forces the receiving node's replica to become leader after
+/// the group has permanently lost its majority. The group that stores the cluster map has the
+/// number 1024.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct RecoverBody {
-    /// Nodes that never come back.
+    /// Nodes that are permanently lost.
     #[serde(deserialize_with = "whole::numbers")]
     pub gone: Vec<u64>,
     /// The highest term of the group's replicas on other nodes.
@@ -41,11 +42,12 @@ pub struct RecoverBody {
     pub term: u64,
     /// The newest entry that any of those replicas knows to be committed.
     pub committed: VersionBody,
-    /// Whether no other node holds the group: it begins anew, without keys.
+    /// Set if no other node has a replica of the group. The group is then recreated without keys.
     pub empty: bool,
 }
 
-/// The replicas of a group: the answer to all three requests.
+/// The replicas of a group. This is the response to the `replicas`, `leader` and `recover`
+/// requests.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicasBody {
     /// Nodes that vote.
@@ -61,7 +63,7 @@ pub struct ReplicasBody {
 }
 
 impl RecoverBody {
-    /// The call for the node.
+    /// Converts the body into an admin request for the node.
     #[must_use]
     pub fn admin(&self, group: GroupId) -> Admin {
         Admin::Recover {

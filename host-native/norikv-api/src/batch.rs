@@ -1,13 +1,15 @@
-//! Batches: many writes of any groups, each with its own answer.
+//! Batches of writes. The writes may belong to different groups, and each gets its own result.
 //!
-//! A batch is cut into [`Entry`]s: writes of one group that fit into one transaction, and so into
-//! one entry of its log. A node refuses a transaction as a whole, so a refused entry is halved until
-//! each bad write is alone.
+//! A batch is split into [`Entry`]s. An entry holds writes of one group that fit into one
+//! transaction, and therefore into one Raft log entry. A node rejects a transaction as a whole, so
+//! a rejected entry is halved repeatedly until each bad write is isolated.
 //!
-//! **Invariant: the entries and their idempotency keys depend only on the writes, the batch's name
-//! and the number of groups.** Clients and nodes of every release must cut a batch in the same way,
-//! or a repeated batch is applied twice. **The writes of a group are applied in their order**: an
-//! entry is sent once the one before it was applied or refused for good.
+//! **Invariant: the entries and their idempotency keys depend only on the writes, the batch's
+//! idempotency key and the number of groups.** Clients and nodes of every release must split a
+//! batch in the same way. Otherwise a retried batch is applied twice.
+//!
+//! **The writes of a group are applied in order.** An entry is sent only after the previous entry
+//! was applied or definitively rejected.
 
 mod body;
 
@@ -34,33 +36,35 @@ pub struct Write {
 /// Writes of one group that are sent together.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// What to send.
+    /// The writes to send.
     pub writes: Writes,
-    /// Its idempotency key, if the batch has one.
+    /// The entry's idempotency key. `None` if the batch has no idempotency key.
     pub name: Option<String>,
 }
 
 /// The writes of an [`Entry`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Writes {
-    /// A put or delete of its own. The JSON of a transaction could be too long for a large value.
+    /// A single write, sent as a plain put or delete. With a large value, the JSON of a transaction
+    /// could exceed the request size limit.
     One(Write),
     /// A transaction without comparisons.
     Several(Transaction),
 }
 
-/// Carries out the entries of a batch: a client by requests, a node by calls.
+/// Executes the entries of a batch. A client sends them over the network, and a node executes them
+/// through local calls.
 pub trait Sender: Sync {
     /// Why an entry failed.
     type Error: Clone + Send + From<ErrorBody>;
 
-    /// Carries out `entry`, and returns the version of its writes.
+    /// Executes `entry` and returns the version of its writes.
     ///
     /// # Errors
-    /// Why it failed.
+    /// Returns the reason why the entry failed.
     fn send(&self, entry: Entry) -> impl Future<Output = Result<Version, Self::Error>> + Send;
 
-    /// The node's answer in `error`; `None` if no node answered.
+    /// Extracts the node's error response from `error`. Returns `None` if no node responded.
     fn refusal(error: &Self::Error) -> Option<&ErrorBody>;
 }
 
@@ -96,10 +100,10 @@ impl Write {
         }
     }
 
-    /// The write that `step` makes.
+    /// Converts a transaction step into a write.
     ///
     /// # Errors
-    /// A sentence for the caller when the step reads.
+    /// Returns an error message if the step is a read.
     pub fn of_step(step: Step) -> Result<Self, String> {
         match step {
             Step::Put { key, value, ttl_ms } => Ok(Self {
@@ -142,16 +146,16 @@ impl Write {
     }
 }
 
-/// The group of `shard` in a cluster of `groups` groups, counted from 0.
+/// Returns the zero-based index of the group that owns `shard` in a cluster of `groups` groups.
 #[must_use]
 pub fn group_of(shard: ShardId, groups: usize) -> usize {
     usize::from(shard.0) * groups / usize::from(SHARD_COUNT)
 }
 
-/// Carries out `writes` in a cluster of `groups` groups. Returns one answer for each, in their order.
+/// Executes `writes` in a cluster of `groups` groups. Returns one result per write, in input order.
 ///
 /// # Errors
-/// `invalid` or `too_large` when `name` is no idempotency key; nothing was sent.
+/// `invalid` or `too_large` if `name` is not a valid idempotency key. Nothing is sent in that case.
 pub async fn carry_out<S: Sender>(
     sender: &S,
     writes: Vec<Write>,
@@ -183,9 +187,9 @@ async fn carry_out_group<S: Sender>(
     stem: Option<&str>,
 ) -> Vec<(usize, Result<Version, S::Error>)> {
     let mut answers = Vec::with_capacity(writes.len());
-    // The lengths of the halves that are still to be sent, the next one last.
+    // A stack with the lengths of the halves that have not been sent yet.
     let mut halves = Vec::new();
-    // The number of the entry, and of the requests for it and its halves.
+    // `nth` numbers the entries. `tries` counts the requests for the current entry and its halves.
     let (mut nth, mut tries) = (0, 0);
     while answers.len() < writes.len() {
         let rest = &writes[answers.len()..];
@@ -220,7 +224,7 @@ async fn carry_out_group<S: Sender>(
     answers
 }
 
-/// How many of the first `writes` make an entry; at least one.
+/// Returns how many of the leading `writes` fit into one entry. The result is at least 1.
 fn fitting(writes: &[Placed]) -> usize {
     let mut bytes = 0;
     let fit = writes
@@ -233,14 +237,14 @@ fn fitting(writes: &[Placed]) -> usize {
     fit.count().max(1)
 }
 
-/// Whether a single write can have caused `refusal`, and nothing was applied.
+/// Whether `refusal` applied nothing and could have been caused by a single bad write.
 fn is_for_a_bad_write(refusal: &ErrorBody) -> bool {
     use ErrorKind::{Forbidden, Invalid, SeveralGroups, TooLarge};
     refusal.applied == Applied::No
         && matches!(refusal.code, Invalid | TooLarge | Forbidden | SeveralGroups)
 }
 
-/// The answer to the writes behind an entry that failed with `refusal`.
+/// Builds the error for writes that are not sent because an earlier entry failed with `refusal`.
 fn unsent(refusal: Option<&ErrorBody>) -> ErrorBody {
     let (code, why) = refusal.map_or((ErrorKind::TimedOut, "no node answered"), |refusal| {
         (refusal.code, &refusal.message)
@@ -249,8 +253,8 @@ fn unsent(refusal: Option<&ErrorBody>) -> ErrorBody {
     ErrorBody::refused(code, message)
 }
 
-/// The beginning of the idempotency keys of a batch's entries. It is a hash, so that the longest
-/// name leaves room for their numbers.
+/// Derives the common prefix of the idempotency keys of a batch's entries. The prefix is a hash of
+/// `name`, so even the longest `name` leaves room to append the entry numbers.
 fn stem(name: &[u8]) -> Result<String, Box<ErrorBody>> {
     let refused = |code, why: String| Err(Box::new(ErrorBody::refused(code, why)));
     match name.len() {
@@ -269,14 +273,14 @@ fn stem(name: &[u8]) -> Result<String, Box<ErrorBody>> {
     }
 }
 
-/// Most writes of an entry: the limit of a transaction.
+/// Maximum number of writes in an entry. This is the limit for a transaction.
 const ENTRY_WRITES_MAX: usize = 128;
-/// Most bytes of the keys and values of an entry. JSON takes up to six bytes for one, and a request
-/// has at most 2 MiB.
+/// Maximum total size of the keys and values in an entry. JSON escaping can expand one byte to six,
+/// and a request is limited to 2 MiB.
 const ENTRY_BYTES_MAX: usize = 256 << 10;
-/// Longest idempotency key of a batch, bytes.
+/// Maximum length of a batch's idempotency key, in bytes.
 const NAME_BYTES_MAX: usize = 256;
-/// Entries of one batch that are in progress at once.
+/// Maximum number of entries of one batch that are in flight at once.
 const GROUPS_AT_ONCE: usize = 32;
 
 #[cfg(test)]

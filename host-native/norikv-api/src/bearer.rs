@@ -1,10 +1,10 @@
-//! Tokens as clients send them.
+//! Bearer tokens in the form that clients send.
 //!
-//! **Invariant: a secret is printed only by [`BearerToken::reveal`],** not by `Debug`, so that no
-//! log contains one.
+//! **Invariant: only [`BearerToken::reveal`] prints the secret.** `Debug` omits it, so it does not
+//! end up in logs.
 //!
-//! A token is `norikv_`, its id in 8 hexadecimal digits, `_`, and its secret, 32 random bytes in
-//! base64url: 59 characters in all.
+//! A token has the form `norikv_<id>_<secret>` and is 59 characters long. The id is 8 hexadecimal
+//! digits. The secret is 32 random bytes in base64url.
 
 use std::fmt;
 
@@ -24,7 +24,7 @@ pub struct BearerToken {
 }
 
 impl BearerToken {
-    /// The token with an id and a secret that were drawn at random.
+    /// Creates a token. The caller must generate `id` and `secret` at random.
     #[must_use]
     pub const fn new(id: TokenId, secret: [u8; 32]) -> Self {
         Self { id, secret }
@@ -33,7 +33,7 @@ impl BearerToken {
     /// Parses a token. Ignores white space around it.
     ///
     /// # Errors
-    /// A sentence for the caller, without the text.
+    /// Returns an error message if `text` is not a token. The message does not quote `text`.
     pub fn parse(text: &str) -> Result<Self, String> {
         let parts = text.trim().strip_prefix(PREFIX);
         let parts = parts.and_then(|rest| rest.split_at_checked(8));
@@ -55,7 +55,7 @@ impl BearerToken {
         self.id
     }
 
-    /// The SHA-256 of its secret, which is all that a cluster keeps of it.
+    /// Returns the SHA-256 of the secret. The cluster stores only this hash, never the secret.
     #[must_use]
     pub fn hash(&self) -> [u8; 32] {
         let mut hash = [0; 32];
@@ -63,13 +63,14 @@ impl BearerToken {
         hash
     }
 
-    /// Whether it matches `token`. The comparison takes constant time.
+    /// Whether the id and the hash of the secret match `token`. The hashes are compared in constant
+    /// time.
     #[must_use]
     pub fn is(&self, token: &Token) -> bool {
         self.id == token.id && bool::from(self.hash().ct_eq(&token.hash))
     }
 
-    /// Its text, with the secret.
+    /// Returns the full token text, including the secret.
     #[must_use]
     pub fn reveal(&self) -> String {
         format!(

@@ -1,4 +1,4 @@
-//! The JSON bodies of successful answers.
+//! JSON bodies of successful responses.
 
 use norikv_node::Item;
 use norikv_types::{LogIndex, Term, Version, WallMs};
@@ -17,38 +17,38 @@ pub struct VersionBody {
     pub index: u64,
 }
 
-/// The answer to a write: `{"version":{"term":3,"index":41}}`.
+/// The response to a write: `{"version":{"term":3,"index":41}}`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WrittenBody {
-    /// The version the write made.
+    /// The version of the write.
     pub version: VersionBody,
 }
 
-/// One line of a scan: key, value, version. Bytes that are not UTF-8 are in `key_b64` and
-/// `value_b64`.
+/// One line of a scan response, with a key, its value and its version. A key or value that is not
+/// valid UTF-8 is sent in `key_b64` or `value_b64` instead.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ItemBody {
-    /// The key, where it is UTF-8.
+    /// The key, if it is valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The key in base64, where it is not.
+    /// The key in base64, if it is not valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_b64: Option<String>,
-    /// The value, where it is UTF-8.
+    /// The value, if it is valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
-    /// The value in base64, where it is not.
+    /// The value in base64, if it is not valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_b64: Option<String>,
-    /// The version of the write that stored it.
+    /// The version of the write that stored the value.
     pub version: VersionBody,
-    /// When the value ends, in milliseconds since 1970; absent: it does not.
+    /// The expiry time, in milliseconds since 1970. Absent if the value does not expire.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at_ms: Option<u64>,
 }
 
 impl ItemBody {
-    /// The line of one item.
+    /// Encodes `item` as a line.
     #[must_use]
     pub fn of(item: &Item) -> Self {
         let (key, key_b64) = Text::of(&item.key).into_fields();
@@ -63,10 +63,10 @@ impl ItemBody {
         }
     }
 
-    /// The item that the line stands for.
+    /// Decodes the line into an item.
     ///
     /// # Errors
-    /// A sentence for the caller when a field is missing or malformed.
+    /// Returns an error message if a field is missing or malformed.
     pub fn into_item(self) -> Result<Item, String> {
         let key = Text::required("key", self.key, self.key_b64)?;
         let value = Text::required("value", self.value, self.value_b64)?;

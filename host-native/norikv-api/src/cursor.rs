@@ -1,16 +1,19 @@
 //! The position of a watch or a scan, as text.
 //!
-//! **Invariant: a cursor in an unknown format is refused**, never misread. With 1,024 groups a
-//! cursor has at most 17 KiB, and 8 KiB while no group has more than 2^28 entries.
+//! **Invariant: a cursor in an unknown format is rejected**, never misread.
 //!
-//! Layout, in base64url without padding: format (1) ‖ count varint ‖ for each group, ascending: group
-//! varint ‖ index varint. Varints hold seven bits a byte, lowest first.
+//! With 1,024 groups a cursor takes at most 17 KiB. It takes at most 8 KiB as long as no group has
+//! more than 2^28 log entries.
+//!
+//! A cursor is encoded in base64url without padding. It starts with the format byte (1) and the
+//! number of groups as a varint. For each group, in ascending order, the group id and the log index
+//! follow as varints. A varint holds seven bits per byte, least significant bits first.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use norikv_types::{GroupId, LogIndex};
 
-/// Formats a position for each group.
+/// Encodes one log position per group as a cursor.
 #[must_use]
 pub fn format(positions: &[(GroupId, LogIndex)]) -> String {
     let mut bytes = vec![FORMAT];
@@ -22,10 +25,10 @@ pub fn format(positions: &[(GroupId, LogIndex)]) -> String {
     URL_SAFE_NO_PAD.encode(bytes)
 }
 
-/// Parses positions; an empty text has none.
+/// Parses a cursor into log positions. An empty string yields no positions.
 ///
 /// # Errors
-/// A sentence for the caller when it is no cursor.
+/// Returns an error message if `text` is not a valid cursor.
 pub fn parse(text: &str) -> Result<Vec<(GroupId, LogIndex)>, String> {
     if text.is_empty() {
         return Ok(Vec::new());

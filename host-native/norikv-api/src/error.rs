@@ -1,4 +1,5 @@
-//! Failures as clients see them: a code, what happened, whether the write was applied, what to do.
+//! Errors as clients see them. Each has a code, a message, whether the write was applied, and a
+//! suggested next step.
 
 use norikv_node::Failure;
 use norikv_types::{Applied, ErrorKind};
@@ -6,12 +7,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::VersionBody;
 
-/// The JSON body of every failed answer.
+/// The JSON body of every error response.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ErrorBody {
-    /// The stable code of the kind of failure.
+    /// A stable code that identifies the kind of failure.
     pub code: ErrorKind,
-    /// What happened, in numbers.
+    /// A description of the failure, with the relevant numbers.
     pub message: String,
     /// Whether the write took effect: `yes`, `no` or `unknown`.
     pub applied: Applied,
@@ -23,12 +24,12 @@ pub struct ErrorBody {
     /// The actual version, after a failed compare-and-set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub actual: Option<VersionBody>,
-    /// The oldest position from which the group of a refused watch can be watched.
+    /// If a watch was rejected, the oldest position from which the affected group can be watched.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub oldest: Option<PositionBody>,
 }
 
-/// A position of a group: `{"group":3,"index":41}`.
+/// A position in a group's log: `{"group":3,"index":41}`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PositionBody {
     /// The group.
@@ -104,25 +105,25 @@ pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
         }
         (ErrorKind::TimedOut, _) => "ask again",
         (ErrorKind::NotLeader | ErrorKind::NoLeader, _) => {
-            "wait for an election (about a second) and ask again; `norikv cluster status` shows who is alive"
+            "wait for an election (about a second) and ask again; `norikv cluster status` shows which nodes are alive"
         }
         (ErrorKind::Overloaded, _) => "ask again more slowly",
-        (ErrorKind::PreconditionFailed, _) => "read the key's version and decide anew",
+        (ErrorKind::PreconditionFailed, _) => "read the key's version and decide whether to retry",
         (ErrorKind::IdempotencyMismatch, _) => "use a new Idempotency-Key for another request",
         (ErrorKind::IdempotencyExpired, _) => {
             "read the key to see whether an earlier attempt was applied; a new write needs a new Idempotency-Key"
         }
         (ErrorKind::NotFound, _) => "nothing to do: there is no such key",
         (ErrorKind::NotANumber, _) => "read the value; `put` a decimal number, or use another key",
-        (ErrorKind::Overflow, _) => "read the number; it does not fit into 64 bits with the sum",
+        (ErrorKind::Overflow, _) => "read the number; the sum does not fit into 64 bits",
         (ErrorKind::SeveralGroups, _) => {
             "give the keys a common tag in braces, like {user7}.name, or make several transactions"
         }
         (ErrorKind::Compacted, _) => {
-            "watch anew from now, and scan for what was missed; the answer names the oldest position"
+            "start a new watch from now and scan for the missed changes; the response contains the oldest position"
         }
         (ErrorKind::Unauthenticated, _) => {
-            "show a token: `Authorization: Bearer TOKEN` over HTTP; `norikv` takes it from --token-file FILE, from NORIKV_TOKEN, or from the file `token` in --data-dir"
+            "send a token: `Authorization: Bearer TOKEN` over HTTP; `norikv` takes it from --token-file FILE, from NORIKV_TOKEN, or from the file `token` in --data-dir"
         }
         (ErrorKind::Forbidden, _) => "use a token that allows it",
         (ErrorKind::TooLarge, _) => "make it smaller, or split it",

@@ -2,16 +2,16 @@
 
 use norikv_types::{LogIndex, Term, Version};
 
-/// The tag of `version`, quotes included.
+/// Formats `version` as an entity tag, including the quotes.
 #[must_use]
 pub fn format(version: Version) -> String {
     format!("\"{version}\"")
 }
 
-/// The version of a tag.
+/// Parses an entity tag into a version.
 ///
 /// # Errors
-/// A sentence for the caller when it is not a tag of this server.
+/// Returns an error message if `tag` is not in this format.
 pub fn parse(tag: &str) -> Result<Version, String> {
     let inner = tag
         .trim()
@@ -27,7 +27,7 @@ pub fn parse(tag: &str) -> Result<Version, String> {
         .ok_or_else(|| format!("{tag} is not an entity tag of the form \"<term>-<index>\""))
 }
 
-/// Digits only: `parse` alone would take a plus sign.
+/// Parses a number that consists only of digits. `str::parse` alone would accept a plus sign.
 fn number(digits: &str) -> Option<u64> {
     digits
         .bytes()

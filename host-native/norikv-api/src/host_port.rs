@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 
 /// A host, by name or IP address, and a port: `db2.example:7001`, `10.0.0.7:7001`, `[::1]:7001`.
 ///
-/// IP addresses are written as [`SocketAddr`] writes them.
+/// IP addresses use the same format as [`SocketAddr`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct HostPort(String);
 
-/// The text is no host with a port.
+/// The text is not of the form `HOST:PORT`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{0:?} is not of the form HOST:PORT, such as db2.example:7001, 10.0.0.7:7001 or [::1]:7001"
@@ -21,7 +21,7 @@ pub struct HostPort(String);
 pub struct HostPortError(String);
 
 impl HostPort {
-    /// The name or the IP address, an IPv6 address in brackets.
+    /// Returns the host name or IP address. An IPv6 address keeps its brackets.
     #[must_use]
     pub fn host(&self) -> &str {
         self.0
@@ -29,7 +29,7 @@ impl HostPort {
             .map_or(&self.0, |(host, _port)| host)
     }
 
-    /// The address; `None` for a name.
+    /// Returns the socket address, or `None` if the host is a name.
     #[must_use]
     pub fn ip_address(&self) -> Option<SocketAddr> {
         self.0.parse().ok()
@@ -55,8 +55,8 @@ impl FromStr for HostPort {
 }
 
 /// Whether `host` is a valid host name (RFC 1123 §2.1, plus underscores, which are common in
-/// container networks). A last label of only digits is refused, since it belongs to a mistyped IP
-/// address.
+/// container networks). A name whose last label is all digits is rejected, because it is probably a
+/// mistyped IP address.
 fn is_name(host: &str) -> bool {
     let is_label = |label: &str| {
         (1..=63).contains(&label.len())

@@ -1,11 +1,12 @@
-//! The name of a write in the header `Idempotency-Key`.
+//! Parses the `Idempotency-Key` header.
 
 use bytes::Bytes;
 
-/// Reads the name from the header's `value`.
+/// Extracts the idempotency key from the header's `value`.
 ///
-/// `"k1"`, as the IETF draft writes it, is the same name as `k1`. A value that is not a string by
-/// RFC 9651 §3.3.3, or an empty string, is taken literally.
+/// The quoted form `"k1"`, which the IETF draft specifies, is the same key as `k1`. A value is
+/// taken literally if it is not a valid string under RFC 9651 §3.3.3, or if it is the empty string
+/// `""`.
 #[must_use]
 pub fn name(value: &[u8]) -> Bytes {
     let unquoted = unquote(value).filter(|name| !name.is_empty());

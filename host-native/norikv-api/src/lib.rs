@@ -41,22 +41,23 @@ pub use transaction::{
 };
 pub use watch::{EventBody, WatchLine};
 
-/// A name in the certificate of every node. Clients that trust the cluster's authority accept it at any
-/// address.
+/// A name that every node's certificate contains. Clients that trust the cluster's certificate
+/// authority accept this name at any address.
 pub const CLUSTER_NAME: &str = "cluster.norikv";
 /// The header with the idempotency key of a write, which makes retries safe.
 pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
-/// The header with the age of the idempotency key in milliseconds; 0 in the first attempt. With it,
-/// a retried write is refused if the group may already have forgotten the key.
+/// The header with the age of the idempotency key in milliseconds. The age is 0 in the first
+/// attempt. If this header is present, a retried write is rejected when the group may already have
+/// forgotten the key.
 pub const IDEMPOTENCY_KEY_AGE: &str = "idempotency-key-age";
-/// The media type of a page of a scan: one [`ItemBody`] a line.
+/// The media type of a scan page, which has one [`ItemBody`] per line.
 pub const NDJSON: &str = "application/x-ndjson";
-/// The answer's header that holds the cursor of the next page of a scan; absent after the last one.
+/// The response header with the cursor for the next page of a scan. It is absent on the last page.
 pub const CURSOR: &str = "norikv-cursor";
-/// The answer's header with the positions at which a scan was read, as a [`cursor`]. A watch from
-/// there reports the changes that the scan does not include. The request for the next page repeats
-/// it, so that the next page's cursor covers both pages.
+/// The response header with the log positions at which a scan was read, encoded as a [`cursor`]. A
+/// watch from that cursor reports the changes that the scan does not include. The client sends the
+/// cursor back when it requests the next page, so that the next page's cursor covers both pages.
 pub const WATCH_CURSOR: &str = "norikv-watch-cursor";
-/// The answer's header with the remaining time to live of a value in milliseconds; absent if it
-/// does not expire.
+/// The response header with a value's remaining time to live in milliseconds. It is absent if the
+/// value does not expire.
 pub const TTL_MS: &str = "norikv-ttl-ms";

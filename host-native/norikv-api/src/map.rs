@@ -1,4 +1,4 @@
-//! The JSON bodies of the cluster's map: its members, and where replicas belong.
+//! JSON bodies for the cluster map, which lists the members and the intended placement of replicas.
 
 use norikv_node::MapStatus;
 use norikv_placement::{AccessMode, ClusterMap, MapChange, NodeEntry, NodeRole, TokenId};
@@ -7,12 +7,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::{AccessBody, CreateTokenBody, ReplicaBody, access, whole};
 
-/// `GET /admin/map`, and the answer to every change of it.
+/// The response to `GET /admin/map` and to every change of the map.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MapBody {
-    /// Counts the changes.
+    /// Increases with every change of the map.
     pub revision: u64,
-    /// The cluster version: what every member understands.
+    /// The cluster version, which every member supports.
     pub version: u16,
     /// How many replicas each group should have.
     pub replication: u32,
@@ -23,7 +23,7 @@ pub struct MapBody {
     pub awaited: Vec<u64>,
     /// The members, in order of their numbers.
     pub members: Vec<MapMemberBody>,
-    /// Where the groups of keys should be, in order of their numbers.
+    /// The intended placement of the data groups, ordered by group id.
     pub groups: Vec<GroupPlanBody>,
     /// The nodes that should hold the map itself, the preferred leader first.
     pub map_replicas: Vec<u64>,
@@ -31,14 +31,14 @@ pub struct MapBody {
     pub access: AccessBody,
 }
 
-/// A member, as the map has it.
+/// A member's entry in the map.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MapMemberBody {
     /// The node.
     pub node: u64,
     /// `invited`, `active`, `draining` or `leaving`.
     pub role: String,
-    /// When its invitation ends, in milliseconds since 1970.
+    /// When the member's invitation expires, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until_ms: Option<u64>,
     /// Its address for the other members, if known.
@@ -58,16 +58,16 @@ pub struct GroupPlanBody {
     pub group: u32,
     /// The nodes that should hold it, the preferred leader first.
     pub replicas: Vec<u64>,
-    /// Whether an operator chose them.
+    /// Whether an operator chose these nodes.
     pub pinned: bool,
 }
 
 /// The part of `/meta/cluster` about the map.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MapStatusBody {
-    /// Counts the changes.
+    /// Increases with every change of the map.
     pub revision: u64,
-    /// The cluster version: what every member understands.
+    /// The cluster version, which every member supports.
     pub version: u16,
     /// Nodes that failed at the same time. No replica moves automatically until all but one of them
     /// are back or removed.
@@ -85,8 +85,8 @@ pub struct MapStatusBody {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum MapChangeBody {
-    /// `{"invite":{"minutes":60}}`: assigns the next node number. In the answer, it is that of the
-    /// last member.
+    /// `{"invite":{"minutes":60}}`: assigns the next node id to a new member. The new member is
+    /// listed last in the response.
     Invite(InviteBody),
     /// Moves all replicas off a member.
     Drain(#[serde(deserialize_with = "whole::number")] u64),
@@ -98,9 +98,10 @@ pub enum MapChangeBody {
     Replication(#[serde(deserialize_with = "whole::number")] u32),
     /// Pauses or resumes automatic moves of replicas.
     Pause(bool),
-    /// `{"rebalance":{}}`: lets the planner move groups again that an operator has placed.
+    /// `{"rebalance":{}}`: unpins the groups that an operator has placed, so the planner may move
+    /// them again.
     Rebalance {},
-    /// Removes a node that is lost for good. If it comes back, it is refused.
+    /// Removes a node that is permanently lost. If the node returns, the cluster rejects it.
     GiveUp(#[serde(deserialize_with = "whole::number")] u64),
     /// Adds a token.
     CreateToken(CreateTokenBody),
@@ -114,13 +115,13 @@ pub enum MapChangeBody {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct InviteBody {
-    /// How long it is valid.
+    /// How long the invitation is valid.
     #[serde(deserialize_with = "whole::number")]
     pub minutes: u32,
 }
 
 impl MapChangeBody {
-    /// The change, asked for at `now`.
+    /// Converts the body into a map change that was requested at `now`.
     #[must_use]
     pub fn at(self, now: WallMs) -> MapChange {
         match self {
@@ -142,7 +143,7 @@ impl MapChangeBody {
 }
 
 impl MapBody {
-    /// `map`, and the nodes that its planner waits for.
+    /// Builds the body from `map` and the failed nodes that the planner is waiting for.
     #[must_use]
     pub fn of(map: &ClusterMap, awaited: &[NodeId]) -> Self {
         let groups = map.group_ids().zip(&map.groups);
@@ -166,7 +167,7 @@ impl MapBody {
         }
     }
 
-    /// A member.
+    /// Looks up a member by node id.
     #[must_use]
     pub fn member(&self, node: u64) -> Option<&MapMemberBody> {
         self.members.iter().find(|member| member.node == node)

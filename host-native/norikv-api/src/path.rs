@@ -1,4 +1,4 @@
-//! Keys in request paths: percent-encoded, so that any bytes fit.
+//! Percent-encoding of keys in request paths, so that a key can contain arbitrary bytes.
 
 use bytes::Bytes;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode, percent_encode};
@@ -19,8 +19,8 @@ pub fn of_key(key: &[u8]) -> String {
 /// Encodes `bytes` for a path or a query.
 #[must_use]
 pub fn encode(bytes: &[u8]) -> String {
-    // "." and ".." alone would be resolved as folders. Browsers do so even if they are escaped, so
-    // a key may also be in the query.
+    // "." and ".." would be resolved as relative path segments. Browsers resolve them even when
+    // they are escaped, so the API also accepts a key in the query string.
     match bytes {
         b"." => "%2E".to_owned(),
         b".." => "%2E%2E".to_owned(),
@@ -31,7 +31,7 @@ pub fn encode(bytes: &[u8]) -> String {
 /// Decodes the bytes of a path or a query.
 ///
 /// # Errors
-/// A sentence for the caller when a percent sign is not followed by two hexadecimal digits.
+/// Returns an error message if a percent sign is not followed by two hexadecimal digits.
 pub fn decode(text: &str) -> Result<Bytes, String> {
     let mut rest = text.as_bytes();
     while let Some(at) = rest.iter().position(|byte| *byte == b'%') {

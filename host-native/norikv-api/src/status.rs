@@ -25,7 +25,7 @@ pub struct ClusterBody {
     /// The cluster's map, as far as the answering node knows it; absent while there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub map: Option<MapStatusBody>,
-    /// The nodes that the cluster was made with.
+    /// The nodes that the cluster was created with.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub founders: Vec<u64>,
     /// Approximate bytes that replicas take on the answering node's disk.
@@ -41,11 +41,11 @@ pub struct ClusterBody {
 pub struct ProcessBody {
     /// Its release.
     pub version: String,
-    /// The time of day by its clock, in milliseconds since 1970.
+    /// Its wall-clock time, in milliseconds since 1970.
     pub now_ms: u64,
 }
 
-/// A node as the answering one sees it.
+/// A cluster member as the answering node sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberBody {
     /// The node.
@@ -80,31 +80,32 @@ pub struct ReplicaBody {
     pub role: String,
     /// Its term.
     pub term: u64,
-    /// The last entry of its log.
+    /// The index of the last log entry.
     pub last_index: u64,
-    /// Its term.
+    /// The term of the entry at `last_index`.
     #[serde(default)]
     pub last_term: u64,
     /// The last entry known to be committed.
     pub commit_index: u64,
-    /// Its term; 0 if damage in the log makes it unknown.
+    /// The term of the entry at `commit_index`, or 0 if it is unknown because the log is damaged.
     #[serde(default)]
     pub commit_term: u64,
     /// The last entry applied.
     pub applied_index: u64,
-    /// The last entry that survives a crash without the log.
+    /// The last entry whose effects are flushed, so they survive a crash without log replay.
     pub flushed_index: u64,
     /// The last entry released from the log.
     pub released_index: u64,
     /// Whether it can serve.
     pub ready: bool,
-    /// Whether its vote may be lost with damaged log; it then does not count until it is replaced.
+    /// Whether the replica may have lost its vote because of log damage. Such a replica does not
+    /// count towards a majority until it is replaced.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub in_doubt: bool,
     /// The group's members according to its log, if already known.
     #[serde(default)]
     pub configuration: Option<ReplicasBody>,
-    /// A leader's view of the other members, by number.
+    /// The leader's view of the other members, ordered by node id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub peers: Vec<PeerBody>,
 }
@@ -114,7 +115,7 @@ pub struct ReplicaBody {
 pub struct PeerBody {
     /// The member.
     pub node: u64,
-    /// Up to this index its log durably matches the leader's.
+    /// The highest index up to which the member's durable log matches the leader's.
     pub match_index: u64,
     /// `probe`, `replicate` or `snapshot`.
     pub state: String,

@@ -1,4 +1,4 @@
-//! Bytes in JSON: as a string where they are UTF-8, as base64 where they are not.
+//! Encodes bytes in JSON: as a plain string if they are valid UTF-8, otherwise as base64.
 //!
 //! **Invariant: the bytes determine which of the two forms is used,** so equal bytes give equal
 //! JSON.
@@ -17,7 +17,7 @@ pub enum Text {
 }
 
 impl Text {
-    /// The form for `bytes`.
+    /// Encodes `bytes` in the appropriate form.
     #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
         match core::str::from_utf8(bytes) {
@@ -26,7 +26,7 @@ impl Text {
         }
     }
 
-    /// The two optional fields, plain first.
+    /// Returns the values of the fields `name` and `name_b64`, in that order.
     #[must_use]
     pub fn into_fields(self) -> (Option<String>, Option<String>) {
         match self {
@@ -35,7 +35,7 @@ impl Text {
         }
     }
 
-    /// The two fields for bytes that may be absent.
+    /// Encodes optional bytes as the two fields. Both are `None` if `bytes` is `None`.
     #[must_use]
     pub fn fields(bytes: Option<&[u8]>) -> (Option<String>, Option<String>) {
         bytes.map_or((None, None), |bytes| Self::of(bytes).into_fields())
@@ -44,7 +44,7 @@ impl Text {
     /// Decodes the fields `name` and `name_b64`, of which one must be present.
     ///
     /// # Errors
-    /// As [`bytes`](Self::bytes); the sentence begins with `name`.
+    /// Fails like [`bytes`](Self::bytes). The message begins with `name`.
     pub fn required(
         name: &str,
         plain: Option<String>,
@@ -56,7 +56,8 @@ impl Text {
     /// Decodes the fields `name` and `name_b64`, which may both be absent.
     ///
     /// # Errors
-    /// A sentence that begins with `name` when both are present, or the base64 is invalid.
+    /// Returns an error message if both fields are present or the base64 is invalid. The message
+    /// begins with `name`.
     pub fn optional(
         name: &str,
         plain: Option<String>,
@@ -70,7 +71,8 @@ impl Text {
     /// Decodes the two optional fields.
     ///
     /// # Errors
-    /// A sentence for the caller when both or neither is present, or the base64 is invalid.
+    /// Returns an error message if both fields are present, both are absent, or the base64 is
+    /// invalid.
     pub fn bytes(plain: Option<String>, base64: Option<String>) -> Result<Bytes, String> {
         match (plain, base64) {
             (Some(text), None) => Ok(Bytes::from(text)),
@@ -78,7 +80,7 @@ impl Text {
                 .decode(text)
                 .map(Bytes::from)
                 .map_err(|why| format!("not base64: {why}")),
-            (Some(_), Some(_)) => Err("both forms of one field are there".to_owned()),
+            (Some(_), Some(_)) => Err("both forms of the field are present".to_owned()),
             (None, None) => Err("the field is missing".to_owned()),
         }
     }

@@ -10,18 +10,18 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use crate::{Text, VersionBody};
 
-/// A transaction: if all comparisons hold, the steps in `then` are carried out, otherwise those in
-/// `else`.
+/// A transaction. If all comparisons hold, it executes the steps in `then`. Otherwise it executes
+/// the steps in `else`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TransactionBody {
     /// The comparisons.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub compare: Vec<CompareBody>,
-    /// Steps.
+    /// The steps to execute if all comparisons hold.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub then: Vec<StepBody>,
-    /// Steps.
+    /// The steps to execute if any comparison fails.
     #[serde(default, rename = "else", skip_serializing_if = "Vec::is_empty")]
     pub otherwise: Vec<StepBody>,
 }
@@ -30,22 +30,22 @@ pub struct TransactionBody {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CompareBody {
-    /// The key, where it is UTF-8.
+    /// The key, if it is valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The key in base64, where it is not.
+    /// The key in base64, if it is not valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_b64: Option<String>,
     /// Whether the key must exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exists: Option<bool>,
-    /// The version that it must have.
+    /// The version that the key must have.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<VersionBody>,
-    /// The value that it must have.
+    /// The value that the key must have.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
-    /// The same in base64.
+    /// The value that the key must have, in base64.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_b64: Option<String>,
 }
@@ -54,21 +54,21 @@ pub struct CompareBody {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StepBody {
-    /// What it does.
+    /// The operation.
     pub op: StepOp,
-    /// The key, where it is UTF-8.
+    /// The key, if it is valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The key in base64, where it is not.
+    /// The key in base64, if it is not valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_b64: Option<String>,
-    /// The value of a put, where it is UTF-8.
+    /// The value of a put, if it is valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
-    /// The value of a put in base64, where it is not.
+    /// The value of a put in base64, if it is not valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_b64: Option<String>,
-    /// How long the value of a put lives, in milliseconds.
+    /// The time to live of a put, in milliseconds.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
@@ -77,7 +77,7 @@ pub struct StepBody {
     pub ttl_ms: Option<u64>,
 }
 
-/// What a step does.
+/// The operation of a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum StepOp {
@@ -94,28 +94,28 @@ pub enum StepOp {
 pub struct TransactedBody {
     /// Whether every comparison held.
     pub succeeded: bool,
-    /// The version of all that it wrote.
+    /// The version shared by all writes of the transaction.
     pub version: VersionBody,
-    /// One for each step of the branch that was carried out.
+    /// One result for each step of the executed branch.
     pub results: Vec<ResultBody>,
 }
 
-/// The result of a step. All fields are absent for a step that wrote.
+/// The result of a step. All fields are absent for a put or a delete.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResultBody {
     /// Whether the key that was read exists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub exists: Option<bool>,
-    /// The value that was read, where it is UTF-8.
+    /// The value that was read, if it is valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
-    /// The value that was read in base64, where it is not.
+    /// The value that was read, in base64, if it is not valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_b64: Option<String>,
     /// The version of the value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<VersionBody>,
-    /// When the value ends, in milliseconds since 1970.
+    /// The expiry time of the value, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at_ms: Option<u64>,
 }
@@ -125,9 +125,9 @@ pub struct ResultBody {
 /// 1.6.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 pub struct CountedBody {
-    /// What the number is now.
+    /// The number after the increment.
     pub value: i64,
-    /// The version the write made.
+    /// The version of the write.
     pub version: VersionBody,
 }
 
@@ -156,7 +156,7 @@ impl TransactionBody {
     /// Converts the body into a transaction.
     ///
     /// # Errors
-    /// A sentence for the caller that names the part which is wrong.
+    /// Returns an error message that identifies the invalid comparison or step.
     pub fn into_transaction(self) -> Result<Transaction, String> {
         let steps = |name: &str, steps: Vec<StepBody>| {
             let step = |(nth, step): (usize, StepBody)| {
@@ -208,7 +208,7 @@ impl CompareBody {
             (Some(false), None, None) => Check::Absent,
             (None, Some(version), None) => Check::Version(version.into()),
             (None, None, Some(value)) => Check::Value(value),
-            _ => return Err("of exists, version and value exactly one is needed".to_owned()),
+            _ => return Err("exactly one of exists, version and value is needed".to_owned()),
         };
         Ok(Compare { key, check })
     }
@@ -280,7 +280,7 @@ impl ResultBody {
     /// Converts the body into an answer.
     ///
     /// # Errors
-    /// A sentence for the caller when a field is missing or malformed.
+    /// Returns an error message if a field is missing or malformed.
     pub fn into_answer(self) -> Result<StepAnswer, String> {
         Ok(match self.exists {
             None => StepAnswer::Done,

@@ -1,9 +1,10 @@
-//! Times to live, as people write them.
+//! Parses human-readable time-to-live values.
 
-/// The milliseconds of `1500ms`, `30s`, `5m`, `2h`, `7d`; a bare number is seconds.
+/// Parses a duration such as `1500ms`, `30s`, `5m`, `2h` or `7d` into milliseconds. A bare number
+/// means seconds.
 ///
 /// # Errors
-/// A sentence for the caller when it is none of them, or less than a millisecond.
+/// Returns an error message if `text` has none of these forms or is less than a millisecond.
 pub fn parse(text: &str) -> Result<u64, String> {
     let end = text
         .find(|letter: char| !letter.is_ascii_digit())
@@ -23,7 +24,7 @@ pub fn parse(text: &str) -> Result<u64, String> {
         .and_then(|(n, unit)| n.checked_mul(unit));
     ttl_ms
         .filter(|ttl| *ttl > 0)
-        .ok_or_else(|| format!("{text} is no time to live such as 1500ms, 30s, 5m, 2h or 7d"))
+        .ok_or_else(|| format!("{text} is not a time to live such as 1500ms, 30s, 5m, 2h or 7d"))
 }
 
 #[cfg(test)]

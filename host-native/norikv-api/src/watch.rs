@@ -1,8 +1,8 @@
-//! The lines of a watch.
+//! The JSON lines of a watch response.
 //!
-//! **Invariant: a cursor line covers all events before it and none after it.** So a client that
-//! drops the events after the last cursor line and continues from that cursor sees every event
-//! once.
+//! **Invariant: a cursor line covers all events before it and none after it.** To see every event
+//! exactly once, a client that reconnects discards the events after the last cursor line and
+//! resumes from that cursor.
 
 use norikv_node::{Change, WatchEvent};
 use norikv_types::{GroupId, WallMs};
@@ -18,41 +18,41 @@ pub enum WatchLine {
     Put(EventBody),
     /// A key was removed.
     Delete(EventBody),
-    /// Where to continue: `{"event":"cursor","cursor":"AQEAAQ"}`.
+    /// The position to resume from: `{"event":"cursor","cursor":"AQEAAQ"}`.
     Cursor {
         /// See [`cursor`](crate::cursor).
         cursor: String,
     },
-    /// Why the watch ends.
+    /// The error that ends the watch.
     Error(ErrorBody),
 }
 
-/// Something that happened to a key.
+/// A change to a key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventBody {
     /// The group of the key.
     pub group: u32,
-    /// The key, where it is UTF-8.
+    /// The key, if it is valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The key in base64, where it is not.
+    /// The key in base64, if it is not valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_b64: Option<String>,
-    /// The value that was stored, where it is UTF-8.
+    /// The stored value, if it is valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
-    /// The value that was stored in base64, where it is not.
+    /// The stored value in base64, if it is not valid UTF-8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_b64: Option<String>,
-    /// The version that it made.
+    /// The version of the write.
     pub version: VersionBody,
-    /// When the value ends, in milliseconds since 1970.
+    /// The expiry time of the value, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at_ms: Option<u64>,
 }
 
 impl WatchLine {
-    /// The line of an event.
+    /// Encodes `event` as a line.
     #[must_use]
     pub fn of(event: &WatchEvent) -> Self {
         let (key, key_b64) = Text::of(&event.key).into_fields();
@@ -77,10 +77,10 @@ impl WatchLine {
 }
 
 impl EventBody {
-    /// The event of a line; `stored` says whether it is one of a put.
+    /// Converts the body into an event. `stored` is true for a put and false for a delete.
     ///
     /// # Errors
-    /// A sentence for the caller when a field is missing or malformed.
+    /// Returns an error message if a field is missing or malformed.
     pub fn into_event(self, stored: bool) -> Result<WatchEvent, String> {
         let change = match stored {
             true => Change::Put {

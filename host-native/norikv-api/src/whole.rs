@@ -1,4 +1,5 @@
-//! Whole numbers as clients write them: `1500.0` is 1500 in JSON (RFC 8259 §6).
+//! Deserializes integers that clients may write as floats. In JSON, `1500.0` is the same number as
+//! `1500` (RFC 8259 §6).
 
 use core::fmt;
 
@@ -51,7 +52,7 @@ impl Visitor<'_> for WholeVisitor {
     type Value = Whole;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a whole number from 0 on")
+        f.write_str("a non-negative whole number")
     }
 
     fn visit_u64<E: Error>(self, number: u64) -> Result<Whole, E> {
@@ -71,7 +72,7 @@ impl Visitor<'_> for WholeVisitor {
     }
 }
 
-/// 2⁵³: above it, a float may be a rounded whole number.
+/// 2⁵³. A float above this limit may be the result of rounding a different integer.
 const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
 
 #[cfg(test)]

@@ -14,18 +14,18 @@ pub struct BatchBody {
     pub writes: Vec<StepBody>,
 }
 
-/// The answer to a batch: `{"results":[{"version":{"term":3,"index":41}},{"error":{…}}]}`.
+/// The response to a batch: `{"results":[{"version":{"term":3,"index":41}},{"error":{…}}]}`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BatchedBody {
-    /// One for each write, in order.
+    /// One result per write, in request order.
     pub results: Vec<WriteResultBody>,
 }
 
-/// The answer to one write of a batch.
+/// The result of one write in a batch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WriteResultBody {
-    /// The write was applied, and made this version.
+    /// The write was applied with this version.
     Version(VersionBody),
     /// The write failed.
     Error(ErrorBody),
@@ -35,7 +35,7 @@ impl BatchBody {
     /// Converts the body into writes.
     ///
     /// # Errors
-    /// A sentence for the caller that names the write which is wrong.
+    /// Returns an error message that identifies the invalid write.
     pub fn into_writes(self) -> Result<Vec<Write>, String> {
         let write = |(nth, step): (usize, StepBody)| {
             let write = step.into_step().and_then(Write::of_step);

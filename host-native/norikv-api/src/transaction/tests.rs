@@ -133,6 +133,9 @@ fn a_whole_number_may_have_a_decimal_point() {
     assert_eq!(step("null").unwrap(), None);
     for bad in ["1.5", "-1", "-1.0", "1e300", "\"1\""] {
         let why = step(bad).unwrap_err().to_string();
-        assert!(why.contains("expected a whole number from 0 on"), "{why}");
+        assert!(
+            why.contains("expected a non-negative whole number"),
+            "{why}"
+        );
     }
 }
