@@ -23,18 +23,18 @@ impl Client {
     /// Changes the cluster's map; returns the changed map. Replicas move afterwards.
     ///
     /// # Errors
-    /// See [`Error`]. An invitation may have been created although its answer was lost; it expires by
-    /// itself.
+    /// See [`Error`]. If the response is lost, an invitation may still have been created. It
+    /// expires automatically.
     pub async fn change_map(&self, change: MapChangeBody) -> Result<MapBody, Error> {
         self.admin(Method::POST, "/admin/map", Some(&change)).await
     }
 
-    /// Makes the nodes in `add` voters of `group`, and removes the replicas of those in `remove`. Returns
-    /// the group's replicas once this is done. Completed steps are not repeated, so a second call continues
-    /// where an earlier one ended.
+    /// Adds the nodes in `add` as voters of `group` and removes the replicas on the nodes in
+    /// `remove`. Returns the group's replicas once the change is complete. Completed steps are not
+    /// repeated, so a second call resumes where an earlier one stopped.
     ///
     /// # Errors
-    /// See [`Error`]; `timed_out` says how far the change has got.
+    /// See [`Error`]. A `timed_out` error reports how far the change has progressed.
     pub async fn change_replicas(
         &self,
         group: u32,
@@ -57,11 +57,12 @@ impl Client {
         self.admin(Method::POST, &path, Some(&body)).await
     }
 
-    /// Makes the replica of `group` on this client's node the leader without a majority, after the majority
-    /// was lost for good. Repeating the call is harmless.
+    /// Forces the replica of `group` on the endpoint's node to become leader after the group has
+    /// permanently lost its majority. Repeating the call is harmless.
     ///
     /// # Errors
-    /// See [`Error`]; `precondition_failed` where another replica has committed entries that this one lacks.
+    /// See [`Error`]. Fails with `precondition_failed` if another replica has committed entries
+    /// that this replica lacks.
     pub async fn recover(&self, group: u32, body: &RecoverBody) -> Result<ReplicasBody, Error> {
         let path = format!("/admin/groups/{group}/recover");
         self.admin(Method::POST, &path, Some(body)).await

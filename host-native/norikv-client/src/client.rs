@@ -56,13 +56,13 @@ struct Inner {
     config: Config,
     security: Security,
     connections: Connections,
-    /// Index of the endpoint to ask first. Moves on after a failed attempt.
+    /// Index of the endpoint to try first. Advances after a failed attempt.
     preferred: AtomicUsize,
-    /// Whether any endpoint is an address, once a call has asked.
+    /// Caches whether at least one endpoint is a valid address. The first call sets it.
     usable: OnceLock<Result<(), Error>>,
-    /// `None` if the client asks only its endpoints.
+    /// `None` if routing is disabled, so that the client uses only its endpoints.
     routes: Option<Mutex<Routes>>,
-    /// The number of the cluster's groups, once a batch has needed it.
+    /// The number of groups in the cluster, cached by the first batch.
     group_count: OnceLock<usize>,
 }
 
@@ -79,7 +79,7 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// A call that reads.
+    /// Creates a GET request.
     fn get(path_and_query: impl Into<String>) -> Self {
         Self {
             method: Method::GET,
@@ -96,7 +96,8 @@ impl Client {
     /// A client of the cluster at `config.endpoints`. Connects when it is first used.
     ///
     /// # Panics
-    /// When there is no endpoint. Writes panic if the system has no random bytes for idempotency keys.
+    /// Panics if there is no endpoint. Writes panic if the system cannot supply random bytes for
+    /// idempotency keys.
     #[must_use]
     pub fn new(config: Config) -> Self {
         Self::secured(config, Security::default())
@@ -111,9 +112,9 @@ impl Client {
         Self::of(config, security, Some(Routes::default()))
     }
 
-    /// A client with the same settings that does not look for leaders. It sends each call to one of
-    /// its endpoints, as an HTTP/1.1 request. Use it if all traffic must pass a proxy, or to test one
-    /// node.
+    /// Returns a client with the same settings that does not route calls to leaders. It sends each
+    /// call to one of its endpoints as an HTTP/1.1 request. Use it if all traffic must go through a
+    /// proxy, or to test a single node.
     #[must_use]
     pub fn without_routing(&self) -> Self {
         Self::of(self.config().clone(), self.security().clone(), None)
@@ -152,7 +153,7 @@ impl Client {
         &self.inner.security
     }
 
-    /// The nodes this client knows.
+    /// The configured endpoints.
     #[must_use]
     pub fn endpoints(&self) -> &[String] {
         &self.inner.config.endpoints
@@ -187,7 +188,7 @@ impl Client {
             .await
     }
 
-    /// Removes `key` when `expect` holds; fine when it is absent.
+    /// Removes `key` when `expect` holds. Removing an absent key is not an error.
     ///
     /// # Errors
     /// See [`put`](Self::put).
@@ -223,8 +224,9 @@ impl Client {
         }
     }
 
-    /// Reads a page of the keys that begin with `prefix`, after the key `after`, in byte order. The page
-    /// says at which log positions it was read. [`scan_all`](Self::scan_all) reads page after page.
+    /// Reads one page of the keys that begin with `prefix` and sort after `after`, in byte order.
+    /// The page includes the log positions at which it was read. Use [`scan_all`](Self::scan_all)
+    /// to iterate over all pages.
     ///
     /// # Errors
     /// See [`Error`].
@@ -259,7 +261,7 @@ impl Client {
             .map_err(|why| foreign(&endpoint, why))?;
         let cursor = answer.headers.get(WATCH_CURSOR);
         let cursor = cursor.and_then(|text| text.to_str().ok());
-        let cursor = cursor.ok_or_else(|| "a page that does not say where it was read".to_owned());
+        let cursor = cursor.ok_or_else(|| "a scan page without a watch cursor".to_owned());
         Ok(Page {
             items,
             more: answer.headers.contains_key(CURSOR),
@@ -269,11 +271,12 @@ impl Client {
         })
     }
 
-    /// What the node at `endpoint` says about itself and its cluster. One attempt.
+    /// Fetches the status of the node at `endpoint`, including its view of the cluster. Does not
+    /// retry.
     ///
     /// # Errors
-    /// `Unreachable` when that node does not answer; `Refused` when it was removed from the cluster;
-    /// `Endpoint`.
+    /// `Unreachable` if the node does not answer, `Refused` if it was removed from the cluster, and
+    /// `Endpoint` if `endpoint` is invalid.
     pub async fn status_of(&self, endpoint: &str) -> Result<ClusterBody, Error> {
         self.uri(endpoint, "/meta/cluster")?;
         let patience = self.inner.config.attempt_timeout;
@@ -290,7 +293,7 @@ impl Client {
         }
     }
 
-    /// Whether the node at `endpoint` says that it can serve. One attempt; needs no token.
+    /// Whether the node at `endpoint` reports that it is ready. Does not retry and needs no token.
     pub async fn is_ready(&self, endpoint: &str) -> bool {
         let patience = self.inner.config.attempt_timeout;
         let call = Call::get("/readyz");
@@ -347,7 +350,7 @@ impl Client {
         (at, &self.endpoints()[at])
     }
 
-    /// Whether there is an endpoint to ask.
+    /// Checks that at least one endpoint is valid.
     fn check_any(&self) -> Result<(), Error> {
         self.inner.usable.get_or_init(|| self.find_any()).clone()
     }
@@ -363,8 +366,8 @@ impl Client {
         }
     }
 
-    /// The URL of a path on a node. Without a scheme, an endpoint uses TLS if the client trusts an
-    /// authority.
+    /// Builds the URL of a path on a node. An endpoint without a scheme uses TLS if the client
+    /// trusts a certificate authority.
     fn uri(&self, endpoint: &str, path_and_query: &str) -> Result<String, Error> {
         let is_on = self.inner.security.is_on();
         let (scheme, authority) = match split(endpoint)? {

@@ -10,23 +10,23 @@ use crate::Error;
 /// The configuration of a [`Client`](crate::Client).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Config {
-    /// The nodes' HTTP sockets, at least one: `host:port`, `http://host:port` or `https://host:port`, where
-    /// the host is a name, an IPv4 address or an IPv6 address in brackets. [`check`](Self::check)
-    /// validates them.
+    /// The HTTP addresses of the nodes. At least one is required. Each has the form `host:port`,
+    /// `http://host:port` or `https://host:port`. The host is a name, an IPv4 address or an IPv6
+    /// address in brackets. [`check`](Self::check) validates the addresses.
     pub endpoints: Vec<String>,
-    /// How long a call may take in all, repetitions included.
+    /// The total time limit of a call, including retries.
     pub timeout: Duration,
     /// How long one node may take to answer before the next one is asked.
     pub attempt_timeout: Duration,
-    /// Pause before a call is repeated; doubles up to `backoff_max`.
+    /// The delay before a retry. It doubles up to `backoff_max`.
     pub backoff: Duration,
-    /// Longest pause before a call is repeated.
+    /// The maximum delay before a retry.
     pub backoff_max: Duration,
 }
 
 impl Config {
-    /// The defaults: 10 s a call, 3 s an attempt, 10 ms before the first repetition,
-    /// 160 ms at most before a later one.
+    /// Creates a configuration with the defaults: 10 s per call, 3 s per attempt, and a retry delay
+    /// that grows from 10 ms to 160 ms.
     #[must_use]
     pub fn new<E: Into<String>>(endpoints: impl IntoIterator<Item = E>) -> Self {
         Self {
@@ -38,8 +38,8 @@ impl Config {
         }
     }
 
-    /// Checks that every endpoint is a valid address. A client skips an invalid endpoint like a
-    /// node that does not answer.
+    /// Checks that every endpoint is a valid address. Without this check, a client skips an invalid
+    /// endpoint as if its node were unreachable.
     ///
     /// # Errors
     /// [`Error::Endpoint`] names the first invalid one and the reason.
@@ -66,10 +66,10 @@ impl fmt::Display for Scheme {
     }
 }
 
-/// The scheme of an endpoint, if it has one, and its `host:port`.
+/// Splits an endpoint into its optional scheme and its `host:port`.
 ///
 /// # Errors
-/// [`Error::Endpoint`] says what to write instead.
+/// Returns [`Error::Endpoint`], which explains how to correct the endpoint.
 pub(crate) fn split(endpoint: &str) -> Result<(Option<Scheme>, &str), Error> {
     let refused = |why: &'static str| Error::Endpoint {
         endpoint: endpoint.to_owned(),
@@ -88,11 +88,13 @@ pub(crate) fn split(endpoint: &str) -> Result<(Option<Scheme>, &str), Error> {
         ));
     }
     if rest.contains('@') {
-        return Err(refused("nodes know no users; write HOST:PORT alone"));
+        return Err(refused(
+            "a node's address has no user name; write HOST:PORT alone",
+        ));
     }
     if !rest.starts_with('[') && rest.matches(':').count() > 1 {
         return Err(refused(
-            "an IPv6 address stands in brackets; write [ADDRESS]:PORT",
+            "an IPv6 address must be in brackets; write [ADDRESS]:PORT",
         ));
     }
     let (host, port) = rest.rsplit_once(':').unwrap_or((rest, ""));

@@ -11,7 +11,7 @@ pub enum Error {
     /// do.
     #[error("{0}")]
     Refused(Box<ErrorBody>),
-    /// No node could be reached within the time; nothing was applied.
+    /// No node could be reached before the timeout. Nothing was applied.
     #[error(
         "no node answered at {endpoints} within {}; last: {last}; is the cluster running? (`norikv dev` starts one)",
         time(*seconds)
@@ -19,18 +19,19 @@ pub enum Error {
     Unreachable {
         /// The endpoints tried.
         endpoints: String,
-        /// The time that was given, in whole seconds.
+        /// The timeout, in whole seconds.
         seconds: u64,
         /// Why the last attempt failed.
         last: String,
     },
-    /// A node took the request, and no answer came in time. A write may have been applied.
+    /// A node may have received the request but did not answer in time. A write may have been
+    /// applied.
     #[error(
         "no answer within {}: {last}; read the key to see whether the write was applied",
         time(*seconds)
     )]
     Unanswered {
-        /// The time that was given, in whole seconds.
+        /// The timeout, in whole seconds.
         seconds: u64,
         /// Why the last attempt failed.
         last: String,
@@ -43,18 +44,18 @@ pub enum Error {
         /// What is wrong with it, and what to write instead.
         why: &'static str,
     },
-    /// The certificates of the authorities to trust cannot be used; no request was sent.
+    /// The trusted CA certificates cannot be used. No request was sent.
     #[error("the authority's certificate cannot be used: {why}")]
     Authority {
-        /// What is wrong with it.
+        /// The problem with the certificates.
         why: String,
     },
     /// The server at the endpoint does not speak this protocol.
-    #[error("{endpoint} answered what a norikv node would not: {what}")]
+    #[error("{endpoint} did not answer like a norikv node: {what}")]
     Foreign {
         /// The endpoint that answered.
         endpoint: String,
-        /// What is wrong with it.
+        /// The problem with the response.
         what: String,
     },
 }

@@ -1,4 +1,4 @@
-//! One HTTP request to one node and its answer, whole.
+//! Sends one HTTP request to a node and reads the complete response.
 
 use std::time::Duration;
 
@@ -37,7 +37,7 @@ impl Failed {
     }
 }
 
-/// Sends `request` and reads the answer whole, within `patience`.
+/// Sends `request` and reads the complete response. Times out after `patience`.
 pub(crate) async fn exchange(
     connections: &Connections,
     request: Request<Full<Bytes>>,

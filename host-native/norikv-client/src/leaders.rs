@@ -1,7 +1,7 @@
 //! The leaders of a cluster's groups, merged from the views of its nodes.
 //!
-//! **Invariant: a view of an older term never replaces one of a newer term,** so a leader that was
-//! cut off and still believes that it leads gets no requests back.
+//! **Invariant: a view from an older term never replaces a view from a newer term.** A partitioned
+//! leader that still believes it leads therefore cannot attract requests again.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,11 +9,11 @@ use norikv_api::ClusterBody;
 use norikv_api::batch::group_of;
 use norikv_types::{ShardId, Term};
 
-/// What a client knows about one cluster.
+/// The client's knowledge of the leaders and node addresses of one cluster.
 #[derive(Debug)]
 pub(crate) struct Leaders {
     cluster: String,
-    /// By number; never empty.
+    /// Indexed by group id. Never empty.
     groups: Vec<Group>,
     /// The address that each node advertises to clients.
     addresses: BTreeMap<u64, String>,
@@ -22,14 +22,14 @@ pub(crate) struct Leaders {
 #[derive(Debug, Clone, Copy, Default)]
 struct Group {
     leader: Option<u64>,
-    /// The term of the replica that named the leader; 0 if the node had no replica.
+    /// The term of the replica that reported the leader, or 0 if the reporting node had no replica.
     term: u64,
-    /// The highest term of a write's answer.
+    /// The highest term seen in a write response.
     written_in: u64,
 }
 
 impl Leaders {
-    /// The cluster that `view` shows, still without leaders.
+    /// Creates the state for the cluster that `view` describes. No leaders are known yet.
     pub(crate) fn of(view: &ClusterBody) -> Self {
         Self {
             cluster: view.cluster.clone(),
@@ -38,7 +38,7 @@ impl Leaders {
         }
     }
 
-    /// Merges a node's view. Returns false, and ignores it, if it shows another cluster.
+    /// Merges a node's view. If the view is from another cluster, ignores it and returns false.
     pub(crate) fn learn(&mut self, view: &ClusterBody) -> bool {
         if view.cluster != self.cluster {
             return false;
@@ -55,7 +55,8 @@ impl Leaders {
         true
     }
 
-    /// Notes that a write to `shard` was made in `term`. Returns whether that is news of an election.
+    /// Records that a write to `shard` was made in `term`. Returns whether the term reveals an
+    /// election that the client had not seen.
     pub(crate) fn written(&mut self, shard: ShardId, Term(term): Term) -> bool {
         let at = group_of(shard, self.groups.len());
         let group = &mut self.groups[at];

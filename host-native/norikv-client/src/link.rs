@@ -1,7 +1,7 @@
 //! One HTTP/2 connection to a node, which carries many requests at once on `norikv.v1.Kv/Stream`.
 //!
-//! **Invariant: the node's status and the stream come over the same connection,** so the status
-//! says which node gets the requests, even behind a load balancer.
+//! **Invariant: status requests and the stream share one connection.** The status therefore
+//! identifies the node that receives the requests, even behind a load balancer.
 
 mod stream;
 pub(crate) mod wire;
@@ -37,14 +37,16 @@ pub(crate) struct Link {
     queue: mpsc::UnboundedSender<Queued>,
 }
 
-/// Why a link cannot be used. No caller sees it: calls take the endpoints instead.
+/// The reason why a link is unusable. Users never see this error, because calls fall back to the
+/// endpoints.
 pub(crate) type Broken = Box<dyn std::error::Error + Send + Sync>;
 
 impl Link {
     /// Connects to `endpoint`, whose URL is `origin`. Sets no time limit.
     ///
     /// # Errors
-    /// When nothing answers there, or it serves no stream to this client.
+    /// Fails if the connection cannot be established or the server does not offer the stream to
+    /// this client.
     pub(crate) async fn open(
         endpoint: String,
         origin: String,
@@ -83,7 +85,8 @@ impl Link {
         let (outcomes, operations) = requests.send_request(request, false)?;
         let (queue, queued) = mpsc::unbounded_channel();
         tokio::spawn(async move {
-            // One task does all three, so a request passes no other thread on its way.
+            // One task writes requests, reads responses and drives the connection. This avoids
+            // further hand-offs between threads.
             tokio::select! {
                 biased;
                 () = stream::run(queued, operations, outcomes) => {}
@@ -97,8 +100,8 @@ impl Link {
             requests,
             queue,
         };
-        // A node answers an empty operation at once. A proxy that waits for the end of a request
-        // does not, and must not get real ones.
+        // Probe with an empty operation, which a node answers at once. A proxy that buffers whole
+        // requests never answers the probe, and so is never sent real operations.
         match link.ask(None).await {
             Ok(_refusal) => Ok(link),
             Err(Failed::NotSent(why) | Failed::Lost(why)) => Err(why.into()),
@@ -117,8 +120,8 @@ impl Link {
         answer.await.map_err(|_dropped| Failed::Lost(ended()))
     }
 
-    /// The node's view of its cluster; `None` while this client is over its rate limit. Sets no
-    /// time limit.
+    /// Fetches the node's view of its cluster, without a time limit. Returns `None` if this client
+    /// is being rate limited.
     ///
     /// # Errors
     /// When the connection has ended, or the node refuses this client.
@@ -148,7 +151,7 @@ impl Link {
     }
 }
 
-/// Bytes of answers that the node may send ahead.
+/// The HTTP/2 flow control window for responses, in bytes.
 const WINDOW_BYTES: u32 = 4 << 20;
-/// Longest status, bytes. That of 1,024 groups has less than 1 MiB.
+/// Maximum size of a status response, in bytes. With 1,024 groups the status is below 1 MiB.
 const STATUS_BYTES_MAX: usize = 16 << 20;

@@ -1,7 +1,8 @@
-//! Chooses the link for a call. Also decides when to refresh the leaders and which nodes to dial.
+//! Chooses the link (an HTTP/2 connection to a node) for a call. Also decides when to refresh the
+//! leaders and which nodes to dial.
 //!
-//! **Invariant: routes only make calls faster.** Every node forwards calls, so a wrong leader costs
-//! one hop. A call without a link goes to the endpoints.
+//! **Invariant: routing affects only latency, never correctness.** Every node forwards calls, so
+//! choosing the wrong leader costs one extra hop. A call without a link goes to the endpoints.
 //!
 //! **A link is used only after its node has reported the same cluster as the endpoints.** From the
 //! client's network, an advertised address may reach a different cluster.
@@ -19,43 +20,46 @@ use crate::link::Link;
 /// The node that should get a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Target {
-    /// An endpoint, by a request of its own.
+    /// An endpoint, reached by a separate HTTP request.
     Endpoint,
-    /// An endpoint, over its link if it has one: any replica can answer.
+    /// An endpoint, reached over its link if it has one. Used when any replica can answer.
     Nearest,
     /// The leader of this shard's group.
     Leader(ShardId),
 }
 
-/// The way of one attempt.
+/// The route of one attempt.
 #[derive(Debug)]
 pub(crate) struct Route {
     pub(crate) link: Arc<Link>,
-    /// The leader, as far as it was known. The link goes to another node if the leader has none.
+    /// The leader that was known when the route was chosen. If there is no link to the leader,
+    /// `link` goes to another node.
     pub(crate) leader: Option<u64>,
 }
 
-/// The links of a client, and the leaders that they lead to.
+/// A client's links and the known leaders.
 #[derive(Debug, Default)]
 pub(crate) struct Routes {
-    /// Counts the first calls.
+    /// Counts calls up to [`CALLS_BEFORE_ROUTING`].
     calls: u32,
     /// `None` until a link to an endpoint is open.
     leaders: Option<Leaders>,
-    /// By node.
+    /// Keyed by node id.
     links: BTreeMap<u64, Arc<Link>>,
-    /// By address: when it may be dialled again, and the pause before that.
+    /// For each address, the earliest time of the next dial and the current backoff.
     dials: BTreeMap<String, (Instant, Duration)>,
-    /// When nodes were last asked for their views.
+    /// The time of the last leader refresh.
     looked: Option<Instant>,
-    /// Looks since the last sign that a leader has changed. The pause between them doubles.
+    /// The number of leader refreshes since the last sign of a leader change. Each one doubles the
+    /// refresh interval.
     calm_looks: u32,
-    /// Counts the nodes that were asked, so that each has its turn.
+    /// The round-robin position for choosing which nodes to query.
     turn: usize,
 }
 
 impl Routes {
-    /// The route to `target`, if there is a link to its leader or to the `preferred` endpoint.
+    /// Returns the route to `target` if there is a link to its leader or to the `preferred`
+    /// endpoint.
     pub(crate) fn pick(&mut self, target: Target, preferred: &str) -> Option<Route> {
         let leader = match target {
             Target::Leader(shard) => self.leaders.as_ref()?.of_shard(shard),
@@ -71,7 +75,7 @@ impl Routes {
         Some(Route { link, leader })
     }
 
-    /// Counts a call. If it is time to look for the leaders, returns the links to ask.
+    /// Counts a call. If a leader refresh is due, returns the links to query.
     pub(crate) fn look(&mut self, now: Instant) -> Option<Vec<Arc<Link>>> {
         if self.calls < CALLS_BEFORE_ROUTING {
             self.calls += 1;
@@ -84,7 +88,7 @@ impl Routes {
         self.calm_looks = (self.calm_looks + 1).min(DOUBLINGS_MAX);
         self.links.retain(|_, link| !link.is_closed());
         if self.links.is_empty() {
-            // Another cluster may be at the endpoints by now.
+            // The endpoints may belong to a different cluster by now.
             self.leaders = None;
         }
         let count = self.links.len().min(NODES_A_LOOK);
@@ -93,8 +97,9 @@ impl Routes {
         Some(links.cloned().collect())
     }
 
-    /// The addresses to dial now: the `preferred` endpoint, and for leaders without a link the other
-    /// `endpoints` and, if they may be used, the `advertised` addresses.
+    /// Returns the addresses to dial now. The `preferred` endpoint is always a candidate. If a
+    /// leader has no link, the other `endpoints` are candidates too. So is that leader's advertised
+    /// address, if `advertised` is true.
     pub(crate) fn dials(
         &mut self,
         preferred: &str,
@@ -128,8 +133,8 @@ impl Routes {
         wanted
     }
 
-    /// Takes a new link, whose node has shown `view`. A node keeps one link: that of an endpoint if
-    /// possible, since calls without a known leader look for it.
+    /// Adds a new link whose node reported `view`. Only one link per node is kept. A link to an
+    /// endpoint takes precedence, because calls without a known leader use it.
     pub(crate) fn add(&mut self, link: Link, view: &ClusterBody, is_endpoint: bool) {
         if self.leaders.is_none() && is_endpoint {
             self.leaders = Some(Leaders::of(view));
@@ -146,12 +151,12 @@ impl Routes {
         self.links.insert(view.node, Arc::new(link));
     }
 
-    /// Merges a node's view. Returns whether it shows this client's cluster.
+    /// Merges a node's view. Returns whether the view is from this client's cluster.
     pub(crate) fn learn(&mut self, view: &ClusterBody) -> bool {
         (self.leaders.as_mut()).is_some_and(|leaders| leaders.learn(view))
     }
 
-    /// Gives `link` no more calls. It closes once those in progress have ended.
+    /// Stops routing calls to `link`. The link closes once its in-flight calls have finished.
     pub(crate) fn retire(&mut self, link: &Arc<Link>) {
         self.links.retain(|_, own| !Arc::ptr_eq(own, link));
         self.doubt();
@@ -164,12 +169,13 @@ impl Routes {
         }
     }
 
-    /// Notes a sign that a leader may have changed.
+    /// Resets the refresh interval because a leader may have changed.
     pub(crate) const fn doubt(&mut self) {
         self.calm_looks = 0;
     }
 
-    /// The time between two looks. A view of many groups is long, so it is asked for less often.
+    /// The interval between leader refreshes. It grows with the number of groups, because the
+    /// status response does too.
     fn pause(&self) -> Duration {
         let groups = self.leaders.as_ref().map_or(0, Leaders::group_count) as u64;
         let shortest = LOOK_PAUSE + Duration::from_micros(500 * groups);
@@ -177,13 +183,14 @@ impl Routes {
     }
 }
 
-/// A program that makes only a few calls gains nothing from links.
+/// Routing starts after this many calls. A program that makes fewer gains nothing from links.
 const CALLS_BEFORE_ROUTING: u32 = 16;
-/// Shortest pause between two looks.
+/// The minimum interval between leader refreshes.
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
-/// How often that pause doubles.
+/// The maximum number of times that the refresh interval doubles.
 const DOUBLINGS_MAX: u32 = 6;
-/// Nodes that are asked at once, so that a silent one hides no election.
+/// The number of nodes queried per refresh. Querying several ensures that one unresponsive node
+/// cannot hide an election.
 const NODES_A_LOOK: usize = 3;
 /// Pause before an address is dialled again; doubles up to [`DIAL_PAUSE_MAX`].
 const DIAL_PAUSE: Duration = Duration::from_secs(1);

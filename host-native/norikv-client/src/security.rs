@@ -1,4 +1,4 @@
-//! How a client authenticates nodes, and itself to them.
+//! TLS settings that authenticate the nodes, and the token that authenticates the client.
 
 use std::fmt;
 use std::sync::Arc;
@@ -19,8 +19,8 @@ use rustls::{
 
 use crate::Error;
 
-/// A client's trusted authorities and its token. The default is HTTP without TLS and without a
-/// token.
+/// A client's trusted certificate authorities and its token. The default is HTTP without TLS and
+/// without a token.
 #[derive(Clone, Default)]
 pub struct Security {
     tls: Option<ClientConfig>,
@@ -32,7 +32,7 @@ impl Security {
     /// `authorities`, in PEM. This is usually the cluster's `authority/ca.crt`.
     ///
     /// # Errors
-    /// [`Error::Authority`] when it holds no authority's certificate.
+    /// Returns [`Error::Authority`] if `authorities` contains no usable CA certificate.
     pub fn trusting(authorities: &str) -> Result<Self, Error> {
         let unusable = |why: &dyn fmt::Display| Error::Authority {
             why: why.to_string(),
@@ -83,8 +83,9 @@ impl Security {
         self.tls.is_some()
     }
 
-    /// Whether the client may dial an address that its user did not give it. Without TLS nothing
-    /// proves that a node is there, so it must not get the token.
+    /// Whether the client may dial addresses that the user did not configure. Without TLS the
+    /// client cannot verify that such an address belongs to a node, so it must not send its token
+    /// there.
     pub(crate) fn allows_any_address(&self) -> bool {
         self.is_on() || self.token.is_none()
     }

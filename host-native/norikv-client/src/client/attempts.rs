@@ -1,4 +1,4 @@
-//! Repeats a call while this is safe and time is left.
+//! Retries a call until its deadline, as long as retrying is safe.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -13,50 +13,51 @@ use crate::exchange::{Answer, Failed};
 use crate::link::{Link, wire};
 use crate::routes::{Route, Target};
 
-/// A call, in the forms in which it can be sent.
+/// A call that can be sent over HTTP, and possibly also on the gRPC stream of a [`Link`].
 pub(crate) trait Ask: Sync {
-    /// Its result.
+    /// The result of the call.
     type Output: Send;
 
-    /// The node that should get it.
+    /// The node that should receive the call.
     fn target(&self) -> Target;
 
-    /// Whether it changes anything.
+    /// Whether the call changes any state.
     fn is_write(&self) -> bool;
 
     /// The HTTP request.
     fn http(&self) -> Call;
 
-    /// The result in a successful HTTP answer of `endpoint`.
+    /// Extracts the result from a successful HTTP response of `endpoint`.
     ///
     /// # Errors
-    /// What is wrong with the answer.
+    /// Returns a message that describes how the response is malformed.
     fn of_http(endpoint: &str, answer: Answer) -> Result<Self::Output, String>;
 
-    /// The request on a link's stream; `None` if only HTTP can carry this call. The arguments decide
-    /// the age of its idempotency key.
+    /// Builds the request for a link's stream. Returns `None` if the call must use HTTP. The
+    /// arguments determine the reported age of the idempotency key.
     fn streamed(&self, _maybe_applied: bool, _patience: Duration) -> Option<wire::Request> {
         None
     }
 
-    /// The result in an answer on a stream; `None` if it answers another request.
+    /// Extracts the result from a stream response. Returns `None` if the response does not match
+    /// this kind of request.
     fn of_stream(_answer: wire::Answer) -> Option<Self::Output> {
         None
     }
 }
 
-/// Why an attempt has no result.
+/// The reason why an attempt failed.
 enum Missed {
-    /// The node has refused it.
+    /// The node returned an error.
     Refused(Box<ErrorBody>),
     /// No answer came.
     Failed(Failed),
-    /// The answer is not that of a node.
+    /// The response does not follow the NoriKV protocol.
     Foreign(Error),
 }
 
 impl Client {
-    /// Tries until the call succeeds, must not be repeated, or times out.
+    /// Retries the call until it succeeds, fails with a non-retryable error, or times out.
     pub(crate) async fn call<A: Ask>(&self, ask: &A) -> Result<A::Output, Error> {
         let config = self.config();
         self.check_any()?;
@@ -65,7 +66,7 @@ impl Client {
         let mut backoff = config.backoff;
         let mut maybe_applied = false;
         let mut last: Option<Error> = None;
-        // The link of the attempt before, which the next one avoids.
+        // The link that the previous attempt used. The next attempt avoids it.
         let mut tried: Option<Arc<Link>> = None;
         let mut attempts = 0;
         while now < deadline {
@@ -85,7 +86,8 @@ impl Client {
                 Err(Missed::Foreign(error)) => return Err(error),
                 Err(Missed::Refused(mut body)) => {
                     maybe_applied |= body.applied == Applied::Unknown;
-                    // This attempt had no effect, but an earlier unanswered one may still be applied.
+                    // This attempt had no effect, but an earlier unanswered one may still be
+                    // applied.
                     let may_be_yet = ask.is_write() && !is_final(body.code);
                     if maybe_applied && may_be_yet && body.applied == Applied::No {
                         body.applied = Applied::Unknown;
@@ -110,17 +112,18 @@ impl Client {
             }
             attempts += 1;
             tried = route.map(|route| route.link);
-            // Each node is tried once without a pause; then the pauses grow.
+            // The first attempts, one per endpoint, have no delay. Later ones back off
+            // exponentially.
             if attempts >= config.endpoints.len() {
                 tokio::time::sleep(backoff.min(left)).await;
                 backoff = (backoff * 2).min(config.backoff_max);
             }
             now = Instant::now();
         }
-        Err(last.unwrap_or_else(|| self.no_answer(maybe_applied, "no time at all".to_owned())))
+        Err(last.unwrap_or_else(|| self.no_answer(maybe_applied, "the timeout is zero".to_owned())))
     }
 
-    /// One attempt at the node of `route`: on its stream if possible.
+    /// Makes one attempt at the node of `route`, on the link's stream if possible.
     async fn by_route<A: Ask>(
         &self,
         route: &Route,
@@ -148,7 +151,7 @@ impl Client {
             answered = answered => return answered,
             rerouted = tokio::time::timeout(patience, self.rerouted(ask.target(), route)) => {
                 match rerouted {
-                    Ok(()) => Failed::Lost("nothing before another node became leader".to_owned()),
+                    Ok(()) => Failed::Lost("no answer before another node became leader".to_owned()),
                     Err(_elapsed) => Failed::after(patience),
                 }
             }
@@ -156,7 +159,7 @@ impl Client {
         Err(Missed::Failed(failed))
     }
 
-    /// One attempt by an HTTP request of its own.
+    /// Makes one attempt as a separate HTTP request.
     async fn by_http<A: Ask>(
         &self,
         endpoint: &str,
@@ -164,7 +167,7 @@ impl Client {
         maybe_applied: bool,
         patience: Duration,
     ) -> Result<A::Output, Missed> {
-        // Boxed, so that the future of a call that takes a stream stays small.
+        // Boxed to keep the future small for calls that use a stream instead.
         let call = Box::new(ask.http());
         let answer = Box::pin(self.attempt(endpoint, &call, maybe_applied, patience)).await;
         let answer = answer.map_err(Missed::Failed)?;
@@ -198,7 +201,8 @@ impl Ask for Call {
     }
 }
 
-/// Whether the error is the group's final decision about a named write, which every retry gets as well.
+/// Whether the error is the group's final result for a write with an idempotency key. Every retry
+/// of that write gets the same error.
 const fn is_final(code: ErrorKind) -> bool {
     matches!(
         code,

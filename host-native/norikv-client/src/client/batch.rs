@@ -1,5 +1,5 @@
-//! Batches. The client cuts them itself, so each entry goes straight to the leader of its group,
-//! and nodes of every release understand it.
+//! Batched writes. The client splits a batch into per-group entries itself. Each entry therefore
+//! goes directly to its group's leader, and batches work with nodes of every release.
 
 use std::time::Duration;
 
@@ -17,21 +17,22 @@ use crate::Error;
 struct Entries<'a>(&'a Client);
 
 impl Client {
-    /// Carries out puts and deletes of any keys. Returns one answer for each, in their order.
+    /// Executes puts and deletes of arbitrary keys. Returns one result per write, in input order.
     ///
-    /// Up to 128 writes of a group share a log entry. The writes of a group are applied in their
-    /// order; the batch is not atomic. A write that is invalid, too large or forbidden fails alone.
-    /// After any other failure the later writes of its group are not sent. Each entry has the
-    /// client's whole timeout.
+    /// Up to 128 writes of a group share a log entry. The writes of a group are applied in order,
+    /// but the batch is not atomic. A write that is invalid, too large or forbidden does not affect
+    /// the others. After any other failure, the remaining writes of that group are not sent. The
+    /// client's timeout applies to each entry separately.
     ///
     /// # Errors
-    /// See [`Error`]: the first batch asks a node for the number of groups. No write was sent.
+    /// The first batch fetches the number of groups from a node. If that fails with an [`Error`],
+    /// no write is sent.
     pub async fn batch(&self, writes: Vec<Write>) -> Result<Vec<Result<Version, Error>>, Error> {
         batch::carry_out(&Entries(self), writes, self.group_count().await?, None).await
     }
 
-    /// Like [`batch`](Self::batch), with the caller's idempotency key: the same batch under the same
-    /// key applies only the writes that were not applied yet.
+    /// Like [`batch`](Self::batch), with the caller's idempotency key. Repeating the batch with the
+    /// same key applies only the writes that were not applied yet.
     ///
     /// # Errors
     /// See [`batch`](Self::batch); `invalid` or `too_large` unless the key has 1 to 256 bytes.
@@ -99,7 +100,8 @@ impl Sender for Entries<'_> {
     }
 }
 
-// A longer request is cut off before it reaches a node. That looks like a lost connection, which
-// would stop the later writes of the group. The nodes' own limits are lower.
+// The client checks these limits because a larger request would be cut off in transit. That would
+// look like a lost connection and stop the remaining writes of the group. The nodes' own limits are
+// lower.
 const KEY_BYTES_MAX: usize = 8 << 10;
 const VALUE_BYTES_MAX: usize = 2 << 20;

@@ -1,4 +1,4 @@
-//! Values that expire, after a time to live or at a time of day.
+//! Values that expire, either after a time to live or at a wall-clock time.
 
 use std::time::{Duration, SystemTime};
 
@@ -16,13 +16,13 @@ use crate::Error;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Expiry {
-    /// Not before it is removed.
+    /// The value does not expire.
     #[default]
     Never,
-    /// This long after it is stored; at least a millisecond.
+    /// The value expires this long after it is stored. The minimum is one millisecond.
     After(Duration),
-    /// At this time, to the millisecond. A value whose time has already passed is stored, but reads
-    /// as absent.
+    /// The value expires at this time, with millisecond precision. If the time has already passed,
+    /// the value is stored but reads as absent.
     At(SystemTime),
 }
 
@@ -63,7 +63,7 @@ impl Client {
         self.write(put).await
     }
 
-    /// The view that the first node to answer has of itself and the cluster.
+    /// Fetches the status of the first node that answers, including its view of the cluster.
     ///
     /// # Errors
     /// See [`Error`].

@@ -10,20 +10,20 @@ use tokio::net::TcpListener;
 pub(super) struct Says {
     pub(super) status: u16,
     pub(super) headers: Vec<(&'static str, String)>,
-    /// Written one by one.
+    /// The chunks of the body, which are written one at a time.
     pub(super) pieces: Vec<String>,
     /// Whether the connection stays open after the answer.
     pub(super) stays: bool,
 }
 
-/// Where it listens, and the first line of each request so far.
+/// The fake node. Holds its listen address and the first line of each request received so far.
 pub(super) struct Fake {
     pub(super) address: String,
     asked: Arc<Mutex<Vec<String>>>,
 }
 
 impl Says {
-    /// A good answer that ends.
+    /// A 200 response, after which the connection is closed.
     pub(super) fn text(pieces: &[&str]) -> Self {
         Self {
             status: 200,
@@ -96,7 +96,7 @@ impl Fake {
         Self { address, asked }
     }
 
-    /// What it was asked, without the method and the protocol.
+    /// Returns the path and query of each request received so far.
     pub(super) fn asked(&self) -> Vec<String> {
         let asked = self.asked.lock().unwrap();
         let path = |line: &String| line.split(' ').nth(1).unwrap_or_default().to_owned();

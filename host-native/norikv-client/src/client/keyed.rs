@@ -1,7 +1,9 @@
-//! Puts, deletes and gets: the calls that a link's stream carries.
+//! Puts, deletes and gets. These calls can use the gRPC stream of a link (a connection to one
+//! node).
 //!
-//! **Invariant: a call means the same on a stream and over HTTP.** In the stream's schema an empty
-//! field is an absent one, so a call with an empty name or a time of 0 takes HTTP.
+//! **Invariant: a call has the same meaning on a stream and over HTTP.** The stream's schema cannot
+//! distinguish an empty field from an absent one. A call with an empty idempotency key or an expiry
+//! of 0 therefore uses HTTP.
 
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -80,7 +82,8 @@ impl Ask for Put<'_> {
 
     fn streamed(&self, maybe_applied: bool, patience: Duration) -> Option<wire::Request> {
         let name = &self.name.text;
-        // HTTP trims a header, and refuses some of its bytes.
+        // HTTP trims header values and rejects some bytes in them. Idempotency keys that could be
+        // affected use HTTP, so they are always treated the same way.
         let is_plain = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic());
         let bytes = self.key.len() + name.len() + self.value.as_ref().map_or(0, Bytes::len);
         if !is_plain || bytes > STREAMED_BYTES_MAX {
@@ -181,5 +184,6 @@ pub(super) fn version_of(answer: &Answer) -> Result<Version, String> {
     version.ok_or_else(|| "a value without a version".to_owned())
 }
 
-/// Longest request on a stream, bytes. A longer one would hold up those behind it.
+/// Maximum size of a request on a stream, in bytes. A larger request would delay the requests
+/// queued after it.
 const STREAMED_BYTES_MAX: usize = 64 << 10;

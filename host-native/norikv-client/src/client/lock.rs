@@ -1,8 +1,8 @@
 //! Locks, which also serve for leader elections.
 //!
-//! **Invariant: a client considers a lock lost before it expires in the cluster,** as long as their clocks run at the
-//! same rate. The cluster counts the time to live from when it receives a renewal, the client from before it sends
-//! it.
+//! **Invariant: a client considers a lock lost before it expires in the cluster,** provided that
+//! their clocks run at the same rate. The cluster starts the time to live when it receives a
+//! renewal. The client starts it earlier, before it sends the renewal.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ use crate::Error;
 pub struct Lock {
     version: Version,
     lost: watch::Receiver<bool>,
-    /// Ends the renewals.
+    /// Dropping this sender stops the renewals.
     give_up: oneshot::Sender<()>,
     keeper: JoinHandle<Result<(), Error>>,
 }
@@ -33,16 +33,16 @@ struct Keeper {
     key: Vec<u8>,
     owner: Bytes,
     ttl: Duration,
-    /// Of the last renewal.
+    /// The version of the last renewal.
     version: Version,
     /// The earliest time at which the value expires.
     ends: Instant,
 }
 
 impl Client {
-    /// Waits until the lock `key` is free, and takes it. The key has the value `owner` while the lock is held, so the
-    /// lock can serve as an election whose leader everyone can read. If this client fails, the lock becomes free
-    /// after `ttl`.
+    /// Waits until the lock `key` is free and acquires it. While the lock is held, the key has the
+    /// value `owner`. The lock can therefore be used for leader election: any client can read the
+    /// key to find the leader. If this client fails, the lock becomes free after `ttl`.
     ///
     /// # Errors
     /// See [`put`](Self::put).
@@ -124,9 +124,9 @@ async fn until_removed(watch: &mut Watch, key: &[u8]) -> Result<(), Error> {
 }
 
 impl Lock {
-    /// The version of the write that took the lock, for use as a fencing token. It is higher than that of every
-    /// earlier holder. A service that remembers the highest version and refuses lower ones is safe from a holder that
-    /// notices its loss late.
+    /// The version of the write that acquired the lock, for use as a fencing token. It is higher
+    /// than the version of every earlier holder. To guard against a holder that has not yet noticed
+    /// that it lost the lock, a service should remember the highest version and reject lower ones.
     #[must_use]
     pub const fn version(&self) -> Version {
         self.version

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant, SystemTime};
 #[derive(Debug, Clone)]
 pub(crate) struct Name {
     pub(crate) text: String,
-    /// When the key was generated; `None` for a key of the caller's.
+    /// When the key was generated. `None` if the caller supplied the key.
     made: Option<(Instant, SystemTime)>,
 }
 
@@ -22,7 +22,7 @@ impl Name {
         }
     }
 
-    /// A key of the caller's.
+    /// Wraps a key that the caller supplied.
     pub(crate) fn given(text: &str) -> Self {
         Self {
             text: text.to_owned(),
@@ -30,8 +30,10 @@ impl Name {
         }
     }
 
-    /// Upper bound for the key's age when a node receives it, in milliseconds: the attempt may take
-    /// its whole `patience` to arrive. 0 while no attempt can have been applied.
+    /// Returns an upper bound on the key's age when a node receives it, in milliseconds. The bound
+    /// includes `patience`, the attempt's timeout, because the request may take that long to
+    /// arrive. Returns 0 if no earlier attempt can have been applied, and `None` if the caller
+    /// supplied the key.
     pub(crate) fn age_ms(&self, maybe_applied: bool, patience: Duration) -> Option<u128> {
         let (at, wall) = self.made?;
         if !maybe_applied {

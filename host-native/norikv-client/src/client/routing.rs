@@ -1,4 +1,5 @@
-//! Opens links and asks for the leaders, in tasks beside the calls: no call waits for them.
+//! Opens links (HTTP/2 connections to nodes) and discovers the leaders. Both happen in background
+//! tasks, so calls never wait for them.
 
 use std::future::pending;
 use std::sync::Arc;
@@ -12,7 +13,8 @@ use crate::link::Link;
 use crate::routes::{Route, Routes, Target};
 
 impl Client {
-    /// The route to `target`; `None`: ask the preferred endpoint by a request of its own.
+    /// Returns the route to `target`. `None` means that the caller should send a separate HTTP
+    /// request to the preferred endpoint.
     pub(super) fn route(&self, target: Target, now: Instant) -> Option<Route> {
         let routes = self.inner.routes.as_ref();
         let mut routes = routes.filter(|_| target != Target::Endpoint)?.lock();
@@ -28,9 +30,9 @@ impl Client {
         route
     }
 
-    /// Ends once the group of `target` has another leader than `route` was meant for, and the new
-    /// route has another link. A stopped leader closes no connection, so nothing else would end
-    /// an attempt before its timeout.
+    /// Completes once the leader of `target`'s group has changed since `route` was chosen and the
+    /// new route uses a different link. A frozen leader does not close its connections, so an
+    /// attempt would otherwise wait for its full timeout.
     pub(super) async fn rerouted(&self, target: Target, route: &Route) {
         if !matches!(target, Target::Leader(_)) {
             return pending().await;
@@ -47,7 +49,7 @@ impl Client {
         }
     }
 
-    /// Notes the version of a write, whose term shows whether there was an election.
+    /// Records the version of a write. A higher term reveals that there was an election.
     pub(super) fn written(&self, target: Target, version: Version) {
         if let Target::Leader(shard) = target {
             self.with_routes(|routes| routes.written(shard, version.term));
@@ -88,7 +90,7 @@ impl Client {
 
     async fn dial(&self, address: String) -> Option<()> {
         let is_endpoint = self.endpoints().contains(&address);
-        // An advertised address must not choose its scheme: `http://` would turn TLS off.
+        // An advertised address must not specify a scheme, because `http://` would turn TLS off.
         if !is_endpoint && address.contains("://") {
             return None;
         }

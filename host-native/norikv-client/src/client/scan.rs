@@ -1,9 +1,9 @@
 //! Scans page by page, and watches that continue from a scan.
 //!
 //! **Invariant: a scan and the watch after it show every change exactly once.** The pages are read
-//! at different times, so the watch begins at the first page's position in each group and leaves
-//! out events that later pages include. For that, it keeps the position of each page until it has
-//! passed all of them.
+//! at different times. The watch therefore starts at the first page's log position in each group,
+//! and skips events that later pages already include. To do so, it keeps the positions of all pages
+//! until it has advanced past them.
 
 use bytes::Bytes;
 use norikv_api::cursor;
@@ -13,7 +13,7 @@ use norikv_types::{GroupId, LogIndex};
 use super::{Client, Watch};
 use crate::Error;
 
-/// The keys that begin with a prefix, page by page.
+/// A paginated scan of the keys that begin with a prefix.
 #[derive(Debug)]
 pub struct Scan {
     client: Client,
@@ -95,8 +95,11 @@ impl Scan {
         Ok(Some(page.items))
     }
 
-    /// A cursor from which another client can watch; empty before the first page. Such a watch
-    /// repeats some changes that later pages include: events whose version is not above the item's.
+    /// Returns a cursor from which another client can watch. It is empty before the first page is
+    /// read.
+    ///
+    /// Such a watch repeats some changes that later pages already include. An event is a repeat if
+    /// its version is not higher than the version of the scanned item.
     #[must_use]
     pub fn cursor(&self) -> String {
         match self.shown.lowest() {
@@ -109,7 +112,7 @@ impl Scan {
     /// all changes since the first page was read.
     ///
     /// # Panics
-    /// Before the first page, since there is no position to begin from.
+    /// Panics if no page has been read yet, because the watch has no start position.
     #[must_use]
     pub fn watch(self) -> Watch {
         let cursor = self.cursor();

@@ -32,15 +32,15 @@ pub struct Held {
 pub struct Transacted {
     /// Whether every comparison held.
     pub succeeded: bool,
-    /// The version of all that it wrote.
+    /// The version shared by all writes of the transaction.
     pub version: Version,
-    /// One for each step of the branch that was carried out.
+    /// One result for each step of the executed branch.
     pub answers: Vec<StepAnswer>,
 }
 
 impl Client {
-    /// Stores `value` under `key` when `expect` holds. It expires after `ttl`, at least a
-    /// millisecond.
+    /// Stores `value` under `key` when `expect` holds. The value expires after `ttl`, which must be
+    /// at least one millisecond.
     ///
     /// # Errors
     /// See [`put`](Self::put).
@@ -61,7 +61,7 @@ impl Client {
     /// # Errors
     /// See [`Error`].
     pub async fn read(&self, key: &[u8], consistency: Consistency) -> Result<Option<Held>, Error> {
-        // Only an answer over HTTP has the time to live by the node's clock.
+        // Only the HTTP response includes the remaining time to live, measured by the node's clock.
         let call = Get { key, consistency }.http();
         let (endpoint, answer) = match self.call(&call).await {
             Ok(answered) => answered,
@@ -82,7 +82,8 @@ impl Client {
     /// number.
     ///
     /// # Errors
-    /// See [`put`](Self::put); `not_a_number` and `overflow` when nothing can be added.
+    /// See [`put`](Self::put). Fails with `not_a_number` if the value is not a decimal number, and
+    /// with `overflow` if the sum does not fit into 64 bits.
     pub async fn increment(&self, key: &[u8], by: i64) -> Result<(i64, Version), Error> {
         self.increment_as(key, by, Name::fresh()).await
     }
@@ -115,8 +116,8 @@ impl Client {
             .map_err(|why| foreign(&endpoint, why.to_string()))
     }
 
-    /// Atomically compares keys and carries out one of two lists of steps. All keys must be in one
-    /// group; keys with the same tag in braces, such as `{user7}.name`, always are.
+    /// Atomically compares keys and executes one of two lists of steps. All keys must be in the
+    /// same group. Keys with the same tag in braces, such as `{user7}.name`, always share a group.
     ///
     /// # Errors
     /// See [`put`](Self::put); `several_groups` when the keys are in different groups.

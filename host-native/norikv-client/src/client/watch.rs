@@ -19,7 +19,7 @@ use super::scan::Shown;
 use super::{Client, foreign};
 use crate::Error;
 
-/// A watch of the keys that begin with a prefix. It continues at another node when its node fails.
+/// A watch of the keys that begin with a prefix. If its node fails, it resumes on another node.
 #[derive(Debug)]
 pub struct Watch {
     client: Client,
@@ -31,7 +31,7 @@ pub struct Watch {
     lines: VecDeque<WatchLine>,
     /// Events that no cursor covers yet.
     pending: Vec<WatchEvent>,
-    /// What the preceding scan has read.
+    /// The key ranges and positions that the preceding scan has read.
     pub(super) shown: Shown,
     /// Number of failed attempts; selects the endpoint.
     attempt: usize,
@@ -40,15 +40,16 @@ pub struct Watch {
 /// Events, and the cursor after them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Watched {
-    /// The events, in the order of the log within a group. Empty if nothing has changed.
+    /// The events. Events of the same group are in log order. Empty if nothing has changed.
     pub events: Vec<WatchEvent>,
-    /// Where to continue: see [`Client::watch`].
+    /// The position to resume from. See [`Client::watch`].
     pub cursor: String,
 }
 
 impl Client {
-    /// Watches the keys that begin with `prefix`, from the `cursor` of an earlier watch or scan on.
-    /// An empty cursor begins now. Sends no request before the first [`next`](Watch::next).
+    /// Watches the keys that begin with `prefix`, starting at the `cursor` of an earlier watch or
+    /// scan. With an empty cursor, the watch starts at the current position. No request is sent
+    /// before the first call to [`next`](Watch::next).
     #[must_use]
     pub fn watch(&self, prefix: &[u8], cursor: &str) -> Watch {
         Watch {
@@ -66,12 +67,12 @@ impl Client {
 }
 
 impl Watch {
-    /// Waits for the next events. Dropping this future loses none.
+    /// Waits for the next events. This is cancel safe: dropping the future loses no events.
     ///
     /// # Errors
-    /// `compacted` when the events after the cursor have been deleted: scan again, and watch from
-    /// there. `Unreachable` when no node answers within the client's timeout; calling again tries
-    /// again.
+    /// Fails with `compacted` if the events after the cursor have been deleted. In that case, scan
+    /// again and watch from the scan's cursor. Fails with `Unreachable` if no node answers within
+    /// the client's timeout. In that case, call this method again to retry.
     pub async fn next(&mut self) -> Result<Watched, Error> {
         self.client.check_any()?;
         let deadline = Instant::now() + self.client.inner.config.timeout;
@@ -125,7 +126,7 @@ impl Watch {
         Ok(None)
     }
 
-    /// Reads more of the response, or sends the request.
+    /// Reads more of the response. Sends the request first if there is no open response.
     async fn read(&mut self) -> Result<(), Lost> {
         let Some(body) = &mut self.body else {
             self.body = Some(self.begin().await?);
@@ -167,7 +168,7 @@ impl Watch {
         let answer = inner.connections.request(request);
         let answer: Response<Incoming> = tokio::time::timeout(inner.config.attempt_timeout, answer)
             .await
-            .map_err(|_elapsed| lost("nothing in time".to_owned()))?
+            .map_err(|_elapsed| lost("no answer in time".to_owned()))?
             .map_err(|why| lost(why.to_string()))?;
         if answer.status().is_success() {
             return Ok(answer.into_body());
@@ -192,7 +193,7 @@ impl Watch {
     }
 }
 
-/// Why nothing could be read.
+/// The reason why reading from a node failed.
 enum Lost {
     /// This node failed; another one may answer.
     Node(String),
@@ -200,7 +201,8 @@ enum Lost {
     Refused(Error),
 }
 
-/// Longer than the interval of five seconds at which a node sends a cursor.
+/// How long a node may stay silent before the watch reconnects. This must be longer than five
+/// seconds, the interval at which a node sends a cursor.
 const SILENCE: Duration = Duration::from_secs(15);
 
 #[cfg(test)]

@@ -27,7 +27,7 @@ fn what_is_no_endpoint_is_refused_with_what_to_write_instead() {
         ("grpc://127.0.0.1:8001", "speak HTTP"),
         ("http://127.0.0.1:8001/kv", "no path"),
         ("127.0.0.1:8001?a=b", "no path"),
-        ("ann@127.0.0.1:8001", "no users"),
+        ("ann@127.0.0.1:8001", "no user name"),
         ("::1:8001", "in brackets"),
         ("127.0.0.1", "port is missing"),
         ("http://localhost", "port is missing"),

@@ -1,7 +1,7 @@
 //! Writes the requests of a link to its stream, and hands each answer to its caller.
 //!
-//! A gRPC message is one byte that says whether it is compressed ‖ its length, u32 big-endian ‖ its
-//! bytes.
+//! A gRPC message consists of a one-byte compression flag, the payload length as a big-endian
+//! `u32`, and the payload.
 
 use std::collections::BTreeMap;
 use std::future::poll_fn;
@@ -28,8 +28,8 @@ pub(super) struct Queued {
 /// The callers whose requests were sent, by the ids of their operations.
 type Waiting = Mutex<BTreeMap<u64, oneshot::Sender<Answer>>>;
 
-/// Runs until the stream fails, the link is dropped, or nobody uses it. Callers that still wait
-/// then see their senders dropped.
+/// Runs until the stream fails, the link is dropped, or the link has been idle for too long. The
+/// reply senders of all waiting callers are then dropped.
 pub(super) async fn run(
     queued: mpsc::UnboundedReceiver<Queued>,
     operations: SendStream<Bytes>,
@@ -66,7 +66,8 @@ async fn write(
         };
         // Other callers that are ready run first, so their requests share one write to the socket.
         tokio::task::yield_now().await;
-        // While the node reads nothing, requests stay in the queue, where they can still be dropped.
+        // Wait for flow control capacity. Until then, requests stay in the queue, where they can
+        // still be cancelled.
         operations.reserve_capacity(1);
         while operations.capacity() == 0 {
             poll_fn(|cx| operations.poll_capacity(cx)).await?.ok()?;
@@ -111,7 +112,8 @@ async fn read(outcomes: ResponseFuture, waiting: &Waiting) -> Option<()> {
             let Some(message) = bytes.get(HEAD_BYTES..HEAD_BYTES + len) else {
                 break;
             };
-            // Decoding from a slice copies a value, so a caller that keeps it keeps no buffer alive.
+            // Decoding from a slice copies the value, so a caller that keeps the value does not pin
+            // the receive buffer.
             let outcome = Outcome::decode(message).ok()?;
             bytes.advance(HEAD_BYTES + len);
             let reply = waiting.lock().remove(&outcome.id)?;
@@ -120,11 +122,12 @@ async fn read(outcomes: ResponseFuture, waiting: &Waiting) -> Option<()> {
     }
 }
 
-/// The bytes before a message.
+/// The size of a message header.
 const HEAD_BYTES: usize = 5;
-/// A write takes no further request once it has this many bytes.
+/// Requests are added to a socket write until it reaches this size.
 const WRITE_BYTES: usize = 64 << 10;
-/// Longest answer, bytes: twice the longest value that a group can store.
+/// Maximum size of a response, in bytes. This is twice the largest value that a group can store.
 const MESSAGE_BYTES_MAX: usize = 8 << 20;
-/// A link without a request in such an interval is closed, since a node has room for only so many.
+/// A link is closed if it sends no request for this long, because a node accepts only a limited
+/// number of connections.
 const IDLE: Duration = Duration::from_secs(45);

@@ -1,7 +1,7 @@
-//! The messages of `norikv/v1/kv.proto` that a link uses, with the fields that it uses.
+//! The subset of the messages and fields in `norikv/v1/kv.proto` that the client's stream uses.
 //!
-//! They are written out, because the generated ones would bring the whole server into every program
-//! that has a client. The server's tests send each field to a real node.
+//! They are declared here because depending on the generated types would pull the whole server into
+//! every client program. The server's tests send each field to a real node.
 
 use bytes::Bytes;
 use norikv_api::{ErrorBody, VersionBody};
@@ -132,10 +132,10 @@ pub(crate) struct Version {
 }
 
 impl Error {
-    /// The same failure as HTTP reports it, without the leader.
+    /// Converts the error into the body that HTTP would return, except that it has no leader hint.
     ///
     /// # Errors
-    /// When this release does not know one of its words.
+    /// Fails if this release does not recognise the value of `code` or `applied`.
     pub(crate) fn into_body(self) -> Result<ErrorBody, value::Error> {
         Ok(ErrorBody {
             code: Deserialize::deserialize(StrDeserializer::new(&self.code))?,
