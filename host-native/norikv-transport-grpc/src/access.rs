@@ -1,8 +1,8 @@
-//! Authenticates the client of a request, and checks what it may do.
+//! Authenticates the client of a request and authorises its calls.
 //!
-//! **Invariant: only calls that the client is allowed to make reach the node.** Handlers reach the node
-//! through [`Guarded`] alone, which checks each call against the newest map that the node has. A watch is many
-//! calls, so it ends soon after its token is revoked.
+//! **Invariant: only authorised calls reach the node.** Handlers reach the node only through
+//! [`Guarded`], which checks each call against the node's latest cluster map. A watch consists of
+//! many calls, so it ends soon after its token is revoked.
 
 use std::convert::Infallible;
 use std::net::IpAddr;
@@ -22,7 +22,7 @@ use norikv_types::{ErrorKind, NodeId, WallMs};
 use crate::connections::{Account, Readable};
 use crate::{RateLimit, Service, Visitor, reply};
 
-/// The client that sent a request, as its headers identify it.
+/// The client that sent a request, as identified by the request headers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Caller {
     /// The request has no token.
@@ -35,7 +35,7 @@ pub enum Caller {
 }
 
 impl Caller {
-    /// Reads the token from `headers`, where it stands as `Authorization: Bearer TOKEN` (RFC 6750 §2.1).
+    /// Reads the token from the header `Authorization: Bearer TOKEN` (RFC 6750 §2.1).
     #[must_use]
     pub fn of(headers: &HeaderMap) -> Self {
         let mut shown = headers.get_all(AUTHORIZATION).iter();
@@ -51,18 +51,19 @@ impl Caller {
         token.map_or(Self::Unreadable, Self::Bearer)
     }
 
-    /// The token that limits this client; `None` for a client that may do everything.
+    /// Returns the token whose limits apply to this client, or `None` if the client is
+    /// unrestricted.
     ///
     /// # Errors
-    /// `unauthenticated` when the client has no access; `no_leader` while this node may still learn that the
-    /// client has access.
+    /// `unauthenticated` if the client has no access. `no_leader` if this node has not received the
+    /// cluster map yet and the map could still grant access.
     pub fn token<'a>(
         &self,
         known: &'a KnownAccess,
         now: WallMs,
     ) -> Result<Option<&'a Token>, Failure> {
         let early = || {
-            let why = "this node has not learnt yet who may do what; ask again in a moment";
+            let why = "this node has not received the access rules yet; ask again in a moment";
             Failure::refused(ErrorKind::NoLeader, why)
         };
         match known {
@@ -80,24 +81,26 @@ impl Caller {
     ) -> Result<Option<&'a Token>, &'static str> {
         match (access.mode, self) {
             (AccessMode::Off, _) | (AccessMode::Optional, Self::Anybody) => Ok(None),
-            (AccessMode::Required, Self::Anybody) => Err("this cluster asks for a token"),
+            (AccessMode::Required, Self::Anybody) => Err("this cluster requires a token"),
             (_, Self::Unreadable) => {
-                Err("the Authorization header is not `Bearer` and a whole token")
+                Err("the Authorization header is not `Bearer` followed by a complete token")
             }
             (_, Self::Bearer(bearer)) => {
                 let token = access.token(bearer.id());
                 let lasts = |token: &&Token| token.expires.is_none_or(|end| now < end);
                 let token = token.filter(|token| bearer.is(token)).filter(lasts);
-                let why = "the cluster does not know this token; it may have ended, or was revoked";
+                let why =
+                    "the cluster does not know this token; it may have expired or been revoked";
                 token.map(Some).ok_or(why)
             }
         }
     }
 
-    /// Whether this client may make `call`.
+    /// Checks that this client may make `call`.
     ///
     /// # Errors
-    /// Those of [`token`](Self::token), and `forbidden`, which names the scope or prefix that the token lacks.
+    /// Returns the errors of [`token`](Self::token), or `forbidden` with the scope or prefix that
+    /// the token lacks.
     pub fn check(&self, known: &KnownAccess, call: &Call, now: WallMs) -> Result<(), Failure> {
         let Some(token) = self.token(known, now)? else {
             return Ok(());
@@ -107,7 +110,7 @@ impl Caller {
         if token.scope < scope {
             let (own, scope) = (token.scope.word(), scope.word());
             return forbidden(format!(
-                "the token {id} ({name}) has scope {own}, and this takes {scope}; \
+                "the token {id} ({name}) has scope {own}, but this request needs {scope}; \
                  `norikv token create NAME --scope {scope}` makes one that has it"
             ));
         }
@@ -141,8 +144,8 @@ fn scope_of(call: &Call) -> Scope {
     }
 }
 
-/// A key of `call` that the token does not allow. For a scan or a watch this is its prefix, since all its keys
-/// begin with that.
+/// Returns a key of `call` that the token does not allow. For a scan or a watch the prefix is
+/// checked, since every key that it can return begins with that prefix.
 fn outside<'a>(token: &Token, call: &'a Call) -> Option<&'a Bytes> {
     let is_allowed = |key: &&Bytes| {
         let mut prefixes = token.prefixes.iter();
@@ -163,8 +166,8 @@ fn outside<'a>(token: &Token, call: &'a Call) -> Option<&'a Bytes> {
     }
 }
 
-/// Whether the cluster accepts requests without TLS. A cluster that requires tokens does not: others could
-/// read the tokens.
+/// Whether the cluster accepts requests without TLS. A cluster that requires tokens also requires
+/// TLS, because an eavesdropper could otherwise read the tokens.
 #[must_use]
 pub fn takes_readable(known: &KnownAccess) -> bool {
     match known {
@@ -180,7 +183,7 @@ pub(crate) fn check_way(known: &KnownAccess, readable: Option<&Readable>) -> Res
     if readable.is_none() || takes_readable(known) {
         return Ok(());
     }
-    let why = "this cluster takes requests over TLS alone; ask https://, and trust the cluster's authority \
+    let why = "this cluster accepts requests only over TLS; use https://, and trust the cluster's authority \
                (`norikv --ca FILE`)";
     Err(Failure::refused(ErrorKind::Forbidden, why))
 }
@@ -192,7 +195,7 @@ pub(crate) fn is_for_operators(request: &Request) -> bool {
     changes || path == "/metrics" || path.starts_with("/norikv.v1.Admin/")
 }
 
-/// Whether a path is answered without a token: health checks have none.
+/// Whether a path is served without a token. Health checks do not send one.
 pub(crate) fn is_open(path: &str) -> bool {
     matches!(path, "/livez" | "/readyz" | "/grpc.health.v1.Health/Check")
 }
@@ -202,12 +205,12 @@ pub(crate) fn is_open(path: &str) -> bool {
 pub struct Guarded<S> {
     service: Arc<S>,
     caller: Caller,
-    /// Where the client connects from. Only the rate limit needs it.
+    /// The client's address. Only the rate limit uses it.
     address: Option<IpAddr>,
 }
 
 impl<S: Service> Guarded<S> {
-    /// `service` for `caller`.
+    /// Wraps `service` so that it accepts only the calls that `caller` may make.
     #[must_use]
     pub const fn new(service: Arc<S>, caller: Caller) -> Self {
         Self {
@@ -217,29 +220,31 @@ impl<S: Service> Guarded<S> {
         }
     }
 
-    /// The same, for a client on the connection of `visitor`.
+    /// Records the client address of `visitor`'s connection for rate limiting.
     #[must_use]
     pub fn visited_by(self, visitor: Option<&Arc<Visitor>>) -> Self {
         let address = visitor.map(|visitor| visitor.address());
         Self { address, ..self }
     }
 
-    /// `service` for the client whose request has these `extensions`.
+    /// Wraps `service` for the client whose request has these `extensions`.
     pub(crate) fn for_request(service: Arc<S>, extensions: &Extensions) -> Self {
         let caller = extensions.get::<Caller>().cloned();
         let visitor = service.rate_limit().and_then(|_| extensions.get());
         Self::new(service, caller.unwrap_or_default()).visited_by(visitor)
     }
 
-    /// Counts one request against the node's rate limit, if it has one. A request may make several calls.
+    /// Counts one request against the node's rate limit, if it has one. A request may make several
+    /// calls.
     ///
     /// # Errors
-    /// `overloaded` when the client is over the limit, and those of [`Caller::token`].
+    /// Returns `overloaded` if the client is over the limit, or an error of [`Caller::token`].
     pub fn count_request(&self) -> Result<(), Failure> {
         let Some(limit) = self.service.rate_limit() else {
             return Ok(());
         };
-        // Only a verified token counts: a client could make up a new one for each request.
+        // Account by token only after verifying it. Otherwise a client could evade the limit by
+        // inventing a new token for each request.
         let access = self.service.access();
         let account = match self.caller.token(&access, reply::now())? {
             Some(token) => Account::Token(token.id),
@@ -248,7 +253,8 @@ impl<S: Service> Guarded<S> {
         limit.count(account, Instant::now())
     }
 
-    /// Whether the client may still see the node's view of the cluster, which is not read by a call.
+    /// Checks that the client is still authenticated. Reading the node's status is not a [`Call`],
+    /// so it needs this separate check.
     ///
     /// # Errors
     /// As [`Caller::token`].

@@ -15,7 +15,8 @@ use serde::de::DeserializeOwned;
 use crate::query::Query;
 use crate::{Guarded, Service, preconditions, reply};
 
-/// The group in the path. As a `Result`, because axum would refuse a malformed one in plain text.
+/// The group in the path. It is extracted as a `Result` because axum's own rejection would be plain
+/// text instead of JSON.
 type Group = Result<Path<String>, PathRejection>;
 
 /// `POST /admin/groups/{group}/replicas`.
@@ -80,7 +81,7 @@ pub(crate) async fn change_map<S: Service>(
     }
 }
 
-/// Answers with the map and the nodes that its planner waits for.
+/// Responds with the map and the failed nodes that the planner is waiting for.
 async fn answer_map<S: Service>(service: &S, call: Call, patience: Duration) -> Response<Body> {
     match service.call(call, patience).await {
         Ok(Answer::Map(map)) => {
@@ -113,7 +114,7 @@ async fn parse<B: DeserializeOwned>(
     Ok((GroupId(group), body, patience))
 }
 
-/// The body and the timeout of the request.
+/// Parses the JSON body and the timeout of the request.
 async fn body<B: DeserializeOwned>(request: Request) -> Result<(B, Duration), String> {
     let (head, body) = request.into_parts();
     preconditions::refuse(&head.headers)?;
@@ -125,5 +126,5 @@ async fn body<B: DeserializeOwned>(request: Request) -> Result<(B, Duration), St
     Ok((body, query.patience()))
 }
 
-/// Longest request body, bytes.
+/// Maximum size of a request body, in bytes.
 const BODY_BYTES_MAX: usize = 64 << 10;

@@ -1,4 +1,5 @@
-//! Batches, for HTTP and gRPC. Each entry is a call of its own, so it passes every check of one.
+//! Batched writes for HTTP and gRPC. A batch is split into per-group entries. Each entry is a
+//! separate call to the node, so it goes through the same checks as any other call.
 
 use std::time::{Duration, Instant};
 
@@ -15,7 +16,7 @@ use crate::http::{Refused, age_ms, invalid, name, whole};
 use crate::query::Query;
 use crate::{Guarded, Service, preconditions, reply};
 
-/// A batch, as a client asks for it.
+/// A batch request from a client.
 #[derive(Debug)]
 pub(crate) struct Batch {
     pub(crate) writes: Vec<Write>,
@@ -23,7 +24,7 @@ pub(crate) struct Batch {
     pub(crate) name: Option<Bytes>,
     /// The age of that key.
     pub(crate) age_ms: Option<u64>,
-    /// How long all entries together may take.
+    /// The timeout for the whole batch.
     pub(crate) patience: Duration,
 }
 
@@ -36,11 +37,11 @@ struct Calls<'a, S> {
 }
 
 impl Batch {
-    /// Returns one answer for each write, in order.
+    /// Executes the batch. Returns one result per write, in request order.
     ///
     /// # Errors
-    /// When the batch is empty or too long, its name is invalid, or the client may make none of its
-    /// writes. Nothing was applied.
+    /// Fails if the batch is empty or too large, if its idempotency key is invalid, or if all of
+    /// its writes are forbidden. Nothing is applied in these cases.
     pub(crate) async fn carry_out<S: Service>(
         self,
         node: &Guarded<S>,
@@ -81,7 +82,10 @@ impl<S: Service> Sender for Calls<'_, S> {
     async fn send(&self, entry: Entry) -> Result<Version, ErrorBody> {
         let waited = self.began.elapsed();
         let Some(left) = self.patience.checked_sub(waited) else {
-            let why = format!("not sent, since the batch had {:?}", self.patience);
+            let why = format!(
+                "not sent, since the batch timed out after {:?}",
+                self.patience
+            );
             return Err(ErrorBody::refused(ErrorKind::TimedOut, why));
         };
         let age_ms = self.age_ms.filter(|_| entry.name.is_some());
@@ -89,7 +93,8 @@ impl<S: Service> Sender for Calls<'_, S> {
         let waited_ms = u64::try_from(waited.as_millis()).unwrap_or(u64::MAX);
         let call = match age_ms {
             None => *write,
-            // No earlier attempt can have been applied, however long this one takes.
+            // An age of 0 means that no earlier attempt can have been applied. That stays true
+            // however long this attempt takes.
             Some(0) => Call::Aged { write, age_ms: 0 },
             Some(age_ms) => {
                 let age_ms = age_ms.saturating_add(waited_ms);
@@ -99,7 +104,7 @@ impl<S: Service> Sender for Calls<'_, S> {
         match self.node.call(call, left).await {
             Ok(Answer::Written { version } | Answer::Transacted { version, .. }) => Ok(version),
             Ok(_) => {
-                let why = "an answer to another question";
+                let why = "unexpected answer type";
                 Err(ErrorBody::refused(ErrorKind::Internal, why))
             }
             Err(failure) => Err(ErrorBody::from(&failure)),
@@ -159,7 +164,7 @@ async fn parse(request: Request) -> Result<Batch, Refused> {
     preconditions::refuse(&head.headers).map_err(invalid)?;
     let query = Query::parse(head.uri.query(), &["timeout_ms"]).map_err(invalid)?;
     let body: BatchBody = serde_json::from_slice(&whole(body).await?)
-        .map_err(|why| invalid(format!("the body is no batch: {why}")))?;
+        .map_err(|why| invalid(format!("the body is not a valid batch: {why}")))?;
     Ok(Batch {
         writes: body.into_writes().map_err(invalid)?,
         name: name(&head.headers),
@@ -168,5 +173,5 @@ async fn parse(request: Request) -> Result<Batch, Refused> {
     })
 }
 
-/// Most writes of a batch.
+/// Maximum number of writes in a batch.
 const WRITES_MAX: usize = 4_096;

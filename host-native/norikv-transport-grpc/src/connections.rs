@@ -1,11 +1,13 @@
-//! Client connections, their maximum number and their idle timeout.
+//! Accepts client connections and enforces the connection limit and the idle timeout.
 //!
-//! **Invariant: a connection is served only while it leaves enough descriptors for the node's own
-//! files.** Further connections are answered with 503 and closed. A connection ends when its client
-//! closes it, when it was idle for too long, or when the server stops. Requests in progress are answered
-//! first.
+//! **Invariant: a connection is served only if enough file descriptors remain for the node's own
+//! files.** Excess connections get a 503 response and are closed.
 //!
-//! HTTP/1.1, HTTP/2 and TLS share the port: the first bytes of a connection tell them apart.
+//! A connection ends when the client closes it, when it has been idle for too long, or when the
+//! server stops. In-flight requests are answered first.
+//!
+//! HTTP/1.1, HTTP/2 and TLS share one port. The protocol is detected from the first bytes of a
+//! connection.
 
 mod host;
 mod limits;
@@ -53,8 +55,8 @@ pub use tls::Certificate;
 pub(crate) use tls::Readable;
 use tls::Stream;
 
-/// Serves `router` on `listener` until `stop` ends, then lets requests in progress finish. The number of
-/// connections is unlimited; use [`Connections`] for a limit.
+/// Serves `router` on `listener` until `stop` completes, then lets in-flight requests finish. The
+/// number of connections is unlimited. Use [`Connections`] to set a limit.
 ///
 /// # Errors
 /// As [`Connections::serve`].
@@ -83,11 +85,11 @@ pub struct Connections {
 
 type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
-/// One connection that is open. Dropping it frees its place.
+/// A guard for one open connection. Dropping it decrements the connection count.
 struct Place(Gauge);
 
 impl Connections {
-    /// Connections within `limits`, counted in `meter`.
+    /// Creates a connection manager that enforces `limits` and registers its metrics in `meter`.
     ///
     /// # Errors
     /// When `meter` already counts the connections of another server.
@@ -108,14 +110,14 @@ impl Connections {
         })
     }
 
-    /// Serves clients that speak TLS too, each new one with the latest certificate.
+    /// Also accepts TLS connections. Each new connection uses the latest certificate.
     #[must_use]
     pub fn with_tls(self, certificate: Certificate) -> Self {
         let tls = Some(certificate);
         Self { tls, ..self }
     }
 
-    /// Serves `router` on `listener` until `stop` ends, then lets requests in progress finish.
+    /// Serves `router` on `listener` until `stop` completes, then lets in-flight requests finish.
     ///
     /// # Errors
     /// None at present: a failed connection affects no other, and a failed accept is retried.
@@ -183,7 +185,8 @@ impl Connections {
                     opened = opened => opened,
                     _ = ends.wait_for(|stop| *stop) => return,
                 };
-                // A failed or late handshake is not logged: the client notices it.
+                // A failed or timed-out handshake is not logged, because the client sees the
+                // failure.
                 if let Ok(Ok(stream)) = opened {
                     let readable = tls.is_some() && matches!(stream, Either::Left(_));
                     let readable = readable.then_some(Readable);
@@ -206,8 +209,8 @@ async fn accept(listener: &TcpListener, failures: &mut Rarely) -> (TcpStream, So
     loop {
         let error = match listener.accept().await {
             Ok((stream, address)) => {
-                // A TLS handshake and the answers of a stream are several writes. Nagle's algorithm
-                // would hold each of them back until the client's delayed acknowledgement.
+                // A TLS handshake and the responses on a stream take several writes. Nagle's
+                // algorithm would hold each write back until the client's delayed ACK arrives.
                 let _slower = stream.set_nodelay(true);
                 return (stream, address);
             }
@@ -221,7 +224,7 @@ async fn accept(listener: &TcpListener, failures: &mut Rarely) -> (TcpStream, So
     }
 }
 
-/// Serves one connection to its end.
+/// Serves one connection until it closes.
 async fn serve_one(
     stream: Stream,
     unread: Unread,
@@ -261,7 +264,7 @@ async fn serve_one(
     let (mut answered, mut stopping) = (0, false);
     loop {
         tokio::select! {
-            // An error concerns this client only, which notices it.
+            // An error affects only this client, which sees it too, so it is not logged.
             _ended = connection.as_mut() => return,
             () = &mut look => {
                 look.as_mut().reset(Instant::now() + limits.idle);
@@ -283,7 +286,7 @@ async fn serve_one(
     }
 }
 
-/// HTTP/1.1 and HTTP/2 with the timeouts of `limits`.
+/// Configures HTTP/1.1 and HTTP/2 with the timeouts in `limits`.
 fn protocols(limits: ConnectionLimits) -> auto::Builder<TokioExecutor> {
     let mut protocols = auto::Builder::new(TokioExecutor::new());
     let mut http1 = protocols.http1();

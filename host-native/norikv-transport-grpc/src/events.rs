@@ -1,7 +1,7 @@
-//! How a watch is written: as lines of JSON, or as server-sent events for `EventSource` in browsers.
+//! The output formats of a watch: JSON lines, or server-sent events for `EventSource` in browsers.
 //!
-//! **Invariant: only the event of a cursor line has an id,** since only a cursor covers all events
-//! before it. A client that reconnects sends the last id and continues from there.
+//! **Invariant: only server-sent events that carry a cursor have an id,** because only a cursor
+//! covers all events before it. A client that reconnects sends the last id and resumes from there.
 
 use axum::http::HeaderMap;
 use axum::http::header::ACCEPT;
@@ -11,12 +11,12 @@ use norikv_api::{NDJSON, WatchLine};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Format {
     Lines,
-    /// One event a line, with the line as its data (WHATWG HTML §9.2).
+    /// Server-sent events (WHATWG HTML §9.2). Each JSON line becomes the data of one event.
     Events,
 }
 
 impl Format {
-    /// The format that `Accept` names.
+    /// Selects the format from the `Accept` header.
     pub(crate) fn of(headers: &HeaderMap) -> Self {
         let accepted = headers.get_all(ACCEPT).iter();
         let is_named = accepted
@@ -26,7 +26,7 @@ impl Format {
         if is_named { Self::Events } else { Self::Lines }
     }
 
-    /// The cursor of a client that reconnects to server-sent events.
+    /// Returns the cursor in `Last-Event-ID`, which a server-sent events client sends on reconnect.
     pub(crate) fn last_event(self, headers: &HeaderMap) -> Option<String> {
         let id = headers.get("last-event-id").filter(|id| !id.is_empty());
         let id = id.map(|id| String::from_utf8_lossy(id.as_bytes()).into_owned());

@@ -1,6 +1,6 @@
-//! gRPC: `norikv.v1`, health and reflection, as routes beside those of HTTP.
+//! The gRPC services (`norikv.v1`, health and reflection). They share a router with the HTTP API.
 //!
-//! **Invariant: a request reaches the node only through [`Guarded`]**, like those of HTTP.
+//! **Invariant: a request reaches the node only through [`Guarded`]**, as with HTTP.
 
 mod admin;
 mod answers;
@@ -38,7 +38,7 @@ use crate::{Guarded, Service};
 struct Front<S>(Arc<S>);
 
 impl<S: Service> Front<S> {
-    /// The node for the client whose request has these `extensions`.
+    /// Returns the node, restricted to the permissions of the client that sent the request.
     fn node(&self, extensions: &Extensions) -> Guarded<S> {
         Guarded::for_request(Arc::clone(&self.0), extensions)
     }
@@ -67,7 +67,7 @@ fn reflection() -> tonic_reflection::server::Builder<'static> {
     tonic_reflection::server::Builder::configure()
         .register_encoded_file_descriptor_set(crate::v1::DESCRIPTORS)
         .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
-        // For the details of errors.
+        // Descriptors for the error details.
         .register_encoded_file_descriptor_set(tonic_types::pb::FILE_DESCRIPTOR_SET)
 }
 

@@ -26,7 +26,7 @@ use crate::transactions::{increment, transact};
 use crate::watch::watch;
 use crate::{Caller, Guarded, Service, access, admin, batch, grpc, openapi, origin, reply};
 
-/// Longest request body, bytes. The node's own limit on values lies below it.
+/// Maximum size of a request body, in bytes. The node's own limit on values is lower.
 const REQUEST_BYTES_MAX: usize = 2 << 20;
 
 /// An error response. Boxed, to keep the `Ok` case of a result small.
@@ -62,7 +62,7 @@ pub fn router<S: Service>(service: Arc<S>) -> Router {
         .with_state(service)
 }
 
-/// The routes of a socket for clients only, for a node that has another socket for operators.
+/// Restricts `routes` to client requests. Used when the node has a separate socket for operators.
 pub fn for_clients_alone(routes: Router) -> Router {
     routes.layer(from_fn(refuse_operators))
 }
@@ -72,7 +72,7 @@ async fn refuse_operators(request: Request, next: Next) -> Response<Body> {
         return next.run(request).await;
     }
     let why =
-        "this socket serves no operators; ask the address of `operators` in the node's norikv.toml";
+        "this socket serves no operators; use the address of `operators` in the node's norikv.toml";
     let refused = reply::refused(ErrorKind::Forbidden, why);
     match grpc::is_asked(request.headers()) {
         true => grpc::refusal(refused).await,
@@ -119,8 +119,9 @@ async fn every<S: Service>(
     if is_grpc && response.status() != StatusCode::OK {
         response = grpc::refusal(response).await;
     }
-    // Without this header, a cache may answer by itself for as long as it likes (RFC 9111 §4.2.2). With it,
-    // a cache may keep a value but must revalidate it each time, and gets 304 without the value.
+    // Without this header, a cache may serve a stored response for as long as it likes (RFC 9111
+    // §4.2.2). With the header, a cache may store a value but must revalidate it on each use. If
+    // the value is unchanged, the cache gets a 304 without a body.
     let cached = response.headers_mut().entry(CACHE_CONTROL);
     cached.or_insert(HeaderValue::from_static("no-cache"));
     response
@@ -185,14 +186,15 @@ async fn write_call(
     Ok((aged(call, &head.headers)?, query.patience()))
 }
 
-/// The client's name for a write.
+/// Returns the request's idempotency key, if it has one.
 pub(crate) fn name(headers: &HeaderMap) -> Option<Bytes> {
     headers
         .get(IDEMPOTENCY_KEY)
         .map(|name| idempotency::name(name.as_bytes()))
 }
 
-/// Adds the age of the idempotency key to `write`, if the request has one. An age without a key is ignored.
+/// Adds the age of the idempotency key to `write`, if the request has one. An age without a key is
+/// ignored.
 pub(crate) fn aged(write: Call, headers: &HeaderMap) -> Result<Call, Refused> {
     Ok(match age_ms(headers)? {
         Some(age_ms) if headers.contains_key(IDEMPOTENCY_KEY) => Call::Aged {
@@ -211,12 +213,12 @@ pub(crate) fn age_ms(headers: &HeaderMap) -> Result<Option<u64>, Refused> {
     let age = String::from_utf8_lossy(age.as_bytes());
     age.parse().map(Some).map_err(|_why| {
         invalid(format!(
-            "{IDEMPOTENCY_KEY_AGE}: {age:?} is no number of milliseconds"
+            "{IDEMPOTENCY_KEY_AGE}: {age:?} is not a number of milliseconds"
         ))
     })
 }
 
-/// The whole body, within the limit of a request.
+/// Reads the complete body, up to the request size limit.
 pub(crate) async fn whole(body: Body) -> Result<Bytes, Refused> {
     let too_large = || {
         let limit = format!("the body is over the request limit of {REQUEST_BYTES_MAX} bytes");
@@ -319,8 +321,8 @@ async fn ready<S: Service>(State(service): State<Arc<S>>) -> Response<Body> {
         Some(status) if was_removed(&status) => removed(&status),
         Some(status) if any_in_doubt(&status) => reply::refused(
             ErrorKind::NoLeader,
-            "votes of this node may be lost with damaged bytes of its log; it counts again once \
-             leaders that a majority of the other replicas follows have replaced its replicas",
+            "votes of this node may be lost because its log is damaged; it counts again once \
+             its replicas are replaced by leaders that a majority of the other replicas follows",
         ),
         Some(_) => reply::refused(
             ErrorKind::NoLeader,
@@ -357,13 +359,13 @@ async fn metrics<S: Service>(State(service): State<Arc<S>>) -> Response<Body> {
 async fn unknown_path(uri: Uri) -> Response<Body> {
     let path = uri.path();
     let message = format!(
-        "{path} is nothing here; see /kv, /incr, /txn, /batch, /watch, /meta/cluster, /admin/map, /livez, /readyz, /metrics, /openapi.json"
+        "{path} is not a known path; see /kv, /incr, /txn, /batch, /watch, /meta/cluster, /admin/map, /livez, /readyz, /metrics, /openapi.json"
     );
     reply::refused(ErrorKind::Invalid, message).with_status(StatusCode::NOT_FOUND)
 }
 
-/// The key of a request: in the path behind `prefix`, or else `key` in the query. Browsers take the keys
-/// `.` and `..` out of a path, however they are escaped.
+/// Extracts the key from the path after `prefix`, or else from the query parameter `key`. The query
+/// form exists because browsers remove `.` and `..` from a path, even when they are escaped.
 pub(crate) fn key(uri: &Uri, prefix: &str, query: &Query) -> Result<Bytes, Refused> {
     let in_path = uri.path().strip_prefix(prefix).unwrap_or_default();
     match (in_path, query.key()) {
@@ -378,8 +380,9 @@ pub(crate) fn key(uri: &Uri, prefix: &str, query: &Query) -> Result<Bytes, Refus
     }
 }
 
-/// The conditions of a write. With an idempotency key, only conditions that the engine itself compares are
-/// allowed: a retry of the write would find another version.
+/// Parses the conditions of a write. With an idempotency key, only conditions that the engine can
+/// check itself are allowed. Other conditions are checked by reading the current version first, and
+/// a retry would read a different version.
 fn conditions(headers: &HeaderMap) -> Result<Conditions, Refused> {
     let conditions = Conditions::of(headers).map_err(invalid)?;
     if conditions.expect().is_none() && name(headers).is_some() {
@@ -394,7 +397,7 @@ pub(crate) fn invalid(why: String) -> Refused {
     Box::new(reply::refused(ErrorKind::Invalid, why))
 }
 
-/// The same response under another status.
+/// Replaces the status code of a response.
 pub(crate) trait WithStatus {
     fn with_status(self, status: StatusCode) -> Self;
 }

@@ -1,7 +1,9 @@
 #![doc = include_str!("../README.md")]
 //!
-//! **Invariant: every request gets an answer that says whether its write was applied.** The node
-//! behind it is a [`Service`]; this crate knows no threads, disks or peers.
+//! **Invariant: every request gets a response that reports whether its write was applied.**
+//!
+//! This crate accesses the node only through [`Service`] and does not deal with threads, disks or
+//! peers.
 #![forbid(unsafe_code)]
 
 mod access;

@@ -1,4 +1,4 @@
-//! `/openapi.json`: the routes and their bodies for client generators (OpenAPI 3.1).
+//! `/openapi.json`: an OpenAPI 3.1 description of the routes and bodies, for client generators.
 //!
 //! **Invariant: the document has exactly the routes and methods of the router.** A test compares
 //! them.

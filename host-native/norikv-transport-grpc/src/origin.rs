@@ -1,10 +1,13 @@
-//! Refuses requests that a page of another site makes through a browser.
+//! Rejects cross-site requests from browsers.
 //!
-//! **Invariant: a page of another site neither changes nor reads anything.** A browser sends a plain
-//! POST for any page, even if the page may not see the answer, so a change must come from the node's
-//! own origin. An attacker may also let the page's host name resolve to this node (DNS rebinding), so
-//! that both have the same origin. So browsers are answered only under an IP address, `localhost`, or
-//! a name of this node. Other programs are not affected.
+//! **Invariant: a web page of another site can neither change nor read anything.**
+//!
+//! A browser sends a simple POST for any page, even if the page may not read the response. A
+//! browser request that changes state must therefore come from the node's own origin.
+//!
+//! An attacker can also make the page's host name resolve to this node (DNS rebinding), which gives
+//! both the same origin. Browsers are therefore served only if the host is an IP address,
+//! `localhost` or a configured name of this node. Other clients are not affected.
 
 use axum::http::header::{ACCEPT_ENCODING, ACCEPT_LANGUAGE, HOST, ORIGIN};
 use axum::http::uri::Authority;
@@ -14,8 +17,8 @@ use norikv_types::ErrorKind;
 use crate::http::{Refused, WithStatus};
 use crate::reply;
 
-/// The refusal of a request that a page of another site may have caused, for a node with these
-/// `names`.
+/// Returns an error response if the request may have come from a page of another site. `names` are
+/// the host names of this node.
 pub(crate) fn refusal(method: &Method, headers: &HeaderMap, names: &[String]) -> Option<Refused> {
     let host = headers.get(HOST).and_then(|host| host.to_str().ok());
     let host = host.unwrap_or_default();
@@ -23,7 +26,7 @@ pub(crate) fn refusal(method: &Method, headers: &HeaderMap, names: &[String]) ->
         "a web page of another origin asked for this change".to_owned()
     } else if is_of_browser(headers) && !is_own(host, names) {
         format!(
-            "a browser asked for {host:?}, which is no name of this node; if it is one, write it into \
+            "a browser asked for {host:?}, which is not a name of this node; to allow it, add it to \
              `names` under [advertise] in the node's norikv.toml"
         )
     } else {
@@ -33,8 +36,8 @@ pub(crate) fn refusal(method: &Method, headers: &HeaderMap, names: &[String]) ->
     Some(Box::new(refused.with_status(StatusCode::FORBIDDEN)))
 }
 
-/// Whether the request comes from a page of another origin. The browser's own comparison takes
-/// precedence: a proxy in between may have changed the host.
+/// Whether the request comes from a page of another origin. The browser's `Sec-Fetch-Site` takes
+/// precedence over comparing `Origin` with `host`, because a proxy may have rewritten the host.
 fn is_of_another_origin(headers: &HeaderMap, host: &str) -> bool {
     if let Some(site) = headers.get(SEC_FETCH_SITE) {
         return site != "same-origin" && site != "none";
@@ -46,10 +49,12 @@ fn is_of_another_origin(headers: &HeaderMap, host: &str) -> bool {
     })
 }
 
-/// Whether a browser sent this. Over plain HTTP to a host name, browsers leave out `Sec-Fetch-Site`,
-/// and a page can suppress every other telling header except `Accept-Language`. Some programs send
-/// that one too, but with something that browsers do not send over plain HTTP: Node.js
-/// `Sec-Fetch-Mode`, Deno an offer of Brotli.
+/// Whether a browser sent the request.
+///
+/// Browsers omit `Sec-Fetch-Site` over plain HTTP to a host name. A page can suppress every other
+/// header that identifies a browser, except `Accept-Language`. Some other clients send
+/// `Accept-Language` too, but they also send something that browsers omit over plain HTTP. Node.js
+/// sends `Sec-Fetch-Mode`, and Deno offers Brotli encoding.
 fn is_of_browser(headers: &HeaderMap) -> bool {
     let encodings = headers.get(ACCEPT_ENCODING);
     let encodings = encodings.and_then(|encodings| encodings.to_str().ok());

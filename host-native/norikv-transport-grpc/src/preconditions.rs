@@ -1,8 +1,11 @@
 //! `If-Match` and `If-None-Match` (RFC 9110 §13).
 //!
-//! **Invariant: a write happens only if its conditions hold for the version that it replaces**, also
-//! with concurrent writers. The engine can expect one version, or an absent key. Other conditions are
-//! checked here against the current version, and the write then expects exactly that version.
+//! **Invariant: a write happens only if its conditions hold for the version that it replaces**,
+//! even with concurrent writers.
+//!
+//! The engine itself can check only for one exact version or for an absent key. This module checks
+//! other conditions against the current version, and then makes the write conditional on exactly
+//! that version.
 
 use std::time::{Duration, Instant};
 
@@ -31,7 +34,7 @@ enum Tags {
 
 #[derive(Debug)]
 struct Tag {
-    /// `None` for a tag that no version has.
+    /// `None` if the tag is not the tag of any version.
     version: Option<Version>,
     is_weak: bool,
 }
@@ -40,7 +43,7 @@ impl Conditions {
     /// The conditions in `headers`.
     ///
     /// # Errors
-    /// A sentence for the caller when one is malformed.
+    /// Returns an error message if a condition is malformed.
     pub(crate) fn of(headers: &HeaderMap) -> Result<Self, String> {
         Ok(Self {
             if_match: tags(headers, &IF_MATCH)?,
@@ -48,7 +51,7 @@ impl Conditions {
         })
     }
 
-    /// The condition for the engine; `None` for conditions that are checked here.
+    /// Returns the equivalent engine condition, or `None` if this module must check the conditions.
     pub(crate) fn expect(&self) -> Option<Expect> {
         match (&self.if_match, &self.if_none_match) {
             (None, None) => Some(Expect::Any),
@@ -92,10 +95,11 @@ impl Conditions {
     }
 }
 
-/// Carries out `write` under `conditions`. If the engine can check them, `write` already expects them.
+/// Executes `write` if `conditions` hold. If the engine can check the conditions, the caller must
+/// already have set them as the `expect` of `write`.
 ///
 /// # Errors
-/// The node's [`Failure`], and the same when a condition does not hold.
+/// Returns the node's [`Failure`], or a `precondition_failed` failure if a condition does not hold.
 pub(crate) async fn write<S: Service>(
     service: &S,
     write: Call,
@@ -136,11 +140,11 @@ pub(crate) async fn write<S: Service>(
     Err(failed(actual))
 }
 
-/// Refuses conditions where there is no version to compare them with. Ignoring them could do what the
-/// caller wanted to prevent.
+/// Rejects conditional headers on requests that have no version to compare them with. Ignoring the
+/// headers could perform a write that the caller wanted to prevent.
 ///
 /// # Errors
-/// A sentence for the caller when there is one.
+/// Returns an error message if the request has such a header.
 pub(crate) fn refuse(headers: &HeaderMap) -> Result<(), String> {
     if headers.contains_key(IF_MATCH) || headers.contains_key(IF_NONE_MATCH) {
         return Err(
@@ -152,7 +156,7 @@ pub(crate) fn refuse(headers: &HeaderMap) -> Result<(), String> {
     Ok(())
 }
 
-/// `write` with another expectation.
+/// Returns a copy of `write` with `expected` as its condition.
 fn expecting(write: &Call, expected: Expect) -> Call {
     let mut write = write.clone();
     if let Call::Put { expect, .. } | Call::PutUntil { expect, .. } | Call::Delete { expect, .. } =
@@ -174,7 +178,8 @@ fn failed(actual: Option<Version>) -> Failure {
 }
 
 impl Tags {
-    /// Whether a tag that satisfies `count` is that of `actual`.
+    /// Whether the tags match the version `actual`. Only listed tags that satisfy the predicate
+    /// `count` are considered.
     fn name(&self, actual: Option<Version>, count: impl Fn(&Tag) -> bool) -> bool {
         let is_listed = |tags: &Vec<Tag>| {
             let mut tags = tags.iter().filter(|tag| count(tag));
@@ -188,7 +193,7 @@ impl Tags {
     }
 }
 
-/// The tags in all lines of a header; `None` without any.
+/// Collects the tags from all lines of a header. Returns `None` if there are no tags.
 fn tags(headers: &HeaderMap, name: &HeaderName) -> Result<Option<Tags>, String> {
     let mut listed = Vec::new();
     for line in headers.get_all(name) {
@@ -204,7 +209,8 @@ fn tags(headers: &HeaderMap, name: &HeaderName) -> Result<Option<Tags>, String> 
     Ok((!listed.is_empty()).then_some(Tags::Listed(listed)))
 }
 
-/// One or more entity tags with commas between them (RFC 9110 §8.8.3). A comma may also be in a tag.
+/// Parses a comma-separated list of entity tags (RFC 9110 §8.8.3). A tag may itself contain a
+/// comma.
 fn parse(mut rest: &str) -> Option<Vec<Tag>> {
     let mut tags = Vec::new();
     loop {

@@ -1,7 +1,7 @@
-//! Parses the query of a URL. Keys in it may be any bytes.
+//! Parses the query string of a URL. Keys in the query may contain arbitrary bytes.
 //!
-//! **Invariant: a parameter that is unknown, repeated or malformed is refused by name,** so that a
-//! typo never changes what a request reads.
+//! **Invariant: an unknown, repeated or malformed parameter is rejected with an error that names
+//! it.** A typo therefore never changes what a request reads.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use norikv_api::{cursor, path, ttl};
 use norikv_node::Consistency;
 use norikv_types::{GroupId, LogIndex, WallMs};
 
-/// The parameters of any request; each is present at most once.
+/// The query parameters of all request types. Each may occur at most once.
 #[derive(Debug, Default)]
 pub(crate) struct Query {
     key: Option<Bytes>,
@@ -25,18 +25,18 @@ pub(crate) struct Query {
     by: Option<i64>,
 }
 
-/// How long a call may take when the request does not say.
+/// The default timeout of a call.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
-/// The longest a request may ask for, in milliseconds.
+/// The maximum timeout that a request may set, in milliseconds.
 pub(crate) const TIMEOUT_MS_MAX: u64 = 60_000;
-/// Items of a page when the request does not say.
+/// The default number of items per page.
 pub(crate) const LIMIT: u32 = 1_000;
 
 impl Query {
     /// Parses `raw`, which may hold only the parameters in `allowed`.
     ///
     /// # Errors
-    /// A sentence that names the parameter and what is wrong with it.
+    /// Returns an error message that names the parameter and the problem.
     pub(crate) fn parse(raw: Option<&str>, allowed: &[&str]) -> Result<Self, String> {
         let mut query = Self::default();
         for pair in raw
@@ -56,7 +56,7 @@ impl Query {
             let number = || {
                 text()
                     .parse::<u64>()
-                    .map_err(|_bad| format!("{name} is no number: {}", text()))
+                    .map_err(|_bad| format!("{name} is not a number: {}", text()))
             };
             let fresh = match name {
                 "consistency" => query.consistency.replace(text()).is_none(),
@@ -77,7 +77,7 @@ impl Query {
                 "by" => {
                     let by = text().parse::<i64>();
                     let by =
-                        by.map_err(|_bad| format!("by is no number of 64 bits: {}", text()))?;
+                        by.map_err(|_bad| format!("by is not a 64-bit integer: {}", text()))?;
                     query.by.replace(by).is_none()
                 }
                 _ => {
@@ -89,13 +89,13 @@ impl Query {
                 }
             };
             if !fresh {
-                return Err(format!("parameter {name} is there twice"));
+                return Err(format!("parameter {name} occurs twice"));
             }
         }
         Ok(query)
     }
 
-    /// How fresh a read must be.
+    /// The consistency level of a read.
     pub(crate) fn consistency(&self) -> Result<Consistency, String> {
         consistency(self.consistency.as_deref())
     }
@@ -110,7 +110,7 @@ impl Query {
         self.key.clone().filter(|key| !key.is_empty())
     }
 
-    /// The prefix of a scan; empty for every key.
+    /// The prefix of a scan. An empty prefix matches every key.
     pub(crate) fn prefix(&self) -> Bytes {
         self.prefix.clone().unwrap_or_default()
     }
@@ -120,7 +120,7 @@ impl Query {
         self.cursor.clone().filter(|cursor| !cursor.is_empty())
     }
 
-    /// The position of a watch; empty: begin now.
+    /// The start position of a watch. If it is empty, the watch starts at the current position.
     pub(crate) fn watch_cursor(&self) -> Result<Vec<(GroupId, LogIndex)>, String> {
         let text = self.cursor.as_deref().unwrap_or_default();
         cursor::parse(&String::from_utf8_lossy(text))
@@ -132,19 +132,19 @@ impl Query {
         cursor::parse(&String::from_utf8_lossy(text)).map_err(|why| format!("watch_cursor: {why}"))
     }
 
-    /// How long a value lives, in milliseconds.
+    /// The time to live of a value, in milliseconds.
     pub(crate) const fn ttl_ms(&self) -> Option<u64> {
         self.ttl_ms
     }
 
-    /// When a value ends.
+    /// The absolute expiry time of a value.
     ///
     /// # Errors
-    /// A sentence when both `ttl` and `expires_at_ms` are given.
+    /// Returns an error message if both `ttl` and `expires_at_ms` are given.
     pub(crate) fn expires_at(&self) -> Result<Option<WallMs>, String> {
         match (self.expires_at_ms, self.ttl_ms) {
             (Some(_), Some(_)) => {
-                Err("ttl and expires_at_ms both say when the value ends; give one".to_owned())
+                Err("ttl and expires_at_ms both set the expiry; give only one".to_owned())
             }
             (at, _) => Ok(at.map(WallMs)),
         }
@@ -161,7 +161,7 @@ impl Query {
     }
 }
 
-/// How fresh a read must be; linearizable by default.
+/// Parses the consistency level of a read. The default is linearizable.
 pub(crate) fn consistency(word: Option<&str>) -> Result<Consistency, String> {
     match word {
         None | Some("linearizable") => Ok(Consistency::Linearizable),

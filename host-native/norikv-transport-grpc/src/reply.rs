@@ -1,4 +1,4 @@
-//! Answers and failures as HTTP responses.
+//! Converts the node's answers and failures into HTTP responses.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -63,25 +63,25 @@ pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
             },
         ),
         Ok(Answer::Watched(_) | Answer::Compacted { .. } | Answer::Map(_)) => {
-            refused(ErrorKind::Internal, "an answer to another question")
+            refused(ErrorKind::Internal, "unexpected answer type")
         }
         Err(failure) => of_error(&ErrorBody::from(&failure)),
     }
 }
 
-/// How long something that ends at `at` still lives, by this machine's clock.
+/// The milliseconds remaining until `at`, by this machine's clock.
 fn remaining_ms(at: WallMs) -> u64 {
     at.0.saturating_sub(now().0)
 }
 
-/// The time of day, by this machine's clock.
+/// The current wall-clock time of this machine.
 pub(crate) fn now() -> WallMs {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now_ms = now.map_or(0, |since| since.as_millis());
     WallMs(u64::try_from(now_ms).unwrap_or(u64::MAX))
 }
 
-/// A request that was refused before it reached the node.
+/// Builds the error response for a request that is rejected before it reaches the node.
 pub(crate) fn refused(kind: ErrorKind, message: impl Into<String>) -> Response<Body> {
     of_error(&ErrorBody::refused(kind, message))
 }
@@ -107,7 +107,7 @@ pub(crate) fn of_error(body: &ErrorBody) -> Response<Body> {
         response.headers_mut().insert(WWW_AUTHENTICATE, scheme);
     }
     if status == StatusCode::TOO_MANY_REQUESTS {
-        // A client's allowance is whole again after a second.
+        // A client's rate limit allowance is fully replenished after one second.
         let seconds = HeaderValue::from_static("1");
         response.headers_mut().insert(RETRY_AFTER, seconds);
     }

@@ -12,7 +12,7 @@ use crate::RateLimit;
 
 /// A node that carries out calls.
 pub trait Service: Send + Sync + 'static {
-    /// Carries out `call` within `patience`.
+    /// Executes `call`, with `patience` as its timeout.
     ///
     /// # Errors
     /// The node's [`Failure`], which says whether a write was applied.
@@ -40,12 +40,12 @@ pub trait Service: Send + Sync + 'static {
         &[]
     }
 
-    /// Names that browsers may reach the node by, without ports. IP addresses and `localhost` always
-    /// count.
+    /// The host names, without ports, under which browsers may reach the node. IP addresses and
+    /// `localhost` are always allowed.
     fn names(&self) -> &[String] {
         &[]
     }
 
-    /// The node's meters as OpenMetrics text.
+    /// The node's metrics in the OpenMetrics text format.
     fn metrics(&self) -> String;
 }

@@ -44,7 +44,7 @@ async fn transaction_call(request: Request) -> Result<(Call, Duration), Refused>
     let query = Query::parse(head.uri.query(), &["timeout_ms"]).map_err(invalid)?;
     let body = whole(body).await?;
     let body: TransactionBody = serde_json::from_slice(&body)
-        .map_err(|why| invalid(format!("the body is no transaction: {why}")))?;
+        .map_err(|why| invalid(format!("the body is not a valid transaction: {why}")))?;
     let call = Call::Transaction {
         transaction: body.into_transaction().map_err(invalid)?,
         idempotency: name(&head.headers),

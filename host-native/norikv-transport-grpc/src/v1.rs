@@ -5,7 +5,7 @@
     clippy::allow_attributes,
     clippy::allow_attributes_without_reason,
     clippy::missing_errors_doc,
-    reason = "generated; what there is to say stands in the files of `proto/`"
+    reason = "generated; documented in the files under `proto/`"
 )]
 
 tonic::include_proto!("norikv.v1");

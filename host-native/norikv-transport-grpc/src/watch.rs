@@ -1,4 +1,4 @@
-//! Watches, as endless response streams.
+//! Serves watches as long-lived response streams.
 //!
 //! **Invariant: the next page is requested from the node only after the client has taken the
 //! previous one**, so a slow client costs one page of memory. A watch ends when the client
@@ -23,7 +23,7 @@ use crate::http::invalid;
 use crate::query::Query;
 use crate::{Guarded, Service, reply};
 
-/// Whether the server is to stop.
+/// Becomes true when the server is shutting down.
 #[derive(Debug, Clone)]
 pub(crate) struct Stopping(pub(crate) watch::Receiver<bool>);
 
@@ -48,8 +48,8 @@ pub(crate) async fn watch<S: Service>(
         Ok(query) => query,
         Err(why) => return *invalid(why),
     };
-    // A browser reconnects to the same URL, whose cursor is outdated by then; the last event's id
-    // takes precedence.
+    // A browser reconnects to the same URL, whose cursor is outdated by then. The id of the last
+    // event therefore takes precedence.
     let cursor = match format.last_event(&headers) {
         Some(cursor) => cursor::parse(&cursor),
         None => query.watch_cursor(),
@@ -77,7 +77,7 @@ pub(crate) async fn watch<S: Service>(
 }
 
 impl<S: Service> Pages<S> {
-    /// The pages behind `cursor`, until the server is `stopping`.
+    /// Creates a reader for the pages after `cursor`. It ends when `stopping` becomes true.
     pub(crate) const fn new(
         service: Guarded<S>,
         stopping: Option<watch::Receiver<bool>>,
@@ -95,10 +95,10 @@ impl<S: Service> Pages<S> {
         }
     }
 
-    /// Begins the watch. A failure is its last item.
+    /// Starts the watch and returns its pages as a stream. The stream ends after its first error.
     ///
     /// # Errors
-    /// When it cannot begin.
+    /// Fails if the first page cannot be read.
     pub(crate) async fn begin(
         mut self,
     ) -> Result<impl Stream<Item = Result<WatchPage, Failure>> + Send + use<S>, Failure> {
@@ -127,7 +127,7 @@ impl<S: Service> Pages<S> {
         }))
     }
 
-    /// The next page; `None` when the server is to stop.
+    /// Fetches the next page. Returns `None` if the server is shutting down.
     async fn next(&mut self, patience: Duration) -> Option<Result<WatchPage, Failure>> {
         let call = Call::Watch {
             prefix: self.prefix.clone(),
@@ -135,13 +135,13 @@ impl<S: Service> Pages<S> {
             limit: self.limit,
         };
         let answer = async {
-            // A patience of zero asks for existing events only, but the node still needs some time
-            // to answer.
+            // A zero timeout asks only for existing events, but the node still needs some time to
+            // answer.
             match self.service.call(call, patience.max(FIRST)).await {
                 Ok(Answer::Watched(page)) => Ok(page),
                 Ok(_) => Err(Failure::refused(
                     ErrorKind::Internal,
-                    "an answer to another question",
+                    "unexpected answer type",
                 )),
                 Err(failure) => Err(failure),
             }
@@ -156,7 +156,7 @@ impl<S: Service> Pages<S> {
     }
 }
 
-/// A page as text.
+/// Encodes a page or an error in `format`.
 fn lines(format: Format, page: Result<WatchPage, Failure>) -> Bytes {
     let mut lines = Vec::new();
     match page {
@@ -174,5 +174,5 @@ fn lines(format: Format, page: Result<WatchPage, Failure>) -> Bytes {
 
 /// How long to wait for a page. A watch without events sends a cursor at least this often.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// Shortest timeout of a page, used for the first one.
+/// The minimum timeout for fetching a page. The first page uses it.
 const FIRST: Duration = Duration::from_millis(500);

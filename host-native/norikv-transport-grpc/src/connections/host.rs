@@ -1,4 +1,4 @@
-//! The `Host` of a request (RFC 9112 §3.2, RFC 9113 §8.3.1).
+//! Validates the `Host` header of a request (RFC 9112 §3.2, RFC 9113 §8.3.1).
 
 use axum::body::Body;
 use axum::extract::Request;
@@ -8,9 +8,9 @@ use axum::middleware::Next;
 
 use crate::http::invalid;
 
-/// Refuses a request whose host is ambiguous: a proxy in front may have read a different one. HTTP/1.0
-/// requests, such as health checks, may have no host. HTTP/2 has the host in `:authority`, which is
-/// copied into the header here.
+/// Rejects a request whose host is ambiguous, because a proxy in front of the node may have read a
+/// different host. HTTP/1.0 requests, such as health checks, may omit the host. HTTP/2 sends the
+/// host in `:authority`, which this function copies into the `Host` header.
 pub(super) async fn check(mut request: Request, next: Next) -> Response<Body> {
     let authority = request.uri().authority();
     let authority = authority.map(|authority| HeaderValue::from_str(authority.as_str()));

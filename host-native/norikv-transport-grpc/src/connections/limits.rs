@@ -4,16 +4,17 @@ use std::fmt;
 use std::os::fd::RawFd;
 use std::time::Duration;
 
-/// Bounds of a server's connections.
+/// Limits for a server's connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ConnectionLimits {
-    /// Files that the process may have open, connections included.
+    /// The maximum number of open files of the process, including connections.
     pub open_files: u64,
     /// How long a client may take to send its first request.
     pub first_request: Duration,
-    /// How long a connection may be idle between two requests. Common clients close a connection
-    /// after 90 s without use. A longer limit here avoids closing it while a request is on its way.
+    /// How long a connection may be idle between two requests. Common clients close an idle
+    /// connection after 90 s. The server's limit is longer, so the server does not close a
+    /// connection just as the client reuses it.
     pub idle: Duration,
 }
 
@@ -27,7 +28,7 @@ pub(super) enum Met {
 }
 
 impl ConnectionLimits {
-    /// The bounds of a process that may have `open_files` files open.
+    /// Returns the limits for a process that may have `open_files` files open.
     #[must_use]
     pub const fn of_open_files(open_files: u64) -> Self {
         Self {
@@ -37,22 +38,24 @@ impl ConnectionLimits {
         }
     }
 
-    /// Connections that are served at once: half of the files. The other half is for the node's
-    /// segments, tables and sockets.
+    /// The maximum number of concurrent connections, which is half of the open file limit. The
+    /// other half is reserved for the node's log segments, tables and sockets.
     #[must_use]
     pub const fn connections_max(&self) -> u64 {
         self.open_files / 2
     }
 
-    /// Refused clients that are answered concurrently, with descriptors that connections leave
-    /// free.
+    /// The maximum number of rejected clients that are sent an error response concurrently. They
+    /// use descriptors that regular connections leave free.
     pub(super) fn answered_at_once(&self) -> usize {
         let half = self.open_files / KEPT_FREE / 2;
         usize::try_from(half).map_or(ANSWERED_MAX, |half| half.clamp(ANSWERED_MIN, ANSWERED_MAX))
     }
 
-    /// The limit that a new connection with this `descriptor` exceeds while `open` others exist.
-    /// The system assigns the lowest free descriptor, so at least that many files are open.
+    /// Returns the limit that a new connection would exceed, if any. `open` is the number of
+    /// existing connections, and `descriptor` is the new connection's file descriptor. The OS
+    /// assigns the lowest free descriptor, so its value is a lower bound on the number of open
+    /// files.
     pub(super) fn met_by(&self, open: i64, descriptor: RawFd) -> Option<Met> {
         let (max, open_files) = (self.connections_max(), self.open_files);
         let at_least_open = u64::try_from(descriptor).unwrap_or(0);
@@ -81,8 +84,8 @@ impl fmt::Display for Met {
     }
 }
 
-/// One in this many descriptors is never used for connections, however many files the node has
-/// open.
+/// Connections never use the last `1 / KEPT_FREE` of the descriptors, regardless of how many files
+/// the node has open.
 const KEPT_FREE: u64 = 8;
 /// Bounds for the number of refused clients that are answered concurrently.
 const ANSWERED_MIN: usize = 4;

@@ -1,11 +1,12 @@
-//! Closes a connection while the client may still be sending.
+//! Lingering close, which closes a connection safely while the client may still be sending.
 //!
-//! A request may be refused before its body was read, when it is too long for example. A client that
-//! sends into a closed connection gets a reset, and may lose the answer with it (RFC 9112 §9.6). So the server
-//! first shuts down its sending side, then reads until the client closes the connection or a timeout passes.
+//! A request may be rejected before its body has been read, for example because it is too large. A
+//! client that writes to a closed connection gets a TCP reset, which can discard the response (RFC
+//! 9112 §9.6). The server therefore shuts down only its write side first. It then keeps reading
+//! until the client closes the connection or a timeout expires.
 //!
-//! An HTTP/2 stream has the same problem: it is reset when the server stops reading it. Clients must keep the
-//! answer (RFC 9113 §8.1), but curl 7.88 does not.
+//! An HTTP/2 stream has the same problem, because it is reset when the server stops reading it.
+//! Clients must keep the response in that case (RFC 9113 §8.1), but curl 7.88 discards it.
 
 use std::future::Future;
 use std::io::{self, IoSlice};
@@ -45,7 +46,7 @@ pub(super) struct Lingering {
 }
 
 impl Unread {
-    /// For a connection that always lingers when it is closed.
+    /// Creates a flag that is already set, so the connection always lingers on close.
     pub(super) fn always() -> Self {
         Self(Arc::new(AtomicBool::new(true)))
     }

@@ -18,17 +18,17 @@ use super::{ConnectionLimits, Connections, Place, accept, tls};
 
 /// The protocol of a port.
 pub trait Protocol: Send + Sync + 'static {
-    /// What a client receives when there are too many connections.
+    /// The bytes sent to a client that is rejected because there are too many connections.
     const FULL: &'static [u8];
 
-    /// Serves one client to its end.
+    /// Serves one client until its connection closes.
     fn serve(&self, client: Client) -> impl Future<Output = ()> + Send;
 }
 
 /// A client that has connected.
 pub struct Client {
-    /// The connection. After a shutdown it is still read for a while, so that the client receives the last
-    /// answer.
+    /// The connection. After a shutdown, the server keeps reading from it for a while so that a
+    /// reset cannot discard the last response.
     pub stream: Box<dyn Duplex>,
     /// Records whether the client is allowed to make requests.
     pub visitor: Arc<Visitor>,
@@ -36,17 +36,17 @@ pub struct Client {
     pub is_readable: bool,
     /// Timeouts of the connection.
     pub limits: ConnectionLimits,
-    /// Becomes true when the server is to stop.
+    /// Becomes true when the server is shutting down.
     pub stopped: watch::Receiver<bool>,
 }
 
-/// A stream in both directions.
+/// A bidirectional byte stream.
 pub trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 
 impl Connections {
-    /// Serves `protocol` on `listener` until `stop` ends, then lets open connections finish.
+    /// Serves `protocol` on `listener` until `stop` completes, then lets open connections finish.
     pub async fn serve_protocol<P: Protocol>(
         self,
         listener: TcpListener,
@@ -67,7 +67,8 @@ impl Connections {
             if let Some(met) = self.limits.met_by(self.open.value(), stream.as_raw_fd()) {
                 self.refused.add(1);
                 full.say(|times| tracing::warn!(times, "no room for more connections: {met}"));
-                // The message fits into the empty send buffer of a new connection, so this does not block.
+                // The message fits into the empty send buffer of a new connection, so this does not
+                // block.
                 let _gone = stream.write_all(P::FULL).await;
                 continue;
             }

@@ -1,8 +1,11 @@
-//! Limits the requests that one client makes in a second.
+//! Per-client rate limiting.
 //!
-//! **Invariant: in `t` seconds a client gets at most `(t + 1) × per_second` requests through.** A refused
-//! request does not count. This is the generic cell rate algorithm: the state of a client is the time at
-//! which its allowance is whole again. A client whose time has passed needs no entry.
+//! **Invariant: at most `(t + 1) × per_second` requests of a client are admitted in `t` seconds.**
+//! Rejected requests do not count.
+//!
+//! This is the generic cell rate algorithm (GCRA). The only state per client is the time at which
+//! its allowance is fully replenished. Once that time has passed, the client's entry can be
+//! dropped.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -24,28 +27,29 @@ pub struct RateLimit {
     state: Mutex<State>,
 }
 
-/// Whose allowance a request uses.
+/// The account that a request is charged to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Account {
-    /// A token that the cluster knows. The cluster's map bounds their number.
+    /// A token that the cluster knows. The number of these accounts is bounded by the tokens in the
+    /// cluster map.
     Token(TokenId),
     /// A client without such a token.
     Address(IpAddr),
-    /// All clients whose address is unknown or has no room in the table.
+    /// A shared account for clients whose address is unknown or does not fit into the table.
     Others,
 }
 
 #[derive(Debug)]
 struct State {
-    /// When the allowance of each account is whole again.
+    /// When each account's allowance is fully replenished.
     whole_at: HashMap<Account, Instant>,
-    /// When accounts with a whole allowance were last removed.
+    /// When fully replenished accounts were last removed from the table.
     swept_at: Instant,
     log: Rarely,
 }
 
 impl RateLimit {
-    /// Allows each client `per_second` requests a second, and as many at once.
+    /// Allows each client `per_second` requests per second, with bursts of the same size.
     #[must_use]
     pub fn new(per_second: NonZeroU32) -> Self {
         let state = State {
@@ -62,7 +66,8 @@ impl RateLimit {
     /// Counts one request that arrives at `now`.
     ///
     /// # Errors
-    /// `overloaded` when the allowance is used up. There is room again within a second.
+    /// Returns `overloaded` if the allowance is used up. Another request is admitted within a
+    /// second.
     pub(crate) fn count(&self, account: Account, now: Instant) -> Result<(), Failure> {
         let per_second = self.per_second.get();
         let mut state = self.state.lock();
@@ -89,7 +94,8 @@ impl State {
         if !is_address || self.whole_at.len() < ACCOUNTS_MAX {
             return account;
         }
-        // A sweep reads the whole table, so a flood of addresses causes only one a second.
+        // A sweep reads the whole table, so sweep at most once per second, even under a flood of
+        // new addresses.
         if now >= self.swept_at + SECOND {
             self.whole_at.retain(|_, whole_at| *whole_at > now);
             self.swept_at = now;
@@ -107,13 +113,13 @@ impl fmt::Display for Account {
             Self::Token(id) => write!(f, "the token {id}"),
             Self::Address(IpAddr::V4(address)) => write!(f, "the address {address}"),
             Self::Address(IpAddr::V6(network)) => write!(f, "the network {network}/64"),
-            Self::Others => f.write_str("the sum of the clients that are not counted one by one"),
+            Self::Others => f.write_str("the shared account of untracked clients"),
         }
     }
 }
 
 const SECOND: Duration = Duration::from_secs(1);
-/// Size of the table from which new addresses share one account.
+/// Once the table reaches this size, new addresses share one account.
 const ACCOUNTS_MAX: usize = 16_384;
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Refuses connections above the limit.
 //!
-//! Health checks and metrics are still answered: many clients must not make a node look dead.
+//! Health checks and metrics are still served, so that a node with too many clients does not look
+//! dead.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -25,8 +26,8 @@ use super::strangers::Visitor;
 use super::tls::{self, Certificate, Stream};
 use crate::reply;
 
-/// Refuses connections. A limited number is answered concurrently; the others are only closed, so
-/// that refusals do not use up the descriptors that the limit protects.
+/// Rejects connections. Only a limited number of them get an error response at a time. The rest are
+/// closed immediately, so that rejections do not use up the descriptors that the limit protects.
 pub(super) struct Refusals {
     router: Router,
     tls: Option<Certificate>,
@@ -51,7 +52,8 @@ impl Refusals {
         }
     }
 
-    /// Closes `stream`, which exceeds the limit `met`, after an answer if possible.
+    /// Rejects `stream`, which exceeds the limit `met`. Sends a response before closing if
+    /// possible.
     pub(super) fn refuse(&mut self, stream: TcpStream, visitor: Arc<Visitor>, met: Met) {
         self.log.say(|times| {
             tracing::warn!(
@@ -80,7 +82,7 @@ impl Refusals {
     }
 }
 
-/// Answers one request: with 503, unless it is a health check or asks for metrics.
+/// Answers one request with 503. Health checks and metrics requests are served normally.
 async fn answer(stream: Stream, unread: Unread, router: Router, refused: &Counter, met: Met) {
     let routes = TowerToHyperService::new(router);
     let refuse = service_fn(|request: hyper::Request<Incoming>| {
@@ -116,7 +118,8 @@ pub(super) struct Rarely {
 }
 
 impl Rarely {
-    /// Calls `say` with the number of occurrences since its last call, or only counts this one.
+    /// Counts one occurrence. If a message is due, calls `say` with the number of occurrences since
+    /// the last message.
     pub(super) fn say(&mut self, say: impl FnOnce(u64)) {
         self.times += 1;
         if self.said.is_none_or(|said| said.elapsed() >= SAY_EVERY) {
@@ -131,9 +134,9 @@ impl Rarely {
 
 /// Paths that are answered even above the connection limit.
 const ANSWERED_ALWAYS: [&str; 3] = ["/livez", "/readyz", "/metrics"];
-/// How long a client may take to ask and to take the answer.
+/// How long a rejected client has to send its request and read the response.
 const PATIENCE: Duration = Duration::from_secs(2);
 /// Seconds after which a refused client may try again.
 const RETRY_AFTER_S: &str = "1";
-/// Shortest time between two equal messages in the log.
+/// The minimum interval between two log messages of the same kind.
 const SAY_EVERY: Duration = Duration::from_secs(10);

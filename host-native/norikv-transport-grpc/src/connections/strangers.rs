@@ -1,8 +1,9 @@
 //! Limits clients that have not yet made an authorised request ("strangers").
 //!
-//! **Invariant: the number of strangers served at once is limited per address, and a failed one counts for
-//! a second longer.** The others wait, so a flood of handshakes or unknown tokens costs a node little and
-//! does not affect known clients.
+//! **Invariant: each address has a limited number of slots for strangers, and a stranger that fails
+//! holds its slot for one more second.** Further strangers from that address wait for a slot. A
+//! flood of handshakes or unknown tokens therefore costs the node little and does not affect
+//! authenticated clients.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -21,12 +22,12 @@ pub(super) struct Strangers(Arc<Mutex<HashMap<IpAddr, Arc<Semaphore>>>>);
 pub struct Visitor {
     strangers: Strangers,
     address: IpAddr,
-    /// Held until the client's first authorised request.
+    /// The client's slot, held until its first authorised request.
     place: Mutex<Option<OwnedSemaphorePermit>>,
 }
 
 impl Strangers {
-    /// A client at `address`, as yet without a place.
+    /// Creates the state for a client at `address`. The client has no slot yet.
     pub(super) fn visitor(&self, address: IpAddr) -> Arc<Visitor> {
         Arc::new(Visitor {
             strangers: self.clone(),
@@ -55,25 +56,26 @@ impl Visitor {
         self.address
     }
 
-    /// Waits for a place. The client keeps it until it is [`welcome`](Self::welcome).
+    /// Waits for a slot. The client holds it until [`welcome`](Self::welcome) is called.
     pub(super) async fn enter(&self) {
         let place = self.strangers.place(self.address).await;
         *self.place.lock() = place;
     }
 
-    /// Frees the place: the client has made an authorised request.
+    /// Releases the slot because the client has made an authorised request.
     pub fn welcome(&self) {
         drop(self.place.lock().take());
     }
 
-    /// Waits until the client may be told that its request is refused.
+    /// Throttles failed authentication. Waits for a slot and keeps it occupied for a second. Call
+    /// this before sending the rejection.
     pub async fn refused(&self) {
         let place = self.strangers.place(self.address).await;
         tokio::spawn(keep(place));
     }
 
-    /// Frees the place after the connection has ended; a client that was never welcomed keeps it a little
-    /// longer.
+    /// Releases the slot after the connection has closed. If the client never made an authorised
+    /// request, the slot is released after a delay.
     pub(super) async fn leave(&self) {
         let place = self.place.lock().take();
         if place.is_some() {
@@ -82,13 +84,14 @@ impl Visitor {
     }
 }
 
-/// Frees the place of a client that failed, after a delay.
+/// Releases the slot of a failed client after a delay.
 async fn keep(place: Option<OwnedSemaphorePermit>) {
     tokio::time::sleep(KEPT).await;
     drop(place);
 }
 
-/// The unit that is limited: an IPv4 address, or a /64 network of IPv6 (RFC 6177).
+/// Maps an address to the unit that the limit applies to: an IPv4 address or an IPv6 /64 network
+/// (RFC 6177).
 fn network(address: IpAddr) -> IpAddr {
     match address.to_canonical() {
         IpAddr::V6(address) => {
@@ -99,11 +102,11 @@ fn network(address: IpAddr) -> IpAddr {
     }
 }
 
-/// Strangers that are served at once from one address.
+/// The number of slots for strangers per address.
 const PLACES: usize = 256;
-/// How long a stranger that failed keeps its place.
+/// How long a failed stranger keeps its slot.
 const KEPT: Duration = Duration::from_secs(1);
-/// Number of addresses from which those without strangers are removed.
+/// Once this many addresses are tracked, the addresses without strangers are evicted.
 const ADDRESSES_KEPT: usize = 4_096;
 
 #[cfg(test)]

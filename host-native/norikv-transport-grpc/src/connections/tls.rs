@@ -1,6 +1,7 @@
 //! TLS on the clients' port.
 //!
-//! A client that speaks TLS begins with a byte that no HTTP request begins with.
+//! TLS is detected from the first byte of a connection. No HTTP request starts with the byte that
+//! starts a TLS handshake.
 
 use std::io;
 use std::sync::Arc;
@@ -47,5 +48,5 @@ pub(super) async fn open(
     Ok(Either::Right(Box::new(stream)))
 }
 
-/// The type of the first record of TLS (RFC 8446 §5.1).
+/// The content type of a TLS handshake record (RFC 8446 §5.1).
 const HANDSHAKE: [u8; 1] = [22];

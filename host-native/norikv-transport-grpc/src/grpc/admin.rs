@@ -52,20 +52,20 @@ impl<S: Service> Front<S> {
                 replicas: meta::replicas(&now.voters, now.leader),
                 group: group.0,
             })),
-            Ok(_) => Err(Status::internal("an answer to another question")),
+            Ok(_) => Err(Status::internal("unexpected answer type")),
             Err(failure) => Err(errors::status(&failure)),
         }
     }
 }
 
-/// The node that is to lead a shard.
+/// Extracts the requested new leader from `request`.
 fn leader(request: &ShardInfo) -> Result<NodeId, String> {
     let mut leaders = request.replicas.iter().filter(|replica| replica.leader);
     let (Some(leader), None) = (leaders.next(), leaders.next()) else {
         return Err("set `leader` on the one replica that is to lead".to_owned());
     };
     let node = leader.node_id.parse();
-    let node = node.map_err(|_bad| format!("{:?} is no number of a node", leader.node_id))?;
+    let node = node.map_err(|_bad| format!("{:?} is not a node id", leader.node_id))?;
     Ok(NodeId(node))
 }
 

@@ -1,4 +1,4 @@
-//! Answers of the node as responses of the schema.
+//! Converts the node's answers into protobuf responses.
 
 use std::collections::HashMap;
 

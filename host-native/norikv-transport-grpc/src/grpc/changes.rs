@@ -12,8 +12,8 @@ use super::errors;
 use crate::watch::Stopping;
 use crate::{Guarded, Service};
 
-/// Yields `look` of the node's status at once, and again whenever the result changes. Ends when the server
-/// stops, or when the client has lost its access.
+/// Applies `look` to the node's status and yields the result immediately, then again whenever it
+/// changes. The stream ends when the server stops or the client loses access.
 pub(super) fn changes<S: Service, T>(
     node: Guarded<S>,
     stopping: Option<watch::Receiver<bool>>,

@@ -12,14 +12,14 @@ pub(super) fn of(metadata: &MetadataMap) -> Duration {
     within(timeout.and_then(|timeout| parse(timeout.to_str().ok()?)))
 }
 
-/// `timeout`, at most a minute; the default if there is none.
+/// Caps `timeout` at one minute. Returns the default timeout for `None`.
 pub(super) fn within(timeout: Option<Duration>) -> Duration {
     timeout.map_or(PATIENCE, |timeout| {
         timeout.min(Duration::from_millis(TIMEOUT_MS_MAX))
     })
 }
 
-/// At most eight digits and a unit, as the protocol of gRPC over HTTP/2 has them.
+/// Parses a `grpc-timeout` value, which is up to eight digits followed by a unit.
 fn parse(text: &str) -> Option<Duration> {
     let unit = text.chars().next_back()?;
     let digits = text.strip_suffix(unit)?;

@@ -41,7 +41,7 @@ pub(super) fn with_details(code: Code, body: ErrorBody) -> Status {
     Status::with_error_details(code, body.message, details)
 }
 
-/// The error that ends an endless stream when the server stops.
+/// The error that terminates a long-lived stream when the server stops.
 pub(super) fn stopping() -> Failure {
     Failure::refused(ErrorKind::NoLeader, "the node is stopping")
 }

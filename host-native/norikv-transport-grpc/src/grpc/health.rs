@@ -17,7 +17,7 @@ use crate::v1::kv_server::KvServer;
 use crate::v1::meta_server::MetaServer;
 
 impl<S: Service> Front<S> {
-    /// Whether `service` exists here; empty stands for the whole server.
+    /// Whether this server provides `service`. The empty name means the server as a whole.
     fn has(service: &str) -> bool {
         let names = [
             "",

@@ -19,7 +19,7 @@ use crate::watch::Pages;
 use crate::{Service, query};
 
 impl<S: Service> Front<S> {
-    /// Carries out a request that is one call.
+    /// Executes a request that maps to a single call to the node.
     async fn one<A: Ask>(&self, request: Request<A>) -> Result<Response<A::Response>, Status> {
         let (metadata, extensions, request) = request.into_parts();
         let patience = deadline::of(&metadata);

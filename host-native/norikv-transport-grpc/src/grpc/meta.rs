@@ -1,5 +1,5 @@
-//! The service `Meta`: the view of the cluster for clients that send each request to the leader
-//! themselves.
+//! The service `Meta`, which provides the cluster view to clients that route their requests to
+//! leaders themselves.
 
 use futures::StreamExt;
 use futures::stream::BoxStream;
@@ -25,8 +25,9 @@ impl<S: Service> Meta for Front<S> {
     ) -> Result<Response<Self::WatchClusterStream>, Status> {
         let (_metadata, extensions, request) = request.into_parts();
         let views = changes(self.node(&extensions), stopping(&extensions), view);
-        // Clients ignore a view whose epoch is not above the last one, which may come from another
-        // node. So the epoch is a time in milliseconds, and always above the epoch in the request.
+        // Clients ignore a view unless its epoch is higher than that of their last view, which may
+        // have come from another node. The epoch is therefore the wall-clock time in milliseconds,
+        // raised if necessary to exceed the epoch in the request.
         let mut epoch = request.epoch;
         let views = views.map(move |view| {
             let mut view = view?;
@@ -38,7 +39,7 @@ impl<S: Service> Meta for Front<S> {
     }
 }
 
-/// The cluster as `status` has it, without an epoch.
+/// Builds the cluster view from `status`. The epoch is left at 0.
 fn view(status: &NodeStatus) -> ClusterView {
     let nodes = status.members.iter().map(|member| {
         let body = MemberBody::from(member);
@@ -77,7 +78,7 @@ fn shards(status: &NodeStatus) -> Vec<ShardInfo> {
     status.groups.iter().flat_map(of_group).collect()
 }
 
-/// Which shards each group has; `None` while the node knows no groups.
+/// Returns the assignment of shards to groups, or `None` if the node knows no groups yet.
 pub(super) fn placement(status: &NodeStatus) -> Option<Placement> {
     let groups = u32::try_from(status.groups.len()).ok()?;
     Placement::new(&[status.node], groups, 1).ok()

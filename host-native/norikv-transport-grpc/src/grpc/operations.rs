@@ -1,8 +1,9 @@
-//! Many requests on one stream.
+//! Multiplexes many requests on one gRPC stream.
 //!
-//! **Invariant: the requests in progress on one stream are bounded in number and in bytes.** The next
-//! request is read once there is room for it, so a client that sends too fast is slowed down. Only
-//! the node's rate limit refuses a request for that.
+//! **Invariant: the in-flight requests of a stream are bounded in number and in bytes.** The next
+//! request is read only when there is room for it, which applies backpressure to the client. These
+//! bounds never reject a request. Only the node's rate limit rejects requests for arriving too
+//! fast.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,8 +21,8 @@ use crate::v1::outcome::Answer;
 use crate::v1::{Error, Operation, Outcome, operation};
 use crate::{Guarded, Service};
 
-/// Carries out `operations` and yields their outcomes in order of completion. Ends after the last one,
-/// or when the server stops; operations in progress are still answered.
+/// Executes `operations` and yields their outcomes in completion order. The stream ends after the
+/// last operation or when the server stops. In-flight operations are still answered.
 pub(super) fn carry_out<S: Service>(
     node: Guarded<S>,
     stopping: Option<watch::Receiver<bool>>,
@@ -110,9 +111,10 @@ async fn ask<S: Service, A: Ask>(
     }
 }
 
-/// Requests of one stream that are in progress at once.
+/// Maximum number of in-flight requests per stream.
 const REQUESTS_UNDER_WAY_MAX: usize = 1_024;
-/// Their bytes. Larger than the longest message, so that every message fits.
+/// Maximum total size of a stream's in-flight requests. It exceeds the maximum message size, so
+/// every message fits.
 const BYTES_UNDER_WAY_MAX: usize = 16 << 20;
 
 #[cfg(test)]

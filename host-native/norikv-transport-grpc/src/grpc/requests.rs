@@ -1,4 +1,4 @@
-//! Requests of the schema as calls of the node.
+//! Converts protobuf requests into calls to the node.
 //!
 //! **Invariant: an empty field means the same as an absent one**, since clients in some languages
 //! cannot leave a field out.
@@ -17,15 +17,15 @@ use crate::v1::{
 };
 use crate::{Guarded, Service, query};
 
-/// A request that is one call.
+/// A request that maps to a single call to the node.
 pub(super) trait Ask {
     /// The response message.
     type Response;
 
-    /// The call.
+    /// Converts the request into a call.
     ///
     /// # Errors
-    /// A sentence for the caller when the request is malformed.
+    /// Returns an error message if the request is malformed.
     fn into_call(self) -> Result<Call, String>;
 
     /// The response that carries `answer`; `None` if the answer belongs to another kind of call.
@@ -35,7 +35,7 @@ pub(super) trait Ask {
 /// Carries out `request`.
 ///
 /// # Errors
-/// The node's [`Failure`], and the same for a request that is malformed.
+/// Returns the node's [`Failure`], or an `invalid` failure if the request is malformed.
 pub(super) async fn ask<S: Service, A: Ask>(
     node: &Guarded<S>,
     request: A,
@@ -45,7 +45,7 @@ pub(super) async fn ask<S: Service, A: Ask>(
     let call = call.map_err(|why| Failure::refused(ErrorKind::Invalid, why))?;
     let answer = node.call(call, patience).await?;
     A::response(answer).ok_or_else(|| {
-        let why = "an answer to another question";
+        let why = "unexpected answer type";
         Failure::refused(ErrorKind::Internal, why)
     })
 }
@@ -74,7 +74,7 @@ pub(super) fn put(request: PutRequest) -> Result<Call, String> {
             expires_at: WallMs(at),
         },
         _ => {
-            let why = "ttl_ms and expires_at_ms both say when the value ends; give one";
+            let why = "ttl_ms and expires_at_ms both set the expiry; give only one";
             return Err(why.to_owned());
         }
     };
@@ -195,7 +195,7 @@ fn expect(version: Option<v1::Version>) -> Expect {
     version.map_or(Expect::Any, |version| Expect::Version(version.into()))
 }
 
-/// The client's name for a write; the same as in HTTP's `Idempotency-Key`.
+/// Parses an idempotency key in the same way as the HTTP header `Idempotency-Key`.
 fn name(text: &str) -> Option<Bytes> {
     (!text.is_empty()).then(|| idempotency::name(text.as_bytes()))
 }
