@@ -1,4 +1,4 @@
-//! What clients ask about a server before they use it.
+//! Introspection commands that clients send on connect: `HELLO`, `INFO`, `CONFIG` and `COMMAND`.
 
 use bytes::Bytes;
 
@@ -23,7 +23,7 @@ pub(crate) fn hello(id: i64, protocol: Protocol) -> Reply {
     ])
 }
 
-/// The answer to `INFO`, whatever section is asked for.
+/// The reply to `INFO`. It is the same for every section.
 pub(crate) fn info() -> String {
     let own = env!("CARGO_PKG_VERSION");
     format!(
@@ -32,7 +32,7 @@ pub(crate) fn info() -> String {
     )
 }
 
-/// The answer to `CONFIG GET`; nothing can be set here.
+/// The reply to `CONFIG GET`. Other subcommands, such as `CONFIG SET`, are rejected.
 pub(crate) fn config(words: &[Bytes]) -> Result<Reply, Reply> {
     let (what, patterns) = words.split_first().ok_or(Reply::Null)?;
     if !what.eq_ignore_ascii_case(b"get") {
@@ -75,9 +75,9 @@ pub(crate) fn commands(words: &[Bytes]) -> Result<Reply, Reply> {
     })
 }
 
-/// The Redis version that clients are told: the release whose commands are served.
+/// The Redis version reported to clients. The supported commands follow this release.
 const REDIS_VERSION: &str = "7.0.0";
-/// The settings of Redis that tools ask for.
+/// The Redis settings that tools commonly query.
 const CONFIG: [(&str, &str); 4] = [
     ("appendonly", "yes"),
     ("databases", "1"),

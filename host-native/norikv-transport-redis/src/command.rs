@@ -12,7 +12,7 @@ use crate::reply::Reply;
 use arguments::{end, end_condition, integer, kept_end, page, set, syntax};
 pub(crate) use table::{COMMANDS, Spec};
 
-/// What a client asks for.
+/// A parsed client command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Command {
     Data(Data),
@@ -45,7 +45,7 @@ pub(crate) struct Data {
     pub(crate) answer: Together,
 }
 
-/// How the replies to several operations become one answer.
+/// How the replies of a command's operations are combined into one reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Together {
     /// There is only one reply.
@@ -58,13 +58,14 @@ pub(crate) enum Together {
     Done,
 }
 
-/// What `SCAN` asks for.
+/// The arguments of `SCAN`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Page {
     pub(crate) cursor: u64,
     pub(crate) pattern: Bytes,
     pub(crate) count: u32,
-    /// Whether strings are asked for. All keys are strings, so otherwise none match.
+    /// False if the `TYPE` option names a type other than `string`. All values are strings, so no
+    /// key matches in that case.
     pub(crate) strings: bool,
 }
 
@@ -72,7 +73,7 @@ impl Command {
     /// Parses the words of a request.
     ///
     /// # Errors
-    /// The reply that says what is wrong with the request.
+    /// Returns the error reply for an invalid request.
     pub(crate) fn parse(words: &[Bytes]) -> Result<Self, Reply> {
         let (name, rest) = words.split_first().ok_or_else(syntax)?;
         let Some(spec) = COMMANDS.iter().find(|spec| spec.is_named(name)) else {
@@ -196,7 +197,7 @@ impl Data {
         Self::new(parts.collect(), answer)
     }
 
-    /// If a key occurs more than once, its last value counts.
+    /// Parses the key-value pairs of `MSET`. If a key occurs more than once, its last value wins.
     fn pairs(words: &[Bytes]) -> Result<Self, Reply> {
         let (pairs, []) = words.as_chunks::<2>() else {
             return Err(Reply::error("wrong number of arguments for 'mset' command"));
@@ -215,7 +216,7 @@ impl Data {
         Ok(Self::new(parts.collect(), Together::Done))
     }
 
-    /// Bytes of its keys and values.
+    /// The total size of the command's keys and values, in bytes.
     pub(crate) fn size(&self) -> usize {
         let sizes = self.parts.iter().map(|(key, operation)| {
             let value = match operation {
@@ -258,7 +259,8 @@ impl Data {
     }
 }
 
-/// Redis's own message, which clients recognise, and how to list the commands.
+/// Builds the error for an unknown command. It starts with Redis's own wording, which clients
+/// recognise, and adds a hint on how to list the commands.
 fn unknown(name: &[u8], rest: &[Bytes]) -> Reply {
     let shown = |text: &[u8]| {
         text.get(..text.len().min(SHOWN_BYTES))
@@ -272,11 +274,11 @@ fn unknown(name: &[u8], rest: &[Bytes]) -> Reply {
         .map(|word| format!("'{}'", shown(word)))
         .collect();
     Reply::error(format_args!(
-        "unknown command '{}', with args beginning with: {}; COMMAND LIST names those that there are",
+        "unknown command '{}', with args beginning with: {}; COMMAND LIST lists the supported commands",
         shown(name),
         arguments.join(" ")
     ))
 }
 
-/// How much of a word an error repeats.
+/// The maximum number of bytes of a word that an error message quotes.
 const SHOWN_BYTES: usize = 64;

@@ -1,4 +1,4 @@
-//! One client's connection, from its first byte to its end.
+//! The read and reply loop of one client connection.
 
 use core::time::Duration;
 
@@ -11,8 +11,8 @@ use crate::reply::Reply;
 use crate::request::{Decoder, Malformed};
 use crate::session::Session;
 
-/// Serves a client until it disconnects, is idle for too long, or the node stops. Complete requests that
-/// have arrived are answered first.
+/// Serves a client until it disconnects, is idle for too long, or the node stops. Complete requests
+/// that have arrived are answered first.
 pub(crate) async fn serve<S: Service>(mut session: Session<S>, client: Client) {
     let Client {
         mut stream,
@@ -74,7 +74,8 @@ fn arrived(decoder: &mut Decoder) -> (Vec<Vec<Bytes>>, Option<Malformed>) {
     (requests, None)
 }
 
-/// Sends `out` to the client and empties it. `None` if that fails or takes longer than `patience`.
+/// Sends `out` to the client and clears it. Returns `None` if sending fails or takes longer than
+/// `patience`.
 async fn send(
     stream: &mut (impl AsyncWrite + Unpin),
     out: &mut Vec<u8>,
@@ -91,10 +92,10 @@ async fn send(
     Some(())
 }
 
-/// Requests that are answered before more are read, at most.
+/// Maximum number of pipelined requests that are processed before their replies are sent.
 const PIPELINE_MAX: usize = 256;
-/// Capacity in bytes that the buffer for answers keeps between answers.
+/// The capacity in bytes that the reply buffer retains after a send.
 const OUT_KEPT: usize = 16 << 10;
-/// For browsers and `curl`.
+/// The response to HTTP clients, such as browsers and `curl`, that connect to this port.
 const NO_HTTP: &[u8] = b"HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n\
     this port speaks the Redis protocol; HTTP is served at the address of `http` in the node's norikv.toml";

@@ -1,7 +1,7 @@
 //! Carries out operations on keys.
 //!
-//! **Invariant: a write that depends on a key's entry happens only if the key still has the version that
-//! was read.** Otherwise the operation starts again.
+//! **Invariant: a write that depends on a key's current state happens only if the key still has the
+//! version that was read.** Otherwise the operation is retried.
 
 use core::time::Duration;
 
@@ -20,12 +20,13 @@ use crate::reply::Reply;
 /// A key as it was read.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Seen {
-    /// `None`: there is no such key.
+    /// `None` if the key does not exist.
     pub(crate) version: Option<Version>,
     pub(crate) entry: Option<Entry>,
 }
 
-/// Carries out the parts of a command, some of them concurrently. They are not atomic together.
+/// Executes the per-key operations of a command, some of them concurrently. The command as a whole
+/// is not atomic.
 pub(crate) async fn run<S: Service>(node: &S, data: &Data) -> Reply {
     let (mut replies, mut size) = (Vec::new(), 0);
     for parts in data.parts.chunks(AT_ONCE) {
@@ -148,13 +149,13 @@ pub(crate) fn left(deadline: Instant) -> Duration {
     deadline.saturating_duration_since(Instant::now())
 }
 
-/// The time of day.
+/// The current wall-clock time.
 pub(crate) fn now() -> WallMs {
     SystemClock.wall()
 }
 
 pub(crate) fn other_answer() -> Failure {
-    Failure::refused(ErrorKind::Internal, "an answer to another question")
+    Failure::refused(ErrorKind::Internal, "unexpected answer type")
 }
 
 pub(crate) fn too_long() -> Reply {
@@ -165,9 +166,10 @@ pub(crate) fn too_long() -> Reply {
 
 /// How long a command may take.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
-/// Keys of one command, or commands of one client, that are processed concurrently, at most.
+/// Maximum number of keys of one command, or commands of one client, that are processed
+/// concurrently.
 pub(crate) const AT_ONCE: usize = 32;
-/// The longest answer, approximately.
+/// The approximate maximum size of a reply, in bytes.
 pub(crate) const REPLY_BYTES_MAX: usize = 32 << 20;
 
 #[cfg(test)]

@@ -1,10 +1,10 @@
-//! Patterns of keys: `*`, `?`, `[a-c]`, `[^a]`, and `\` before a byte that stands for itself.
+//! Glob patterns for keys: `*`, `?`, `[a-c]` and `[^a]`. A `\` escapes the next byte.
 
-/// Whether `text` matches `pattern`. Takes at most as many steps as the product of both lengths.
+/// Whether `text` matches `pattern`. The number of steps is at most the product of their lengths.
 pub(crate) fn matches(pattern: &[u8], text: &[u8]) -> bool {
     let (mut at, mut rest) = (pattern, text);
-    // For backtracking: the pattern after the last star, and the text that was left when it was last
-    // tried.
+    // The backtracking point: the pattern after the last `*`, and the remaining text at which that
+    // pattern was last tried.
     let mut star: Option<(&[u8], &[u8])> = None;
     loop {
         if let Some((b'*', behind)) = at.split_first() {
@@ -37,7 +37,8 @@ pub(crate) fn prefix(pattern: &[u8]) -> &[u8] {
     end.and_then(|end| pattern.get(..end)).unwrap_or(pattern)
 }
 
-/// The rest of `pattern` after its first element, which is not a star; `None` if `byte` does not match it.
+/// Matches `byte` against the first element of `pattern`, which must not be `*`. Returns the rest
+/// of the pattern, or `None` on a mismatch.
 fn element(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     match pattern {
         [b'?', rest @ ..] => Some(rest),
@@ -50,7 +51,8 @@ fn element(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     }
 }
 
-/// Whether `byte` is in the class, and the pattern after the class. `None` if the class has no end.
+/// Returns whether `byte` is in the character class, along with the pattern after the class.
+/// Returns `None` if the closing `]` is missing.
 fn class_of(mut class: &[u8], byte: u8) -> Option<(bool, &[u8])> {
     let mut is_in = false;
     loop {

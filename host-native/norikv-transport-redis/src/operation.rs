@@ -1,14 +1,15 @@
-//! What a command does to one key.
+//! The effect of a command on a single key.
 //!
-//! **Invariant: an operation is a function of the key's entry and the time.** So a single command, which
-//! reads and then writes conditionally, follows the same rules as a command in a transaction.
+//! **Invariant: an operation is a pure function of the key's entry and the time.** A standalone
+//! command, which reads the key and then writes conditionally, therefore follows the same rules as
+//! a command in a transaction.
 
 use bytes::{Bytes, BytesMut};
 use norikv_types::WallMs;
 
 use crate::reply::Reply;
 
-/// What a command does to one key.
+/// The effect of a command on a single key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Operation {
     Get,
@@ -18,7 +19,7 @@ pub(crate) enum Operation {
     Exists,
     Length,
     Type,
-    /// The expiry time or the time to live.
+    /// Reads the expiry time or the time to live.
     Remaining(Remaining),
     Delete,
     Append(Bytes),
@@ -65,22 +66,22 @@ pub(crate) enum Ends {
 /// How an expiry time is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Remaining {
-    /// In seconds, else in milliseconds.
+    /// Seconds if true, otherwise milliseconds.
     pub(crate) seconds: bool,
-    /// Since 1970, else from now.
+    /// Time since 1970 if true, otherwise time from now.
     pub(crate) absolute: bool,
 }
 
 /// The condition of `EXPIRE` on the current expiry time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EndCondition {
-    /// There is none.
+    /// `NX`: the key has no expiry time.
     None,
-    /// There is an expiry time.
+    /// `XX`: the key has an expiry time.
     Some,
-    /// It is earlier than the new one.
+    /// `GT`: the current expiry time is earlier than the new one.
     Earlier,
-    /// It is later than the new one, or there is none.
+    /// `LT`: the current expiry time is later than the new one, or the key has no expiry time.
     Later,
 }
 
@@ -112,8 +113,8 @@ impl Operation {
         )
     }
 
-    /// The reply to the client, and the change to a key with this `entry`; `None` if the key stays as it
-    /// is.
+    /// Applies the operation to a key whose current state is `entry`. Returns the reply and the
+    /// change to store. The change is `None` if the key stays unchanged.
     pub(crate) fn apply(&self, entry: Option<&Entry>, now: WallMs) -> (Reply, Option<Change>) {
         let exists = Reply::Integer(i64::from(entry.is_some()));
         let value = || entry.map_or(Reply::Null, |entry| Reply::Bulk(entry.value.clone()));
@@ -186,7 +187,8 @@ impl Set {
 }
 
 impl Entry {
-    /// The same value with another expiry time. If that has passed, the key is deleted.
+    /// Returns the change that gives this value a new expiry time. If that time has already passed,
+    /// the change deletes the key.
     fn until(&self, ends: Ends, now: WallMs) -> Change {
         let value = self.value.clone();
         match ends.at(now) {
@@ -197,7 +199,7 @@ impl Entry {
 }
 
 impl Ends {
-    /// The expiry time as a time of day, for a value that is stored at `now`.
+    /// The absolute expiry time of a value that is stored at `now`.
     pub(crate) fn at(self, now: WallMs) -> Option<WallMs> {
         match self {
             Self::Never => None,
@@ -208,7 +210,7 @@ impl Ends {
 }
 
 impl Remaining {
-    /// The answer. -2: there is no such key; -1: the key does not expire.
+    /// Builds the reply. It is -2 if the key does not exist, and -1 if the key does not expire.
     fn tell(self, entry: Option<&Entry>, now: WallMs) -> Reply {
         let at = match entry.map(|entry| entry.ends.at(now)) {
             None => return Reply::Integer(-2),
@@ -230,9 +232,9 @@ impl Remaining {
     }
 }
 
-/// Whether `condition` lets a key that expires at `before` expire at `ends` instead.
+/// Whether `condition` allows changing a key's expiry time from `before` to `ends`.
 fn holds(condition: Option<EndCondition>, before: Ends, ends: Ends, now: WallMs) -> bool {
-    // A key that does not expire counts as the latest.
+    // Treat no expiry as the latest possible time.
     let [before, ends] = [before, ends].map(|ends| ends.at(now).unwrap_or(WallMs(u64::MAX)));
     match condition {
         None => true,
@@ -243,7 +245,8 @@ fn holds(condition: Option<EndCondition>, before: Ends, ends: Ends, now: WallMs)
     }
 }
 
-/// Follows the rules of the node's own increment, which serves commands outside transactions.
+/// Increments a value inside a transaction. This follows the same rules as the node's own
+/// increment, which is used outside transactions.
 fn add(entry: Option<&Entry>, by: i64) -> (Reply, Option<Change>) {
     let text = entry.map_or(&b"0"[..], |entry| &entry.value);
     let number = core::str::from_utf8(text).ok().and_then(|text| {

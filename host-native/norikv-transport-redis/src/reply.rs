@@ -27,7 +27,7 @@ pub(crate) enum Reply {
     /// The answer to `EXEC` when a watched key has changed. RESP2 has a separate null for arrays.
     NullArray,
     Array(Vec<Self>),
-    /// An array of keys and values in RESP2.
+    /// A map. RESP2 encodes it as an array of alternating keys and values.
     Map(Vec<(&'static str, Self)>),
 }
 
@@ -43,7 +43,7 @@ impl Reply {
         Self::Bulk(Bytes::from(text.into()))
     }
 
-    /// A count of things in memory.
+    /// An integer reply for a length or count.
     pub(crate) fn count(count: usize) -> Self {
         Self::Integer(i64::try_from(count).unwrap_or(i64::MAX))
     }
@@ -98,7 +98,8 @@ fn line(out: &mut Vec<u8>, kind: char, rest: impl core::fmt::Display) {
     let _ = write!(out, "{kind}{rest}\r\n");
 }
 
-/// The kind of error that Redis clients know, and the node's message.
+/// Converts a failure into an error reply that has a standard Redis error prefix and the node's
+/// message.
 impl From<Failure> for Reply {
     fn from(failure: Failure) -> Self {
         let Failure {
@@ -119,7 +120,7 @@ impl From<Failure> for Reply {
             ErrorKind::Overflow => {
                 return Self::error("increment or decrement would overflow");
             }
-            ErrorKind::Unauthenticated => "NOAUTH Authentication required; show a token with AUTH:",
+            ErrorKind::Unauthenticated => "NOAUTH Authentication required; send a token with AUTH:",
             ErrorKind::Forbidden => "NOPERM",
             ErrorKind::SeveralGroups => "CROSSSLOT",
             ErrorKind::NotLeader

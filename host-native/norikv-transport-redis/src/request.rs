@@ -1,11 +1,14 @@
 //! Decodes requests.
 //!
-//! **Invariant: an unfinished request takes a bounded amount of memory**, whatever lengths its client
-//! announces. It is refused at the first length over the bound.
+//! **Invariant: an incomplete request uses a bounded amount of memory**, regardless of the lengths
+//! that the client declares. The request is rejected as soon as a declared length exceeds the
+//! bound.
 //!
-//! A request is an array of bulk strings, `*2\r\n$3\r\nGET\r\n$1\r\nk\r\n`, or a line of words. Nothing
-//! else is understood. `redis-protocol` 6.0 is used only by the tests: it decodes nested arrays
-//! recursively, and 2 MiB of them overflow the stack and end the process.
+//! A request is either an array of bulk strings, such as `*2\r\n$3\r\nGET\r\n$1\r\nk\r\n`, or an
+//! inline command (a line of words). No other form is accepted.
+//!
+//! Only the tests use the `redis-protocol` 6.0 crate. It decodes nested arrays recursively, so 2
+//! MiB of nested arrays would overflow the stack and abort the process.
 
 use std::fmt;
 
@@ -15,22 +18,22 @@ use bytes::{Buf, Bytes, BytesMut};
 #[derive(Debug, Default)]
 pub struct Decoder {
     buffer: BytesMut,
-    /// The arguments of the unfinished request that have arrived.
+    /// The arguments of the current request that have arrived so far.
     arguments: Vec<Bytes>,
     /// How many arguments are still missing.
     missing: usize,
     /// The length of the next argument, once it is known.
     length: Option<usize>,
-    /// Bytes that the arguments after that may have together.
+    /// The remaining byte budget for the arguments after the next one.
     room: usize,
 }
 
-/// Why a client's bytes are not a request. The bytes after them cannot be decoded either.
+/// The reason why the input is not a valid request. No later input can be decoded either.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Malformed {
     /// The client speaks HTTP.
     Http,
-    /// An error message, worded as by Redis.
+    /// A protocol error, with a message in Redis's wording.
     Protocol(String),
 }
 
@@ -41,7 +44,7 @@ impl Decoder {
         &mut self.buffer
     }
 
-    /// Whether a request has begun to arrive.
+    /// Whether a request has been partially received.
     #[must_use]
     pub fn is_within_request(&self) -> bool {
         self.missing > 0 || !self.buffer.is_empty()
@@ -79,7 +82,7 @@ impl Decoder {
             let argument = self.buffer.split_to(length);
             let argument = Bytes::copy_from_slice(&argument);
             if !self.buffer.starts_with(LINE_END) {
-                return Err(protocol("a bulk string is longer than it says"));
+                return Err(protocol("a bulk string is longer than its declared length"));
             }
             self.buffer.advance(LINE_END.len());
             self.arguments.push(argument);
@@ -112,7 +115,7 @@ impl Decoder {
         Ok(self.length)
     }
 
-    /// The next line, without its end.
+    /// Takes the next line from the buffer, without its line terminator.
     fn line(&mut self) -> Result<Option<Bytes>, Malformed> {
         if let Some(first) = self.buffer.first()
             && !first.is_ascii_graphic()
@@ -136,7 +139,7 @@ impl Decoder {
     }
 }
 
-/// The words of an inline request, as people type it.
+/// Splits an inline command, as typed into a terminal, into words.
 fn words(line: &[u8]) -> Result<Vec<Bytes>, Malformed> {
     let last = line.rsplit(|byte| *byte == b' ').next();
     if last.is_some_and(|last| last.starts_with(b"HTTP/")) {
@@ -169,9 +172,9 @@ impl fmt::Display for Malformed {
 pub(crate) const REQUEST_BYTES_MAX: usize = 2 << 20;
 /// Buffer space for one read.
 const READ_BYTES: usize = 8 << 10;
-/// Arguments of a request.
+/// Maximum number of arguments in a request.
 const ARGUMENTS_MAX: i64 = 1 << 16;
-/// The longest line.
+/// Maximum length of a line, in bytes.
 const LINE_BYTES_MAX: usize = 64 << 10;
 const LINE_END: &[u8] = b"\r\n";
 

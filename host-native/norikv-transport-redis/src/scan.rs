@@ -1,7 +1,8 @@
 //! `SCAN`, `KEYS` and `DBSIZE`.
 //!
-//! **Invariant: a cursor is the number of a shard, and all keys of earlier shards have been returned.** So
-//! any node can continue from a cursor, and a key that exists during the whole scan is returned once.
+//! **Invariant: a cursor is a shard number, and all keys of lower shards have already been
+//! returned.** Any node can therefore resume from a cursor. A key that exists throughout the scan
+//! is returned exactly once.
 
 use bytes::Bytes;
 use norikv_node::{Answer, Call, Consistency, Failure};
@@ -14,14 +15,14 @@ use crate::execution::{PATIENCE, REPLY_BYTES_MAX, other_answer};
 use crate::glob;
 use crate::reply::Reply;
 
-/// Goes through the keys that begin with a prefix, shard by shard.
+/// Iterates over the keys that begin with a prefix, shard by shard.
 struct Walk<'a, S> {
     node: &'a S,
     shards_per_group: u16,
     prefix: Bytes,
-    /// Items of a page.
+    /// Maximum number of items per page.
     limit: u32,
-    /// The position: the keys of this shard that are greater than `after` come next.
+    /// The current shard. The walk continues with its keys that are greater than `after`.
     shard: u16,
     after: Option<Bytes>,
 }
@@ -63,7 +64,7 @@ fn walk<'a, S>(node: &'a S, groups: u32, pattern: &Bytes, shard: u16, limit: u32
     }
 }
 
-/// The answer to `SCAN`: the keys of whole shards, until there are as many as asked for.
+/// The reply to `SCAN`. Collects whole shards until it has at least the requested number of keys.
 pub(crate) async fn page<S: Service>(node: &S, groups: u32, asked: &Page) -> Result<Reply, Reply> {
     check(&asked.pattern)?;
     let shard = u16::try_from(asked.cursor)
@@ -81,7 +82,8 @@ pub(crate) async fn page<S: Service>(node: &S, groups: u32, asked: &Page) -> Res
         }
         keys.extend(found);
         pages += 1;
-        // The keys of an unfinished shard are dropped below, so at least one shard has to be complete.
+        // The keys of an unfinished shard are dropped below, so at least one shard has to be
+        // complete.
         let is_whole = walk.after.is_none() || walk.shard > shard;
         if is_whole && (keys.len() >= count || pages >= PAGES_MAX) {
             break;
@@ -144,13 +146,14 @@ fn check(pattern: &Bytes) -> Result<(), Reply> {
 }
 
 const TOO_MANY: &str =
-    "the keys of one tag in braces are too many for one answer; `norikv scan` lists them";
-/// The smallest page that a node is asked for, in items.
+    "too many keys share one tag in braces to fit into one answer; `norikv scan` lists them";
+/// The minimum page size requested from the node, in items.
 const PAGE_MIN: u32 = 250;
 const PAGE_MAX: u32 = 10_000;
 /// After this many pages `SCAN` answers even if it has found few keys.
 const PAGES_MAX: u32 = 64;
-/// Room for a pattern of the longest key, in which each byte may be escaped or a class.
+/// Maximum length of a pattern. This leaves room to match the longest key with every byte escaped
+/// or written as a character class.
 const PATTERN_BYTES_MAX: usize = 8 << 10;
 
 #[cfg(test)]

@@ -27,7 +27,7 @@ pub(crate) struct Session<S> {
     groups: u32,
     /// Limits the connections of clients that are not authorised.
     visitor: Option<Arc<Visitor>>,
-    /// Whether others on the network can read the connection: it lacks TLS.
+    /// Whether the client connected without TLS although the node offers TLS.
     is_readable: bool,
     id: i64,
     name: Bytes,
@@ -62,7 +62,7 @@ impl<S: Service> Session<S> {
         }
     }
 
-    /// The same session, with the limit on unauthorised clients that `visitor` enforces.
+    /// Attaches `visitor`, which enforces the limit on unauthorised clients.
     pub(crate) fn visited_by(self, visitor: Arc<Visitor>) -> Self {
         Self {
             node: self.node.visited_by(Some(&visitor)),
@@ -75,10 +75,11 @@ impl<S: Service> Session<S> {
         reply.encode(self.protocol, out);
     }
 
-    /// Appends the answers to `requests` to `out`, in order. Returns whether the client has sent `QUIT`.
+    /// Appends the answers to `requests` to `out`, in order. Returns whether the client has sent
+    /// `QUIT`.
     ///
-    /// Consecutive commands on single keys run concurrently, except that commands on keys of the same shard
-    /// keep their order.
+    /// Consecutive commands on single keys run concurrently, except that commands on keys of the
+    /// same shard keep their order.
     pub(crate) async fn answer(&mut self, requests: Vec<Vec<Bytes>>, out: &mut Vec<u8>) -> bool {
         let commands = requests.into_iter().map(|words| Command::parse(&words));
         let mut commands = commands.peekable();
@@ -120,7 +121,7 @@ impl<S: Service> Session<S> {
     /// Returns `command`, unless the client must first use TLS or authenticate.
     async fn admit(&self, command: Command) -> Result<Command, Reply> {
         if self.is_readable && !takes_readable(&self.service.access()) {
-            let why = "DENIED this cluster takes requests over TLS alone; connect with rediss:// or \
+            let why = "DENIED this cluster accepts requests only over TLS; connect with rediss:// or \
                        `redis-cli --tls --cacert FILE`, and trust the cluster's authority";
             return Err(Reply::Error(why.to_owned()));
         }
@@ -131,7 +132,7 @@ impl<S: Service> Session<S> {
         Ok(command)
     }
 
-    /// Checks that the client of `node` is authenticated, where the cluster requires it.
+    /// Checks that the client of `node` is authenticated, if the cluster requires authentication.
     async fn check(&self, node: &Guarded<S>) -> Result<(), Failure> {
         let known = node.check();
         if let Some(visitor) = &self.visitor {
@@ -146,7 +147,7 @@ impl<S: Service> Session<S> {
         known
     }
 
-    /// Returns `refusal`. An open transaction can no longer be executed.
+    /// Marks the open transaction, if any, as failed and returns `refusal`.
     fn refuse(&mut self, refusal: Reply) -> Reply {
         if let Some(queue) = &mut self.queue {
             queue.is_refused = true;
@@ -180,8 +181,9 @@ impl<S: Service> Session<S> {
                     let why = "EXECABORT Transaction discarded because of previous errors.";
                     return Reply::Error(why.to_owned());
                 }
-                // A transaction counts once, at its end. If `MULTI` were refused, the commands that are
-                // pipelined behind it would run one by one.
+                // A transaction counts against the rate limit once, at `EXEC`. If `MULTI` were
+                // rejected instead, the commands pipelined after it would run outside a
+                // transaction.
                 match self.node.count_request() {
                     Ok(()) => execute(&self.node, &watched, &queue.commands).await,
                     Err(failure) => failure.into(),
@@ -198,7 +200,7 @@ impl<S: Service> Session<S> {
                 done.unwrap_or_else(|error| error)
             }
             _ => {
-                let why = "this command cannot stand in a transaction, only those on keys";
+                let why = "this command is not allowed in a transaction; only commands on keys are";
                 self.refuse(Reply::error(why))
             }
         }
@@ -281,7 +283,7 @@ impl<S: Service> Session<S> {
                 Ok(())
             }
             Err(Reply::Error(why)) if why.starts_with("NOAUTH") => {
-                let why = "WRONGPASS the cluster does not know this token: it is misspelt, has ended or was revoked; \
+                let why = "WRONGPASS the cluster does not know this token: it is misspelt, has expired or was revoked; \
                            `norikv token create` makes one";
                 Err(Reply::Error(why.to_owned()))
             }
@@ -349,8 +351,8 @@ impl<S: Service> Session<S> {
     }
 }
 
-/// Returns `first` and the commands after it that can run concurrently with it: each has a single key, and all
-/// keys are in different shards.
+/// Returns `first` and the commands after it that can run concurrently with it: each has a single
+/// key, and all keys are in different shards.
 fn gather(
     first: Data,
     commands: &mut Peekable<impl Iterator<Item = Result<Command, Reply>>>,
@@ -369,7 +371,8 @@ fn gather(
     together
 }
 
-/// Limit for the operations of a transaction, and for watched keys. The node's limit for writes is lower.
+/// Maximum number of operations in a transaction, and of watched keys. The node's own limit on the
+/// writes of a transaction is lower.
 const QUEUE_MAX: usize = 1_024;
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! A node for tests: keys in memory, with those rules of a real node that commands depend on.
+//! An in-memory fake node for tests. It implements only the node behaviour that commands depend on.
 
 use core::time::Duration;
 use std::collections::BTreeMap;
@@ -25,11 +25,11 @@ pub(crate) struct Store {
 pub(crate) struct State {
     keys: BTreeMap<Bytes, Stored>,
     index: u64,
-    /// What another client stores just before the next write.
+    /// Key-value pairs that a simulated concurrent client stores just before the next write.
     pub(crate) meanwhile: Vec<(&'static str, &'static str)>,
     /// The next write fails with this.
     pub(crate) failure: Option<Failure>,
-    /// Calls so far, by their names.
+    /// The names of the calls received so far.
     pub(crate) calls: Vec<&'static str>,
 }
 
@@ -260,7 +260,7 @@ impl Service for Store {
     }
 }
 
-/// A failure that leaves unknown whether the write was applied.
+/// A failure after which it is unknown whether the write was applied.
 pub(crate) fn unknown() -> Failure {
     Failure::new(
         ErrorKind::TimedOut,

@@ -1,8 +1,8 @@
 //! `MULTI`, `EXEC` and `WATCH`.
 //!
-//! **Invariant: a transaction is atomic, and all its commands see one state.** They are applied here to
-//! the entries that were read. The node then stores the results if every key that was read still has the
-//! same version. Otherwise the transaction starts again.
+//! **Invariant: a transaction is atomic, and all its commands see one consistent state.** This
+//! module reads the keys and applies the commands locally. The node then stores the results only if
+//! every key that was read still has the same version. Otherwise the transaction is retried.
 
 use std::collections::BTreeMap;
 
@@ -18,16 +18,17 @@ use crate::execution::{PATIENCE, REPLY_BYTES_MAX, Seen, left, now, read, too_lon
 use crate::operation::{Change, Entry};
 use crate::reply::Reply;
 
-/// The watched keys and their versions at `WATCH`; `None`: there was no such key.
+/// The watched keys and their versions at the time of `WATCH`. `None` means that the key did not
+/// exist.
 pub(crate) type Watched = BTreeMap<Bytes, Option<Version>>;
 
-/// The keys of a transaction, as its commands left them.
+/// The local state of a transaction's keys, including the changes made by its commands so far.
 #[derive(Debug, Default)]
 struct View(BTreeMap<Bytes, Key>);
 
 #[derive(Debug, Default)]
 struct Key {
-    /// The key as it was read; `None`: no command depends on it.
+    /// The key as it was read. `None` if the key is only overwritten and was therefore not read.
     seen: Option<Seen>,
     entry: Option<Entry>,
     is_changed: bool,
@@ -49,7 +50,8 @@ pub(crate) async fn execute<S: Service>(node: &S, watched: &Watched, commands: &
         if replies.iter().map(Reply::size).sum::<usize>() > REPLY_BYTES_MAX {
             return too_long();
         }
-        // The read of a single key is consistent by itself. Only the node can check that of several keys.
+        // A read of a single key is consistent by itself. Reads of several keys must be validated
+        // by the node, even if nothing is written.
         let is_settled = view.0.len() < 2;
         let transaction = view.into_transaction(now);
         if transaction.then.is_empty() && is_settled {

@@ -1,4 +1,4 @@
-//! Numbers, times and options.
+//! Parses command arguments: numbers, times and options.
 
 use bytes::Bytes;
 use norikv_types::WallMs;
@@ -18,8 +18,8 @@ pub(super) fn integer(text: &[u8]) -> Result<i64, Reply> {
     number.ok_or_else(|| Reply::error("value is not an integer or out of range"))
 }
 
-/// Parses an expiry time in `unit`: `EX`, `PX`, `EXAT` or `PXAT`. A negative time becomes 0, which
-/// has passed.
+/// Parses an expiry time in `unit`, which is `EX`, `PX`, `EXAT` or `PXAT`. A negative time is
+/// clamped to 0, which means already expired.
 pub(super) fn end(command: &str, unit: &[u8], time: &[u8]) -> Result<Ends, Reply> {
     let (factor, absolute) = match &unit.to_ascii_lowercase()[..] {
         b"ex" => (1_000, false),
@@ -39,7 +39,7 @@ pub(super) fn end(command: &str, unit: &[u8], time: &[u8]) -> Result<Ends, Reply
     })
 }
 
-/// As `end`, for commands that store a value: these refuse 0 and negative times.
+/// Like `end`, but rejects 0 and negative times, as commands that store a value require.
 pub(super) fn kept_end(command: &str, unit: &[u8], time: &[u8]) -> Result<Ends, Reply> {
     match end(command, unit, time)? {
         Ends::In(0) | Ends::At(WallMs(0)) => Err(invalid_end(command)),
@@ -117,7 +117,7 @@ pub(super) fn page(cursor: &[u8], options: &[Bytes]) -> Result<Page, Reply> {
             b"match" => page.pattern = value.clone(),
             b"count" => {
                 let count = integer(value)?;
-                // A count that does not fit becomes the largest that does.
+                // Clamp the count to `u32::MAX`.
                 page.count = match count {
                     1.. => u32::try_from(count).unwrap_or(u32::MAX),
                     _ => return Err(syntax()),
@@ -130,6 +130,6 @@ pub(super) fn page(cursor: &[u8], options: &[Bytes]) -> Result<Page, Reply> {
     Ok(page)
 }
 
-/// The longest expiry time. The node's limit is 2^63, and a relative time is added to the time of
-/// day.
+/// The maximum expiry time. It is half of the node's limit of 2^63, because a relative time is
+/// later added to the current time.
 const ENDS_MAX_MS: i64 = i64::MAX >> 1;

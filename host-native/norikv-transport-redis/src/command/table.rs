@@ -2,11 +2,12 @@
 
 use crate::reply::Reply;
 
-/// A command's name and form.
+/// A command's name, arity and key positions.
 #[derive(Debug)]
 pub(crate) struct Spec {
     pub(crate) name: &'static str,
-    /// How many words a request has, with the name. A negative number is a minimum.
+    /// The number of words in a request, including the command name. A negative value `-n` means at
+    /// least `n` words.
     arity: i64,
     flag: &'static str,
     /// The positions of the first and the last key, and the distance between two keys.
@@ -40,7 +41,7 @@ const fn spec(name: &'static str, arity: i64, flag: &'static str, keys: [i64; 3]
     }
 }
 
-/// In order of their names.
+/// Sorted by name.
 pub(crate) const COMMANDS: [Spec; 49] = [
     spec("append", 3, "write", [1, 1, 1]),
     spec("auth", -2, "fast", [0, 0, 0]),

@@ -108,6 +108,6 @@ fn what_is_no_request_is_refused_by_name() {
     );
     assert!(why(b"\x16\x03\x01\x02").contains("got '\\x16'"));
     assert!(why(b"*1\r\n*1\r\n*1\r\n").contains("expected '$', got '*'"));
-    assert!(why(b"*1\r\n$1\r\nlong\r\n").contains("longer than it says"));
+    assert!(why(b"*1\r\n$1\r\nlong\r\n").contains("longer than its declared length"));
     assert!(why(&[b'a'; LINE_BYTES_MAX + 1]).contains("too big inline request"));
 }
