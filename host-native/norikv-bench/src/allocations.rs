@@ -4,7 +4,7 @@
 //! relaxed load for each allocation.
 #![expect(
     unsafe_code,
-    reason = "an allocator is an unsafe trait; this one hands every call on"
+    reason = "an allocator is an unsafe trait; this one forwards every call"
 )]
 
 use std::alloc::{GlobalAlloc, Layout, System};
@@ -29,8 +29,8 @@ static COUNTING: AtomicBool = AtomicBool::new(false);
 static COUNT: AtomicU64 = AtomicU64::new(0);
 static BYTES: AtomicI64 = AtomicI64::new(0);
 
-/// Calls `work` and counts its allocations: zero if the program has another global allocator. Only
-/// one call may run at a time.
+/// Calls `work` and counts its allocations. The counts are zero if the program has another global
+/// allocator. Only one call may run at a time.
 pub fn counted<T>(work: impl FnOnce() -> T) -> (T, Allocations) {
     let before = Allocations::so_far();
     COUNTING.store(true, Relaxed);
@@ -72,17 +72,18 @@ fn signed(size: usize) -> i64 {
     i64::try_from(size).unwrap_or(i64::MAX)
 }
 
-// SAFETY: every call goes to `System` with the arguments as they came; counting touches atomics only.
+// SAFETY: every call is forwarded to `System` with unchanged arguments; counting touches atomics
+// only.
 unsafe impl GlobalAlloc for CountingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         note(1, signed(layout.size()));
-        // SAFETY: the caller's promise about `layout` is passed on.
+        // SAFETY: the caller upholds the contract for `layout`.
         unsafe { System.alloc(layout) }
     }
 
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
         note(0, -signed(layout.size()));
-        // SAFETY: `System` gave the block out, since every call goes there.
+        // SAFETY: `System` allocated the block, since every allocation is forwarded to it.
         unsafe { System.dealloc(pointer, layout) }
     }
 
@@ -94,7 +95,7 @@ unsafe impl GlobalAlloc for CountingAllocator {
 
     unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, size: usize) -> *mut u8 {
         note(1, signed(size) - signed(layout.size()));
-        // SAFETY: as in `dealloc`; the caller's promise about `size` is passed on.
+        // SAFETY: as in `dealloc`; the caller upholds the contract for `size`.
         unsafe { System.realloc(pointer, layout, size) }
     }
 }

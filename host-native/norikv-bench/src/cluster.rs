@@ -1,7 +1,8 @@
-//! A cluster in this process: real files, QUIC between the nodes, HTTP to the clients.
+//! Measures a cluster that runs inside this process. It uses real files, QUIC between the nodes and
+//! HTTP for the clients.
 //!
-//! Its figures hide the cost of separate processes. The command `norikv-bench cluster` measures real
-//! ones; [`run`] stays for programs that call it.
+//! The results omit the cost of separate processes, which the command `norikv-bench cluster`
+//! includes. [`run`] is kept for programs that call it.
 
 pub mod moves;
 mod nodes;
@@ -19,7 +20,7 @@ use nodes::Nodes;
 /// The settings of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
-    /// How long each figure takes.
+    /// Duration of each measurement.
     pub times: Times,
     /// Numbers of clients.
     pub clients: Vec<u32>,
@@ -51,11 +52,11 @@ pub struct Report {
 /// Sizes of each node's store.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Sizes {
-    /// Bytes of a segment of the log.
+    /// Bytes of a log segment.
     pub segment_bytes: u64,
     /// Bytes of writes held in memory before they are written to a table.
     pub memtable_bytes: u64,
-    /// Bytes of the cache of blocks.
+    /// Bytes of the block cache.
     pub cache_bytes: u64,
 }
 
@@ -74,8 +75,8 @@ impl Settings {
 /// each step.
 ///
 /// # Errors
-/// When the cluster does not start, gives a wrong answer, or answers nothing. Calls that fail are
-/// counted in their figure.
+/// When the cluster does not start, gives a wrong answer, or does not respond. Failed calls are
+/// only counted, in [`Figure::failed`].
 pub fn run(
     settings: &Settings,
     scratch: &Scratch,
@@ -131,5 +132,5 @@ fn client_threads() -> Result<tokio::runtime::Runtime> {
 
 /// Nodes of the cluster, each with a replica of every group.
 const NODES: u64 = 3;
-/// Threads of all clients together.
+/// Threads shared by all clients.
 const CLIENT_THREADS: usize = 2;

@@ -1,7 +1,7 @@
-//! Numbers as the tables show them.
+//! Formats numbers for the tables.
 
-/// Formats `figure` with about three digits, which is all that was measured, and separated
-/// thousands.
+/// Formats `figure` with thousands separators and about three significant digits, which is the
+/// precision of the measurements.
 #[must_use]
 pub fn short(figure: f64) -> String {
     match figure {

@@ -1,4 +1,5 @@
-//! Embedded engines side by side: filled, read, scanned and synced, each in processes of its own.
+//! Compares embedded engines on fills, reads, scans and synced writes. Each engine runs in its own
+//! processes.
 
 mod args;
 mod cell;
@@ -38,15 +39,17 @@ pub struct Settings {
     pub workloads: Vec<String>,
     /// How often each engine runs each group.
     pub rounds: u32,
-    /// Keys of a store.
+    /// Number of keys in a store.
     pub keys: u64,
-    /// How long each timed workload takes; counted ones are cut short after five times as long.
+    /// Duration of each timed workload. Workloads with a fixed operation count are stopped after
+    /// five times this duration.
     pub seconds: f64,
-    /// Sizes of a store.
+    /// Memtable, cache and table sizes.
     pub sizes: Sizes,
     /// Whether to count syncs with `perf`, if it is installed.
     pub counts_syncs: bool,
-    /// The arguments that make this program call [`run_cell`] with the argument after them.
+    /// The arguments that make this program call [`run_cell`]. The cell's specification is appended
+    /// to them.
     pub cell_command: Vec<String>,
 }
 
@@ -57,13 +60,13 @@ pub struct Report {
     pub version: &'static str,
     /// The machine that it ran on.
     pub machine: Machine,
-    /// The machine's load while it ran: smallest, median and largest.
+    /// The machine's load average during the run: smallest, median and largest.
     pub load: Option<Spread>,
     /// Engines and their versions.
     pub engines: Vec<(String, String)>,
     /// Rounds.
     pub rounds: u32,
-    /// Keys of a store.
+    /// Number of keys in a store.
     pub keys: u64,
     /// Bytes of a key.
     pub key_bytes: usize,
@@ -71,7 +74,7 @@ pub struct Report {
     pub value_bytes: usize,
     /// How long each timed workload was measured, in seconds.
     pub seconds: f64,
-    /// Sizes of a store.
+    /// Memtable, cache and table sizes.
     pub sizes: Sizes,
     /// A row for each workload and engine.
     pub rows: Vec<Row>,
@@ -79,12 +82,13 @@ pub struct Report {
     pub syncs: Vec<SyncCount>,
     /// Peak memory.
     pub memory: Vec<Memory>,
-    /// Cells that failed, also because an engine answered wrongly.
+    /// Cells (one engine running one workload group) that failed or got a wrong answer.
     pub failures: Vec<Failure>,
 }
 
 impl Default for Settings {
-    /// Everything, three rounds of 300,000 keys: about ten minutes with five engines.
+    /// Runs all workloads in three rounds with 300,000 keys. This takes about ten minutes with five
+    /// engines.
     fn default() -> Self {
         Self {
             engines: Vec::new(),
@@ -132,8 +136,8 @@ impl Settings {
     }
 }
 
-/// Measures engines in `scratch`; `progress` is called with the name of each step and the share
-/// that is done.
+/// Measures engines in `scratch`; `progress` is called with the name of each step and the fraction
+/// completed.
 ///
 /// # Errors
 /// When the settings are invalid or select nothing. Failures of engines are in the report.

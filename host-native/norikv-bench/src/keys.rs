@@ -1,13 +1,13 @@
 //! The keys of a store, and how a workload chooses among them.
 //!
 //! **Invariant: the same seed draws the same keys on every machine.** Key `i` depends only on `i`.
-//! The indexes below `n` are the stored keys, in an order that looks random; any other index gives
-//! a key that lies among them and is not stored.
+//! In a store of `n` keys, the indexes below `n` give the stored keys in pseudo-random order. Any
+//! other index gives an absent key from the same key range.
 
 use norikv_types::Prng;
 
-/// Fills `key` with the text of key `index`: hexadecimal digits, evenly spread over the key space,
-/// different for every index if there are at least 16.
+/// Fills `key` with the hexadecimal digits of key `index`. Keys are evenly spread over the key
+/// space. They are unique if `key` has at least 16 bytes.
 pub fn write_key(index: u64, key: &mut [u8]) {
     let mut word = index;
     for part in key.chunks_mut(16) {
@@ -100,7 +100,7 @@ impl Choice {
         let Some(zipf) = self.zipf else {
             return self.prng.below(self.count);
         };
-        // 53 bits are what a double holds.
+        // An `f64` has 53 bits of precision.
         let unit = self.prng.below(1 << 53) as f64 / (1_u64 << 53) as f64;
         let scaled = unit * zipf.zeta;
         if scaled < 1.0 {
@@ -117,7 +117,7 @@ impl Choice {
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
-    reason = "the fraction is to be cut, and no rank is negative"
+    reason = "truncation is intended, and no rank is negative"
 )]
 const fn to_index(rank: f64) -> u64 {
     rank as u64

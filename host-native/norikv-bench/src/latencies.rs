@@ -1,7 +1,7 @@
-//! How long operations took.
+//! A histogram of operation latencies.
 //!
-//! **Invariant: every operation that is counted has its own time in here**, to three significant
-//! digits; nothing is sampled or averaged away.
+//! **Invariant: the latency of every counted operation is recorded**, to three significant digits;
+//! nothing is sampled or averaged away.
 
 use std::time::Duration;
 
@@ -15,18 +15,18 @@ pub struct Latencies(Histogram<u64>);
 /// Percentiles in microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Percentiles {
-    /// Half of the operations took at most this long.
+    /// The median.
     pub p50_us: f64,
-    /// 99 of 100 did.
+    /// The 99th percentile.
     pub p99_us: f64,
-    /// 999 of 1,000 did.
+    /// The 99.9th percentile.
     pub p999_us: f64,
-    /// All did.
+    /// The maximum.
     pub max_us: f64,
 }
 
 impl Latencies {
-    /// No operation yet.
+    /// Creates an empty histogram.
     #[must_use]
     pub fn new() -> Self {
         let histogram = Histogram::new_with_max(NANOS_MAX, 3);
@@ -70,7 +70,7 @@ impl Default for Latencies {
     }
 }
 
-/// Longer times are recorded as this.
+/// Longer latencies are clamped to this value.
 const NANOS_MAX: u64 = 600_000_000_000;
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 #![doc = include_str!("../README.md")]
 //!
-//! **Invariant: a wrong answer leads to an error, never to a figure.** Failed calls to a cluster
-//! are counted; any other failure is an error too.
+//! **Invariant: a wrong answer leads to an error, never to a benchmark result.** Failed calls to a
+//! cluster are counted. Any other failure is an error.
 
 #[cfg(feature = "full")]
 mod allocations;

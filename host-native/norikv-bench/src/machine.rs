@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde::Serialize;
 
-/// What a reader must know of the machine to judge a figure.
+/// The machine properties that are needed to interpret a result.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Machine {
     /// Processors that this process may use.
@@ -27,7 +27,8 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// This machine, for data in `folder`. Facts that the system does not tell are `unknown` or 0.
+    /// Describes this machine and the file system of `folder`. Values that the system does not
+    /// report are `unknown` or 0.
     #[must_use]
     pub fn of(folder: &Path) -> Self {
         let read = |path: &str| fs::read_to_string(path).unwrap_or_default();
@@ -69,7 +70,7 @@ fn field(text: &str, name: &str) -> String {
     or_unknown(value.unwrap_or_default())
 }
 
-/// The digits that `text` begins with.
+/// Parses the number at the start of `text`.
 fn number(text: &str) -> u64 {
     let digits = text.split(' ').next().unwrap_or_default();
     digits.parse().unwrap_or(0)
@@ -79,8 +80,8 @@ fn or_unknown(text: &str) -> String {
     if text.is_empty() { "unknown" } else { text }.to_owned()
 }
 
-/// The mount in `mounts` (as in /proc/self/mountinfo) that holds `folder`: the longest path that is
-/// one of its ancestors, the last of two that are equal.
+/// Finds the mount that holds `folder`. `mounts` has the format of `/proc/self/mountinfo`. The
+/// longest matching mount point wins, and the later entry breaks a tie.
 fn file_system(mounts: &str, folder: &Path) -> String {
     let held = mounts.lines().filter_map(|line| {
         let (mount, source) = line.split_once(" - ")?;

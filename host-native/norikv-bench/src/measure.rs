@@ -1,7 +1,7 @@
 //! Runs operations and measures those that end within a window of time.
 //!
 //! **Invariant: an operation is counted if and only if it ended while the window was open.** Rates
-//! and percentiles are those of exactly these operations.
+//! and percentiles cover exactly these operations.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
@@ -23,7 +23,7 @@ pub struct Times {
     pub measured: Duration,
 }
 
-/// One measured figure.
+/// The result of one measurement.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Figure {
     /// The workload.
@@ -43,7 +43,7 @@ pub struct Figure {
     pub percentiles: Percentiles,
     /// Processor time of the whole process for one operation, clients and background work included.
     pub cpu_us: f64,
-    /// The same by thread name.
+    /// Processor time for one operation, by thread name.
     pub cpu_us_by_thread: BTreeMap<String, f64>,
     /// Bytes handed to write calls for one operation, background work included; `None` where
     /// sockets would be counted too.
@@ -58,7 +58,7 @@ pub struct Gate {
     any: AtomicBool,
 }
 
-/// What a worker counts.
+/// The counters of one worker.
 #[derive(Debug, Default)]
 pub struct Tally {
     /// Latencies of the successful operations within the window.
@@ -75,7 +75,7 @@ pub struct Window {
 }
 
 impl Gate {
-    /// Whether workers should go on.
+    /// Whether workers should continue.
     #[must_use]
     pub fn is_running(&self) -> bool {
         self.state.load(Ordering::Relaxed) != CLOSED
@@ -109,8 +109,8 @@ impl Gate {
         while !self.any.load(Ordering::Relaxed) && start.elapsed() < times.measured + PATIENCE {
             thread::sleep(Duration::from_millis(1));
         }
-        // Taken before the workers end, since a sample has no times of single threads that have
-        // ended.
+        // Taken before the workers end, since a sample has no per-thread times for threads that
+        // have exited.
         let after = Sample::take();
         self.state.store(CLOSED, Ordering::Relaxed);
         Window {
@@ -169,7 +169,7 @@ impl Window {
 /// it.
 ///
 /// # Errors
-/// The first error of a worker; the measurement is void then.
+/// The first error of a worker. The measurement is then discarded.
 pub fn timed<W: FnMut() -> Result<()>>(
     name: &str,
     threads: u32,
@@ -250,9 +250,9 @@ pub fn counted(
 
 /// How much longer a window stays open if no operation has ended.
 pub const PATIENCE: Duration = Duration::from_secs(3);
-/// The window is open. Before, the gate is 0.
+/// The window is open. During the warm-up, the state is 0.
 const OPEN: u8 = 1;
-/// The window has closed, and workers end.
+/// The window has closed, and the workers stop.
 const CLOSED: u8 = 2;
 
 #[cfg(test)]

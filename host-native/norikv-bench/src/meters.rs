@@ -1,6 +1,7 @@
 //! The cost of recording a metric while another thread reads the meter.
 //!
-//! **Invariant: a figure is the time that one thread takes for one operation,** also while others record.
+//! **Invariant: a figure is the time that one thread takes for one operation,** even while other
+//! threads are recording.
 
 use std::hint::black_box;
 use std::io::Write;
@@ -17,7 +18,7 @@ use crate::counted_allocations;
 /// Measures a counter, a gauge and a histogram, and prints a table.
 ///
 /// # Errors
-/// When it cannot be printed.
+/// When the table cannot be printed.
 pub fn run(out: &mut dyn Write) -> Result<()> {
     let meter = Meter::new();
     let counter = meter.counter("counter", "", &[])?;
@@ -44,7 +45,7 @@ pub fn run(out: &mut dyn Write) -> Result<()> {
     Ok(())
 }
 
-/// Does `work` while another thread takes snapshots without a pause.
+/// Runs `work` while another thread takes snapshots continuously.
 fn while_read<T>(meter: &Meter, work: impl FnOnce() -> T) -> T {
     let done = AtomicBool::new(false);
     thread::scope(|scope| {
@@ -59,7 +60,7 @@ fn while_read<T>(meter: &Meter, work: impl FnOnce() -> T) -> T {
     })
 }
 
-/// Nanoseconds that an operation takes while `threads` do it.
+/// Nanoseconds per operation while `threads` threads run it concurrently.
 fn time(threads: u64, operation: &(dyn Fn(u64) + Sync)) -> f64 {
     let start = Instant::now();
     thread::scope(|scope| {

@@ -1,4 +1,4 @@
-//! Compares the consensus core with another library: one thread, three replicas in memory.
+//! Compares the consensus core with another library, using three in-memory replicas on one thread.
 //!
 //! **Invariant: a figure is reported only if all three replicas applied the same payloads in the
 //! same order.** Both libraries run in the same harness, over the same kind of log.
@@ -41,7 +41,7 @@ impl Default for RaftSettings {
     }
 }
 
-/// Batch sizes: proposals made before the library's outputs are carried out.
+/// Batch sizes: the number of proposals made before the library's outputs are processed.
 pub const BATCHES: [usize; 3] = [1, 64, 1_024];
 
 /// Bytes of a payload.
@@ -50,7 +50,7 @@ pub const PAYLOAD_BYTES: usize = 256;
 /// Measures every library of this build.
 ///
 /// # Errors
-/// When a library elects no leader, or its replicas applied different things.
+/// When a library elects no leader, or its replicas applied different payloads.
 pub fn run(settings: &RaftSettings, progress: &mut dyn FnMut(&str)) -> Result<RaftReport> {
     let rows = rounds::run(settings, progress)?;
     Ok(RaftReport {

@@ -1,4 +1,4 @@
-//! The figures as text.
+//! Formats the results of the in-process cluster benchmarks as text.
 
 use comfy_table::presets::NOTHING;
 use comfy_table::{CellAlignment, Table};
@@ -26,7 +26,7 @@ pub struct Run<R = cluster::Report> {
 }
 
 impl Run {
-    /// Tables for people.
+    /// Formats the results as human-readable tables.
     #[must_use]
     pub fn text(&self) -> String {
         let mut text = self.head();
@@ -36,7 +36,7 @@ impl Run {
 }
 
 impl Run<moves::Report> {
-    /// Tables for people.
+    /// Formats the results as human-readable tables.
     #[must_use]
     pub fn text(&self) -> String {
         let mut text = self.head();

@@ -19,7 +19,7 @@ impl Scratch {
     /// inside the system's folder for temporary files.
     ///
     /// # Errors
-    /// When it cannot be made.
+    /// When the folder cannot be created.
     pub fn make(parent: Option<&Path>) -> Result<Self> {
         let mut named = tempfile::Builder::new();
         named.prefix("norikv-bench-");
@@ -38,16 +38,16 @@ impl Scratch {
         self.0.path()
     }
 
-    /// The path of something inside it.
+    /// The path of the entry `name` inside the folder.
     #[must_use]
     pub fn join(&self, name: &str) -> PathBuf {
         self.0.path().join(name)
     }
 
-    /// Removes it now.
+    /// Removes the folder now.
     ///
     /// # Errors
-    /// When something in it cannot be removed; it stays.
+    /// When an entry cannot be removed. The folder is then left in place.
     pub fn remove(self) -> Result<()> {
         self.0.close().context("removing the data folder")
     }
@@ -56,7 +56,7 @@ impl Scratch {
 /// Bytes that the files below `folder` take on its disk.
 ///
 /// # Errors
-/// When it cannot be read.
+/// When the folder cannot be read.
 pub fn space_of(folder: &Path) -> io::Result<u64> {
     let mut bytes = 0;
     for entry in fs::read_dir(folder)? {

@@ -1,15 +1,15 @@
 //! The processor time, written bytes and memory of this process.
 //!
-//! **Invariant: a difference of two samples counts the processor time of every thread of this
-//! process between them**, also of threads that have ended; the share of each thread name counts
-//! those that were alive at both samples or began in between.
+//! **Invariant: the difference of two samples includes the processor time of every thread of this
+//! process**, even of threads that exited in between. The breakdown by thread name covers only
+//! threads that are alive at the second sample.
 
 use std::collections::BTreeMap;
 use std::fs;
 
 use rustix::time::{ClockId, clock_gettime};
 
-/// What this process has used so far.
+/// The cumulative resource usage of this process.
 #[derive(Debug, Clone, Default)]
 pub struct Sample {
     process_ns: u64,
@@ -18,21 +18,21 @@ pub struct Sample {
     written_bytes: u64,
 }
 
-/// What was used between two samples.
+/// The resource usage between two samples.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Usage {
     /// Processor time of the whole process, in seconds.
     pub cpu_seconds: f64,
     /// Processor time of the threads of each name, in seconds.
     pub cpu_by_thread: BTreeMap<String, f64>,
-    /// Bytes that the process handed to write calls: to files, and to sockets if it has any. 0 where
-    /// the system does not tell. (The kernel's count of bytes that reach a disk would be the better
-    /// one, but it charges a whole folio, up to some MiB, for each byte written into it.)
+    /// Bytes that the process passed to write calls, on both files and sockets; 0 if the system
+    /// does not report them. The kernel's count of bytes that reach a disk is not used, because it
+    /// charges a whole folio (up to several MiB) for each byte written into it.
     pub written_bytes: u64,
 }
 
 impl Sample {
-    /// Takes a sample. The threads' times are empty where the system does not tell them.
+    /// Takes a sample. The threads' times are empty if the system does not report them.
     #[must_use]
     pub fn take() -> Self {
         let threads = fs::read_dir("/proc/self/task")
@@ -59,7 +59,7 @@ impl Sample {
         }
     }
 
-    /// What was used from `before` until this sample.
+    /// The resource usage between `before` and this sample.
     #[must_use]
     pub fn since(&self, before: &Self) -> Usage {
         let mut by_thread = BTreeMap::new();
@@ -82,7 +82,7 @@ fn written_bytes() -> u64 {
     line.and_then(|bytes| bytes.parse().ok()).unwrap_or(0)
 }
 
-/// The most memory that this process ever held, in bytes; 0 where the system does not tell.
+/// The peak resident memory of this process in bytes; 0 if the system does not report it.
 #[must_use]
 pub fn peak_memory_bytes() -> u64 {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
@@ -91,7 +91,7 @@ pub fn peak_memory_bytes() -> u64 {
     kib.unwrap_or(0_u64) * 1024
 }
 
-/// The name of a thread without its number: `norikv-read-2` is a `norikv-read`.
+/// The name of a thread without its number: `norikv-read-2` becomes `norikv-read`.
 fn role(name: &str) -> &str {
     match name.rsplit_once('-') {
         Some((role, number)) if number.bytes().all(|digit| digit.is_ascii_digit()) => role,

@@ -18,9 +18,9 @@ pub fn write_value(index: u64, version: u32, value: &mut [u8]) {
     repeated.copy_from_slice(&random[..rest]);
 }
 
-/// Whether `value` is version `version` of the value of key `index`: its length, and up to
-/// [`WORDS_COMPARED`] words of each half, evenly spread. A value of 256 bytes or less is compared
-/// whole, and the check costs little beside any read.
+/// Whether `value` is version `version` of the value of key `index`. Compares the length and up to
+/// [`WORDS_COMPARED`] evenly spaced words of each half. A value of 256 bytes or less is compared in
+/// full. The check is cheap compared with any read.
 #[must_use]
 pub fn is_value_of(index: u64, version: u32, value: &[u8], bytes: usize) -> bool {
     if value.len() != bytes {

@@ -1,7 +1,7 @@
-//! How moves of replicas affect the latency of clients.
+//! Measures how moving replicas affects client latency.
 //!
-//! **Invariant: replicas move without a pause while the moving cluster is measured.** One node of
-//! four is drained and restored repeatedly, so its replicas move to the other nodes and back.
+//! **Invariant: replicas move continuously during the `moving` measurements.** One node of four is
+//! drained and restored repeatedly, so its replicas move to the other nodes and back.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
@@ -23,13 +23,13 @@ use crate::values::write_value;
 /// The settings of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
-    /// How long each figure takes.
+    /// Duration of each measurement.
     pub times: Times,
-    /// Clients, each with one call under way.
+    /// Clients, each with one call in flight.
     pub clients: u32,
     /// How often the cluster is measured at rest and while replicas move.
     pub rounds: u32,
-    /// Bytes that are stored before the first round, each on three of the nodes.
+    /// Bytes that are stored before the first round. The data is replicated on three nodes.
     pub stored_bytes: u64,
     /// How fast a node sends replicas, in bytes a second; `None` for its default.
     pub bytes_per_second: Option<u64>,
@@ -53,7 +53,7 @@ pub struct Report {
 /// Starts a cluster of four nodes in `scratch`, measures it in rounds and stops it.
 ///
 /// # Errors
-/// As [`run`](super::run); and when a node is not drained or restored within [`MOVED`].
+/// As for [`run`](super::run), and also when a node is not drained or restored within [`MOVED`].
 pub fn run(
     settings: &Settings,
     scratch: &Scratch,
@@ -63,7 +63,7 @@ pub fn run(
     let folder = scratch.join("moves");
     let nodes = Nodes::start(&folder, NODES, settings.bytes_per_second)?;
     let clients = client_threads()?;
-    progress("storing what is to move");
+    progress("storing the data to be moved");
     clients.block_on(store(nodes.endpoints(), settings.stored_bytes))?;
     let mut workload = Workload::new(&clients, nodes.endpoints(), settings.times);
     let mover = Mover::new(&nodes)?;
@@ -102,7 +102,7 @@ async fn store(endpoints: Vec<String>, bytes: u64) -> Result<()> {
         write_value(at, 0, &mut value);
         let key = format!("stored-{at}");
         let put = client.put(key.as_bytes(), Bytes::from(value), Expect::Any);
-        put.await.context("storing what is to move")?;
+        put.await.context("storing the data to be moved")?;
     }
     Ok(())
 }

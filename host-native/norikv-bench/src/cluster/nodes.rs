@@ -1,4 +1,4 @@
-//! A cluster of nodes, each set up as the server sets one up.
+//! An in-process cluster whose nodes are set up in the same way as in the server.
 //!
 //! **Invariant: nodes share nothing but the processors and the disk.** Each has its own folder,
 //! sockets, certificate and threads, and talks to the others only over QUIC.
@@ -32,7 +32,7 @@ pub(super) struct Nodes {
 
 struct Running {
     runtime: Runtime,
-    /// The threads of its HTTP side.
+    /// The runtime of the node's HTTP server.
     http: tokio::runtime::Runtime,
     server: JoinHandle<std::io::Result<()>>,
     stop: watch::Sender<bool>,
@@ -116,7 +116,7 @@ impl Nodes {
             .count())
     }
 
-    /// Makes the change of the cluster's map that `of` returns for the last node.
+    /// Applies a change to the cluster map. `of` builds the change from the id of the last node.
     pub(super) fn change_last(&self, of: impl Fn(NodeId) -> MapChange) -> Result<()> {
         let (node, id) = (self.last()?, NodeId(self.nodes.len() as u64));
         let call = node.runtime.handle().call(Call::ChangeMap(of(id)), READY);
@@ -194,10 +194,11 @@ impl Running {
 
     fn status(&self) -> Result<NodeStatus> {
         let status = self.http.block_on(self.runtime.handle().status());
-        status.context("a node does not tell its status")
+        status.context("a node did not report its status")
     }
 
-    /// Waits until the node can serve. It is asked again after each of its notices.
+    /// Waits until the node can serve. Readiness is checked again after each notification from the
+    /// node.
     fn until_ready(&self) -> Result<()> {
         let handle = self.runtime.handle();
         let mut notices = handle.subscribe();
@@ -221,7 +222,7 @@ impl Running {
     }
 }
 
-/// A node as the HTTP side sees it.
+/// Adapts a node to the `Service` trait of the HTTP server.
 struct Served(RuntimeHandle);
 
 impl Service for Served {
@@ -239,11 +240,11 @@ impl Service for Served {
     }
 }
 
-/// Threads of each node's HTTP side.
+/// Threads of each node's HTTP server.
 const HTTP_THREADS: usize = 2;
 /// How long the nodes may take to elect their leaders.
 const READY: Duration = Duration::from_secs(60);
-/// How long to wait for a notice of a node before it is asked again.
+/// How long to wait for a notification from a node before checking its readiness again.
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
-/// How long requests under way may take once the cluster ends.
+/// How long in-flight requests may take at shutdown.
 const DRAIN: Duration = Duration::from_secs(1);

@@ -1,8 +1,7 @@
 //! Puts and gets that measure a cluster.
 //!
-//! **Invariant: a client has one call under way, and every answer is checked.** A get that misses a
-//! key that was written, or shows a wrong value, ends the run; a call that fails is counted
-//! separately.
+//! **Invariant: a client has one call in flight, and every answer is checked.** The run fails if a
+//! get misses a written key or returns a wrong value. Failed calls are counted separately.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,7 +17,7 @@ use crate::keys::{Choice, write_key};
 use crate::measure::{Figure, Gate, Tally, Times};
 use crate::values::{is_value_of, write_value};
 
-/// The reads that are measured.
+/// The read consistency levels that are measured.
 pub(super) const CONSISTENCIES: [Consistency; 3] = [
     Consistency::Linearizable,
     Consistency::Follower,
@@ -30,7 +29,7 @@ pub(super) struct Workload<'a> {
     runtime: &'a Runtime,
     endpoints: Vec<String>,
     times: Times,
-    /// A put was sent for every key with a lower index.
+    /// Index of the next new key. A put was sent for every lower index.
     next: Arc<AtomicU64>,
     /// Puts that failed: their keys may be absent.
     failed: u64,
@@ -52,7 +51,7 @@ impl<'a> Workload<'a> {
         self.next.load(Ordering::Relaxed)
     }
 
-    /// `count` clients put new keys, one after the other.
+    /// Measures `count` clients that put new keys in a closed loop.
     pub(super) fn puts(&mut self, count: u32) -> Result<Figure> {
         let next = Arc::clone(&self.next);
         let (figure, failed) = self.measure("put", count, |client, gate, _seed| {
@@ -78,7 +77,7 @@ impl<'a> Workload<'a> {
         Ok(figure)
     }
 
-    /// `count` clients get keys that were put, all with the same probability.
+    /// Measures `count` clients that get previously written keys, chosen uniformly at random.
     pub(super) fn gets(&self, count: u32, consistency: Consistency) -> Result<Figure> {
         let (keys, may_miss) = (self.keys(), self.failed > 0);
         let name = name_of(consistency);
@@ -106,8 +105,8 @@ impl<'a> Workload<'a> {
         Ok(figure)
     }
 
-    /// Runs `count` clients, each with its own connections. Their first endpoints are the nodes in
-    /// turn.
+    /// Runs `count` clients, each with its own connections. Their first endpoints are assigned
+    /// round-robin.
     fn measure<F>(
         &self,
         name: &str,
@@ -137,13 +136,13 @@ impl<'a> Workload<'a> {
             tallies.push(run.tally);
         }
         let mut figure = window.figure(name, count, tallies)?;
-        // The written bytes include those sent to sockets.
+        // Not reported, because the count includes bytes sent to sockets.
         figure.written_bytes = None;
         Ok((figure, failed))
     }
 }
 
-/// What a client counts.
+/// The counters of one client.
 #[derive(Default)]
 struct Counted {
     tally: Tally,
@@ -151,7 +150,7 @@ struct Counted {
     failed: u64,
 }
 
-/// The name of such reads in the tables.
+/// The table label for reads with this consistency level.
 pub(super) const fn name_of(consistency: Consistency) -> &'static str {
     match consistency {
         Consistency::Linearizable => "get, linearizable",

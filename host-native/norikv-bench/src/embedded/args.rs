@@ -1,4 +1,4 @@
-//! The command line of the comparison, for every program that offers it.
+//! The command line of the engine comparison, shared by all programs that offer it.
 
 use std::fs;
 use std::io::{IsTerminal, Write};
@@ -17,13 +17,13 @@ pub struct EmbeddedArgs {
     /// Engines, separated by commas [default: all of this build; `nori-values` only by name].
     #[arg(long, value_delimiter = ',')]
     engines: Vec<String>,
-    /// Workloads or groups, or how their names begin, separated by commas [default: all].
+    /// Workloads or groups, or prefixes of their names, separated by commas [default: all].
     #[arg(long, value_delimiter = ',')]
     workloads: Vec<String>,
     /// How often each engine runs each workload; the tables show medians.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
     rounds: u32,
-    /// Keys of a store.
+    /// Number of keys in a store.
     #[arg(long, default_value_t = 300_000)]
     keys: u64,
     /// Seconds for which each timed workload is measured.
@@ -32,10 +32,11 @@ pub struct EmbeddedArgs {
     /// MiB of writes held in memory.
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u64).range(1..4096))]
     memtable_mib: u64,
-    /// MiB of the cache of blocks or pages.
+    /// Size of the block or page cache in MiB.
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u64).range(1..65536))]
     cache_mib: u64,
-    /// One round of 50,000 keys and 0.2 seconds: whether everything works, not how fast.
+    /// Run one round with 50,000 keys and 0.2 seconds, to check that everything works rather than
+    /// to measure speed.
     #[arg(long)]
     quick: bool,
     /// Print JSON instead of tables.
@@ -44,19 +45,20 @@ pub struct EmbeddedArgs {
     /// Also write embedded.json, embedded.md and embedded.svg to this folder.
     #[arg(long)]
     out: Option<PathBuf>,
-    /// Where the data goes, in a fresh folder that is removed at the end [default: the folder for
-    /// temporary files].
+    /// Parent of the data folder, which is created for the run and removed at the end [default: the
+    /// folder for temporary files].
     #[arg(long)]
     dir: Option<PathBuf>,
 }
 
 impl EmbeddedArgs {
     /// Runs the comparison and prints its results to `out`; shows a progress bar on a terminal.
-    /// `cell_command` are the arguments that make this program call [`run_cell`](super::run_cell)
-    /// with the argument after them.
+    /// `cell_command` holds the arguments that make this program call
+    /// [`run_cell`](super::run_cell). The cell's specification is appended to them.
     ///
     /// # Errors
-    /// When an engine failed or answered wrongly, after the figures of the others were printed.
+    /// When an engine failed or returned a wrong answer. The results of the other engines are
+    /// printed first.
     pub fn run(&self, cell_command: &[&str], out: &mut dyn Write) -> Result<()> {
         let settings = self.settings(cell_command);
         let scratch = Scratch::make(self.dir.as_deref())?;
@@ -70,7 +72,7 @@ impl EmbeddedArgs {
                 bar.set_position(permille(share));
                 bar.set_message(what.to_owned());
             } else {
-                // The run goes on if the progress cannot be written.
+                // The run continues if the progress cannot be written.
                 let _unread = writeln!(std::io::stderr(), "{what}");
             }
         });

@@ -34,8 +34,8 @@ pub(super) struct CellSpec {
 pub(super) enum Work {
     /// Measures a group of workloads.
     Group(String),
-    /// Opens a store and puts this many keys from this many threads, synced, while `perf` counts
-    /// the syncs.
+    /// Opens a store and makes `count` synced puts from `threads` threads, while `perf` counts the
+    /// syncs.
     Puts { count: u64, threads: u32 },
 }
 
@@ -46,11 +46,11 @@ pub(super) struct CellReport {
     pub(super) peak_memory_bytes: u64,
 }
 
-/// Runs the cell that `spec` describes, a line of JSON from [`run`](super::run), and writes its
-/// results to `out`. A cell's process is started with a hidden command that calls this.
+/// Runs the cell that `spec` describes and writes its results to `out`. `spec` is a line of JSON
+/// from [`run`](super::run). A cell's process is started with a hidden command that calls this.
 ///
 /// # Errors
-/// When the engine fails or answers wrongly: there are no figures then.
+/// When the engine fails or returns a wrong answer. No results are written in that case.
 pub fn run_cell(spec: &str, out: &mut dyn Write) -> Result<()> {
     let spec: CellSpec = serde_json::from_str(spec).context("reading what to do")?;
     let engine = EngineKind::by_name(&spec.engine);
@@ -103,7 +103,8 @@ pub(super) fn check(keys: u64, seconds: f64) -> Result<()> {
     Ok(())
 }
 
-/// Time limit of a counted workload, as a multiple of the time of a timed one.
+/// Time limit of a workload with a fixed operation count, as a multiple of the duration of a timed
+/// workload.
 const LIMIT: f64 = 5.0;
-/// Fewest keys that can be measured.
+/// Minimum number of keys for a run.
 pub const KEYS_MIN: u64 = 1_000;

@@ -14,7 +14,7 @@ pub trait Engine: Send + Sync {
     /// Errors of the engine.
     fn put(&self, key: &[u8], value: &[u8]) -> Result<()>;
 
-    /// Sets many keys in one transaction, to load a store when loading is not measured.
+    /// Sets many keys in one transaction, for loading a store outside of a measurement.
     ///
     /// # Errors
     /// Errors of the engine.
@@ -26,8 +26,8 @@ pub trait Engine: Send + Sync {
     /// Errors of the engine.
     fn delete(&self, key: &[u8]) -> Result<()>;
 
-    /// Calls `seen` with the value of `key`, copied as little as the engine allows; returns false
-    /// if there is none.
+    /// Calls `seen` with the value of `key`, with as few copies as the engine allows. Returns false
+    /// if the key does not exist.
     ///
     /// # Errors
     /// Errors of the engine.
@@ -51,10 +51,10 @@ pub trait Engine: Send + Sync {
 /// The durability of a put that has returned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Durability {
-    /// It survives the end of the process: every write is handed to the operating system before it
+    /// The write survives a process crash, because it reaches the operating system before the put
     /// returns. A power failure may lose it.
     Unsynced,
-    /// It survives a power failure: the write is synced before the put returns.
+    /// The write survives a power failure, because it is synced before the put returns.
     Synced,
 }
 
@@ -63,10 +63,9 @@ pub enum Durability {
 pub struct Sizes {
     /// Bytes of writes held in memory before they are written to a table.
     pub memtable_bytes: u64,
-    /// Bytes of the cache of blocks, or of pages.
+    /// Bytes of the block or page cache.
     pub cache_bytes: u64,
-    /// Bytes of a table; the first level below the freshly flushed ones holds four of them, each
-    /// further level ten times as much.
+    /// Bytes of a table. Level 1 holds four tables, and each further level is ten times larger.
     pub table_bytes: u64,
 }
 
@@ -80,7 +79,7 @@ impl Default for Sizes {
     }
 }
 
-/// An engine of this build.
+/// An engine that is compiled into this build.
 #[derive(Debug, Clone, Copy)]
 pub struct EngineKind {
     /// Its name in the tables and in `--engines`.

@@ -1,9 +1,9 @@
 //! The engines, each behind the same trait.
 //!
-//! **Invariant: a setting means the same for every engine.** Unsynced: a write is handed to the
-//! operating system before it returns. Synced: an `fdatasync` (or the engine's equivalent) ends
-//! before a write returns. Sizes of memtable, cache, tables and blocks, LZ4, filters of 10 bits and
-//! two background threads are set on every engine that has them.
+//! **Invariant: a setting means the same for every engine.** An unsynced write reaches the
+//! operating system before it returns. A synced write completes an `fdatasync` (or the engine's
+//! equivalent) before it returns. Where an engine supports it, it gets the same memtable, cache,
+//! table and block sizes, LZ4, filters of 10 bits per key and two background threads.
 
 #[cfg(feature = "fjall")]
 pub(super) mod fjall;

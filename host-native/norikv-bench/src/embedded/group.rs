@@ -1,7 +1,6 @@
-//! Which workloads share a store, and so a process.
+//! Defines the workload groups. The workloads of a group share a store and a process.
 //!
-//! **Invariant: a group begins with an empty store, and nothing that another group did can be seen
-//! in its figures.**
+//! **Invariant: a group begins with an empty store, and no other group affects its results.**
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -34,11 +33,11 @@ pub(super) struct Cell {
     pub(super) engine: EngineKind,
     /// An empty folder.
     pub(super) folder: PathBuf,
-    /// Keys of a store.
+    /// Number of keys in a store.
     pub(super) keys: u64,
     /// How long each timed workload takes.
     pub(super) times: Times,
-    /// How long each counted workload takes at most.
+    /// Time limit of each workload with a fixed operation count.
     pub(super) limit: Duration,
     pub(super) sizes: Sizes,
     /// Names of the selected workloads or groups, or prefixes of them; if empty, all.

@@ -19,8 +19,8 @@ pub(super) fn seq(cell: &Cell) -> Result<Measured> {
     Ok(stage.measured)
 }
 
-/// Puts each key once in an order that looks random; reads the settled store in five ways; then
-/// overwrites random keys, as often as there are keys.
+/// Puts each key once in pseudo-random order. Once background work has finished, runs five read
+/// workloads. Then overwrites random keys, with as many puts as there are keys.
 pub(super) fn random(cell: &Cell) -> Result<Measured> {
     let engine = open(cell, Durability::Unsynced, &cell.sizes)?;
     let mut stage = Stage::new(cell, engine.as_ref(), KeyOrder::Scattered, VALUE_BYTES);
@@ -44,8 +44,8 @@ pub(super) fn random(cell: &Cell) -> Result<Measured> {
     Ok(stage.measured)
 }
 
-/// A queue: puts a key at its end and removes the one at its head. Every few steps it scans for the
-/// head, past all removed keys.
+/// Simulates a queue. Each step puts a key at the tail and deletes the key at the head. Every few
+/// steps, a scan seeks the head past all deleted keys.
 pub(super) fn delete(cell: &Cell) -> Result<Measured> {
     let engine = open(cell, Durability::Unsynced, &cell.sizes)?;
     let mut stage = Stage::new(cell, engine.as_ref(), KeyOrder::Ascending, VALUE_BYTES);
@@ -98,7 +98,7 @@ pub(super) fn ycsb(cell: &Cell) -> Result<Measured> {
     Ok(stage.measured)
 }
 
-/// As [`random`], with larger values and as many bytes in all.
+/// Like [`random`], but with larger values and the same total data size.
 pub(super) fn values(cell: &Cell, value_bytes: usize, suffix: &str) -> Result<Measured> {
     let engine = open(cell, Durability::Unsynced, &cell.sizes)?;
     let mut stage = Stage::new(cell, engine.as_ref(), KeyOrder::Scattered, value_bytes);
@@ -137,7 +137,8 @@ pub(super) fn sync(cell: &Cell, threads: u32) -> Result<Measured> {
     })
 }
 
-/// Stores ten times as many bytes as the memtable and the cache may take, and overwrites as many.
+/// Loads ten times the combined size of the memtable and the cache, then overwrites the same
+/// amount.
 ///
 /// All sizes are small, so that the tree has several levels.
 pub(super) fn pressure(cell: &Cell) -> Result<Measured> {
@@ -211,7 +212,7 @@ impl<'a> Stage<'a> {
         Ok(())
     }
 
-    /// Puts `keys` times, each time a random one of the first `keys` keys.
+    /// Makes `keys` puts, each to a key chosen at random from the first `keys` keys.
     fn overwrite(&mut self, name: &str, keys: u64) -> Result<()> {
         let mut choice = Choice::uniform(keys, SEED);
         self.write(name, keys, |session, _number| session.put(choice.draw()))

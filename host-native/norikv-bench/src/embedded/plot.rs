@@ -1,4 +1,4 @@
-//! The comparison as a picture.
+//! Draws the engine comparison as an SVG chart.
 //!
 //! Each workload has a block with a bar for each other engine, on a logarithmic scale. The left
 //! chart shows our throughput divided by the other engine's; the right one shows the other engine's
@@ -11,7 +11,7 @@ use super::tables::{measures_an_engine, named};
 use super::{Report, Row};
 
 impl Report {
-    /// The ratios of throughput and of processor time as a picture.
+    /// Draws the throughput and processor time ratios as SVG.
     ///
     /// # Errors
     /// When there is nothing to compare, or nothing to compare with.
@@ -60,7 +60,7 @@ fn draw<'a>(
     others: &[&str],
     workloads: &[(&str, u32)],
 ) -> Result<(), DrawingAreaErrorKind<<SVGBackend<'a> as DrawingBackend>::ErrorType>> {
-    // Rows above the first bar of a block.
+    // The row of the first bar of a block.
     let top_of = |block: usize| (block * (others.len() + 1)) as f64;
     let rows = top_of(workloads.len());
     let title = format!("{}: {}", report.ours(), figure.name);

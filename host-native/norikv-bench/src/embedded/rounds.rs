@@ -1,4 +1,5 @@
-//! Rounds of cells, each in a process of its own.
+//! Runs the benchmark in rounds. Each cell (one engine running one workload group) gets its own
+//! process.
 //!
 //! **Invariant: for each group the engines take turns, and each round begins with a different
 //! engine**, so that other load on the machine affects all of them.
@@ -19,7 +20,7 @@ use super::summary::{Failure, Results, SyncCount};
 use crate::scratch::Scratch;
 
 /// Runs all cells of `settings` with data in `scratch`; `progress` is called with the name of each
-/// cell and the share that is done.
+/// cell and the fraction completed.
 pub(super) fn run(
     settings: &Settings,
     scratch: &Scratch,
@@ -65,8 +66,8 @@ pub(super) fn run(
     Ok(results)
 }
 
-/// Which of `engines` engines has `turn` in `round`. Odd rounds run backwards, so that no engine
-/// always follows the same one.
+/// Returns the index of the engine that runs at position `turn` in `round`. Odd rounds run
+/// backwards, so that no engine always follows the same one.
 const fn position(round: usize, turn: usize, engines: usize) -> usize {
     let step = if round.is_multiple_of(2) {
         turn
@@ -150,8 +151,8 @@ fn can_count_syncs() -> bool {
     command.status().is_ok_and(|status| status.success())
 }
 
-/// Counts the syncs of an engine for puts: those of a process that opens a store and puts, minus
-/// those of one that only opens a store.
+/// Counts the syncs that an engine makes for puts. It counts them in a process that opens a store
+/// and puts, then subtracts the count of a process that only opens a store.
 fn count_syncs(
     settings: &Settings,
     scratch: &Scratch,
@@ -170,7 +171,7 @@ fn count_syncs(
     })
 }
 
-/// Lets `perf` count the syncs of a process that opens a store, puts and ends.
+/// Uses `perf` to count the syncs of a process that opens a store, makes `count` puts and exits.
 fn syncs_of(
     settings: &Settings,
     scratch: &Scratch,

@@ -1,8 +1,8 @@
 //! A store under test, together with its expected contents.
 //!
-//! **Invariant: every answer is checked.** A get that misses a stored key, finds one that is
-//! not stored, or shows a value that is not the last one put, ends the run with an error; so does a
-//! scan that is short, out of order, leaves a key out or shows a wrong value.
+//! **Invariant: every answer is checked.** The run fails if a get misses a stored key, finds a key
+//! that is not stored, or returns anything but the latest value. It also fails if a scan is short,
+//! is out of order, skips a key or returns a wrong value.
 
 use anyhow::{Result, ensure};
 
@@ -17,15 +17,16 @@ pub(super) struct Session<'a> {
     value_bytes: usize,
     /// The version of each key, by index; 0 if the key is not stored.
     versions: Vec<u32>,
-    /// The words of the keys that were stored when [`sort`](Self::sort) was called, in order.
+    /// The keys that were stored when [`sort`](Self::sort) was called, in order. Each is held as a
+    /// word, the `u64` that [`text`] formats as the key.
     sorted: Vec<u64>,
     value: Vec<u8>,
 }
 
-/// The order of the keys of ascending indexes.
+/// How consecutive indexes map to keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum KeyOrder {
-    /// In an order that looks random.
+    /// Pseudo-random order.
     Scattered,
     /// Ascending.
     Ascending,
@@ -76,7 +77,7 @@ impl<'a> Session<'a> {
         self.engine.delete(&text(self.order.word(index)))
     }
 
-    /// Puts new keys, many in a transaction, until there are `count`.
+    /// Puts new keys in batches until there are `count`.
     pub(super) fn load(&mut self, count: u64) -> Result<()> {
         while self.count() < count {
             let until = count.min(self.count() + LOAD_BATCH);
@@ -92,7 +93,7 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
-    /// Gets key `index`, stored or not.
+    /// Gets key `index`, which may be absent, and checks the answer.
     pub(super) fn get(&self, index: u64) -> Result<()> {
         let version = self.versions.get(usize::try_from(index)?).copied();
         let version = version.unwrap_or(0);
@@ -143,7 +144,8 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
-    /// Scans up to `limit` keys from key `index` on, which may include keys that are not recorded.
+    /// Scans up to `limit` keys starting at key `index`. The result may include keys that
+    /// [`sort`](Self::sort) did not record.
     pub(super) fn scan_from(&self, index: u64, limit: u32) -> Result<()> {
         let from = self.order.word(index);
         let (mut before, mut count, mut good) = (None, 0, true);

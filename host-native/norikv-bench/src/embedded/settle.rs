@@ -1,8 +1,9 @@
 //! Brings the machine into the same state before each cell.
 //!
-//! **Invariant: no cell pays for the cell before it.** A cell leaves dirty pages, blocks to discard
-//! and freed memory behind. A virtual machine returns freed memory to its host, and the first touch
-//! of such a page costs many times an ordinary page fault.
+//! **Invariant: no cell pays for the cell before it.** A cell is a process that measures one
+//! engine. It leaves behind dirty pages, blocks to discard and freed memory. A virtual machine
+//! returns freed memory to its host, and the first touch of such a page costs many times an
+//! ordinary page fault.
 
 use std::fs::File;
 use std::hint::black_box;
@@ -11,7 +12,8 @@ use std::path::Path;
 use anyhow::{Context, Result};
 
 /// Waits until the removal of the last store in `folder` is on the disk. Then touches and frees as
-/// much memory as a store of `keys` keys takes, so that the next cell gets pages that are backed.
+/// much memory as a store of `keys` keys takes, so that the next cell gets pages that the host has
+/// already mapped.
 pub(super) fn settle(folder: &Path, keys: u64) -> Result<()> {
     let synced = File::open(folder).and_then(|folder| folder.sync_all());
     synced.with_context(|| format!("syncing {}", folder.display()))?;
@@ -20,6 +22,6 @@ pub(super) fn settle(folder: &Path, keys: u64) -> Result<()> {
     Ok(())
 }
 
-/// Heap and page cache that the hungriest engine needs for a key.
+/// Heap and page cache that the most memory-intensive engine needs per key.
 const BYTES_PER_KEY: u64 = 2 << 10;
 const BYTES_MAX: u64 = 1 << 30;

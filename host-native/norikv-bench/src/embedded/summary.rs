@@ -10,7 +10,7 @@ use serde::Serialize;
 use super::cell::CellReport;
 use super::group::GROUPS;
 
-/// The results of all cells.
+/// The results of all cells. A cell is one engine running one workload group.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Results {
     cells: Vec<(String, String, CellReport)>,
@@ -20,7 +20,7 @@ pub(super) struct Results {
     pub(super) loads: Vec<f64>,
 }
 
-/// A cell that gave no figures.
+/// A cell that produced no results.
 #[derive(Debug, Clone, Serialize)]
 pub struct Failure {
     /// The engine.
@@ -36,11 +36,11 @@ pub struct Failure {
 pub struct SyncCount {
     /// The engine.
     pub engine: String,
-    /// Threads that put at once.
+    /// Number of concurrent writer threads.
     pub threads: u32,
     /// Puts, each synced before it returned.
     pub commits: u64,
-    /// Calls that sync a file, without those of opening and closing a store.
+    /// Sync system calls, excluding those made while opening and closing the store.
     pub syncs: u64,
     /// `syncs` divided by `commits`.
     pub per_commit: f64,
@@ -49,7 +49,7 @@ pub struct SyncCount {
 /// A median and the extremes around it.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct Spread {
-    /// The median; of an even number of values, the mean of the middle two.
+    /// The median. For an even number of values, this is the mean of the middle two.
     pub median: f64,
     /// The smallest.
     pub min: f64,
@@ -66,28 +66,28 @@ pub struct Row {
     pub threads: u32,
     /// The engine.
     pub engine: String,
-    /// Rounds that gave a figure.
+    /// Rounds that produced a result.
     pub rounds: u32,
     /// Operations a second.
     pub per_second: Spread,
     /// Processor time of the whole process for an operation, in microseconds.
     pub cpu_us: Spread,
-    /// Latencies in microseconds.
+    /// Median latency in microseconds.
     pub p50_us: f64,
-    /// 99 of 100 took at most this long.
+    /// 99th percentile latency in microseconds.
     pub p99_us: f64,
-    /// 999 of 1,000 did.
+    /// 99.9th percentile latency in microseconds.
     pub p999_us: f64,
-    /// The longest, the median over the rounds and the extremes.
+    /// Maximum latency of a round, as the median and extremes over all rounds.
     pub max_us: Spread,
     /// The total cost of a write workload; `None` for other workloads.
     pub load: Option<LoadRow>,
 }
 
-/// The cost of a write workload until the store was settled.
+/// The cost of a write workload including the background work that follows it.
 #[derive(Debug, Clone, Serialize)]
 pub struct LoadRow {
-    /// Processor time for an operation, including flushes and compactions until the end.
+    /// Processor time for an operation, including all resulting flushes and compactions.
     pub cpu_us: Spread,
     /// Bytes written for each byte put.
     pub write_amplification: Spread,
@@ -102,7 +102,7 @@ pub struct Memory {
     pub engine: String,
     /// The group.
     pub group: String,
-    /// Bytes, including those of the checks.
+    /// Peak bytes, including the memory that the harness uses to check answers.
     pub peak_bytes: Spread,
 }
 
@@ -112,7 +112,7 @@ impl Results {
             .push((engine.to_owned(), group.to_owned(), report));
     }
 
-    /// One row for each workload and engine, workloads in their order.
+    /// One row for each workload and engine, ordered by workload group.
     pub(super) fn rows(&self) -> Vec<Row> {
         let mut order: Vec<(String, u32, String)> = Vec::new();
         for group in GROUPS {

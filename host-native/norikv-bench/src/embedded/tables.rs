@@ -1,4 +1,4 @@
-//! The comparison as text: tables in Markdown.
+//! Formats the engine comparison as Markdown tables.
 
 use std::fmt::Write;
 
@@ -9,7 +9,8 @@ use super::{Report, Row, SyncCount};
 use crate::digits::short;
 
 impl Report {
-    /// Head, figures, ratios to each other engine, syncs, amplification, memory and failures.
+    /// Formats the report: a header, the results, ratios to the other engines, syncs,
+    /// amplification, memory and failures.
     #[must_use]
     pub fn text(&self) -> String {
         let mut text = self.head();
@@ -125,7 +126,7 @@ impl Report {
         self.engines.iter().skip(1).map(|(name, _)| name.as_str())
     }
 
-    /// Workloads in their order, with the threads that did them.
+    /// The workloads in order, each with its thread count.
     pub(super) fn workloads(&self) -> Vec<(&str, u32)> {
         let mut workloads = Vec::new();
         for row in &self.rows {
@@ -242,7 +243,7 @@ impl Report {
     }
 }
 
-/// `fillsync × 16`; the number of threads is left out if it is 1.
+/// Formats a label such as `fillsync × 16`. The number of threads is left out if it is 1.
 pub(super) fn named((workload, threads): (&str, u32)) -> String {
     match threads {
         1 => workload.to_owned(),
@@ -255,7 +256,7 @@ pub(super) fn measures_an_engine((workload, _): &(&str, u32)) -> bool {
     !["nothing", "rawsync"].contains(workload)
 }
 
-/// `None` when every cell right of the first column is empty.
+/// Builds a table. Returns `None` when every cell right of the first column is empty.
 fn table(header: Vec<&str>, lines: impl Iterator<Item = Vec<String>>) -> Option<Table> {
     let mut table = Table::new();
     table.load_style(ASCII_MARKDOWN);

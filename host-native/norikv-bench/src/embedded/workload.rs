@@ -24,16 +24,17 @@ use crate::usage::Sample;
 use crate::values::{is_value_of, write_value};
 
 /// The total cost of a write workload, including background work, and its size on disk once the
-/// store is settled.
+/// store has settled (finished its flushes and compactions).
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Load {
     /// The workload.
     pub name: String,
     /// Bytes of the keys and values that were put.
     pub put_bytes: u64,
-    /// How long flushes and compactions went on after the last put.
+    /// How long flushes and compactions continued after the last put.
     pub settle_seconds: f64,
-    /// Processor time for one put in microseconds, including that of the settling.
+    /// Processor time for one put in microseconds, including background work until the store has
+    /// settled.
     pub cpu_us: f64,
     /// Bytes handed to write calls until the store was settled.
     pub written_bytes: u64,
@@ -143,12 +144,13 @@ pub(super) fn fill_sync(
         engine.get(&text(KeyOrder::Scattered.word(index)), &mut |value| {
             good = is_value_of(index, 1, value, value_bytes);
         })?;
-        ensure!(good, "key {index} was put and is not there");
+        ensure!(good, "key {index} was put but cannot be read back");
     }
     Ok(figure)
 }
 
-/// Puts `count` new keys from several threads, and measures nothing: `perf` counts the syncs.
+/// Puts `count` new keys from several threads without timing them, so that `perf` can count the
+/// syncs.
 pub(super) fn put_synced(
     engine: &dyn Engine,
     count: u64,
@@ -181,8 +183,8 @@ pub(super) fn put_synced(
     })
 }
 
-/// Overwrites a block of a file in place and syncs it, without an engine: the best that the disk
-/// allows for a synced put.
+/// Overwrites a block of a file in place and syncs it, without an engine. This is the lower bound
+/// that the disk sets for a synced put.
 pub(super) fn raw_sync(folder: &Path, times: Times) -> Result<Figure> {
     let path = folder.join("raw");
     let file = File::create_new(&path)?;
@@ -202,7 +204,8 @@ pub(super) fn raw_sync(folder: &Path, times: Times) -> Result<Figure> {
     Ok(figure)
 }
 
-/// Draws a key and formats it: the cost of measuring, which all other figures include.
+/// Only draws and formats a key. This measures the harness overhead, which all other results
+/// include.
 pub(super) fn nothing(times: Times, keys: u64) -> Result<Figure> {
     timed("nothing", 1, times, |thread| {
         let mut choice = Choice::uniform(keys, u64::from(thread));

@@ -1,4 +1,4 @@
-//! The command line of the comparison, for every program that offers it.
+//! The command line of the Raft comparison, shared by all programs that offer it.
 
 use std::fs;
 use std::io::Write;
@@ -9,7 +9,7 @@ use clap::Args;
 
 use super::{RaftSettings, profile, run};
 
-/// Measures the consensus core, beside raft-rs where this build has it.
+/// Measures the consensus core, and compares it with raft-rs if this build includes it.
 #[derive(Debug, Clone, Args)]
 pub struct RaftArgs {
     /// How often each library is measured; the tables show medians.
@@ -18,13 +18,13 @@ pub struct RaftArgs {
     /// Processor seconds for each batch size.
     #[arg(long, default_value_t = 0.5)]
     seconds: f64,
-    /// Groups that are built to see what one costs that has nothing to do.
+    /// Number of groups that are built to measure the cost of an idle group.
     #[arg(long, default_value_t = 1_024, value_parser = clap::value_parser!(u32).range(1..100_000))]
     groups: u32,
-    /// Instead of all that only make proposals with this library, for a profiler to look at.
+    /// Skip the comparison and only make proposals with this library, for use with a profiler.
     #[arg(long, value_name = "LIBRARY")]
     profile: Option<String>,
-    /// With `--profile`: how many proposals at once.
+    /// With `--profile`: the number of proposals in a batch.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=4_096))]
     batch: u32,
     /// Print JSON instead of tables.
@@ -39,7 +39,7 @@ impl RaftArgs {
     /// Runs the comparison and prints its results to `out`.
     ///
     /// # Errors
-    /// When a library answered wrongly, or nothing can be written.
+    /// When a library gave a wrong result, or the output cannot be written.
     pub fn run(&self, out: &mut dyn Write) -> Result<()> {
         ensure!(
             (0.001..=600.0).contains(&self.seconds),
@@ -60,7 +60,7 @@ impl RaftArgs {
             groups: self.groups,
         };
         let report = run(&settings, &mut |what| {
-            // The run goes on if the progress cannot be written.
+            // The run continues if the progress cannot be written.
             let _unread = writeln!(std::io::stderr(), "{what}");
         })?;
         let json = serde_json::to_string(&report)?;

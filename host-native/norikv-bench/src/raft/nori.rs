@@ -98,7 +98,7 @@ impl NoriTrio {
                 replica.has_applied = true;
             }
             Output::Dropped { reason, .. } => panic!("a proposal was dropped: {reason:?}"),
-            Output::FetchEntries { .. } => panic!("nobody is far behind"),
+            Output::FetchEntries { .. } => panic!("no replica lags far enough to need a fetch"),
             _ => {}
         }
     }
@@ -151,7 +151,7 @@ impl Trio for NoriTrio {
     fn propose(&mut self, batch: usize) {
         for _ in 0..batch {
             let Some(command) = self.prepared.pop_front() else {
-                panic!("so many are prepared");
+                panic!("too few payloads were prepared");
             };
             self.proposed += 1;
             let proposal = ProposalId(self.proposed);

@@ -117,7 +117,7 @@ impl Applied {
         self.sum = self.sum.rotate_left(7) ^ word(0) ^ word(payload.len() - 8);
     }
 
-    /// Equal if the same payloads were applied in the same order.
+    /// The digests of two replicas are equal if the same payloads were applied in the same order.
     pub(super) fn digest(&self) -> (u64, u64) {
         (self.count, self.sum)
     }

@@ -1,4 +1,4 @@
-//! Three replicas of `raft-rs`, over the same log in memory.
+//! Three replicas of `raft-rs`, with the same kind of in-memory log as `nori-raft`.
 
 use std::collections::VecDeque;
 
@@ -37,7 +37,7 @@ struct RaftRsTrio {
 pub(super) fn build(_seed: u64, log_bytes: usize) -> Result<Box<dyn Trio>> {
     let logger = slog::Logger::root(slog::Discard, slog::o!());
     let replica = |id: u64| -> Result<Replica> {
-        // As `nori-raft`: a heartbeat each tick, elections after 3 to 6 of them.
+        // Matches `nori-raft`: one heartbeat per tick and an election timeout of 3 to 6 ticks.
         let config = Config {
             id,
             election_tick: 3,
@@ -49,7 +49,7 @@ pub(super) fn build(_seed: u64, log_bytes: usize) -> Result<Box<dyn Trio>> {
             ..Config::default()
         };
         let mut raft = RawNode::new(&config, uncounted(|| Store::new(log_bytes)), &logger)?;
-        // Much faster than without.
+        // `raft-rs` is much faster with batched appends.
         raft.set_batch_append(true);
         Ok(Replica {
             raft,
@@ -138,7 +138,7 @@ impl Trio for RaftRsTrio {
     fn propose(&mut self, batch: usize) {
         for _ in 0..batch {
             let Some(payload) = self.prepared.pop_front() else {
-                panic!("so many are prepared");
+                panic!("too few payloads were prepared");
             };
             self.proposed += 1;
             let proposed = self.replicas[0].raft.propose(Vec::new(), payload);

@@ -1,4 +1,4 @@
-//! The comparison as JSON and as tables.
+//! The results of the Raft comparison, as JSON and as tables.
 
 use std::fmt::Write;
 
@@ -51,18 +51,18 @@ pub struct RaftRow {
 pub struct BatchRow {
     /// Proposals made at once.
     pub batch: usize,
-    /// Proposals a second of processor time.
+    /// Proposals per second of processor time.
     pub per_second: Spread,
     /// Processor time, in microseconds.
     pub cpu_us: Spread,
     /// Messages.
     pub messages: f64,
-    /// Allocations, without those of the payload itself.
+    /// Allocations, excluding the payload itself.
     pub allocations: f64,
 }
 
 impl RaftReport {
-    /// Head, figures and ratios to the other libraries.
+    /// Formats the report: a header, the results and the ratios to the other libraries.
     #[must_use]
     pub fn text(&self) -> String {
         let machine = &self.machine;

@@ -1,8 +1,8 @@
 //! Rounds in which the libraries take turns.
 //!
 //! **Invariant: in each round every library is measured once for each figure, and each round begins
-//! with a different library.** Times are processor times of this thread, which other load on the
-//! machine distorts least; the creation of payloads is not counted.
+//! with a different library.** Times are processor times of this thread, because other load on the
+//! machine distorts that clock least. Creating the payloads is not counted.
 
 use std::time::Duration;
 
@@ -17,13 +17,13 @@ use crate::embedded::Spread;
 
 /// Bytes of log that a replica keeps while speed is measured.
 const LOG_BYTES: usize = 8 << 20;
-/// The same while many idle groups are measured.
+/// Bytes of log that a replica keeps while many idle groups are measured.
 const LOG_BYTES_IDLE: usize = 16 << 10;
-/// Proposals between two readings of the clock, at least.
+/// Minimum number of proposals between two clock readings.
 const PROPOSALS_BETWEEN: usize = 64;
-/// Proposals between two checks whether the time is up, at least.
+/// Minimum number of proposals between two checks of the time limit.
 const PROPOSALS_ROUND: usize = 4_096;
-/// Proposals in a group before it is idle.
+/// Proposals that each group commits before its idle cost is measured.
 const PROPOSALS_IDLE: usize = 10;
 /// Heartbeats for which idle groups are measured.
 const HEARTBEATS: u32 = 20;
@@ -33,8 +33,8 @@ const HEARTBEATS: u32 = 20;
 struct Round {
     /// For each batch size: CPU µs, messages and allocations for a proposal.
     batches: Vec<[f64; 3]>,
-    /// Of idle groups: heap bytes of a replica, its CPU ns and the group's messages for each
-    /// heartbeat.
+    /// The idle cost: heap bytes per replica, CPU ns per replica and heartbeat, and messages per
+    /// group and heartbeat.
     idle: [f64; 3],
 }
 
@@ -82,7 +82,7 @@ fn row(library: &Library, rounds: &[Round]) -> Option<RaftRow> {
 /// CPU µs for a proposal with one library, with `batch` proposals made at once.
 ///
 /// # Errors
-/// When this build has no such library, or its replicas applied different things.
+/// When this build has no such library, or its replicas applied different payloads.
 pub fn profile(library: &str, batch: usize, seconds: f64) -> Result<f64> {
     let found = LIBRARIES.iter().find(|known| known.name == library);
     let library = found.with_context(|| format!("this build has no {library}"))?;
@@ -94,7 +94,7 @@ pub fn profile(library: &str, batch: usize, seconds: f64) -> Result<f64> {
 fn speed(library: &Library, seconds: f64, batch: usize) -> Result<[f64; 3]> {
     let mut trio = (library.build)(1, LOG_BYTES)?;
     let mut numbers = 0..;
-    // The clock is read seldom: a reading costs as much as a sixth of a proposal.
+    // The clock is read rarely, because a reading costs as much as a sixth of a proposal.
     let between = (PROPOSALS_BETWEEN / batch).max(1);
     let readings = (PROPOSALS_ROUND / (between * batch)).max(1);
     let proposed = readings * between * batch;
@@ -186,7 +186,7 @@ fn check(trio: &dyn Trio) -> Result<()> {
     Ok(())
 }
 
-/// Payloads that all differ.
+/// Generates `count` distinct payloads.
 fn payloads(numbers: &mut std::ops::RangeFrom<u64>, count: usize) -> Vec<Vec<u8>> {
     let payload = |number: u64| {
         let mut payload = vec![0x5a; PAYLOAD_BYTES];

@@ -2,13 +2,15 @@
 
 use anyhow::Result;
 
-/// Three replicas of a group in one thread, with a log in memory each. The first one leads.
+/// Three replicas of a group in one thread, each with an in-memory log. The first replica is the
+/// leader.
 pub(super) trait Trio {
     /// Takes the payloads that are proposed next, and converts them to the library's type.
     fn prepare(&mut self, payloads: Vec<Vec<u8>>);
 
     /// Proposes the next `batch` payloads and runs the group until the leader has applied them.
-    /// Each is copied into the log of every replica, and copied out of it where it is applied.
+    /// Each payload is copied into the log of every replica, and copied out again when it is
+    /// applied.
     fn propose(&mut self, batch: usize);
 
     /// Advances the time by a heartbeat interval and runs the group until nothing is left to do.
@@ -29,13 +31,13 @@ pub(super) trait Trio {
 
 /// Three replicas with an inbox each.
 pub(super) trait Mailed {
-    /// Whether messages wait for a replica.
+    /// Whether replica `at` has pending messages.
     fn has_mail(&self, at: usize) -> bool;
 
-    /// Gives a replica all messages that wait for it.
+    /// Delivers all pending messages to replica `at`.
     fn deliver(&mut self, at: usize);
 
-    /// Carries out all outputs of a replica, and reports the results to it.
+    /// Processes all outputs of a replica, and reports the results to it.
     fn carry_out_all(&mut self, at: usize);
 
     /// Runs the group until nothing is left to do, beginning with replica `first`. With either

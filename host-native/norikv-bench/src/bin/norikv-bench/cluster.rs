@@ -1,7 +1,9 @@
-//! `cluster`: NoriKV, its peers and the limit, each as three processes, in turns and rounds.
+//! `cluster`: compares NoriKV with etcd, Redis and the limit, a minimal replicated log that serves
+//! as an upper bound. Each system runs as three processes and gets one turn per round.
 //!
-//! **Invariant: one cluster runs at a time, and each turn begins with an empty one.** Each round
-//! begins with another system, so a change in the machine's speed affects all systems alike.
+//! **Invariant: one cluster runs at a time, and each turn begins with an empty cluster.** Each
+//! round begins with a different system, so a change in the machine's speed affects all systems
+//! alike.
 
 mod args;
 mod failover;
@@ -32,7 +34,8 @@ use syncs::SyncCounter;
 use systems::norikv::Norikv;
 use systems::{Program, Running, System};
 
-/// Measures and prints. A turn that fails gives no figures, and makes the run fail at its end.
+/// Runs the benchmark and prints the results. A failed turn produces no results, and the run
+/// returns an error after all turns.
 pub(crate) fn run(args: &ClusterArgs, out: &mut dyn Write) -> Result<()> {
     let plan = args.plan()?;
     if let Some(folder) = &args.out {
@@ -57,7 +60,7 @@ pub(crate) fn run(args: &ClusterArgs, out: &mut dyn Write) -> Result<()> {
     Ok(())
 }
 
-/// A signal drops `work`, which ends its processes.
+/// Runs `work` until it completes or a signal arrives. Dropping `work` kills its processes.
 async fn unless_interrupted<T>(work: impl Future<Output = T>) -> Result<T> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut terminate = signal(SignalKind::terminate())?;
@@ -123,7 +126,7 @@ async fn load_turn(
     }
     let load = Load::new(running.processes().ids(), plan.times, plan.counts_syncs);
     let cells = cells(plan, system, &running, load, turn).await;
-    // A node's own last words explain more than a broken connection.
+    // Check for crashed nodes first: their last output explains more than a connection error.
     running.processes().check()?;
     for (workload, clients, cell) in cells? {
         report.add(system.name(), workload, clients, cell);
@@ -196,9 +199,9 @@ async fn idle_turn(
 }
 
 fn progress(turn: &str, what: &str) {
-    // The run goes on if the progress cannot be written.
+    // The run continues if the progress cannot be written.
     let _unread = writeln!(std::io::stderr(), "{turn}: {what}");
 }
 
-/// Clients that store the first keys.
+/// Number of clients that load the initial keys.
 const STORING_CLIENTS: usize = 64;

@@ -1,4 +1,5 @@
-//! The limit: what this machine allows a store that makes each put durable on two of three nodes.
+//! The limit: a minimal replicated log that makes each put durable on two of three nodes. It gives
+//! an upper bound for any store with that guarantee on this machine.
 //!
 //! **Invariant: a put is acknowledged only after two nodes have synced it.** The program does nothing
 //! else. It has no elections, no checksums, no index and no recovery, and node 1 always leads.
@@ -28,7 +29,7 @@ pub(crate) struct LimitArgs {
     /// The addresses of the three nodes: TCP for the leader, UDP for the followers.
     #[arg(long, value_delimiter = ',', required = true)]
     nodes: Vec<SocketAddr>,
-    /// The folder that holds the certificate and gets the logs.
+    /// The folder that holds the certificate and the log files.
     #[arg(long)]
     dir: PathBuf,
 }

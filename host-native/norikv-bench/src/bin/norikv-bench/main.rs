@@ -30,49 +30,50 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum What {
-    /// Three processes of NoriKV beside etcd, Redis and the limit of this machine.
+    /// Compares a three-process NoriKV cluster with etcd, Redis and the limit, a minimal replicated
+    /// log that serves as an upper bound.
     Cluster(ClusterArgs),
     /// A cluster of four nodes in this process while replicas move.
     Moves(MovesArgs),
-    /// The embedded store beside other embedded engines.
+    /// The embedded store, compared with other embedded engines.
     Embedded(EmbeddedArgs),
-    /// The consensus core, three replicas in memory.
+    /// The consensus core, with three replicas in memory.
     Raft(RaftArgs),
-    /// What it costs to count something, while the meter is read.
+    /// The cost of recording a metric while the meter is being read.
     Meters,
     /// A part of `embedded`, in a process of its own.
     #[command(hide = true)]
     Cell {
-        /// What to do, as JSON.
+        /// The specification of the work, as JSON.
         spec: String,
     },
-    /// A part of `cluster`: one node of the limit.
+    /// A part of `cluster`: one node of the minimal replicated log.
     #[command(hide = true)]
     Limit(LimitArgs),
 }
 
 #[derive(Debug, Args)]
 struct MovesArgs {
-    /// Seconds for which each figure is measured; before that it warms up for a fifth as long.
+    /// Duration of each measurement in seconds. A warm-up of a fifth of that time precedes it.
     #[arg(long, default_value_t = 5.0, value_parser = cluster::seconds)]
     seconds: f64,
     /// Print one line of JSON instead of tables.
     #[arg(long)]
     json: bool,
-    /// Where the data goes, in a fresh folder that is removed at the end [default: the folder for
-    /// temporary files].
+    /// Parent of the data folder, which is created for the run and removed at the end [default: the
+    /// folder for temporary files].
     #[arg(long)]
     dir: Option<PathBuf>,
-    /// Clients, each with one call under way.
+    /// Clients, each with one call in flight.
     #[arg(long, default_value_t = 16)]
     clients: u32,
     /// How often the cluster is measured at rest and while replicas move.
     #[arg(long, default_value_t = 3)]
     rounds: u32,
-    /// MiB that are stored before it begins.
+    /// MiB of data to store before the first round.
     #[arg(long, default_value_t = 256)]
     stored_mib: u32,
-    /// MiB that a node sends of replicas in a second [default: as a node does].
+    /// Rate at which a node sends replicas, in MiB per second [default: the node's default].
     #[arg(long)]
     rate_mib: Option<u32>,
 }
@@ -107,7 +108,7 @@ impl MovesArgs {
         let scratch = Scratch::make(self.dir.as_deref())?;
         let machine = Machine::of(scratch.path());
         let mut progress = |what: &str| {
-            // The run goes on if the progress cannot be written.
+            // The run continues if the progress cannot be written.
             let _unread = writeln!(std::io::stderr(), "measuring {what} …");
         };
         let run = Run {

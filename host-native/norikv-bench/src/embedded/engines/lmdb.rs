@@ -1,7 +1,7 @@
 //! LMDB: a memory-mapped copy-on-write B-tree.
 #![expect(
     unsafe_code,
-    reason = "heed marks opening as unsafe: the file is mapped, and nobody else may cut it short"
+    reason = "heed marks opening as unsafe: the file is mapped, and nobody else may truncate it"
 )]
 
 use std::path::Path;
@@ -25,10 +25,11 @@ pub(in crate::embedded) fn open(
     let mut options = EnvOpenOptions::new();
     options.map_size(MAP_BYTES);
     if durability == Durability::Unsynced {
-        // SAFETY: only a crash of the machine can harm the file, and it is thrown away then.
+        // SAFETY: only a crash of the machine can harm the file, and the file is discarded in that
+        // case.
         unsafe { options.flags(EnvFlags::NO_SYNC) };
     }
-    // SAFETY: the folder is this process' own, and the file is opened once.
+    // SAFETY: only this process uses the folder, and the file is opened once.
     let env = unsafe { options.open(folder)? };
     let transaction = env.write_txn()?;
     let opened = env.create_databases_and_commit(transaction, |opener, transaction| {
@@ -85,5 +86,5 @@ impl Engine for Lmdb {
     }
 }
 
-/// Addresses reserved for the map; the file grows as it is written.
+/// Address space reserved for the map; the file grows as it is written.
 const MAP_BYTES: usize = 16 << 30;

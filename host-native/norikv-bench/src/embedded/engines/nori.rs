@@ -1,4 +1,4 @@
-//! `nori-lsm`, as a program that embeds it opens it.
+//! `nori-lsm`, opened as an embedding application would open it.
 
 use std::path::Path;
 
@@ -75,7 +75,7 @@ impl Engine for Nori {
     }
 
     fn scan(&self, from: &[u8], limit: u32, seen: &mut dyn FnMut(&[u8], &[u8])) -> Result<()> {
-        // A cursor lends keys and values, as those of LMDB and RocksDB do.
+        // The cursor returns borrowed keys and values, like the cursors of LMDB and RocksDB.
         let mut cursor = self.0.cursor(&self.0.snapshot());
         for given in 0..limit {
             let is_valid = match given {

@@ -1,4 +1,4 @@
-//! RocksDB: the log-structured merge tree that others are measured by.
+//! RocksDB: the usual baseline for log-structured merge trees.
 
 use std::path::Path;
 use std::time::Duration;

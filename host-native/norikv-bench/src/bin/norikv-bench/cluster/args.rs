@@ -1,4 +1,4 @@
-//! The command line of `cluster`, and the plan that follows from it.
+//! The command line of `cluster`, and the plan derived from it.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -29,30 +29,30 @@ pub(crate) struct ClusterArgs {
     /// Numbers of clients, separated by commas [default: 1,16,64,256].
     #[arg(long, value_delimiter = ',', value_parser = value_parser!(u16).range(1..=4_096))]
     clients: Vec<u16>,
-    /// Seconds for which each figure is measured; before that it warms up for a fifth as long
+    /// Duration of each measurement in seconds. A warm-up of a fifth of that time precedes it
     /// [default: 1.5].
     #[arg(long, value_parser = seconds)]
     seconds: Option<f64>,
-    /// How often each system takes its turn; the tables show medians [default: 3].
+    /// How often each system is measured; the tables show medians [default: 3].
     #[arg(long, value_parser = value_parser!(u32).range(1..=1_000))]
     rounds: Option<u32>,
-    /// Keys that are stored before the first figure; the gets read these [default: 2000].
+    /// Keys to store before the first measurement; the gets read these [default: 2000].
     #[arg(long, value_parser = value_parser!(u64).range(1..=1_000_000_000))]
     keys: Option<u64>,
     /// Kills in each round of `failover` [default: 4].
     #[arg(long, value_parser = value_parser!(u32).range(1..=1_000))]
     kills: Option<u32>,
-    /// Groups of NoriKV, except in `idle` [default: as `norikv init` chooses].
+    /// Number of NoriKV Raft groups, except in `idle` [default: as `norikv init` chooses].
     #[arg(long)]
     groups: Option<u32>,
     /// Do not count syncs, which saves a sixth of the time.
     #[arg(long)]
     no_syncs: bool,
-    /// Shows whether everything works, not how fast. It changes the defaults to one round of 0.1
-    /// seconds, 1 and 16 clients, 100 keys and one kill.
+    /// Check that everything works, rather than measure speed. This changes the defaults to one
+    /// round of 0.1 seconds, 1 and 16 clients, 100 keys and one kill.
     #[arg(long)]
     quick: bool,
-    /// Also print processor time and context switches by the name of the thread.
+    /// Also print processor time and context switches by thread name.
     #[arg(long)]
     pub(super) threads: bool,
     /// Print one line of JSON instead of tables.
@@ -61,13 +61,13 @@ pub(crate) struct ClusterArgs {
     /// Also write cluster.md and cluster.json to this folder.
     #[arg(long, value_name = "DIR")]
     pub(super) out: Option<PathBuf>,
-    /// Where the data goes, in a fresh folder that is removed at the end [default: the folder for
-    /// temporary files].
+    /// Parent of the data folder, which is created for the run and removed at the end [default: the
+    /// folder for temporary files].
     #[arg(long)]
     pub(super) dir: Option<PathBuf>,
 }
 
-/// What is measured.
+/// A workload of the benchmark.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Workload {
@@ -75,18 +75,18 @@ pub(super) enum Workload {
     Put,
     /// Linearizable gets; NoriKV and etcd only.
     Get,
-    /// The pause of writes after `kill -9` of a leader; NoriKV only.
+    /// How long writes stall after `kill -9` of a leader; NoriKV only.
     Failover,
     /// The cost of 1,024 groups without requests; NoriKV only.
     Idle,
 }
 
-/// What a run measures.
+/// The resolved settings of a run.
 #[derive(Debug)]
 pub(super) struct Plan {
     /// The builds of NoriKV; the others are compared with the first.
     pub(super) builds: Vec<Program>,
-    /// The systems that get puts and gets.
+    /// The systems that run the put and get workloads.
     pub(super) systems: Vec<System>,
     pub(super) workloads: Vec<Workload>,
     pub(super) clients: Vec<u16>,
@@ -96,7 +96,7 @@ pub(super) struct Plan {
     pub(super) kills: u32,
     pub(super) groups: Option<u32>,
     pub(super) counts_syncs: bool,
-    /// What was left out, and why.
+    /// Notes on skipped measurements, with the reasons.
     pub(super) notes: Vec<String>,
 }
 
@@ -137,7 +137,7 @@ impl ClusterArgs {
         }
         ensure!(
             !plan.systems.is_empty() || !plan.builds.is_empty(),
-            "none of --systems can run any of --workloads; `cluster --help` says which can. {}",
+            "none of --systems can run any of --workloads; `cluster --help` lists the valid combinations. {}",
             plan.notes.join(" ")
         );
         Ok(plan)
@@ -201,7 +201,7 @@ impl Plan {
     }
 }
 
-/// `given` without repetitions, or `default` if nothing is given.
+/// Returns `given` without duplicates, or `default` if nothing is given.
 fn chosen<T: Copy + PartialEq>(given: &[T], default: &[T]) -> Vec<T> {
     let mut distinct = Vec::new();
     for item in if given.is_empty() { default } else { given } {

@@ -1,4 +1,4 @@
-//! How long writes pause when a leader gets `kill -9`.
+//! Measures how long writes pause when a leader gets `kill -9`.
 //!
 //! **Invariant: only a write that began after the kill ends a pause.** An acknowledgement that the
 //! killed node had already sent does not shorten it.
@@ -15,8 +15,8 @@ use tokio::time::{sleep, timeout};
 
 use super::systems::norikv::Norikv;
 
-/// Kills the node that leads the most groups while some of them take writes, and starts it again.
-/// Returns the pause of each of these groups in milliseconds.
+/// Kills the node that leads the most groups while clients write to some of these groups, then
+/// restarts it. Returns the write pause of each written group in milliseconds.
 pub(super) async fn kill(cluster: &mut Norikv, seed: u64) -> Result<Vec<f64>> {
     let led = cluster.groups_led().await?;
     let group_count = u32::try_from(led.iter().map(Vec::len).sum::<usize>())?;
@@ -33,7 +33,7 @@ pub(super) async fn kill(cluster: &mut Norikv, seed: u64) -> Result<Vec<f64>> {
         let killed_at = Arc::clone(&killed_at);
         writers.spawn(async move { (group, pause(&client, &key, &killed_at).await) });
     }
-    // The kill falls anywhere between two heartbeats.
+    // A random delay places the kill at any point between two heartbeats.
     sleep(Prng::new(seed).duration(CALM_MIN, CALM_MAX)).await;
     // A group whose leader has moved meanwhile would show no pause.
     let still_led = &cluster.groups_led().await?[victim];
@@ -46,7 +46,7 @@ pub(super) async fn kill(cluster: &mut Norikv, seed: u64) -> Result<Vec<f64>> {
     Ok(pauses.map(|(_, pause)| pause.as_secs_f64() * 1e3).collect())
 }
 
-/// A client that asks the node at index `first` first, and repeats a call without a long backoff.
+/// A client that starts with the node at index `first` and retries with a short, fixed backoff.
 fn impatient_client(cluster: &Norikv, first: usize) -> Client {
     let nodes = cluster.nodes.iter().cycle().skip(first);
     let mut config = Config::new(nodes.take(cluster.nodes.len()).map(ToString::to_string));
@@ -62,20 +62,22 @@ async fn pause(client: &Client, key: &str, killed_at: &OnceLock<Instant>) -> Dur
         let put = client.put(key.as_bytes(), "value", Expect::Any).await;
         match (killed_before, put) {
             (Some(killed_at), Ok(_version)) => return killed_at.elapsed(),
-            // The write that spans the kill is followed by the one that counts, without a delay.
+            // This write overlapped the kill and does not count. Start the next one without a
+            // delay.
             (None, Ok(_version)) if killed_at.get().is_some() => {}
             _ => sleep(EVERY).await,
         }
     }
 }
 
-/// Groups that are written to. More writers would measure the processors instead of the election.
+/// Maximum number of groups that are written to. With more writers, CPU contention would dominate
+/// the election time.
 const WRITERS_MAX: usize = 8;
 /// A writer's pause between two writes, and between two attempts.
 const EVERY: Duration = Duration::from_millis(10);
 /// How long a writer waits for one node.
 const ATTEMPT: Duration = Duration::from_secs(1);
-/// Shortest and longest time of writes before the kill.
+/// Bounds of the random time for which the writers run before the kill.
 const CALM_MIN: Duration = Duration::from_millis(300);
 const CALM_MAX: Duration = Duration::from_millis(600);
 const GIVE_UP: Duration = Duration::from_secs(30);

@@ -1,4 +1,4 @@
-//! What a cluster with the most groups costs while nobody asks it for anything.
+//! Measures the cost of an idle cluster that has the maximum number of groups.
 
 use std::time::{Duration, Instant};
 
@@ -11,13 +11,13 @@ use super::usage::{ByThread, Sample};
 /// The cost of all three nodes together.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct Idle {
-    /// What they use in one second.
+    /// Resource usage per second.
     pub(super) by_thread: ByThread,
     pub(super) resident_bytes: u64,
 }
 
-/// Lets the groups fall asleep, then watches `processes` for twice `time`, rounded up to whole
-/// seconds: an idle node works in rare bursts, which a short window would miss or overrate.
+/// Waits until the groups are quiescent, then samples `processes` for twice `time`, rounded up to
+/// whole seconds. An idle node works in rare bursts, which a short window would miss or overweight.
 pub(super) async fn measure(processes: &[u32], time: Duration) -> Result<Idle> {
     sleep(SETTLE).await;
     let before = Sample::take(processes).await?;
@@ -31,5 +31,5 @@ pub(super) async fn measure(processes: &[u32], time: Duration) -> Result<Idle> {
 }
 
 pub(super) const GROUPS: u32 = 1_024;
-/// A group sleeps after one second without requests.
+/// A group becomes quiescent after one second without requests.
 const SETTLE: Duration = Duration::from_secs(3);

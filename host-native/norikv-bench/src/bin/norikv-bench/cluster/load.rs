@@ -1,7 +1,7 @@
 //! Closed-loop clients, and the window in which they are measured.
 //!
-//! **Invariant: a client has one call under way, and every answer is checked.** A wrong answer is an
-//! error. A call that the system refuses is counted apart.
+//! **Invariant: a client has one call in flight, and every answer is checked.** A wrong answer is
+//! an error. A call that the system refuses is counted separately.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -30,17 +30,17 @@ pub(super) struct Load {
     tally: Arc<Mutex<Tally>>,
 }
 
-/// One workload at one number of clients in one round.
+/// The result of one workload at one number of clients in one round.
 #[derive(Debug, Clone, Serialize)]
 pub(super) struct Cell {
     pub(super) operations: u64,
     pub(super) failed: u64,
-    /// The reason of the last call that failed.
+    /// The error of the last failed call.
     pub(super) failure: Option<String>,
     pub(super) seconds: f64,
     #[serde(flatten)]
     pub(super) percentiles: Percentiles,
-    /// What all nodes used for one operation.
+    /// Resource usage of all nodes per operation.
     pub(super) by_thread: ByThread,
     /// Processor time of the load generator for one operation.
     pub(super) generator_cpu_us: f64,
@@ -48,7 +48,7 @@ pub(super) struct Cell {
     pub(super) syncs: Option<f64>,
 }
 
-/// What the clients share. They run on one thread, so the lock is never contended.
+/// State shared by the clients. They run on one thread, so the lock is never contended.
 #[derive(Debug, Default)]
 struct Tally {
     /// Index of the next new key.
@@ -182,14 +182,14 @@ impl Cell {
         self.operations as f64 / self.seconds
     }
 
-    /// What all threads of all nodes used for one operation.
+    /// Resource usage per operation, summed over all threads of all nodes.
     pub(super) fn used(&self) -> Used {
         total(&self.by_thread)
     }
 }
 
 impl Tally {
-    /// Counts a call, and returns whether its client goes on.
+    /// Counts a call, and returns whether its client should continue.
     fn count(&mut self, begin: Instant, outcome: Outcome) -> bool {
         match outcome {
             Ok(()) => self.latencies.record(begin.elapsed()),
@@ -199,7 +199,7 @@ impl Tally {
     }
 }
 
-/// A call succeeded, or the system gave a reason why not.
+/// The result of a call. The error is the reason that the system gave.
 type Outcome = Result<(), String>;
 
 /// Puts new keys, and reads the last one back.
@@ -281,7 +281,7 @@ fn own_cpu_us() -> f64 {
     time.tv_sec as f64 * 1e6 + time.tv_nsec as f64 / 1e3
 }
 
-/// How long a system may answer nothing.
+/// How long a system may be unresponsive before the measurement fails.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! The processes of one cluster.
 //!
-//! **Invariant: a process ends when its owner is dropped**, so also after an error or a signal.
-//! Processes are killed by their id, never by their name.
+//! **Invariant: a process is killed when its owner is dropped**, including after an error or a
+//! signal. Processes are killed by their id, never by their name.
 
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
@@ -38,7 +38,7 @@ impl Processes {
         Ok(())
     }
 
-    /// Sends SIGKILL to the node at `index` and waits for its end.
+    /// Sends SIGKILL to the node at `index` and waits for it to exit.
     pub(super) fn kill(&mut self, index: usize) -> Result<()> {
         let child = &mut self.0[index].child;
         child.kill()?;
@@ -53,7 +53,7 @@ impl Processes {
         Ok(())
     }
 
-    /// Repeats `probe` until it succeeds. Fails when a node has ended, or after [`READY`].
+    /// Repeats `probe` until it succeeds. Fails when a node has exited, or after [`READY`].
     pub(super) async fn until<T, F>(&mut self, mut probe: impl FnMut() -> F) -> Result<T>
     where
         F: Future<Output = Result<T>>,
@@ -74,7 +74,7 @@ impl Processes {
         }
     }
 
-    /// Fails with the last output of a node that has ended.
+    /// Fails if a node has exited. The error includes the node's last output.
     pub(super) fn check(&mut self) -> Result<()> {
         for (number, process) in (1..).zip(&mut self.0) {
             if let Some(status) = process.child.try_wait()? {
@@ -95,7 +95,7 @@ impl Processes {
 
 impl Drop for Processes {
     fn drop(&mut self) {
-        // All are killed first, so that none works on the loss of another.
+        // Kill all nodes before waiting, so that none starts reacting to the loss of another.
         for process in &mut self.0 {
             let _ended_already = process.child.kill();
         }
@@ -112,8 +112,9 @@ fn spawn(command: &mut Command) -> Result<Child> {
 
 /// An address for each of three nodes, with a port that is free for TCP and UDP.
 ///
-/// The hosts lie in 127.0.0.0/8 and follow from this process's id. So no other run and no outgoing
-/// connection takes a port before its node binds it, or while the node is down.
+/// The IP addresses are in 127.0.0.0/8 and are derived from this process's id. Other runs and
+/// outgoing connections therefore cannot take a port before its node binds it, or while the node is
+/// down.
 pub(super) fn free_addresses() -> Result<[SocketAddr; 3]> {
     let first = u32::from(Ipv4Addr::new(127, 1, 0, 0)) + ((std::process::id() % (1 << 21)) << 2);
     let free = |node: u32| {
@@ -128,7 +129,7 @@ pub(super) fn free_addresses() -> Result<[SocketAddr; 3]> {
     Ok([free(1)?, free(2)?, free(3)?])
 }
 
-/// `words` with commas between them, as command lines take lists.
+/// Joins `words` with commas, for a list argument on a command line.
 pub(super) fn listed(words: impl IntoIterator<Item = impl ToString>) -> String {
     let words = words.into_iter().map(|word| word.to_string());
     words.collect::<Vec<_>>().join(",")

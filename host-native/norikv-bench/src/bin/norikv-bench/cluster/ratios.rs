@@ -25,7 +25,7 @@ pub(super) struct Value {
     pub(super) goal: Option<Goal>,
 }
 
-/// The bound of a figure.
+/// A lower or upper bound for a result.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Goal {
@@ -33,7 +33,7 @@ pub(super) enum Goal {
     AtMost(f64),
 }
 
-/// A figure of a cell, and its name.
+/// The name of a metric, and the function that reads it from a cell.
 type Measure = (&'static str, fn(&Cell) -> f64);
 /// The goal at a number of clients.
 type Goals = fn(u16) -> Option<Goal>;
@@ -47,7 +47,8 @@ impl Goal {
     }
 }
 
-/// The first build against its goals and the peers, then against each other build.
+/// Compares the first NoriKV build with its goals and the other systems, then with each other
+/// build.
 pub(super) fn ratios(report: &Report) -> Vec<Ratio> {
     let Some((ours, others)) = report.builds.split_first() else {
         return Vec::new();
@@ -116,7 +117,8 @@ const CPU_OF_THE_LIMIT: Goals = |clients| (clients >= 16).then_some(Goal::AtMost
 const WITH_TLS: Goals = |_clients| Some(Goal::AtLeast(0.8));
 const FEW_SWITCHES: Goals = |clients| (clients == 1).then_some(Goal::AtMost(35.0));
 
-/// What is measured, of which system, divided by which, with which goals.
+/// Each entry lists the workload, the metric, the system, the baseline that it is divided by, and
+/// the goals.
 #[rustfmt::skip]
 const COMPARISONS: [(Workload, Measure, Kind, Option<Kind>, Goals); 17] = [
     (Put, RATE, Kind::Http, Some(Kind::Etcd), PUTS_OF_ETCD),

@@ -28,14 +28,14 @@ pub(super) struct Report {
     pub(super) keys: u64,
     /// Groups that each node of the first NoriKV cluster led.
     pub(super) groups_led: Vec<u32>,
-    /// What the peers print as their versions.
+    /// The versions that etcd and Redis report.
     pub(super) peers: Vec<String>,
     /// Names of the systems, in the order of the tables.
     pub(super) systems: Vec<String>,
     pub(super) rows: Vec<Row>,
     pub(super) builds: Vec<Build>,
     pub(super) notes: Vec<String>,
-    /// Turns that gave no figures, with the reasons.
+    /// Turns that produced no results, with the reasons.
     pub(super) failures: Vec<String>,
 }
 
@@ -68,7 +68,7 @@ struct Json<'a> {
 }
 
 impl Report {
-    /// A report without figures.
+    /// Creates an empty report.
     pub(super) fn new(plan: &Plan, machine: Machine) -> Self {
         let systems = plan.systems.iter();
         let peers = systems.filter(|system| matches!(system.kind, Kind::Etcd | Kind::Redis));
@@ -146,7 +146,7 @@ impl Report {
         rows.find(|row| row.is(system, workload, clients))
     }
 
-    /// Everything as one line.
+    /// Serialises the whole report as one line of JSON.
     pub(super) fn json(&self) -> Result<String> {
         let storage = StorageOptions::default();
         let cluster = cluster::Report {
@@ -215,7 +215,7 @@ impl Row {
 }
 
 impl Build {
-    /// The pause that `percent` of all groups' pauses do not exceed (nearest rank).
+    /// The `percent`th percentile of the pauses of all groups (nearest rank).
     pub(super) fn pause_ms(&self, percent: usize) -> Option<f64> {
         let mut pauses = self.kills_ms.concat();
         pauses.sort_by(f64::total_cmp);

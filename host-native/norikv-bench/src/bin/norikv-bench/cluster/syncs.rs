@@ -27,11 +27,11 @@ impl SyncCounter {
         count.await.is_ok()
     }
 
-    /// Returns once it counts.
+    /// Attaches `perf` to `processes` and returns once counting has started.
     pub(super) async fn start(processes: &[u32]) -> Result<Self> {
         let mut command = Command::new("perf");
         command.args(["stat", "-x", ",", "-e", CALLS, "-p", &listed(processes)]);
-        // It begins disabled, takes orders on its input and confirms them on its output.
+        // `perf` starts disabled. It reads commands from stdin and acknowledges them on stdout.
         command.args(["--delay", "-1", "--control", "fd:0,1"]);
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         command.stderr(Stdio::piped()).kill_on_drop(true);
@@ -40,19 +40,19 @@ impl SyncCounter {
         Ok(counter)
     }
 
-    /// Returns once it has stopped counting.
+    /// Stops counting and waits for the acknowledgement.
     pub(super) async fn stop(&mut self) -> Result<()> {
         self.order(b"disable\n").await
     }
 
-    /// Ends `perf` and returns its count.
+    /// Terminates `perf` and returns its count.
     pub(super) async fn count(mut self) -> Result<u64> {
         let id = self
             .0
             .id()
             .and_then(|id| Pid::from_raw(id.try_into().ok()?));
         kill_process(id.context("perf has ended")?, Signal::INT)?;
-        // perf misses a signal that arrives just before it waits; the end of its input wakes it.
+        // perf misses a signal that arrives just before it waits. Closing its stdin wakes it.
         drop(self.0.stdin.take());
         let output = self.0.wait_with_output().await?;
         let text = String::from_utf8_lossy(&output.stderr);
@@ -64,7 +64,7 @@ impl SyncCounter {
         let (orders, confirmations) = pipes.context("perf has no pipes")?;
         orders.write_all(order).await.context("perf has ended")?;
         let read = confirmations.read(&mut [0; 16]).await?;
-        ensure!(read > 0, "perf has ended; --no-syncs does without it");
+        ensure!(read > 0, "perf has ended; use --no-syncs to run without it");
         Ok(())
     }
 }

@@ -25,34 +25,35 @@ use norikv::Norikv;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Kind {
-    /// NoriKV over HTTP/1.1: a connection a client, spread over the nodes.
+    /// NoriKV over HTTP/1.1: one connection per client, spread over the nodes.
     Http,
     /// NoriKV over gRPC: one bidirectional stream to each node.
     Grpc,
     /// NoriKV through one `norikv_client::Client`.
     Client,
-    /// As http, with TLS and a token.
+    /// Like http, but with TLS and a token.
     Tls,
     /// etcd over gRPC: one connection to its leader.
     Etcd,
-    /// As etcd, with a connection a client; only by name.
+    /// Like etcd, but with one connection per client; runs only if named.
     EtcdUnshared,
     /// Redis with appendfsync always and two replicas: SET and WAIT 1.
     Redis,
-    /// A program that only groups, replicates, syncs and acknowledges: a connection a client.
+    /// An upper bound: a minimal log that only batches, replicates, syncs and acknowledges; one
+    /// connection per client.
     Limit,
-    /// As limit, with all clients on one connection.
+    /// Like limit, but with all clients on one connection.
     LimitShared,
 }
 
-/// A named program: a build of NoriKV, or a peer.
+/// A named program: a build of NoriKV, or a system that it is compared with.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Program {
     pub(super) name: String,
     pub(super) path: PathBuf,
 }
 
-/// What takes a turn.
+/// A system under test: a program and the protocol of its clients.
 #[derive(Debug, Clone)]
 pub(super) struct System {
     pub(super) kind: Kind,
@@ -62,7 +63,7 @@ pub(super) struct System {
 /// A running cluster.
 pub(super) enum Running {
     Norikv(Kind, Box<Norikv>),
-    /// Another system, whose clients all ask one node.
+    /// Another system, whose clients all connect to one node.
     Peer(Kind, Processes, SocketAddr),
 }
 
@@ -82,7 +83,7 @@ impl Kind {
         value.map_or_else(String::new, |value| value.get_name().to_owned())
     }
 
-    /// The name of its system in the tables; `build` counts only for NoriKV.
+    /// The name of its system in the tables; `build` is used only for NoriKV.
     pub(super) fn system_name(self, build: &str) -> String {
         match self.is_norikv() {
             true => format!("{build} {}", self.name()),
@@ -121,7 +122,7 @@ impl Running {
         }
     }
 
-    /// The connections of `count` clients.
+    /// Opens the connections for `count` clients.
     pub(super) async fn connect(&self, count: usize) -> Result<Vec<Connection>> {
         let mut connections = Vec::new();
         match self {

@@ -1,4 +1,4 @@
-//! The report as Markdown.
+//! Formats the report as Markdown.
 
 use norikv_bench::cluster::{KEY_BYTES, VALUE_BYTES};
 use norikv_bench::embedded::Spread;
@@ -11,7 +11,7 @@ use super::ratios::{FAILOVER_P99_MS, Goal, ratios};
 use super::report::{Build, Report, Row};
 use super::usage::{ByThread, total};
 
-/// All tables that have figures; `with_threads` adds the shares of the threads.
+/// Formats all non-empty tables. `with_threads` adds a breakdown by thread.
 pub(super) fn markdown(report: &Report, with_threads: bool) -> String {
     let mut parts = vec![head(report)];
     for (workload, operation) in [(Workload::Put, "put"), (Workload::Get, "linearizable get")] {
@@ -160,7 +160,7 @@ fn idle(report: &Report) -> String {
     table(&title, &columns, lines)
 }
 
-/// The threads in the round with the median rate, and in the last round of the idle cluster.
+/// Per-thread usage in the round with the median rate, and in the last round of the idle cluster.
 fn threads(report: &Report) -> String {
     let loaded = report.rows.iter().filter_map(|row| {
         let name = format!("{}, {:?} at {}", row.system, row.workload, row.clients);
@@ -217,7 +217,7 @@ fn judged(value: f64, goal: Option<Goal>) -> String {
     }
 }
 
-/// A table of the lines that have a figure; empty if none has.
+/// Formats the lines that have a result as a table. Returns an empty string if there are none.
 fn table(
     title: &str,
     columns: &[impl AsRef<str>],

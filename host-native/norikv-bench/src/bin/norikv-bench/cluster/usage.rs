@@ -1,7 +1,7 @@
 //! The processor time, context switches and memory of processes, from Linux's `/proc`.
 //!
 //! **Invariant: the processor time between two samples includes threads that ended in between.**
-//! Their context switches are lost: Linux keeps these only for living threads.
+//! Their context switches are lost: Linux reports them only for live threads.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -9,7 +9,7 @@ use std::fs;
 use anyhow::{Context, Result};
 use serde::Serialize;
 
-/// What some processes have used so far.
+/// The cumulative resource usage of a set of processes.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Sample {
     /// Names and counters by thread id.
@@ -19,7 +19,7 @@ pub(super) struct Sample {
     pub(super) resident_bytes: u64,
 }
 
-/// What threads have used.
+/// The resource usage of one or more threads.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
 pub(super) struct Used {
     pub(super) cpu_us: f64,
@@ -29,7 +29,7 @@ pub(super) struct Used {
     pub(super) involuntary: f64,
 }
 
-/// What the threads of each name have used.
+/// Resource usage by thread name.
 pub(super) type ByThread = BTreeMap<String, Used>;
 
 impl Sample {
@@ -66,7 +66,7 @@ impl Sample {
         Ok(())
     }
 
-    /// What was used since `before`, divided by `count`.
+    /// The resource usage since `before`, divided by `count`.
     pub(super) fn since(&self, before: &Self, count: f64) -> ByThread {
         let mut by_name = ByThread::new();
         for (id, (name, now)) in &self.threads {
@@ -118,7 +118,8 @@ fn thread(status: &str, schedstat: &str) -> Option<(String, Used)> {
     Some((name.trim_end_matches('-').to_owned(), used))
 }
 
-/// User and system time in a process's `stat`. The name before them may contain any character.
+/// User and system time in a process's `stat`. The process name, which precedes them, may contain
+/// any character.
 fn ticks(stat: &str) -> Option<u64> {
     let mut fields = stat.rsplit_once(") ")?.1.split(' ').skip(11);
     let mut next = || fields.next()?.parse::<u64>().ok();

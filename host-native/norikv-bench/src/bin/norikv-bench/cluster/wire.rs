@@ -1,8 +1,8 @@
 //! The protocols of the load generator.
 //!
-//! **Invariant: a call costs the generator little, whatever the system.** The generator shares the
-//! processors with the nodes. So it writes requests straight to sockets and HTTP/2 streams, without
-//! pools, middleware or a timer for each call.
+//! **Invariant: calls are cheap for the load generator, for every system.** The generator shares
+//! the processors with the nodes, so it writes requests straight to sockets and HTTP/2 streams,
+//! without pools, middleware or a timer for each call.
 
 pub(super) mod etcd;
 mod grpc;
@@ -19,7 +19,7 @@ use bytes::Bytes;
 use norikv_client::{Client, Consistency, Expect};
 use tokio::net::TcpStream;
 
-/// What a client asks for. Keys consist of letters and digits.
+/// A client request. Keys consist of letters and digits.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Call<'a> {
     /// A write that is durable on a majority.
@@ -28,7 +28,7 @@ pub(super) enum Call<'a> {
     Get { key: &'a [u8] },
 }
 
-/// What a system answers.
+/// A system's response.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Answer {
     Stored,
@@ -38,7 +38,7 @@ pub(super) enum Answer {
     Failed(String),
 }
 
-/// What one client calls through.
+/// The connection that one client uses.
 pub(super) enum Connection {
     Http(http::Http),
     Stream(stream::Stream),
@@ -63,7 +63,7 @@ impl Connection {
         }
     }
 
-    /// Whether the system can return what was put.
+    /// Whether the system supports gets.
     pub(super) const fn can_get(&self) -> bool {
         !matches!(self, Self::Limit(_) | Self::SharedLimit(_))
     }
@@ -90,5 +90,5 @@ async fn connect(address: SocketAddr) -> Result<TcpStream> {
     Ok(socket)
 }
 
-/// Free space of a buffer before a read from a socket.
+/// Buffer space to reserve before each socket read.
 const READ_BYTES: usize = 4 << 10;

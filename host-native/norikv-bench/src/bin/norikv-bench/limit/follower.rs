@@ -1,4 +1,5 @@
-//! A follower of the limit. It has nothing else to do, so it syncs on its only thread.
+//! The follower process of the minimal replicated log that the benchmark uses as an upper bound. It
+//! has nothing else to do, so it syncs on its only thread.
 
 use std::io;
 
@@ -9,7 +10,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use super::frame;
 
 /// Makes all batches that have arrived durable with one call of `sync`, then sends the number of
-/// batches so far to `acks`. Ends with the stream.
+/// batches so far to `acks`. Returns when the stream ends.
 pub(super) async fn follow(
     mut batches: impl AsyncRead + Unpin,
     mut acks: impl AsyncWrite + Unpin,

@@ -1,4 +1,5 @@
-//! The frames of the limit: a length of 4 bytes, little-endian, and that many bytes.
+//! The wire format of the benchmark's minimal replicated log. A frame is a 4-byte little-endian
+//! length followed by that many bytes.
 //!
 //! A client's frame holds an id of 8 bytes, the key and the value; the answer is the bare id. A
 //! frame to a follower holds a batch.
@@ -32,7 +33,7 @@ pub(super) fn take(buffer: &mut BytesMut) -> Result<Option<BytesMut>> {
 }
 
 const HEAD_BYTES: usize = 4;
-/// Far more than one put of each of the most clients that the harness allows.
+/// Far larger than a batch with one put per client at the maximum number of clients.
 const BYTES_MAX: usize = 16 << 20;
 
 #[cfg(test)]

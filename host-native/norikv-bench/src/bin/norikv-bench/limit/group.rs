@@ -7,14 +7,14 @@ use std::mem;
 
 use bytes::{Bytes, BytesMut};
 
-/// The leader's state. A `W` stands for a client that waits for its answer.
+/// The leader's state. `W` identifies a client that waits for its answer.
 #[derive(Debug)]
 pub(super) struct Group<W> {
     next_batch: BytesMut,
     next_waiting: Vec<W>,
-    /// The clients of the last batch, until it has its majority.
+    /// The clients of the last batch, until a majority has synced it.
     waiting: Vec<W>,
-    /// Batches that were handed out.
+    /// Number of batches that `cut` has returned.
     batch_count: u64,
     /// Batches that each node has synced.
     synced_counts: [u64; 3],
@@ -37,7 +37,8 @@ impl<W> Group<W> {
         self.next_waiting.push(client);
     }
 
-    /// The next batch for all three nodes, unless it is empty or the last one still waits.
+    /// Returns the next batch for all three nodes. Returns `None` if it is empty or the previous
+    /// batch still waits for a majority.
     pub(super) fn cut(&mut self) -> Option<Bytes> {
         if !self.waiting.is_empty() || self.next_waiting.is_empty() {
             return None;

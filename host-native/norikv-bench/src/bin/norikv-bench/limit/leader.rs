@@ -1,4 +1,5 @@
-//! The leader of the limit: one thread for all sockets, and one that syncs.
+//! The leader process of the minimal replicated log that the benchmark uses as an upper bound. One
+//! thread serves all sockets, and another syncs the log.
 
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -137,7 +138,8 @@ async fn read_puts(socket: TcpStream, events: UnboundedSender<Event>) -> Result<
 async fn answer(mut due: UnboundedReceiver<Vec<Waiting>>) -> Result<()> {
     let mut ids = Vec::new();
     while let Some(clients) = due.recv().await {
-        // The next batch leaves first, so that the followers sync while the answers are written.
+        // Let the next batch be sent first, so that the followers sync while the answers are
+        // written.
         tokio::task::yield_now().await;
         for same in clients.chunk_by(|a, b| Arc::ptr_eq(&a.socket, &b.socket)) {
             ids.clear();

@@ -1,4 +1,5 @@
-//! The QUIC connections of the limit: one to each follower, with one stream.
+//! The QUIC connections of the benchmark's minimal replicated log. The leader has one connection
+//! with one stream to each follower.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -19,7 +20,7 @@ use socket2::{Domain, Socket, Type};
 /// Both directions of a stream.
 pub(super) type Link = (SendStream, RecvStream);
 
-/// Writes the certificate that the followers show and the leader trusts.
+/// Writes the certificate that the followers present and the leader trusts.
 pub(crate) fn write_certificate(folder: &Path) -> Result<()> {
     let made = rcgen::generate_simple_self_signed([NAME.to_owned()])?;
     fs::write(folder.join(CERTIFICATE), made.cert.der())?;
@@ -68,7 +69,8 @@ fn endpoint(address: SocketAddr, server: Option<ServerConfig>) -> Result<Endpoin
     Ok(Endpoint::new(config, server, socket.into(), runtime)?)
 }
 
-/// A batch leaves at once, and QUIC's own acknowledgements travel with the follower's.
+/// Configures QUIC so that a batch is sent immediately and QUIC ACKs are piggybacked on the
+/// follower's acknowledgements.
 fn transport() -> Arc<TransportConfig> {
     let mut congestion = CubicConfig::default();
     congestion.initial_window(WINDOW_BYTES as u64);
@@ -91,5 +93,5 @@ fn read(folder: &Path, name: &str) -> Result<Vec<u8>> {
 const NAME: &str = "limit";
 const CERTIFICATE: &str = "certificate.der";
 const KEY: &str = "key.der";
-/// Size of the sockets' buffers and of the first congestion window.
+/// Size of the sockets' buffers and of the initial congestion window.
 const WINDOW_BYTES: usize = 4 << 20;

@@ -1,4 +1,5 @@
-//! The log of the limit: one file that is overwritten in a ring, like a recycled segment.
+//! The log file of the benchmark's minimal replicated log. It is overwritten as a ring, like a
+//! recycled WAL segment.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -13,8 +14,8 @@ pub(super) struct Log {
 }
 
 impl Log {
-    /// Creates the file and fills it with zeros. After a mere `fallocate`, each sync would also
-    /// commit the file system's journal.
+    /// Creates the file and fills it with zeros. With only `fallocate`, each sync would also commit
+    /// the file system's journal.
     pub(super) fn create(path: &Path) -> io::Result<Self> {
         let mut file = File::create_new(path)?;
         // Small writes keep the page cache's folios small, and a sync walks whole folios.

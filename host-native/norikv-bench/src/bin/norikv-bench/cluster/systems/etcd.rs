@@ -1,4 +1,4 @@
-//! Three members of etcd with its default settings.
+//! Starts a three-member etcd cluster with the default settings.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -36,7 +36,7 @@ pub(super) async fn start(program: &Path, folder: &Path) -> Result<(Processes, S
     Ok((processes, leader))
 }
 
-/// The leader, once every member answers.
+/// Returns the leader. Fails unless every member responds.
 async fn leader(members: [SocketAddr; 3]) -> Result<SocketAddr> {
     let mut leader = None;
     for member in members {

@@ -1,4 +1,5 @@
-//! Three processes of the harness that run the limit.
+//! Starts the limit, a minimal replicated log that serves as an upper bound, as three processes of
+//! this program.
 
 use std::net::SocketAddr;
 use std::path::Path;

@@ -15,14 +15,14 @@ use crate::cluster::wire::http::Credentials;
 pub(crate) struct Norikv {
     pub(crate) processes: Processes,
     pub(crate) nodes: [SocketAddr; 3],
-    /// `None` if the cluster is open to all.
+    /// `None` if the cluster requires no authentication.
     pub(crate) credentials: Option<Credentials>,
     security: Security,
 }
 
 impl Norikv {
-    /// Starts a cluster with the default settings, and waits until every group has a leader. A
-    /// cluster that `is_closed` requires TLS and a token.
+    /// Starts a cluster with the default settings, and waits until every group has a leader. If
+    /// `is_closed` is set, the cluster requires TLS and a token.
     pub(crate) async fn start(
         program: &Path,
         folder: &Path,
@@ -90,7 +90,7 @@ fn init(program: &Path, nodes: [SocketAddr; 3], groups: Option<u32>, out: &Path)
 }
 
 async fn agreed_leaders(client: &Client) -> Result<[Vec<u32>; 3]> {
-    // This costs the nodes less than a list of all groups.
+    // Check readiness first, which is cheaper for the nodes than listing all groups.
     for node in client.endpoints() {
         ensure!(client.is_ready(node).await, "{node} is not ready");
     }

@@ -1,4 +1,4 @@
-//! A primary of Redis and two replicas, each of which syncs every write.
+//! A Redis primary and two replicas, each of which syncs every write.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -39,7 +39,8 @@ pub(super) async fn start(program: &Path, folder: &Path) -> Result<(Processes, S
     Ok((processes, primary))
 }
 
-/// Succeeds once both replicas follow, and have written their first append-only file.
+/// Succeeds once both replicas are connected to the primary and have written their first
+/// append-only file.
 async fn replicates(servers: [SocketAddr; 3]) -> Result<()> {
     for (index, server) in servers.into_iter().enumerate() {
         let info = Redis::connect(server).await?.info().await?;

@@ -10,7 +10,7 @@ use prost::Message;
 use super::grpc::{Channel, method};
 use super::{Answer, Call};
 
-/// A connection to one member, which its clones share.
+/// A connection to one member. Clones share the connection.
 #[derive(Clone)]
 pub(crate) struct Etcd {
     channel: Channel,
@@ -19,7 +19,8 @@ pub(crate) struct Etcd {
     status: Uri,
 }
 
-/// A put, or without a value a range of one key. A range is linearizable by default.
+/// A put request or, without a value, a range request for one key. Range requests are linearizable
+/// by default.
 #[derive(Message)]
 struct KeyRequest {
     #[prost(bytes = "bytes", tag = "1")]
@@ -64,7 +65,7 @@ impl Etcd {
         })
     }
 
-    /// Whether this member says that it leads.
+    /// Whether this member reports itself as the leader.
     pub(crate) async fn leads(&mut self) -> Result<bool> {
         let status = self.channel.unary(&self.status, &()).await?;
         let status: StatusResponse = status.map_err(anyhow::Error::msg)?;

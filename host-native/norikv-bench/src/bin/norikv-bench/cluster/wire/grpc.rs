@@ -11,7 +11,8 @@ use prost::Message;
 
 use super::connect;
 
-/// A connection, which its clones share. It closes with the last clone and call.
+/// A connection shared by all clones. It closes once the last clone is dropped and the last call
+/// has ended.
 #[derive(Clone)]
 pub(super) struct Channel(SendRequest<Bytes>);
 
@@ -28,7 +29,7 @@ impl Channel {
             .initial_connection_window_size(WINDOW_BYTES)
             .handshake(connect(node).await?)
             .await?;
-        // The calls report the connection's failure.
+        // The result is ignored, because a connection failure also fails the calls.
         tokio::spawn(connection);
         Ok(Self(sender))
     }
@@ -121,5 +122,5 @@ fn status(trailers: &HeaderMap) -> String {
 }
 
 const HEAD_BYTES: usize = 5;
-/// So large that flow control never delays a response.
+/// Large enough that flow control never delays a response.
 const WINDOW_BYTES: u32 = 16 << 20;

@@ -18,13 +18,13 @@ use super::{Answer, Call, READ_BYTES, connect};
 /// A connection to one node.
 pub(crate) struct Http {
     socket: Box<dyn Socket>,
-    /// What follows the path in every request.
+    /// The HTTP version and headers that follow the path in every request.
     head: String,
     request: Vec<u8>,
     received: BytesMut,
 }
 
-/// What a client of a closed cluster needs.
+/// The TLS configuration and token for a cluster that requires authentication.
 pub(crate) struct Credentials {
     tls: TlsConnector,
     token: String,
@@ -35,7 +35,7 @@ trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<S: AsyncRead + AsyncWrite + Send + Unpin> Socket for S {}
 
 impl Credentials {
-    /// Trusts `authority`, a certificate in PEM, and shows `token`.
+    /// Trusts `authority`, a certificate in PEM, and authenticates with `token`.
     pub(crate) fn new(authority: &str, token: &str) -> Result<Self> {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from_pem_slice(authority.as_bytes())?)?;

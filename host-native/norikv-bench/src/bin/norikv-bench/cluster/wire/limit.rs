@@ -1,4 +1,4 @@
-//! The clients of the limit.
+//! Clients of the limit, the minimal replicated log that the benchmark uses as an upper bound.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -16,14 +16,13 @@ use crate::limit::frame;
 
 /// A connection of one client.
 pub(crate) struct Own {
-    /// A read that does not fill its buffer tells tokio that the socket is empty, which saves a
-    /// system call.
+    /// Buffered, because tokio treats a short read as a drained socket, which saves a system call.
     socket: BufReader<TcpStream>,
     request: BytesMut,
     id: u64,
 }
 
-/// A connection that its clones share.
+/// A connection shared by all clones.
 #[derive(Clone)]
 pub(crate) struct Shared {
     calls: Arc<Multiplexer>,

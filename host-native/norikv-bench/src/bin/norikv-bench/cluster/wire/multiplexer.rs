@@ -1,5 +1,5 @@
-//! Many clients on one connection: requests that wait together leave in one write, and an id leads
-//! each answer back to its client.
+//! Multiplexes many clients over one connection. Queued requests are sent in one write, and
+//! responses are matched to clients by request id.
 
 use std::collections::HashMap;
 
@@ -10,7 +10,7 @@ use tokio::sync::{Notify, oneshot};
 
 use super::Answer;
 
-/// The requests under way on one connection.
+/// The requests in flight on one connection.
 #[derive(Default)]
 pub(super) struct Multiplexer {
     state: Mutex<State>,
@@ -67,7 +67,7 @@ impl Multiplexer {
         Ok(())
     }
 
-    /// Runs one direction of the connection. Its failure ends all calls, present and future.
+    /// Runs one direction of the connection. If it fails, all pending and future calls fail.
     pub(super) async fn drive(&self, direction: impl Future<Output = Result<()>>) {
         if let Err(why) = direction.await {
             let mut state = self.state.lock();

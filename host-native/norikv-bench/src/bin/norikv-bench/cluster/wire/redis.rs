@@ -34,7 +34,7 @@ impl Redis {
         })
     }
 
-    /// What the server says about itself.
+    /// Returns the output of `INFO`.
     pub(crate) async fn info(&mut self) -> Result<String> {
         self.send(&[&[b"INFO"]]).await?;
         match self.reply().await? {

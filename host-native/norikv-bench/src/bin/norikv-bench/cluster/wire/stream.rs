@@ -14,7 +14,7 @@ use super::grpc::{Channel, Messages, encode, method};
 use super::multiplexer::Multiplexer;
 use super::{Answer, Call};
 
-/// A stream to one node, which its clones share.
+/// A stream to one node. Clones share the stream.
 #[derive(Clone)]
 pub(crate) struct Stream {
     calls: Arc<Multiplexer>,
@@ -59,7 +59,7 @@ impl Stream {
 
 async fn write(calls: &Multiplexer, mut body: SendStream<Bytes>) -> Result<()> {
     loop {
-        // The buffer of HTTP/2 stays small, since each client waits for its answer.
+        // The HTTP/2 send buffer stays small, since each client waits for its answer.
         body.send_data(calls.unsent().await, false)?;
     }
 }
