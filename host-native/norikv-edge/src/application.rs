@@ -1,4 +1,4 @@
-//! Applications: components of users, compiled and linked.
+//! Compiles and links applications, which are components supplied by users.
 
 use std::fs;
 use std::path::Path;
@@ -63,7 +63,8 @@ fn foreign_imports(component: &Component) -> Vec<String> {
 }
 
 impl BucketArgs {
-    /// Opens the buckets that the command line asks for, and says where they are.
+    /// Opens the buckets selected on the command line. Also returns a description of their
+    /// location.
     pub(crate) fn open(&self) -> Result<(Buckets, String)> {
         let (storage, place) = if let Some(path) = &self.data {
             let place = format!("in {}", path.display());

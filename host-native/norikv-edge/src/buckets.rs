@@ -1,7 +1,7 @@
 //! The buckets that guests can open, on this machine or in a cluster.
 //!
-//! **Invariant: an acknowledged write is durable,** unless the buckets are in memory. A store on this
-//! machine has synced it; a cluster has it on a majority of the replicas.
+//! **Invariant: an acknowledged write is durable,** unless the buckets are in memory. A local store
+//! has synced the write. A cluster has stored it on a majority of the replicas.
 
 mod cluster;
 mod storage;
@@ -15,7 +15,7 @@ use norikv_buckets::{CasError, Error, Grants, KeyPage};
 pub use self::storage::Storage;
 use self::storage::open_store;
 
-/// The buckets that guests may open. Clones are handles on the same ones.
+/// The buckets that guests may open. Clones share the same buckets.
 #[derive(Debug, Clone)]
 pub struct Buckets(Place);
 
@@ -39,7 +39,7 @@ enum Opened {
     Cluster(cluster::Bucket),
 }
 
-/// A key as a guest has last seen it.
+/// A compare-and-swap handle. It records the state of a key when the guest last read it.
 #[derive(Debug)]
 #[expect(
     unreachable_pub,
@@ -69,12 +69,12 @@ pub(crate) enum SwapError {
 }
 
 impl Buckets {
-    /// The buckets in `storage` that guests may open: `""`, `default` and those of `granted`.
+    /// Opens `storage` and grants guests the buckets `""`, `default` and those named in `granted`.
     ///
     /// Granted buckets are created if they do not exist. Guests are denied every other name.
     ///
     /// # Errors
-    /// When the storage cannot be opened, or no bucket can have one of the names.
+    /// When the storage cannot be opened, or one of the names is not a valid bucket name.
     pub fn open<N: Into<String>>(
         storage: &Storage,
         granted: impl IntoIterator<Item = N>,
@@ -109,8 +109,8 @@ impl Buckets {
     /// Opens the bucket `name`.
     ///
     /// # Errors
-    /// `AccessDenied` when the bucket was not granted, `NoSuchStore` when no bucket can have that
-    /// name.
+    /// `AccessDenied` when the bucket was not granted, `NoSuchStore` when the name is not a valid
+    /// bucket name.
     pub(crate) fn bucket(&self, name: &str) -> Result<Bucket, Error> {
         Ok(Bucket(match &self.0 {
             Place::Local(buckets, waits) => Opened::Local(buckets.open(name)?, *waits),
@@ -260,5 +260,5 @@ impl Waits {
     }
 }
 
-/// Keys of a page, at most.
+/// Maximum number of keys in a page.
 const PAGE_KEYS: usize = 1_000;

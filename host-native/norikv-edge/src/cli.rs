@@ -1,4 +1,4 @@
-//! The command line, as clap sees it.
+//! The command-line arguments.
 
 use std::net::SocketAddr;
 use std::ops::Range;
@@ -23,11 +23,11 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Answer HTTP requests with an application; each has an instance of its own.
+    /// Answer HTTP requests with an application; each request gets its own instance.
     Serve(Serve),
-    /// Run a command to its end and exit as it does.
+    /// Run a command to completion and exit with its exit code.
     Run(Run),
-    /// Run seeds of the simulator; prints a line `seed trace_hash` each.
+    /// Run seeds of the simulator; prints one line `seed trace_hash` per seed.
     Sim {
         /// The component of world `sim`.
         component: PathBuf,
@@ -49,7 +49,7 @@ pub(crate) struct Serve {
     /// Where to listen.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080")]
     pub(crate) http: SocketAddr,
-    /// Requests that are answered at once; others wait.
+    /// Maximum number of requests handled concurrently; further requests wait.
     #[arg(long, value_name = "NUMBER", default_value_t = 64, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub(crate) instances: u32,
     #[command(flatten)]
@@ -62,7 +62,7 @@ pub(crate) struct Serve {
 pub(crate) struct Run {
     /// The command: a component that exports `wasi:cli/run`.
     pub(crate) component: PathBuf,
-    /// What the command is given.
+    /// The arguments of the command.
     #[arg(trailing_var_arg = true)]
     pub(crate) arguments: Vec<String>,
     #[command(flatten)]
@@ -71,23 +71,26 @@ pub(crate) struct Run {
     pub(crate) limits: LimitArgs,
 }
 
-/// Where the buckets of `wasi:keyvalue` are. Without any of the first three they are in memory.
+/// Where the buckets of `wasi:keyvalue` are stored. They are in memory unless one of the first
+/// three options is given.
 #[derive(Debug, Args)]
-#[command(next_help_heading = "Buckets (in memory, unless one of the first three says where)")]
+#[command(
+    next_help_heading = "Buckets (in memory, unless one of the first three options is given)"
+)]
 pub(crate) struct BucketArgs {
-    /// Keep them in this directory.
+    /// Keep the buckets in this directory.
     #[arg(long, value_name = "DIR", conflicts_with_all = ["device", "cluster"])]
     pub(crate) data: Option<PathBuf>,
-    /// Keep them on this block device, or in this file, which is as long as they may become.
+    /// Keep the buckets on this block device, or in this file, whose length limits their size.
     #[arg(long, value_name = "FILE", conflicts_with = "cluster")]
     pub(crate) device: Option<PathBuf>,
-    /// Keep them in a NoriKV cluster: HOST:PORT of its nodes, separated by commas.
+    /// Keep the buckets in a NoriKV cluster: HOST:PORT of its nodes, separated by commas.
     #[arg(long, value_name = "ENDPOINT", value_delimiter = ',')]
     pub(crate) cluster: Vec<String>,
-    /// A file with the token to show the cluster [default: NORIKV_TOKEN]
+    /// A file with the access token for the cluster [default: NORIKV_TOKEN]
     #[arg(long, value_name = "FILE", requires = "cluster")]
     pub(crate) token_file: Option<PathBuf>,
-    /// Trust nodes whose certificates an authority in this file issued (PEM), and speak TLS with them.
+    /// Connect with TLS, and trust node certificates issued by a CA in this file (PEM).
     #[arg(long, value_name = "FILE", requires = "cluster")]
     pub(crate) ca: Option<PathBuf>,
     /// Grant this bucket, besides "" and "default". May be repeated.
@@ -98,18 +101,18 @@ pub(crate) struct BucketArgs {
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Limits of an instance")]
 pub(crate) struct LimitArgs {
-    /// Instructions that it may execute, roughly [default: 10000000000 with `serve`, else no limit]
+    /// Approximate instruction limit [default: 10000000000 with `serve`, else no limit]
     #[arg(long, value_name = "NUMBER")]
     pub(crate) fuel: Option<u64>,
-    /// Memory that it may take, in MiB.
+    /// Memory limit in MiB.
     #[arg(long, value_name = "MIB", default_value_t = 256, value_parser = clap::value_parser!(u32).range(1..=4_096))]
     pub(crate) memory: u32,
-    /// Seconds that it may take [default: 30 with `serve`, else no limit]
+    /// Time limit in seconds [default: 30 with `serve`, else no limit]
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     pub(crate) timeout: Option<Duration>,
 }
 
-/// `A..B`, both included.
+/// Parses `A..B` as an inclusive range.
 fn seeds(text: &str) -> Result<Range<u64>, String> {
     let (first, last) = text.split_once("..").ok_or("seeds are written A..B")?;
     let number = |part: &str| {
@@ -123,7 +126,7 @@ fn seconds(text: &str) -> Result<Duration, String> {
     let seconds = text.parse().map_err(|_bad| "write seconds, such as 30")?;
     let time = Duration::try_from_secs_f64(seconds).map_err(|why| why.to_string())?;
     match time.is_zero() {
-        true => Err("it takes some time".to_owned()),
+        true => Err("the time must be greater than zero".to_owned()),
         false => Ok(time),
     }
 }

@@ -15,9 +15,9 @@ use wasmtime_wasi_http::{
 /// The limits of one instance.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Limits {
-    /// Instructions, roughly.
+    /// Approximate number of instructions.
     pub(crate) fuel: u64,
-    /// Bytes of all its memories.
+    /// Total size of the instance's linear memories.
     pub(crate) memory_bytes: usize,
     pub(crate) time: Duration,
 }
@@ -41,7 +41,7 @@ pub(crate) enum Failure {
     Trap(wasmtime::Error),
 }
 
-/// How much memory an instance has.
+/// Tracks and limits the memory of an instance.
 #[derive(Debug)]
 struct Memory {
     bytes: usize,
@@ -50,14 +50,14 @@ struct Memory {
     was_refused: bool,
 }
 
-/// Applications answer requests; they send none.
+/// Denies all outgoing HTTP requests. Applications may only answer requests.
 struct NoOutgoing;
 
 type Sent = Result<(Response<WasiBody>, Received), HttpError>;
 type Received = Box<dyn Future<Output = Result<(), HttpError>> + Send>;
 
 impl Guest {
-    /// The store of a new instance.
+    /// Creates the store of a new instance.
     pub(crate) fn store(
         engine: &Engine,
         buckets: &Buckets,
@@ -91,7 +91,7 @@ impl Guest {
 }
 
 impl Failure {
-    /// What `error` means for the instance of `store`.
+    /// Classifies `error`, which the instance in `store` returned.
     pub(crate) fn of(error: wasmtime::Error, store: &Store<Guest>, limits: Limits) -> Self {
         if error.downcast_ref() == Some(&Trap::OutOfFuel) {
             Self::Fuel(limits.fuel)
@@ -192,5 +192,6 @@ impl WasiHttpHooks for NoOutgoing {
 
 /// A few milliseconds of computing.
 const FUEL_BETWEEN_YIELDS: u64 = 10_000_000;
-/// Functions that can be called indirectly: large interpreters have some ten thousand.
+/// Maximum size of a table of indirectly callable functions. Large interpreters have tens of
+/// thousands.
 pub(crate) const TABLE_ELEMENTS_MAX: usize = 100_000;

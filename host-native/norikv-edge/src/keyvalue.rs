@@ -1,4 +1,4 @@
-//! `wasi:keyvalue` for guests, in every draft that is in use, over the same buckets.
+//! Implements `wasi:keyvalue` for guests. All drafts in use are served from the same buckets.
 
 #[macro_use]
 mod common;
@@ -32,12 +32,12 @@ impl<'a> KeyValue<'a> {
     }
 }
 
-/// Adds `store`, `atomics` and `batch` of the drafts `0.2.0-draft` and `0.2.0-draft2` to `linker`. `view`
-/// finds what they need in the data of a guest's store. Calls need a Tokio runtime, and a guest that is
-/// instantiated by `instantiate_async`.
+/// Adds `store`, `atomics` and `batch` of the drafts `0.2.0-draft` and `0.2.0-draft2` to `linker`.
+/// `view` extracts the [`KeyValue`] state from the data of a guest's store. Calls require a Tokio
+/// runtime, and the guest must be instantiated with `instantiate_async`.
 ///
 /// # Errors
-/// When `linker` has one of them already.
+/// When `linker` already defines one of these interfaces.
 pub fn add_to_linker<T: Send + 'static>(
     linker: &mut Linker<T>,
     view: fn(&mut T) -> KeyValue<'_>,
@@ -47,8 +47,8 @@ pub fn add_to_linker<T: Send + 'static>(
     draft2::add_batch_to_linker(linker, view)
 }
 
-/// As [`add_to_linker`], for guests that were made for Spin. Spin's `batch` has the same name but another
-/// `get-many`, so no linker can have both.
+/// Like [`add_to_linker`], but for guests built for Spin. Spin's `batch` interface has the same
+/// name but a different `get-many`, so one linker cannot offer both.
 ///
 /// # Errors
 /// As for [`add_to_linker`].
@@ -61,7 +61,7 @@ pub fn add_spin_to_linker<T: Send + 'static>(
     spin::add_batch_to_linker(linker, view)
 }
 
-/// Whether `component` wants [`add_spin_to_linker`] instead of [`add_to_linker`].
+/// Whether `component` needs [`add_spin_to_linker`] instead of [`add_to_linker`].
 #[must_use]
 pub fn is_for_spin(component: &Component) -> bool {
     let engine = component.engine();

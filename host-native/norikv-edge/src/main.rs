@@ -1,4 +1,4 @@
-//! `norikv-edge`: runs components under wasmtime, the project's own and applications.
+//! `norikv-edge`: runs applications and the project's own components under wasmtime.
 #![expect(
     clippy::print_stderr,
     clippy::print_stdout,

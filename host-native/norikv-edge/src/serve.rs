@@ -1,4 +1,5 @@
-//! `norikv-edge serve`: an instance for each request, and the same buckets for all.
+//! `norikv-edge serve`: handles each HTTP request in a new instance. All instances share the
+//! buckets.
 //!
 //! **Invariant: no instance can stop the server.** Each instance has limits, and its failure becomes
 //! an error response and a line in the log.
@@ -32,7 +33,7 @@ use crate::application;
 use crate::cli::Serve;
 use crate::guest::{Failure, Guest, Limits, TABLE_ELEMENTS_MAX};
 
-/// What all requests share.
+/// State shared by all requests.
 struct Server {
     application: ProxyPre<Guest>,
     buckets: Buckets,
@@ -88,8 +89,8 @@ async fn listen(address: SocketAddr) -> Result<TcpListener> {
 /// system calls.
 fn engine(instances: u32) -> wasmtime::Result<Engine> {
     let mut pool = PoolingAllocationConfig::new();
-    // A component consists of core modules. That of an interpreter has dozens, most of which share a
-    // memory.
+    // A component consists of core modules. An interpreter's component has dozens, most of which
+    // share one memory.
     pool.total_component_instances(instances)
         .total_stacks(instances)
         .total_core_instances(instances * 64)
@@ -136,7 +137,8 @@ impl Server {
         }
     }
 
-    /// Answers with a new instance, and releases `place` when the instance has ended.
+    /// Handles `request` in a new instance, and releases the permit `place` when the instance has
+    /// ended.
     async fn instance(
         self: Arc<Self>,
         place: OwnedSemaphorePermit,
@@ -183,7 +185,7 @@ impl Server {
 }
 
 impl Failure {
-    /// What a client is told; the rest is in the log.
+    /// The response for the client. Details go only to the log.
     fn response(&self) -> Response<Body> {
         match self {
             Self::Fuel(_) => failed(StatusCode::INTERNAL_SERVER_ERROR, "used up its fuel"),

@@ -1,4 +1,4 @@
-//! The simulator as a component.
+//! Runs the simulator as a WebAssembly component.
 
 use wasmtime::component::{Component, Linker};
 use wasmtime::{Engine, Store};
@@ -25,7 +25,7 @@ pub struct Report {
     pub trace_hash: u64,
     /// Steps simulated.
     pub steps: u64,
-    /// The first violation found, in words.
+    /// A description of the first violation found.
     pub violation: Option<String>,
 }
 
@@ -33,7 +33,7 @@ impl Simulator {
     /// Compiles and instantiates the component `bytes`.
     ///
     /// # Errors
-    /// When it is not a component of that world, or imports anything.
+    /// When `bytes` is not a component of the world `sim`, or imports anything.
     pub fn new(engine: &Engine, bytes: &[u8]) -> wasmtime::Result<Self> {
         let component = Component::new(engine, bytes)?;
         let mut store = Store::new(engine, ());
@@ -41,7 +41,7 @@ impl Simulator {
         Ok(Self { store, world })
     }
 
-    /// Runs the standard swarm of `seed`.
+    /// Runs one simulation, with the standard swarm (randomised configuration) for `seed`.
     ///
     /// # Errors
     /// When the component trapped; the instance cannot be used any more.

@@ -1,4 +1,4 @@
-//! The storage engine as a component: `wasi:keyvalue/store`.
+//! Runs the storage engine as a WebAssembly component that exports `wasi:keyvalue/store`.
 
 use wasmtime::component::{Component, Linker, ResourceAny};
 use wasmtime::{Engine, Store as WasmStore};
@@ -49,8 +49,8 @@ impl Store {
     /// Instantiates the component `bytes` and opens the bucket `identifier`.
     ///
     /// # Errors
-    /// `Trapped` when it is not a component of that world or imports anything; `Refused` when it
-    /// has no such bucket.
+    /// `Trapped` when `bytes` is not a component of the world `store` or imports anything.
+    /// `Refused` when the component has no such bucket.
     pub fn open(engine: &Engine, bytes: &[u8], identifier: &str) -> Result<Self, StoreError> {
         let component = Component::new(engine, bytes)?;
         let mut store = WasmStore::new(engine, ());
@@ -77,7 +77,7 @@ impl Store {
     /// Sets `key` to `value`.
     ///
     /// # Errors
-    /// `Refused` when a limit is exceeded, which the message names; nothing changed then.
+    /// `Refused` when a limit is exceeded. The message names the limit, and the store is unchanged.
     pub fn set(&mut self, key: &str, value: &[u8]) -> Result<(), StoreError> {
         let bucket = self.world.wasi_keyvalue_store().bucket();
         Ok(bucket.call_set(&mut self.store, self.bucket, key, value)??)
@@ -101,7 +101,7 @@ impl Store {
         Ok(bucket.call_exists(&mut self.store, self.bucket, key)??)
     }
 
-    /// A page of keys from `cursor`, or from the first one.
+    /// Lists a page of keys, starting at `cursor`, or at the first key if it is `None`.
     ///
     /// # Errors
     /// See [`StoreError`].

@@ -1,7 +1,7 @@
 //! Buckets in the key space of a cluster.
 //!
-//! **Invariant: the bucket `N` has the keys that begin with `N:`, and the bucket `""` has all keys.**
-//! Names have no colon, so only the bucket `""` shows keys of other buckets.
+//! **Invariant: the bucket `N` has the keys that begin with `N:`, and the bucket `""` has all
+//! keys.** Bucket names contain no colon, so only the bucket `""` shows keys of other buckets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -39,7 +39,7 @@ pub(super) struct Bucket {
 pub(super) struct Cas {
     bucket: Bucket,
     key: String,
-    /// `None`: the key had no value.
+    /// The version that was last read; `None` if the key had no value.
     seen: Option<Version>,
 }
 
@@ -113,8 +113,8 @@ impl Bucket {
         deleted.map(|_version| ()).map_err(|why| in_words(&why))
     }
 
-    /// As for a bucket on this machine: at most `limit` keys after `cursor`, without the first
-    /// `skipped`.
+    /// Lists at most `limit` keys after `cursor`, omitting the first `skipped`, as a local bucket
+    /// does.
     pub(super) async fn keys(
         &self,
         cursor: Option<&str>,
@@ -133,7 +133,8 @@ impl Bucket {
             };
             for item in page {
                 let key = item.key.get(self.prefix.len()..).unwrap_or_default();
-                // Other clients may have written keys that are not UTF-8: no guest can name them.
+                // Other clients may have written keys that are not UTF-8. Guests cannot address
+                // these keys, so they are skipped.
                 let Ok(key) = str::from_utf8(key) else {
                     continue;
                 };
@@ -186,7 +187,7 @@ impl Bucket {
     }
 
     pub(super) async fn set_many(&self, pairs: Vec<(String, Vec<u8>)>) -> Result<(), Error> {
-        // If a key occurs twice, its last value counts.
+        // If a key occurs twice, its last value wins.
         let pairs: BTreeMap<_, _> = pairs.into_iter().collect();
         let writes =
             stream::iter(pairs).map(|(key, value)| async move { self.set(&key, value).await });
@@ -242,5 +243,5 @@ fn in_words(error: &norikv_client::Error) -> Error {
     }
 }
 
-/// Calls of a batch that run concurrently, at most.
+/// Maximum number of concurrent calls in a batch.
 const AT_ONCE: usize = 16;

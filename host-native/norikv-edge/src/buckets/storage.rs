@@ -1,4 +1,4 @@
-//! Where buckets can be stored, and the stores on this machine.
+//! The storage options for buckets, and the code that opens local stores.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -13,14 +13,14 @@ use norikv_client::Client;
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub enum Storage {
-    /// In the memory of this process: they are gone when it ends.
+    /// In the memory of this process. The data is lost when the process exits.
     Memory,
     /// In a directory, which is created if it does not exist.
     Directory(PathBuf),
-    /// On a block device, or in a file whose length is the limit for the store.
+    /// On a block device, or in a file whose length limits the size of the store.
     Device(PathBuf),
-    /// In a cluster: the bucket `""` is its plain key space, and the bucket `N` the keys that begin
-    /// with `N:`.
+    /// In a cluster. The bucket `""` is the whole key space, and the bucket `N` holds the keys that
+    /// begin with `N:`.
     Cluster(Client),
 }
 
@@ -106,8 +106,8 @@ fn is_empty(device: &dyn BlockDevice) -> Result<bool> {
     Ok(start.iter().all(|byte| *byte == 0))
 }
 
-/// Room for the log, for flushes and for compactions.
+/// Minimum device size, which leaves room for the log, flushes and compactions.
 const DEVICE_MIB_MIN: u64 = 256;
 const IN_USE: &str = "another process has it open";
-/// What memtables and cache take together.
+/// Memory budget shared by the memtables and the cache.
 const MEMORY_BYTES: u64 = 128 << 20;

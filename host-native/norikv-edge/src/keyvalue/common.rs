@@ -1,5 +1,5 @@
-//! What the drafts have in common. Each draft has types of its own, so these macros are expanded for
-//! each; `store` is the draft's module of that name.
+//! Code shared by the drafts. Each draft has its own generated types, so each expands these macros.
+//! In the macros, `store` refers to the draft's `store` module.
 
 /// The body of `store::Host`.
 macro_rules! open_bucket {
@@ -16,7 +16,7 @@ macro_rules! open_bucket {
     };
 }
 
-/// The body of `store::HostBucket` without its listing.
+/// The body of `store::HostBucket` except for `list_keys`.
 macro_rules! use_bucket {
     () => {
         async fn get(
@@ -86,7 +86,8 @@ macro_rules! write_many {
     };
 }
 
-/// `get-many` of `batch::Host`, as in all hosts but Spin: the answer does not name missing keys.
+/// `get-many` of `batch::Host`, as in all hosts but Spin: a missing key yields `None`, without the
+/// key's name.
 macro_rules! get_many {
     () => {
         async fn get_many(
@@ -105,7 +106,7 @@ macro_rules! get_many {
     };
 }
 
-/// Converts an error to that of a draft.
+/// Converts a bucket error to the draft's error type.
 macro_rules! error_from_ours {
     () => {
         impl From<Error> for store::Error {

@@ -1,4 +1,5 @@
-//! `0.2.0-draft`, as wasmtime and wasmCloud have it: counters and cursors are unsigned numbers.
+//! `0.2.0-draft`, as wasmtime and wasmCloud implement it: counters and cursors are unsigned
+//! numbers.
 
 use bytes::Bytes;
 use norikv_buckets::Error;

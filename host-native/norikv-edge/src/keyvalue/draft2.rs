@@ -1,4 +1,4 @@
-//! `0.2.0-draft2`: with compare-and-swap; a cursor is a string.
+//! `0.2.0-draft2`, which adds compare-and-swap and uses strings as cursors.
 
 use bytes::Bytes;
 use norikv_buckets::Error;

@@ -1,4 +1,5 @@
-//! `batch` of `0.2.0-draft2` as Spin has it: `get-many` names the missing keys too.
+//! Spin's variant of `batch` in `0.2.0-draft2`. Its `get-many` also returns the names of missing
+//! keys.
 
 use wasmtime::component::{Linker, Resource};
 
