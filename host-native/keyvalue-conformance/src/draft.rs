@@ -15,7 +15,7 @@ pub enum Draft {
 impl Draft {
     pub(crate) const ALL: [Self; 2] = [Self::Draft, Self::Draft2];
 
-    /// The component that checks the rules; `cargo xtask component` builds it.
+    /// The guest component that checks the rules; `cargo xtask component` builds it.
     pub(crate) fn guest(self) -> &'static [u8] {
         match self {
             Self::Draft => include_bytes!("../guests/draft.wasm"),

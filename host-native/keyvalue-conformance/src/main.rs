@@ -15,8 +15,8 @@ use wasmtime::{Engine, Result};
 
 /// Checks providers of wasi:keyvalue, in both drafts, rule by rule.
 ///
-/// A provider is a component that exports wasi:keyvalue/store, and perhaps atomics and batch; it may
-/// import WASI 0.2. Ends with 1 if a rule of the WIT files is violated.
+/// A provider is a component that exports wasi:keyvalue/store, and optionally atomics and batch; it
+/// may import WASI 0.2. Exits with status 1 if a rule of the WIT files is violated.
 #[derive(Debug, Parser)]
 #[command(
     version,
@@ -32,7 +32,7 @@ struct Cli {
     /// A directory that a provider sees as `/`.
     #[arg(long)]
     dir: Option<PathBuf>,
-    /// Check this rule alone.
+    /// Check only this rule.
     #[arg(long)]
     only: Option<String>,
     /// Print one Markdown table of all providers.

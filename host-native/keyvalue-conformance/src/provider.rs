@@ -1,7 +1,8 @@
-//! A provider that is a component.
+//! Adapts a component that exports `wasi:keyvalue` so that the suite can check it.
 //!
 //! **Invariant: a guest and the provider share a store but no handles.** The guest's handles are
-//! entries of a table between them, so one provider serves any number of guests.
+//! table entries that map to the provider's handles, so one provider can serve any number of
+//! guests.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -22,19 +23,19 @@ pub struct Provider {
     folder: Option<PathBuf>,
 }
 
-/// What a store holds for a [`Provider`].
+/// The data of a wasmtime store for a [`Provider`].
 pub struct Host {
     wasi: WasiCtx,
     table: ResourceTable,
-    /// Made at the first call.
+    /// Instantiated on the first call.
     provider: Option<Instance>,
 }
 
 impl Provider {
-    /// Links `component`; `folder` becomes its root directory, if there is one.
+    /// Links `component`. If `folder` is given, it becomes the component's root directory.
     ///
     /// # Errors
-    /// When it imports something that is not WASI 0.2.
+    /// When the component imports something that is not WASI 0.2.
     pub fn new(component: &Component, folder: Option<PathBuf>) -> wasmtime::Result<Self> {
         let engine = component.engine();
         let mut imports = Linker::new(engine);
@@ -72,16 +73,16 @@ impl Provider {
         Ok(Self { linker, folder })
     }
 
-    /// What the provider exports, as imports of a guest.
+    /// A linker that offers the provider's exports as imports to a guest.
     #[must_use]
     pub fn linker(&self) -> &Linker<Host> {
         &self.linker
     }
 
-    /// A store for a fresh instance of the provider.
+    /// Creates a store for a fresh instance of the provider.
     ///
     /// # Errors
-    /// When its folder cannot be opened.
+    /// When the provider's folder cannot be opened.
     pub fn store(&self) -> wasmtime::Result<Store<Host>> {
         let mut wasi = WasiCtx::builder();
         wasi.inherit_stderr();
@@ -119,7 +120,7 @@ impl fmt::Debug for Host {
     }
 }
 
-/// Calls `function` of the provider as a guest called it.
+/// Forwards a guest's call to `function` of the provider, translating the handles.
 async fn forward(
     mut store: StoreContextMut<'_, Host>,
     provider: InstancePre<Host>,

@@ -1,4 +1,4 @@
-//! The results, for a terminal and for a page of documentation.
+//! Formats the results for a terminal or as a Markdown table.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use crate::{Draft, Rule};
 /// The results of all rules.
 #[derive(Debug, Clone)]
 pub struct Report {
-    /// By draft, in the order of the interfaces.
+    /// Grouped by draft, then in the order of the interfaces.
     pub findings: Vec<Finding>,
 }
 
@@ -25,11 +25,11 @@ pub struct Finding {
 /// The outcome of checking a rule.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outcome {
-    /// The provider does what the WIT files say. The string is a detail, or empty.
+    /// The provider behaves as the WIT files specify. The string is a detail, or empty.
     Obeyed(String),
     /// The provider does something else, which the string describes.
     Violated(String),
-    /// What the provider does where the WIT files leave the behaviour open.
+    /// The WIT files leave the behaviour unspecified. The string describes what the provider did.
     Answered(String),
     /// The provider lacks the function.
     Absent,
@@ -99,7 +99,7 @@ impl fmt::Display for Finding {
     }
 }
 
-/// A Markdown table: a line for each rule, a column for each provider and draft.
+/// Renders a Markdown table with a row for each rule and a column for each provider and draft.
 #[must_use]
 pub fn markdown(providers: &[(&str, &Report)]) -> String {
     let columns: Vec<(&str, &Report, Draft)> = providers
@@ -108,7 +108,7 @@ pub fn markdown(providers: &[(&str, &Report)]) -> String {
         .filter(|(_, report, draft)| report.findings.iter().any(|found| found.draft == *draft))
         .collect();
     let mut rules: Vec<&Rule> = Vec::new();
-    // A rule that only one draft has goes after the rule that precedes it there.
+    // A rule that exists in only one draft is placed after its predecessor in that draft.
     let mut next = 0;
     for finding in providers.iter().flat_map(|(_, report)| &report.findings) {
         let rule = &finding.rule;

@@ -1,7 +1,7 @@
-//! The guests, and how they are run against a host.
+//! Runs the guest components, which check the rules, against a host.
 //!
-//! **Invariant: each rule is checked in a store and an instance of its own**, so that neither a trap
-//! nor what an earlier rule left in memory affects the next rule.
+//! **Invariant: each rule is checked in its own store and instance**, so a trap or leftover memory
+//! from one rule cannot affect the next.
 
 use std::fmt;
 
@@ -21,7 +21,7 @@ mod bindings {
     });
 }
 
-/// All rules, compiled for one engine. Clones share what was compiled.
+/// All rules, compiled for one engine. Clones share the compiled components.
 #[derive(Clone)]
 pub struct Suite {
     guests: Vec<(Draft, Component)>,
@@ -53,19 +53,20 @@ impl Suite {
         self
     }
 
-    /// Checks the rule `name` alone.
+    /// Checks only the rule `name`.
     #[must_use]
     pub fn only(mut self, name: impl Into<String>) -> Self {
         self.only = Some(name.into());
         self
     }
 
-    /// Checks each draft of `wasi:keyvalue` that `linker` has. Every rule gets a new store from
-    /// `store`. The stores may share their data: each rule deletes what it wrote.
+    /// Checks each draft of `wasi:keyvalue` that `linker` provides. Every rule gets a new store
+    /// from `store`. The stores may share their data: each rule deletes what it wrote.
     ///
     /// # Errors
-    /// When `linker` has neither draft, has a function of another type than the WIT files, or `store`
-    /// fails. A trap of the host is not an error: the rule counts as violated.
+    /// When `linker` provides neither draft, when the type of a function differs from the WIT
+    /// files, or when `store` fails. A trap in the host is not an error: the rule counts as
+    /// violated.
     pub async fn check<T: Send + 'static>(
         &self,
         linker: &Linker<T>,
@@ -134,7 +135,7 @@ impl fmt::Debug for Suite {
 }
 
 /// Links the guest to the interfaces of `linker`; `None` if the linker lacks `store`. The other
-/// interfaces may be missing: the rules about them end with [`Absent`].
+/// interfaces may be missing: their rules then result in [`Absent`].
 fn link<T: 'static>(
     linker: &Linker<T>,
     guest: &Component,
@@ -148,7 +149,8 @@ fn link<T: 'static>(
         };
         let mut instance = linker.instance(interface_name)?;
         for (name, item) in interface.exports(&engine) {
-            // What the host already has stays: it cannot be defined again.
+            // Defines a stub for each missing item. Shadowing is off, so this fails if the host
+            // already defines the item.
             let was_missing = match item.ty {
                 ComponentItem::ComponentFunc(_) => {
                     instance.func_new(name, |_, _, _, _| Err(Absent.into()))
@@ -168,7 +170,7 @@ fn link<T: 'static>(
     Ok(Some(linker.instantiate_pre(guest)?))
 }
 
-/// A function was called that the host does not have.
+/// The guest called a function that the host does not provide.
 #[derive(Debug)]
 struct Absent;
 
