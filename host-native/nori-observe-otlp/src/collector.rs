@@ -12,7 +12,7 @@ use hyper_util::rt::TokioExecutor;
 use opentelemetry_proto::tonic::collector::metrics::v1::ExportMetricsServiceResponse;
 use prost::Message;
 
-/// A collector, and the connection that is kept to it.
+/// An HTTP client that keeps its connection to one collector open.
 #[derive(Debug)]
 pub(crate) struct Collector {
     base: String,
@@ -20,7 +20,7 @@ pub(crate) struct Collector {
 }
 
 impl Collector {
-    /// `None` where `endpoint` is no `http://HOST:PORT`, with or without a path.
+    /// Returns `None` unless `endpoint` has the form `http://HOST:PORT`, optionally with a path.
     pub(crate) fn at(endpoint: &str) -> Option<Self> {
         let uri: Uri = endpoint.parse().ok()?;
         let is_plain = uri.scheme_str() == Some("http") && uri.query().is_none();
@@ -39,7 +39,7 @@ impl Collector {
     /// Sends `message`.
     ///
     /// # Errors
-    /// A sentence that says why the collector did not accept all of it.
+    /// When the collector did not accept the whole message. The string gives the reason.
     pub(crate) async fn post(&self, path: &str, message: &impl Message) -> Result<(), String> {
         let request = Request::post(format!("{}{path}", self.base))
             .header(CONTENT_TYPE, "application/x-protobuf")
@@ -54,7 +54,7 @@ impl Collector {
                 let said = String::from_utf8_lossy(&body);
                 return Err(format!("{path}: {} {}", head.status, said.trim()));
             }
-            // The answer for traces has the same fields.
+            // The response for traces has the same fields.
             let answer = ExportMetricsServiceResponse::decode(body).unwrap_or_default();
             match answer.partial_success {
                 Some(refused) if refused.rejected_data_points > 0 => Err(format!(
@@ -78,7 +78,7 @@ fn cause(error: &dyn std::error::Error) -> String {
     cause.to_string()
 }
 
-/// How long the collector may take.
+/// Timeout of one request to the collector.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// Longest answer that is read.
+/// Maximum size of a response body.
 const ANSWER_BYTES_MAX: usize = 64 << 10;

@@ -1,25 +1,25 @@
-//! Identifiers of spans, and how clients send them: W3C Trace Context.
+//! Trace and span ids, and the W3C Trace Context header in which clients send them.
 
-/// Names a trace; never 0.
+/// Identifies a trace; never 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TraceId(pub u128);
 
-/// Names a span within its trace; never 0.
+/// Identifies a span within its trace; never 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SpanId(pub u64);
 
-/// Identifies a span of any process.
+/// Identifies a span across processes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SpanContext {
-    /// Its trace.
+    /// The trace that the span belongs to.
     pub trace: TraceId,
     /// The span.
     pub span: SpanId,
 }
 
 impl SpanContext {
-    /// Parses the client's span from a `traceparent` header, if the client records it. A malformed
-    /// header is ignored (Trace Context §3.2.2.3).
+    /// Parses the client's span from a `traceparent` header, if its sampled flag is set. A
+    /// malformed header is ignored (Trace Context §3.2.2.3).
     #[must_use]
     pub fn of_traceparent(header: &str) -> Option<Self> {
         let mut fields = header.split('-');
@@ -41,7 +41,7 @@ impl SpanContext {
     }
 }
 
-/// `DIGITS` lower-case hexadecimal digits.
+/// Parses exactly `DIGITS` lower-case hexadecimal digits.
 fn hex<const DIGITS: usize>(text: &str) -> Option<u128> {
     let is_digit = |byte: u8| matches!(byte, b'0'..=b'9' | b'a'..=b'f');
     let is_hex = text.len() == DIGITS && text.bytes().all(is_digit);

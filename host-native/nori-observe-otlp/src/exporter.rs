@@ -14,24 +14,24 @@ use crate::metrics::Period;
 use crate::outage::{News, Outage};
 use crate::{Span, metrics, spans};
 
-/// Where telemetry goes.
+/// The configuration of an exporter.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Config {
-    /// A collector's `http://HOST:PORT`. `/v1/metrics` and `/v1/traces` are added.
+    /// A collector's `http://HOST:PORT`. `/v1/metrics` and `/v1/traces` are appended to it.
     pub endpoint: String,
-    /// How often it is pushed.
+    /// How often telemetry is pushed.
     pub interval: Duration,
     /// Attributes of the sender, such as `service.name`.
     pub resource: Vec<(String, String)>,
 }
 
-/// Why there is no exporter.
+/// Why an exporter could not be created.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The endpoint is another kind of address.
+    /// The endpoint does not have the form `http://HOST:PORT`.
     #[error(
-        "{0:?} is no http://HOST:PORT; for a collector behind TLS, run one here that forwards to it"
+        "{0:?} is not http://HOST:PORT; to reach a collector behind TLS, run a local one that forwards to it"
     )]
     Endpoint(String),
     /// The interval is 0.
@@ -39,7 +39,7 @@ pub enum Error {
     Interval,
 }
 
-/// What is pushed at once.
+/// The telemetry of one push.
 #[derive(Debug, Clone, Default)]
 pub struct Reading {
     /// A meter's snapshot.
@@ -86,8 +86,8 @@ impl Exporter {
         })
     }
 
-    /// Pushes the result of `read`: at once, at every interval, and a last time when `stop` ends.
-    /// Failures are logged.
+    /// Pushes the result of `read` immediately, then at every interval, and once more when `stop`
+    /// completes. Failures are logged.
     pub async fn run(mut self, read: impl Fn() -> Reading, stop: impl Future<Output = ()>) {
         let mut due = tokio::time::interval(self.interval);
         due.set_missed_tick_behavior(MissedTickBehavior::Delay);

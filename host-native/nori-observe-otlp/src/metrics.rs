@@ -17,7 +17,7 @@ pub(crate) struct Period {
     pub(crate) end: u64,
 }
 
-/// `samples` are ordered by name, as a snapshot has them.
+/// Builds the export request. `samples` must be sorted by name, as in a snapshot.
 pub(crate) fn request(
     samples: &[Sample],
     resource: Resource,
@@ -38,7 +38,7 @@ pub(crate) fn request(
     }
 }
 
-/// All series of one name.
+/// Converts all series that share a name into one metric.
 fn metric(family: &[Sample], period: Period) -> Option<Metric> {
     let first = family.first()?;
     let cumulative = AggregationTemporality::Cumulative.into();
@@ -107,7 +107,7 @@ fn distribution(sample: &Sample, period: Period) -> Option<HistogramDataPoint> {
         count: shown.count,
         sum: Some(shown.sum),
         bucket_counts: shown.buckets.iter().map(|(_, held)| *held).collect(),
-        // The last bucket has no bound here.
+        // OTLP omits the infinite upper bound of the last bucket.
         explicit_bounds: bounds.filter(|bound| bound.is_finite()).collect(),
         ..HistogramDataPoint::default()
     })

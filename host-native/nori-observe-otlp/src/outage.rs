@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 /// Remembers the last warning.
 #[derive(Debug, Default)]
 pub(crate) struct Outage {
-    /// When the last warning was.
+    /// When the last warning was logged.
     warned: Option<Instant>,
-    /// Whether the outage continues.
+    /// Whether the logged outage is still in progress.
     lasts: bool,
 }
 

@@ -12,13 +12,13 @@ use crate::{SpanContext, SpanId};
 pub struct Span {
     /// Its trace and span id.
     pub context: SpanContext,
-    /// The span of the same trace that it is part of; `None` for the first one.
+    /// The parent span in the same trace; `None` for a root span.
     pub parent: Option<SpanId>,
     /// A related span of another trace.
     pub link: Option<SpanContext>,
-    /// What happened.
+    /// The name of the operation.
     pub name: &'static str,
-    /// Its side of a call.
+    /// The span's role in a call.
     pub kind: SpanKind,
     /// When it began, in nanoseconds since 1970.
     pub start_unix_ns: u64,
@@ -26,18 +26,18 @@ pub struct Span {
     pub end_unix_ns: u64,
     /// Further details.
     pub attributes: Vec<(&'static str, String)>,
-    /// Why it failed, where it did.
+    /// The error message, if the operation failed.
     pub failure: Option<String>,
 }
 
-/// A span's side of a call.
+/// The role of a span in a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SpanKind {
     /// Within one process.
     Internal,
-    /// Answers another process.
+    /// Handles a request from another process.
     Server,
-    /// Asks another process.
+    /// Sends a request to another process.
     Client,
 }
 
