@@ -11,10 +11,10 @@ use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet, 
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::{Registry, Unit as PromUnit};
 
-/// The media type of what [`encode`] returns.
+/// The media type of the text that [`encode`] returns.
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// Everything `meter` holds now, as OpenMetrics text that ends in `# EOF`.
+/// Encodes the current values of `meter` as OpenMetrics text that ends in `# EOF`.
 #[must_use]
 pub fn encode(meter: &Meter) -> String {
     let mut registry = Registry::default();
@@ -23,12 +23,12 @@ pub fn encode(meter: &Meter) -> String {
     let written = text::encode(&mut page, &registry);
     assert!(
         written.is_ok(),
-        "a string takes all text, and every value has a text"
+        "writing to a string cannot fail, and every value can be encoded"
     );
     page
 }
 
-/// A meter as `prometheus-client` wants to read it.
+/// Adapts a meter to the `Collector` trait of `prometheus-client`.
 #[derive(Debug)]
 struct Exposition(Meter);
 
@@ -47,7 +47,7 @@ impl Collector for Exposition {
     }
 }
 
-/// The encoder writes the unit's suffix itself.
+/// Returns the name without its unit suffix, and the unit. The encoder appends the suffix itself.
 fn named(sample: &Sample) -> (&str, Option<&'static PromUnit>) {
     match sample.unit() {
         Unit::AsNamed => (sample.name(), None),

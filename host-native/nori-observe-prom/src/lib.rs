@@ -1,7 +1,7 @@
-//! A `nori-observe` meter as OpenMetrics text.
+//! Encodes a `nori-observe` meter as OpenMetrics text.
 //!
-//! **Invariant: the same readings give the same text, and the same metrics give the same series**:
-//! order comes from the snapshot, bucket bounds are fixed.
+//! **Invariant: the same readings give the same text, and the same metrics give the same series.**
+//! The snapshot determines the order, and bucket bounds are fixed.
 #![doc = include_str!("../README.md")]
 
 mod exposition;
