@@ -1,8 +1,8 @@
-//! Memory that is handed out in pieces and freed as a whole.
+//! An arena: memory is allocated in pieces and freed all at once.
 //!
-//! **Invariant: a piece stays where it is, and belongs to its requester alone, until the arena is
-//! dropped.** Pieces are cut from chunks, one after the other; no chunk is moved, reused or freed
-//! before that.
+//! **Invariant: until the arena is dropped, a piece never moves and belongs only to the caller that
+//! requested it.** Pieces are cut from chunks sequentially. No chunk is moved, reused or freed
+//! while the arena is alive.
 #![expect(unsafe_code, reason = "chunks are raw memory")]
 
 use alloc::alloc::{alloc, dealloc, handle_alloc_error};
@@ -14,9 +14,9 @@ use core::ptr::NonNull;
 #[derive(Debug, Default)]
 pub(crate) struct Arena {
     chunks: Vec<Chunk>,
-    /// The free end of the newest chunk: where it begins, and its length.
+    /// The start and length of the unused part of the current chunk.
     free: Option<(NonNull<u8>, usize)>,
-    /// Length of the newest chunk that pieces are cut from.
+    /// Length of the current chunk, from which pieces are cut.
     chunk_bytes: usize,
 }
 
@@ -31,7 +31,7 @@ struct Chunk {
 unsafe impl Send for Arena {}
 
 impl Arena {
-    /// A piece for `layout`, uninitialised; valid until the arena is dropped.
+    /// Allocates an uninitialised piece for `layout`. It is valid until the arena is dropped.
     ///
     /// # Panics
     /// When `layout` is empty or its alignment exceeds [`ALIGN`].
@@ -42,7 +42,7 @@ impl Arena {
             return piece;
         }
         if layout.size() > CHUNK_BYTES_MAX / 8 {
-            // A large piece gets its own chunk; what is left of the newest chunk stays in use.
+            // A large piece gets its own chunk, so the rest of the current chunk stays in use.
             return self.chunk(layout.size());
         }
         let grown = (self.chunk_bytes * 2).clamp(CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
@@ -52,14 +52,14 @@ impl Arena {
         self.cut(layout).expect("a new chunk has room")
     }
 
-    /// A piece off the newest chunk, if it has room for it.
+    /// Cuts a piece from the current chunk. Returns `None` if the piece does not fit.
     fn cut(&mut self, layout: Layout) -> Option<NonNull<u8>> {
         let (free, left) = self.free?;
         let skipped = free.align_offset(layout.align());
         let taken = skipped.checked_add(layout.size())?;
         let rest = left.checked_sub(taken)?;
-        // SAFETY: `taken <= left`, the bytes between `free` and the chunk's end; so both results
-        // lie in the chunk, the second at most at its end.
+        // SAFETY: `left` bytes remain between `free` and the end of the chunk, and `taken <= left`.
+        // So both pointers are within the chunk; the second may point to its end.
         let (piece, free) = unsafe { (free.add(skipped), free.add(taken)) };
         self.free = Some((free, rest));
         Some(piece)
@@ -69,7 +69,7 @@ impl Arena {
     fn chunk(&mut self, bytes: usize) -> NonNull<u8> {
         let layout = Layout::from_size_align(bytes, ALIGN).expect("a chunk fits in memory");
         self.chunks.reserve(1);
-        // SAFETY: `bytes` is not 0, neither as a piece's size nor as a chunk's.
+        // SAFETY: `bytes` is the size of a piece or of a chunk, and neither can be 0.
         let Some(start) = NonNull::new(unsafe { alloc(layout) }) else {
             handle_alloc_error(layout);
         };

@@ -1,4 +1,4 @@
-//! All entries of a list, one after the other.
+//! Iteration over all entries of a list.
 
 use crate::list::{Entry, Position, SkipList};
 

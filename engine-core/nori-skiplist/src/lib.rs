@@ -1,7 +1,8 @@
 //! The ordered map of a memtable.
 //!
-//! **Invariant: what was inserted stays, unchanged and in place, until the whole list is dropped.**
-//! That is why a reader needs no lock: a position that it holds can only gain neighbours.
+//! **Invariant: an inserted entry is never changed, moved or removed until the whole list is
+//! dropped.** Readers therefore need no lock: an insert can only add neighbours to a position that
+//! a reader holds.
 #![no_std]
 #![doc = include_str!("../README.md")]
 

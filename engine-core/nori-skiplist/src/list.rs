@@ -1,9 +1,10 @@
-//! The list itself, as readers see it.
+//! The skip list and its read operations.
 //!
-//! **Invariant: a read that begins after an insert returned sees the inserted entry.** A search
-//! goes right on the highest level while the next node is before the target, then continues one
-//! level below. Each link has a hint, the first bytes of the key that it leads to, which decides
-//! most steps without reading the node.
+//! **Invariant: a read that begins after an insert returned sees the inserted entry.**
+//!
+//! A search moves right on the highest level while the next node is before the target, then
+//! continues one level below. Each link stores a hint: the first bytes of the key that it points
+//! to. The hint decides most steps without reading the node.
 #![expect(unsafe_code, reason = "positions outlive the borrow of the list")]
 
 use alloc::boxed::Box;
@@ -18,17 +19,17 @@ use crate::writer::{Writer, Writing};
 
 /// An ordered multi-version map: key ascending, then tag descending. Append-only.
 ///
-/// Any number of threads may read while one inserts. Two inserts at once are a bug of the caller
-/// and panic.
+/// Any number of threads may read while one thread inserts. Concurrent inserts are a bug in the
+/// caller and cause a panic.
 pub struct SkipList {
     pub(crate) seed: u64,
-    /// The prefix of keys that hints leave out.
+    /// The key prefix that is stripped before a hint is computed.
     prefix: Box<[u8]>,
-    /// Tells positions of this list from those of others.
+    /// Distinguishes the positions of this list from positions of other lists.
     id: u64,
-    /// A node of [`HEIGHT_MAX`] levels without an entry, before all others.
+    /// The sentinel before the first node. It has [`HEIGHT_MAX`] levels and no entry.
     pub(crate) head: Kept,
-    /// Entries so far.
+    /// Number of entries.
     pub(crate) len: AtomicU32,
     /// Levels in use, at least 1.
     pub(crate) height: AtomicU32,
@@ -37,7 +38,7 @@ pub struct SkipList {
     writing: Mutex<Writing>,
 }
 
-/// Where an entry stands. Valid for the life of the list that gave it.
+/// The position of an entry. It stays valid for the life of the list that returned it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Position {
     node: Kept,
@@ -51,7 +52,7 @@ pub struct Entry<'a> {
     pub key: &'a [u8],
     /// Orders the versions of a key, the highest first.
     pub tag: u64,
-    /// What was inserted.
+    /// The value.
     pub value: &'a [u8],
 }
 
@@ -63,8 +64,8 @@ impl SkipList {
         Self::with_prefix(seed, b"")
     }
 
-    /// An empty list that is fastest with keys that begin with `prefix`. Any key may be inserted;
-    /// order and results do not depend on it.
+    /// An empty list that is optimised for keys that begin with `prefix`. Any key may be inserted:
+    /// the prefix affects neither the order nor any result.
     #[must_use]
     pub fn with_prefix(seed: u64, prefix: &[u8]) -> Self {
         let mut memory = Memory::default();
@@ -83,7 +84,7 @@ impl SkipList {
         }
     }
 
-    /// The right to insert, until it is dropped.
+    /// Acquires the exclusive right to insert, which lasts until the writer is dropped.
     ///
     /// # Panics
     /// When another [`Writer`] of the list exists.
@@ -93,10 +94,10 @@ impl SkipList {
         Writer::new(self, writing)
     }
 
-    /// Adds a version of `key`. For several, [`writer`](Self::writer) is a little faster.
+    /// Adds a version of `key`. For several inserts, [`writer`](Self::writer) is a little faster.
     ///
     /// # Panics
-    /// When another insert is under way, and as [`Writer::insert`] does.
+    /// When another insert is in progress, and in the same cases as [`Writer::insert`].
     pub fn insert(&self, key: &[u8], tag: u64, value: &[u8]) {
         self.writer().insert(key, tag, value);
     }
@@ -171,7 +172,8 @@ impl SkipList {
         }
     }
 
-    /// All entries, in order. Entries inserted meanwhile are seen when they lie ahead.
+    /// All entries, in order. The iterator sees a concurrently inserted entry if it is ahead of the
+    /// iterator's position.
     #[must_use]
     pub fn iter(&self) -> Iter<'_> {
         Iter::new(self)
@@ -203,14 +205,14 @@ impl SkipList {
         self.len() == 0
     }
 
-    /// Bytes that keys, values, tags and links take on a 64-bit target; other targets report the
-    /// same.
+    /// Size in bytes of all keys, values, tags and links on a 64-bit target. Other targets report
+    /// the same number.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.bytes.load(Ordering::Relaxed)
     }
 
-    /// The nodes before and behind `target`; the first may be the head.
+    /// Returns the last node before `target`, which may be the head, and the node that follows it.
     fn search(&self, target: &Target<'_>) -> (Node<'_>, Option<Node<'_>>) {
         let mut rung = self.top();
         let mut known = None;
@@ -236,18 +238,18 @@ impl SkipList {
 
     pub(crate) fn top(&self) -> Rung<'_> {
         let height = self.height.load(Ordering::Acquire) as usize;
-        // SAFETY: the head has `HEIGHT_MAX` levels, and no node more.
+        // SAFETY: the head has `HEIGHT_MAX` levels, and the height of the list never exceeds that.
         unsafe { Rung::top(self.head(), height) }
     }
 
     pub(crate) fn head(&self) -> Node<'_> {
-        // SAFETY: the head is this list's.
+        // SAFETY: the head belongs to this list.
         unsafe { Node::recall(self.head) }
     }
 
     fn node(&self, at: Position) -> Node<'_> {
         assert_eq!(at.list, self.id, "a position of another list");
-        // SAFETY: only this list makes positions with its number, out of nodes of its own.
+        // SAFETY: only this list creates positions with its id, and only from its own nodes.
         unsafe { Node::recall(at.node) }
     }
 
@@ -270,9 +272,10 @@ impl fmt::Debug for SkipList {
     }
 }
 
-/// Most levels of a node: enough for a million entries, as half of the nodes reach the next level.
+/// Maximum height of a node. Half of the nodes reach the next level, so this is enough for a
+/// million entries.
 pub(crate) const HEIGHT_MAX: usize = 20;
-/// Numbers lists; 64 bits do not run out.
+/// The source of list ids. A 64-bit counter never wraps in practice.
 static LISTS: AtomicU64 = AtomicU64::new(0);
 
 #[cfg(all(loom, test))]

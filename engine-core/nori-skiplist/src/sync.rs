@@ -1,4 +1,4 @@
-//! The atomics of the list: the processor's, or those of loom in its tests.
+//! The atomics that the list uses: native ones, or loom's in the loom tests.
 
 use core::fmt;
 
@@ -6,10 +6,11 @@ use core::fmt;
 pub(crate) use core::sync::atomic::{AtomicPtr, AtomicU32, AtomicUsize};
 #[cfg(all(loom, test))]
 pub(crate) use loom::sync::atomic::{AtomicPtr, AtomicU32, AtomicUsize};
-// Counters that no synchronisation depends on; thumbv7em has no 64-bit atomics of its own.
+// For counters that no synchronisation depends on. thumbv7em has no native 64-bit atomics.
 pub(crate) use portable_atomic::{AtomicU64, Ordering};
 
-/// A value that is written once, before it is shared. loom checks that all reads come after.
+/// A value that is written once, before it is shared. loom checks that every read happens after the
+/// write.
 pub(crate) struct Written<T>(
     #[cfg(not(all(loom, test)))] T,
     #[cfg(all(loom, test))] loom::cell::UnsafeCell<T>,
@@ -31,14 +32,14 @@ impl<T> Written<T> {
 impl<T> Written<T> {
     pub(crate) fn new(value: T) -> Self {
         let cell = loom::cell::UnsafeCell::new(value);
-        // The write that readers have to come after.
+        // Register a write with loom, which checks that all reads happen after it.
         cell.with_mut(|_| ());
         Self(cell)
     }
 
     #[expect(unsafe_code, reason = "loom hands out a pointer")]
     pub(crate) fn get(&self) -> &T {
-        // SAFETY: written before it was shared, never again; loom has just checked that.
+        // SAFETY: the value is written only once, before it is shared. loom has just checked this.
         self.0.with(|value| unsafe { &*value })
     }
 }

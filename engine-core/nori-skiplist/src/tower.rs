@@ -1,12 +1,14 @@
-//! A node: its links, one above the other, and where its entry lies.
+//! The layout of a node: a tower of links, one per level, and the location of its entry.
 //!
 //! **Invariants.**
-//! 1. A pointer to a node is only ever loaded from a link, and stored there once the node is
-//!    complete: release there, acquire here, so a reader that loads it sees all of the node.
-//! 2. A link of level `n` names nodes that are higher than `n`.
-//! 3. A node, its links and its entry lie in the list's arenas: they stay until the list goes.
-//! 4. A link's pointer is stored before its hint, and changes only to nearer nodes. So a reader
-//!    that loads the hint first finds a node at, or before, the one that the hint belongs to.
+//! 1. A reader obtains a pointer to a node only by loading it from a link. The pointer is stored in
+//!    the link after the node is complete. The store uses release and the load uses acquire
+//!    ordering, so the reader sees the whole node.
+//! 2. A link on level `n` points only to nodes whose height is greater than `n`.
+//! 3. A node, its links and its entry are allocated in the list's arenas, so they live until the
+//!    list is dropped.
+//! 4. A link's pointer is stored before its hint, and only ever changes to a nearer node. A reader
+//!    that loads the hint first therefore finds either the hint's node or an earlier node.
 #![expect(
     unsafe_code,
     reason = "nodes of many heights, shared while they are linked"
@@ -20,16 +22,16 @@ use core::ptr::{self, NonNull};
 use crate::arena::Arena;
 use crate::sync::{AtomicPtr, AtomicUsize, Ordering, Written};
 
-/// What stands before the links of a node, in one piece of memory with them.
+/// The header of a node. The node's links follow it in the same allocation.
 #[derive(Debug)]
 #[repr(transparent)]
 struct Header(Written<Place>);
 
-/// Where a node's entry lies.
+/// The location of a node's entry.
 #[derive(Debug)]
 #[repr(C)]
 struct Place {
-    /// The tag (u64), the key, the value.
+    /// Points to the tag (`u64`), which is followed by the key and the value.
     entry: NonNull<u8>,
     key_len: u32,
     value_len: u32,
@@ -40,7 +42,7 @@ struct Place {
 #[repr(C)]
 #[cfg_attr(target_pointer_width = "64", repr(align(16)))]
 struct Link {
-    /// The hint of the node that `next` names, or of one behind it.
+    /// The hint of the node that `next` points to, or of a later node.
     hint: AtomicUsize,
     next: AtomicPtr<Header>,
 }
@@ -56,7 +58,7 @@ pub(crate) struct Node<'a> {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Rung<'a> {
     node: Node<'a>,
-    /// Below the node's height.
+    /// Less than the node's height.
     level: usize,
 }
 
@@ -67,14 +69,15 @@ pub(crate) struct NewNode<'a> {
     height: usize,
 }
 
-/// The two arenas of a list. Links lie apart from entries: they are all that a search looks at.
+/// The two arenas of a list. Links are kept apart from entries because most search steps read only
+/// links.
 #[derive(Debug, Default)]
 pub(crate) struct Memory {
     towers: Arena,
     entries: Arena,
 }
 
-/// What is searched for.
+/// The key and tag to search for, with the key's hint.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Target<'k> {
     hint: usize,
@@ -82,11 +85,12 @@ pub(crate) struct Target<'k> {
     pub(crate) tag: u64,
 }
 
-/// A node that does not borrow its list; following it is unsafe.
+/// A node pointer that does not borrow its list. Dereferencing it is unsafe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Kept(NonNull<Header>);
 
-// SAFETY: only an address; the unsafe functions that follow it require that the list lives.
+// SAFETY: this is only an address. The unsafe functions that dereference it require the list to be
+// alive.
 unsafe impl Send for Kept {}
 // SAFETY: as above.
 unsafe impl Sync for Kept {}
@@ -95,7 +99,7 @@ impl Memory {
     /// Makes a node of `height` levels that is not linked yet.
     ///
     /// # Safety
-    /// What is returned, and every copy of it, is used only while this memory lives.
+    /// The returned node, and every copy of it, may be used only while this memory is alive.
     ///
     /// # Panics
     /// When the key or the value has 4 GiB or more.
@@ -109,8 +113,8 @@ impl Memory {
         let layout = Layout::array::<u8>(TAG_BYTES + key.len() + value.len());
         let layout = layout.and_then(|bytes| bytes.align_to(align_of::<u64>()));
         let entry = self.entries.piece(layout.expect("an entry fits in memory"));
-        // SAFETY: the piece has room for the three, one after the other, is not used elsewhere, and
-        // is aligned for the tag. It does not overlap `key` or `value`, which are borrowed.
+        // SAFETY: the piece has room for the tag, the key and the value. It is not used elsewhere,
+        // and is aligned for the tag. It does not overlap `key` or `value`, which are borrowed.
         unsafe {
             entry.cast::<u64>().write(tag);
             let at = entry.add(TAG_BYTES);
@@ -125,8 +129,8 @@ impl Memory {
         let header = self.towers.piece(layout).cast::<Header>();
         let len = |bytes: &[u8]| u32::try_from(bytes.len()).expect("less than 4 GiB");
         let (key_len, value_len) = (len(key), len(value));
-        // SAFETY: the piece has room for a header and `height` links, where `link_at` says, and is
-        // not used elsewhere.
+        // SAFETY: the piece has room for a header and for `height` links at the offsets that
+        // `link_at` computes. It is not used elsewhere.
         unsafe {
             header.write(Header(Written::new(Place {
                 entry,
@@ -149,17 +153,17 @@ impl Memory {
 }
 
 impl<'a> NewNode<'a> {
-    /// Links the node behind `before[level]` on each of its levels, and replaces these entries of
-    /// `before` by itself.
+    /// Links the node after `before[level]` on each of its levels, and stores the node in those
+    /// elements of `before`.
     ///
     /// # Safety
-    /// `before` are nodes of the same list as this one, each higher than its level, and this one
-    /// belongs between them and the nodes that they link to. No other thread links nodes of this
-    /// list.
+    /// Each `before[level]` must be a node of the same list with a height greater than `level`. The
+    /// new node must sort between that node and its successor on that level. No other thread may
+    /// link nodes into this list concurrently.
     pub(crate) unsafe fn publish(self, hint: usize, before: &mut [Kept]) {
         let before = &mut before[..self.height];
         for (level, left) in before.iter().enumerate() {
-            // SAFETY: both have `level`, and live.
+            // SAFETY: both nodes are alive and have a link on `level`.
             let (from, own) = unsafe {
                 let own = link_at(self.node.header, level).as_ref();
                 (link_at(left.0, level).as_ref(), own)
@@ -180,22 +184,22 @@ impl<'a> NewNode<'a> {
         }
     }
 
-    /// The node as the head: it names no entry, and is reached by no link.
+    /// Turns the node into the head of a list. The head has no entry, and no link points to it.
     pub(crate) const fn into_head(self) -> Node<'a> {
         self.node
     }
 }
 
 impl<'a> Node<'a> {
-    /// The node to keep, for [`recall`](Self::recall).
+    /// Drops the borrow of the list. [`recall`](Self::recall) restores it.
     pub(crate) const fn keep(self) -> Kept {
         Kept(self.header)
     }
 
-    /// The node that was kept.
+    /// Restores a node from a [`Kept`] pointer.
     ///
     /// # Safety
-    /// It was kept from a list that lives as long as `'a`.
+    /// `kept` must come from a list that lives as long as `'a`.
     pub(crate) const unsafe fn recall(kept: Kept) -> Self {
         let list = PhantomData;
         Self {
@@ -219,7 +223,7 @@ impl<'a> Node<'a> {
 
     pub(crate) fn key(self) -> &'a [u8] {
         let place = self.place();
-        // SAFETY: behind the tag stand `key_len` bytes, which never change.
+        // SAFETY: the tag is followed by `key_len` bytes, which never change.
         unsafe {
             let key = place.entry.add(TAG_BYTES);
             core::slice::from_raw_parts(key.as_ptr(), place.key_len as usize)
@@ -228,14 +232,14 @@ impl<'a> Node<'a> {
 
     pub(crate) fn value(self) -> &'a [u8] {
         let place = self.place();
-        // SAFETY: behind the key stand `value_len` bytes, which never change.
+        // SAFETY: the key is followed by `value_len` bytes, which never change.
         unsafe {
             let value = place.entry.add(TAG_BYTES + place.key_len as usize);
             core::slice::from_raw_parts(value.as_ptr(), place.value_len as usize)
         }
     }
 
-    /// Compares the place of the node with that of `target`.
+    /// Compares the node with `target` in list order.
     pub(crate) fn cmp(self, target: &Target<'_>) -> cmp::Ordering {
         let by_key = self.key().cmp(target.key);
         by_key.then_with(|| target.tag.cmp(&self.tag()))
@@ -262,7 +266,7 @@ impl<'a> Rung<'a> {
     /// The top rung of the head, whose height is `height`.
     ///
     /// # Safety
-    /// `head` has `height` levels at least.
+    /// `head` must have at least `height` levels.
     pub(crate) unsafe fn top(head: Node<'a>, height: usize) -> Self {
         assert!(height > 0);
         let level = height - 1;
@@ -303,14 +307,14 @@ impl<'a> Rung<'a> {
         Self { level, ..self }
     }
 
-    /// The last rung of this level, from here on, that stands before `target` according to the
-    /// hints; a node that was linked meanwhile may be missed. `known` does not stand before
-    /// `target`.
+    /// Moves right to the last rung on this level that is before `target` according to the hints. A
+    /// node that is linked concurrently may be missed. `known` is a node that the caller already
+    /// knows not to be before `target`.
     #[inline]
     pub(crate) fn advance(mut self, target: &Target<'_>, known: Option<Node<'a>>) -> Self {
         loop {
-            // Load the hint before the pointer: then the pointer's node is no farther than the
-            // hint's.
+            // Load the hint before the pointer, so that the pointer's node is not after the hint's
+            // node.
             let hint = self.link().hint.load(Ordering::Acquire);
             if hint > target.hint {
                 return self;
@@ -325,14 +329,14 @@ impl<'a> Rung<'a> {
         }
     }
 
-    /// Whether the node on the right, if there is one, does not stand before `target`.
+    /// Whether the node on the right is at or after `target`, or there is no such node.
     pub(crate) fn ends_at(self, target: &Target<'_>) -> bool {
         let hint = self.link().hint.load(Ordering::Acquire);
         hint > target.hint
             || hint == target.hint && self.next().is_none_or(|right| !right.is_before(target))
     }
 
-    /// Whether `target` itself may be the node on the right.
+    /// Whether the node on the right may be equal to `target`.
     pub(crate) fn may_name(self, target: &Target<'_>) -> bool {
         self.link().hint.load(Ordering::Acquire) == target.hint
     }
@@ -356,8 +360,8 @@ impl<'k> Target<'k> {
     }
 }
 
-/// A number that orders as keys do, though different keys may have the same one. For keys that
-/// begin with `prefix` it is the first word behind the prefix.
+/// Maps a key to a number that preserves key order. Different keys may have the same hint. For a
+/// key that begins with `prefix`, the hint is the first machine word after the prefix.
 fn hint_of(key: &[u8], prefix: &[u8]) -> usize {
     match key.strip_prefix(prefix) {
         Some(rest) => first_word(rest),
@@ -379,17 +383,17 @@ fn first_word(bytes: &[u8]) -> usize {
     }
 }
 
-/// Where the link of `level` lies.
+/// The address of the node's link on `level`.
 ///
 /// # Safety
-/// The node has that level.
+/// The node's height must be greater than `level`.
 #[inline]
 const unsafe fn link_at(header: NonNull<Header>, level: usize) -> NonNull<Link> {
-    // SAFETY: the links stand in the node's piece, `LINKS_AT` bytes behind its start.
+    // SAFETY: the links are in the node's allocation and start at offset `LINKS_AT`.
     unsafe { header.byte_add(LINKS_AT).cast::<Link>().add(level) }
 }
 
 const TAG_BYTES: usize = size_of::<u64>();
 const LINKS_AT: usize = size_of::<Header>().next_multiple_of(align_of::<Link>());
-/// No key's hint is greater.
+/// The hint of a link without a successor. No key has a greater hint.
 const HINT_OF_END: usize = usize::MAX;

@@ -1,8 +1,8 @@
 //! Inserting.
 //!
-//! **Invariant: `before` are the neighbours on the left of one place, on every level.** This place
-//! is right behind the last insert. The next entry often belongs there, and then no search is
-//! needed.
+//! **Invariant: `before` holds the predecessors of one position in the list, one for each level.**
+//! That position is directly after the last inserted entry. The next entry often belongs there, in
+//! which case no search is needed.
 #![expect(
     unsafe_code,
     reason = "nodes are linked into the list that they were made for"
@@ -22,7 +22,7 @@ pub struct Writer<'a> {
     writing: MutexGuard<'a, Writing>,
 }
 
-/// What only the writer touches.
+/// State that only the writer accesses.
 pub(crate) struct Writing {
     memory: Memory,
     /// The hint of the node at `before[0]`, or a greater one.
@@ -35,12 +35,12 @@ impl<'a> Writer<'a> {
         Self { list, writing }
     }
 
-    /// Adds a version of `key`; both slices are copied. Costs O(log n), less right behind the last
-    /// insert.
+    /// Adds a version of `key`; both slices are copied. Costs O(log n), or less if the entry
+    /// belongs directly after the last inserted one.
     ///
     /// # Panics
-    /// When (key, tag) is in the list already, at 2³² − 1 entries, or when the key or the value has
-    /// 4 GiB.
+    /// When (key, tag) is already in the list, when the list has 2³² − 1 entries, or when the key
+    /// or the value is 4 GiB or longer.
     pub fn insert(&mut self, key: &[u8], tag: u64, value: &[u8]) {
         let list = self.list;
         let target = list.target(key, tag);
@@ -55,10 +55,10 @@ impl<'a> Writer<'a> {
         assert!(index < u32::MAX, "the list is full");
         let height = height_of(list.seed, index);
         let writing = &mut *self.writing;
-        // SAFETY: the list owns the memory, and whatever holds a node borrows the list.
+        // SAFETY: the list owns the memory, and every use of a node borrows the list.
         let new = unsafe { writing.memory.node(key, tag, value, height) };
-        // SAFETY: `find_place` gave the neighbours in this list on every level in use; on all
-        // levels above, the neighbour is the head. No other thread writes.
+        // SAFETY: `find_place` found the predecessors in this list on every level in use. On all
+        // higher levels, the predecessor is the head. No other thread writes.
         unsafe { new.publish(target.hint(), &mut writing.before) };
         writing.last_hint = target.hint();
 
@@ -71,20 +71,20 @@ impl<'a> Writer<'a> {
         list.len.store(index + 1, Ordering::Release);
     }
 
-    /// Where the entry stands that the last [`insert`](Self::insert) added.
+    /// The position of the entry that the last [`insert`](Self::insert) added.
     #[must_use]
     pub fn inserted(&self) -> Option<Position> {
         self.list.not_head(self.place().node())
     }
 
-    /// Finds the neighbours of `target` on the left.
+    /// Finds the predecessors of `target` and stores them in `before`.
     fn find_place(&mut self, target: &Target<'_>) {
         let place = self.place();
         let is_behind = self.writing.last_hint < target.hint() || place.node().is_before(target);
         if is_behind && place.ends_at(target) {
             return;
         }
-        // If this insert panics, `before[0]` may be another node than the hint's.
+        // Reset the hint: if this insert panics, `before[0]` may no longer be the hint's node.
         self.writing.last_hint = usize::MAX;
         let mut rung = self.list.top();
         let mut known = None;
@@ -99,7 +99,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    /// The rung of level 0 on the left of the place that was found last.
+    /// The level-0 rung of the predecessor, `before[0]`.
     fn place(&self) -> Rung<'a> {
         // SAFETY: `before` holds nodes of this list, which lives as long as `'a`.
         unsafe { Node::recall(self.writing.before[0]) }.ground()
@@ -136,7 +136,7 @@ pub(crate) fn height_of(seed: u64, index: u32) -> usize {
     (1 + mixed.trailing_zeros() as usize).min(HEIGHT_MAX)
 }
 
-/// What an entry takes in the arenas of a 64-bit target.
+/// The number of bytes that an entry occupies in the arenas on a 64-bit target.
 pub(crate) fn bytes_of(key: &[u8], value: &[u8], height: usize) -> u64 {
     let entry = (8 + key.len() as u64 + value.len() as u64).next_multiple_of(8);
     entry + 16 + 16 * height as u64
