@@ -1,7 +1,8 @@
 //! The answer to `get-many`.
 //!
-//! **Invariant: an answer has a bounded size.** The host holds all of it at once, outside the memory
-//! limit of the guest, and a short list of keys can name one large value many times.
+//! **Invariant: an answer has a bounded size.** The bound is needed because the host holds the
+//! whole answer in memory, outside the guest's memory limit. A short list of keys can request the
+//! same large value many times.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -10,8 +11,8 @@ use bytes::Bytes;
 
 use crate::error::Error;
 
-/// The values that were read so far, in the order of their keys. A host whose buckets are not in a
-/// store collects its values in an `Answer` too.
+/// The values read so far, in the order of the requested keys. Hosts whose buckets are not backed
+/// by a local store also collect their values in an `Answer`.
 #[derive(Debug, Default)]
 pub struct Answer {
     values: Vec<Option<Bytes>>,
@@ -22,7 +23,7 @@ impl Answer {
     /// Adds the value of the next key; `None` if the key is missing.
     ///
     /// # Errors
-    /// `Other` when the values have more than 128 MiB together.
+    /// `Other` when the values total more than 128 MiB.
     pub fn push(&mut self, value: Option<Bytes>) -> Result<(), Error> {
         self.bytes += value.as_ref().map_or(0, Bytes::len);
         if self.bytes > MIB_MAX << 20 {

@@ -64,8 +64,9 @@ impl Bucket {
         Ok(())
     }
 
-    /// The first `limit` keys after `cursor`, or of all keys, in order of their bytes. A listing
-    /// from page to page ends, and returns each key once that exists all the time.
+    /// Returns the first `limit` keys after `cursor` in byte order, or from the start if there is
+    /// no cursor. A paged listing always terminates. A key that exists throughout the listing is
+    /// returned exactly once.
     ///
     /// # Errors
     /// `Other` when the store cannot be read.
@@ -73,10 +74,10 @@ impl Bucket {
         listing::after(self, cursor, 0, limit)
     }
 
-    /// As [`keys`](Self::keys), for drafts whose cursor is a number. The store remembers the
-    /// positions of its latest listings. For an older cursor it skips as many keys as the listing
-    /// has returned: if keys were written or removed meanwhile, some keys may be returned twice or
-    /// never.
+    /// Like [`keys`](Self::keys), for the `wasi:keyvalue` drafts with numeric cursors. The store
+    /// remembers the positions of its most recent listings. For an older cursor, it skips as many
+    /// keys as the listing has already returned. In that case, concurrent writes or deletes may
+    /// cause keys to be repeated or missed.
     ///
     /// # Errors
     /// `Other` when the store cannot be read.
@@ -84,10 +85,10 @@ impl Bucket {
         listing::after_number(self, cursor, limit)
     }
 
-    /// The values of `keys`, in their order, as they were at one moment.
+    /// The values of `keys`, in the same order, read from one snapshot.
     ///
     /// # Errors
-    /// `Other` when the store cannot be read, or the values have more than 128 MiB together.
+    /// `Other` when the store cannot be read, or the values total more than 128 MiB.
     pub fn get_many(&self, keys: &[impl AsRef<str>]) -> Result<Vec<Option<Bytes>>, Error> {
         let snapshot = self.shared.lsm.snapshot();
         let mut answer = Answer::default();
@@ -97,12 +98,12 @@ impl Bucket {
         Ok(answer.into_values())
     }
 
-    /// Sets all of `pairs`; if a key occurs twice, its last value counts. The write is atomic
-    /// unless it is longer than a batch of the engine may be (256 MiB).
+    /// Sets all of `pairs`. If a key occurs twice, the last value wins. The write is atomic unless
+    /// it exceeds the engine's batch limit (256 MiB).
     ///
     /// # Errors
-    /// `Other` when a limit of the engine is exceeded: nothing was written. `Other` when the store
-    /// cannot be written: a write that is not atomic may have been stored in part.
+    /// `Other` when a limit of the engine is exceeded; in that case nothing was written. `Other`
+    /// when the store cannot be written; in that case a non-atomic write may be partly applied.
     pub fn set_many(&self, pairs: &[(impl AsRef<str>, impl AsRef<[u8]>)]) -> Result<(), Error> {
         let writes = pairs.iter().map(|(key, value)| Write {
             key: key.as_ref().as_bytes(),
@@ -114,7 +115,7 @@ impl Bucket {
     /// Removes all of `keys`. The write is atomic as in [`set_many`](Self::set_many).
     ///
     /// # Errors
-    /// As there.
+    /// The same as for `set_many`.
     pub fn delete_many(&self, keys: &[impl AsRef<str>]) -> Result<(), Error> {
         let writes = keys.iter().map(|key| Write {
             key: key.as_ref().as_bytes(),
@@ -127,12 +128,12 @@ impl Bucket {
     /// zero. No concurrent increment is lost.
     ///
     /// # Errors
-    /// `Other` when the value is not such a number or the sum does not fit: nothing changed.
+    /// `Other` when the value is not a decimal number or the sum overflows. The value is unchanged.
     pub fn increment(&self, key: &str, delta: i64) -> Result<i64, Error> {
         counter::add(self, key, |count: i64| count.checked_add(delta))
     }
 
-    /// As [`increment`](Self::increment), for drafts with unsigned counters.
+    /// Like [`increment`](Self::increment), for the `wasi:keyvalue` drafts with unsigned counters.
     ///
     /// # Errors
     /// As for [`increment`](Self::increment); a number below zero is an error too.
@@ -140,7 +141,7 @@ impl Bucket {
         counter::add(self, key, |count: u64| count.checked_add(delta))
     }
 
-    /// Begins a compare-and-swap of `key` as it is now.
+    /// Reads `key` and begins a compare-and-swap against its current version.
     ///
     /// # Errors
     /// `Other` when the store cannot be read.
@@ -168,7 +169,7 @@ impl Bucket {
     }
 }
 
-/// One write of many.
+/// One write of a batch.
 struct Write<'a> {
     key: &'a [u8],
     /// `None` removes the key.
@@ -176,7 +177,7 @@ struct Write<'a> {
 }
 
 impl Write<'_> {
-    /// Bytes that it takes in a batch, at most.
+    /// An upper bound on the bytes that the write occupies in a batch.
     fn bytes(&self) -> u64 {
         (self.key.len() + self.value.map_or(0, <[u8]>::len) + OVERHEAD_BYTES) as u64
     }
@@ -195,5 +196,5 @@ impl Write<'_> {
     }
 }
 
-/// What a write takes in a batch besides its key and value, at most.
+/// Maximum size of a write in a batch, excluding its key and value.
 const OVERHEAD_BYTES: usize = 16;

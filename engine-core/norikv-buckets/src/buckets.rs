@@ -29,7 +29,7 @@ pub enum Grants {
     Only(BTreeSet<String>),
 }
 
-/// What all handles share.
+/// State shared by all handles.
 #[derive(Debug)]
 pub(crate) struct Shared {
     pub(crate) lsm: Lsm,
@@ -96,7 +96,7 @@ impl Buckets {
         ))
     }
 
-    /// The store that has the buckets.
+    /// The store that holds the buckets.
     #[must_use]
     pub fn lsm(&self) -> &Lsm {
         &self.shared.lsm
@@ -119,8 +119,9 @@ impl Shared {
 
 /// Longest name of a bucket in bytes.
 const NAME_BYTES_MAX: usize = 255;
-/// The keyspace of the bucket `default`: the engine's keyspace of that name is the bucket `""`. No
-/// bucket has a zero byte in its name, so this keyspace belongs to no other.
+/// The keyspace of the bucket named `default`. The engine's own `default` keyspace already serves
+/// the bucket `""`. Bucket names never contain a zero byte, so this name cannot collide with
+/// another bucket.
 const NAMED_DEFAULT: &str = "default\0";
 /// Bytes of background work in one step of a job.
 const STEP_BYTES: u64 = 1 << 20;

@@ -23,8 +23,8 @@ pub enum CasError {
     /// The store failed.
     #[error(transparent)]
     Store(#[from] Error),
-    /// The key was written since it was read. The swap can be retried with this handle, which has
-    /// read the new value.
+    /// The key was written since it was read. The enclosed handle has read the new value and can be
+    /// used to retry the swap.
     #[error("somebody else wrote to the key")]
     Failed(Cas),
 }
@@ -40,7 +40,7 @@ impl Cas {
         Ok(cas)
     }
 
-    /// Reads the key again. The swap then replaces only the value that this returns.
+    /// Reads the key again. The swap then succeeds only if the key is not written after this read.
     ///
     /// # Errors
     /// `Other` when the store cannot be read.

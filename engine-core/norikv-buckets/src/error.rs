@@ -1,8 +1,8 @@
-//! Why an operation failed, in the words of `wasi:keyvalue`.
+//! The errors that `wasi:keyvalue` defines.
 
 use alloc::string::{String, ToString};
 
-/// A failed operation. Nothing was written, unless the operation says otherwise.
+/// A failed operation. Nothing was written, unless the operation documents otherwise.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// There is no bucket of that name.
@@ -11,7 +11,7 @@ pub enum Error {
     /// The bucket was not granted.
     #[error("access denied")]
     AccessDenied,
-    /// Anything else, in words.
+    /// Any other failure, with a message.
     #[error("{0}")]
     Other(String),
 }

@@ -1,8 +1,8 @@
-//! Keys, page by page.
+//! Paged listing of keys.
 //!
-//! **Invariant: a listing only moves forward, and it ends.** A page begins after the last key of
-//! the previous page. A cursor that is a number cannot hold a key, so the store remembers the last
-//! keys of some listings.
+//! **Invariant: a listing only moves forward and always terminates.** A page begins after the last
+//! key of the previous page. A numeric cursor cannot hold a key, so the store remembers the last
+//! key of recent listings.
 
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -23,8 +23,8 @@ pub struct KeyPage<C> {
     pub cursor: Option<C>,
 }
 
-/// The positions of listings whose cursors are numbers. A host whose buckets are not in a store has
-/// its own `Listings`.
+/// The positions of listings with numeric cursors. A host whose buckets are not backed by a local
+/// store keeps its own `Listings`.
 #[derive(Debug, Default)]
 pub struct Listings(Mutex<Places>);
 
@@ -44,12 +44,12 @@ struct Place {
     key: String,
 }
 
-/// A listing that continues.
+/// The point from which a listing resumes.
 #[derive(Debug)]
 pub struct Resumed {
     cursor: Option<u64>,
     bucket: u16,
-    /// The next page begins after this key; `None`: with the first key.
+    /// The next page begins after this key, or at the first key if this is `None`.
     pub behind: Option<String>,
     /// How many keys to skip from there.
     pub skipped: u64,
@@ -70,7 +70,8 @@ pub(crate) fn after(
     };
     let mut keys = Vec::new();
     while is_there {
-        // A native program may have written keys that no guest can name.
+        // Skip keys that are not UTF-8. A native program can write them, but a guest cannot name
+        // them.
         if let Ok(key) = str::from_utf8(all.key()) {
             if skipped > 0 {
                 skipped -= 1;
@@ -86,8 +87,8 @@ pub(crate) fn after(
     Ok(KeyPage { keys, cursor: None })
 }
 
-/// As [`after`], with a number as the cursor. It contains the number of the listing and how many
-/// keys the listing has returned.
+/// Like [`after`], with a numeric cursor. The cursor encodes the listing's number and how many keys
+/// the listing has returned.
 pub(crate) fn after_number(
     bucket: &Bucket,
     cursor: Option<u64>,
@@ -116,8 +117,8 @@ impl Listings {
         }
     }
 
-    /// Remembers where `page` ends, and returns it with a number as its cursor. The page was read
-    /// from `from` on.
+    /// Remembers where `page` ends, and returns the page with a numeric cursor. `from` is the point
+    /// at which the page began.
     #[must_use]
     pub fn pause(&self, from: &Resumed, page: KeyPage<String>) -> KeyPage<u64> {
         let given = given(from.cursor) + page.keys.len() as u64;
@@ -170,10 +171,10 @@ impl Places {
     }
 }
 
-/// A cursor is the number of its listing times this, plus the number of keys returned so far, which
-/// is below 2⁴⁰.
+/// A cursor is `listing * LISTING + count`, where `listing` is the listing's number and `count` is
+/// the number of keys returned so far. `count` is below 2⁴⁰.
 const LISTING: u64 = 1 << 40;
-/// The highest number of a listing. The next listing has the number 1 again.
+/// The highest listing number. After it, numbering wraps around to 1.
 const LISTINGS_MAX: u64 = (1 << 24) - 1;
 /// How many positions are remembered.
 const PLACES_MAX: usize = 64;

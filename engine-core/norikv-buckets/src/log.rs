@@ -5,11 +5,11 @@ use nori_lsm::Lsm;
 
 /// Flushes `lsm` if its log in `store` has many segments. Call it after opening the store.
 ///
-/// Each opening adds two segments, and a segment stays until the writes before it are flushed. A
-/// command or an instance for one request writes too little to fill a memtable. Without this call
-/// its segments would fill the disk, and each opening would read all of them.
+/// Each open adds two segments, and a segment is kept until the writes before it are flushed. A
+/// command, or an instance that serves a single request, writes too little to fill a memtable.
+/// Without this call the segments would fill the disk, and each open would read all of them.
 ///
-/// Errors are ignored: the writes stay in the log, and the next opening tries again.
+/// Errors are ignored: the writes stay in the log, and the next open tries again.
 pub fn shorten_log(lsm: &Lsm, store: &dyn BlockStore) {
     let objects = store.list().unwrap_or_default();
     let segments = objects.iter().filter(|id| id.kind == ObjectKind::Log);
@@ -18,5 +18,5 @@ pub fn shorten_log(lsm: &Lsm, store: &dyn BlockStore) {
     }
 }
 
-/// The segments of four openings.
+/// The number of segments that four opens create.
 const SEGMENTS_MAX: usize = 8;
