@@ -1,7 +1,8 @@
 //! Access control: the tokens of a cluster and what they allow.
 //!
-//! **Invariant: a cluster that requires tokens has an admin token that never expires**, so that it
-//! can always be changed. Only the hash of a token's secret is kept, so a map reveals no token.
+//! **Invariant: a cluster that requires tokens has an admin token that never expires**, so that an
+//! operator can always administer it. Only the hash of a token's secret is stored, so the cluster
+//! map reveals no secret.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -12,10 +13,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::Refusal;
 
-/// Whether clients need tokens, and which ones there are.
+/// The access mode and the tokens of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Access {
-    /// Whether clients need one.
+    /// Whether clients need a token.
     pub mode: AccessMode,
     /// Ascending by id.
     pub tokens: Vec<Token>,
@@ -25,12 +26,13 @@ pub struct Access {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum AccessMode {
-    /// No client is asked for one.
+    /// Tokens are not checked.
     #[default]
     Off,
-    /// A client without one may do everything. One with a token may do what the token allows.
+    /// A client without a token has full access. A client with a token is limited to the token's
+    /// permissions.
     Optional,
-    /// A client without one may do nothing.
+    /// A client without a token has no access.
     Required,
 }
 
@@ -39,11 +41,12 @@ pub enum AccessMode {
 pub struct Token {
     /// Its id.
     pub id: TokenId,
-    /// For people: what it is for.
+    /// A human-readable description of the token's purpose.
     pub name: String,
     /// What it allows.
     pub scope: Scope,
-    /// The keys that it allows begin with one of these; empty: every key.
+    /// The token gives access only to keys with one of these prefixes, or to all keys if the list
+    /// is empty.
     pub prefixes: Vec<Vec<u8>>,
     /// The SHA-256 of its secret.
     pub hash: [u8; 32],
@@ -53,7 +56,7 @@ pub struct Token {
     pub expires: Option<WallMs>,
 }
 
-/// Names a token. Drawn at random by the client that makes it.
+/// Identifies a token. The client that creates the token chooses the id at random.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct TokenId(pub u32);
 
@@ -81,7 +84,7 @@ impl Access {
         token.check()?;
         let at = self.tokens.binary_search_by_key(&token.id, |own| own.id);
         match at.map(|at| self.tokens.get(at)) {
-            // The answer to the first attempt was lost.
+            // A retry: the response to the first attempt was lost.
             Ok(own) if own.is_some_and(|own| own.hash == token.hash) => Ok(()),
             Ok(_) => Err(Refusal::TokenTaken(token.id)),
             Err(_) if self.tokens.len() >= TOKENS_MAX => Err(Refusal::TokenCount(TOKENS_MAX)),
@@ -121,7 +124,8 @@ impl Access {
 }
 
 impl Token {
-    /// The map is one value that goes to every node whenever it changes, so its tokens are bounded.
+    /// Enforces the size limits of a token. They are needed because every change sends the whole
+    /// cluster map to every node.
     fn check(&self) -> Result<(), Refusal> {
         let bytes = self.prefixes.iter().map(Vec::len).sum::<usize>();
         let is_named = (1..=NAME_BYTES_MAX).contains(&self.name.len())
@@ -159,13 +163,13 @@ impl fmt::Display for TokenId {
     }
 }
 
-/// Most tokens of a cluster.
+/// Maximum number of tokens in a cluster.
 const TOKENS_MAX: usize = 2_048;
-/// Longest name of a token, bytes.
+/// Maximum length of a token's name in bytes.
 const NAME_BYTES_MAX: usize = 64;
-/// Most prefixes of a token.
+/// Maximum number of prefixes of a token.
 const PREFIXES_MAX: usize = 16;
-/// Most bytes of all prefixes of a token.
+/// Maximum total length of a token's prefixes in bytes.
 const PREFIX_BYTES_MAX: usize = 256;
 
 #[cfg(test)]

@@ -1,33 +1,34 @@
-//! Gives items places on hosts at the least cost.
+//! Assigns items to hosts at minimum cost. A *place* is the assignment of one item to one host.
 //!
-//! **Invariant: after each step no other assignment of the places given so far costs less.** A step
-//! gives one item one more place. It may take a place that is free, or push another item from its
-//! host to a second one, which may push a third: the cheapest such chain is taken. This is minimum cost
-//! flow by successive shortest paths.
+//! **Invariant: after each step, the assignment so far has minimum cost.** A step gives one item
+//! one more place. The item may simply be added to a host. It may also push another item from that
+//! host to a second host, where that item may push a third, and so on. The step takes the cheapest
+//! such chain. This is minimum-cost flow by successive shortest paths.
 //!
-//! The larger costs count first: [`PIN`], then [`ZONE`], [`LOAD`], [`MOVE`], [`FOLLOWER`] and
-//! [`HOP`]. Each is larger than all that 1,024 groups of 5 replicas can cost by the smaller ones.
+//! The costs have strict priorities: [`PIN`], then [`ZONE`], [`LOAD`], [`MOVE`], [`FOLLOWER`] and
+//! [`HOP`]. Each one exceeds the largest total of the smaller costs for 1,024 groups of 5 replicas.
 
 use alloc::collections::BTreeSet;
 use alloc::vec;
 use alloc::vec::Vec;
 
-/// What something costs; less than 0 where a chain takes back what an earlier step paid.
+/// A cost. It is negative when a chain undoes an assignment that an earlier step paid for.
 pub(crate) type Cost = i128;
 
-/// Something that needs places on different hosts.
+/// An item that must be placed on a number of distinct hosts.
 #[derive(Debug)]
 pub(crate) struct Item {
-    /// How many places it needs. It gets fewer if it may be on fewer hosts.
+    /// How many places the item needs. It gets fewer if too few hosts are allowed for it.
     pub(crate) places: usize,
-    /// What a place on each host costs, at least 0; `None` where it may not be.
+    /// The non-negative cost of placing the item on each host, or `None` if the host is not
+    /// allowed.
     pub(crate) prices: Vec<Option<Cost>>,
 }
 
-/// Something that has places.
+/// A host on which items can be placed.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Host {
-    /// Hosts with the same number should not have the same item.
+    /// The host's zone. An item should not be placed twice in the same zone.
     pub(crate) zone: usize,
     /// Its share of all places, relative to the others; at most [`WEIGHT_MAX`].
     pub(crate) weight: u32,
@@ -56,11 +57,11 @@ struct Assignment<'a> {
     items: &'a [Item],
     hosts: &'a [Host],
     hosts_of: Vec<Vec<usize>>,
-    /// By item and host: what another place for the item costs there, without the load; `None` if
-    /// it has one there already or may not have one.
+    /// Indexed by item and host: the cost of adding the item to the host, excluding the load cost.
+    /// `None` if the item is already on the host or is not allowed there.
     entries: Vec<Vec<Option<Cost>>>,
     items_on: Vec<Vec<usize>>,
-    /// By the host that an item leaves and the host that it moves to: the cheapest item to push.
+    /// Indexed by source host and destination host: the cheapest item to push between them.
     pushes: Vec<Vec<Option<Push>>>,
 }
 
@@ -74,7 +75,7 @@ struct Push {
 #[derive(Debug, Clone, Copy)]
 struct Chain {
     cost: Cost,
-    /// The host before it; `None` for the first one.
+    /// The previous host in the chain, or `None` if the chain starts on this host.
     from: Option<usize>,
 }
 
@@ -111,7 +112,8 @@ impl Assignment<'_> {
         }
     }
 
-    /// For each host the cheapest chain that begins with `item` and ends there (Bellman and Ford).
+    /// For each host, finds the cheapest chain that begins with `item` and ends there
+    /// (Bellman-Ford).
     fn chains(&self, item: usize) -> Vec<Option<Chain>> {
         let hosts = 0..self.hosts.len();
         let first = |host| {
@@ -142,7 +144,7 @@ impl Assignment<'_> {
         chains
     }
 
-    /// For each other host the item that is pushed there from `from` at the least cost.
+    /// For each other host, finds the cheapest item to push there from `from`.
     fn pushes_from(&self, from: usize) -> Vec<Option<Push>> {
         let mut pushes: Vec<Option<Push>> = vec![None; self.hosts.len()];
         let zone = self.hosts[from].zone;
@@ -154,7 +156,7 @@ impl Assignment<'_> {
                 let Some(entry) = entry else {
                     continue;
                 };
-                // If the item stays in its zone, its old place no longer shares the zone with it.
+                // A move within a zone must not count the item's old place as a zone conflict.
                 let itself = if to.zone == zone { ZONE } else { 0 };
                 let cost = entry - left - itself;
                 if push.is_none_or(|push| cost < push.cost) {
@@ -189,8 +191,8 @@ impl Assignment<'_> {
             .sum()
     }
 
-    /// What one more place on `host` adds to the sum of load² / weight, which is least where loads are in
-    /// proportion to weights. A host without weight comes after all others.
+    /// How much one more place on `host` adds to the sum of load² / weight. That sum is smallest
+    /// when loads are proportional to weights. A host with weight 0 is chosen last.
     fn load_cost(&self, host: usize) -> Cost {
         let more = self.items_on[host].len() as Cost * 2 + 1;
         match self.hosts[host].weight {
@@ -200,19 +202,20 @@ impl Assignment<'_> {
     }
 }
 
-/// Weights up to here are told apart: 1 / weight differs by 2⁻³² at least.
+/// The largest weight that the load cost can distinguish. Up to this limit, the values of 1 /
+/// weight differ by at least 2⁻³².
 pub(crate) const WEIGHT_MAX: u32 = 1 << 16;
 
-/// Added for each link, so that of equally cheap chains the shortest is taken. No link of that
-/// chain changes the cost of another: if one did, the links between them could be left out.
+/// Added for each link of a chain, so that the shortest chain wins a tie. In the shortest chain, no
+/// link changes the cost of another. Otherwise the links between the two could be left out.
 const HOP: Cost = 1;
-/// A place where a group has a follower, beside one where it has its leader.
+/// The cost of keeping a group's follower replica. Keeping its leader costs nothing.
 pub(crate) const FOLLOWER: Cost = 1 << 12;
-/// A place on another host than before.
+/// The cost of moving an item to a new host.
 pub(crate) const MOVE: Cost = 1 << 25;
 /// The unit of load.
 const LOAD: Cost = 1 << 38;
-/// Two places of one item in one zone.
+/// The cost of placing an item twice in the same zone.
 const ZONE: Cost = 1 << 96;
-/// A place on another host than the one that an operator chose.
+/// The cost of moving an item away from the host that an operator chose.
 pub(crate) const PIN: Cost = 1 << 111;

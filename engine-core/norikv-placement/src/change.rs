@@ -1,4 +1,4 @@
-//! Changes of a map, and why they are refused.
+//! Changes to the cluster map, and the reasons for refusing them.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -11,17 +11,17 @@ use crate::{AccessMode, ClusterMap, GroupPlan, NodeEntry, NodeRole, Token, Token
 /// A change of a map, made by an operator or by the leader of the map's group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MapChange {
-    /// Gives the next number to a node that joins before `until`.
+    /// Reserves the next node number for a node that must join before `until`.
     Invite {
-        /// When the invitation ends.
+        /// When the invitation expires.
         until: WallMs,
     },
-    /// Sets what a member reports of itself: its directory, its addresses, its zone and its weight.
-    /// An invited member is active from now on.
+    /// Records a member's own directory id, addresses, zone and weight. An invited member becomes
+    /// active.
     Introduce(NodeEntry),
-    /// Drains a member: it is to hold no replicas.
+    /// Drains a member: its replicas move to other nodes.
     Drain(NodeId),
-    /// Lets a member that is drained or leaving hold its share again.
+    /// Makes a draining or leaving member active again, so that it holds its share of the replicas.
     Restore(NodeId),
     /// Drains a member and removes it once it holds nothing. An invited member is removed at once.
     Remove(NodeId),
@@ -29,74 +29,74 @@ pub enum MapChange {
     SetReplication(u32),
     /// Stops all moves of replicas, or allows them again.
     Pause(bool),
-    /// Forgets which groups an operator placed, so that all are planned anew.
+    /// Unpins all groups that an operator placed, so that every group is planned again.
     Rebalance,
     /// Places a group by hand: it keeps these nodes as long as they may hold replicas.
     Place {
         /// The group.
         group: GroupId,
-        /// Nodes that are to hold a replica.
+        /// Nodes that should get a replica.
         add: Vec<NodeId>,
-        /// Nodes that are not.
+        /// Nodes that should give up their replica.
         remove: Vec<NodeId>,
     },
     /// Chooses by hand which node should lead a group.
     Lead {
         /// The group.
         group: GroupId,
-        /// One of the nodes that hold it.
+        /// The new leader, which must hold a replica of the group.
         node: NodeId,
     },
-    /// Removes at once a node that is lost for good, even if it holds replicas. This may leave
-    /// fewer nodes than a group should have replicas.
+    /// Immediately removes a permanently lost node, even if it holds replicas. This may leave fewer
+    /// nodes than the replication factor.
     GiveUp(NodeId),
-    /// Adds a token: clients that show it are accepted.
+    /// Adds a token: clients that present it are accepted.
     CreateToken(Token),
-    /// Removes a token: clients that show it are refused.
+    /// Removes a token: clients that present it are refused.
     RevokeToken(TokenId),
-    /// Says whether clients need a token.
+    /// Sets whether clients need a token.
     SetAccess(AccessMode),
 }
 
-/// Why a map is not changed.
+/// The reason why a change to the map was refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Refusal {
-    /// The node is no member.
+    /// The node is not a member.
     #[error("{0} is no member of this cluster; name one of its members")]
     NoMember(NodeId),
-    /// The node was invited, and only members that have joined can do what is asked.
+    /// The node is only invited, and the change requires a member that has joined.
     #[error("{0} is invited and has not joined yet; start it first, or remove it")]
     NotJoined(NodeId),
     /// The node is drained or leaving, so it cannot get a replica or lead.
     #[error("{0} is to hold nothing; restore it first, or name another node")]
     HoldsNothing(NodeId),
-    /// A node is named more than once, to be added or removed.
+    /// A node appears more than once in the lists of nodes to add and remove.
     #[error("{0} is named twice; name each node once, either to add or to remove")]
     NamedTwice(NodeId),
     /// There is no such group.
     #[error("there is no {0} in this cluster; its groups are numbered from 0")]
     NoGroup(GroupId),
-    /// A number of replicas that a group cannot have.
+    /// The replication factor is not supported.
     #[error("a group cannot have {0} replicas; choose 1, 3 or 5")]
     Replication(u32),
     /// A group that is placed by hand would have no replica left.
     #[error("{0} would have no replica left; add other nodes in the same change")]
     NoReplicaLeft(GroupId),
-    /// Too few nodes would be left for the replicas that each group should have.
+    /// Fewer active nodes than the replication factor would be left.
     #[error(
         "{node} cannot go: {left} other active nodes cannot hold {wanted} replicas of each group; \
          add or restore a node first, or lower the number of replicas"
     )]
     TooFewNodes {
-        /// The node that was to hold nothing.
+        /// The node that would be drained or removed.
         node: NodeId,
         /// How many active members there are without it.
         left: u32,
         /// How many replicas each group should have.
         wanted: u32,
     },
-    /// The node that is to get a replica has one already.
+    /// The node to be added already holds a replica of the group.
     #[error("{node} holds a replica of {group} already; name a node that does not")]
     Held {
         /// The group.
@@ -104,7 +104,7 @@ pub enum Refusal {
         /// The node.
         node: NodeId,
     },
-    /// The node that is to lead a group does not hold it.
+    /// The chosen leader holds no replica of the group.
     #[error("{node} holds no replica of {group}; name a node that does, or place one there first")]
     NotHeld {
         /// The group.
@@ -112,30 +112,31 @@ pub enum Refusal {
         /// The node.
         node: NodeId,
     },
-    /// Numbers are never given twice, and the highest one is taken.
+    /// The highest node number is taken, and numbers are never reused.
     #[error("no number is left for another node; found a new cluster with lower numbers")]
     NoNumber,
     /// Another token has the same id.
     #[error("there is another token {0}; draw a new one")]
     TokenTaken(TokenId),
-    /// The map holds no more tokens.
+    /// The map already holds the maximum number of tokens.
     #[error("the cluster has {0} tokens, which is the most; revoke one first")]
     TokenCount(usize),
-    /// A name that no token can have.
+    /// The token's name is invalid.
     #[error("the name of a token has 1 to {0} bytes and no control characters")]
     TokenName(usize),
     /// More prefixes than a token can have.
     #[error("a token has at most {count} prefixes with {bytes} bytes in all; make several tokens")]
     TokenPrefixes {
-        /// How many are possible.
+        /// The maximum number of prefixes.
         count: usize,
-        /// How long they may be in all.
+        /// The maximum total length of the prefixes.
         bytes: usize,
     },
-    /// Changes of the cluster concern every key, so an admin token has no prefixes.
+    /// Administrative changes affect every key, so an admin token cannot be limited to prefixes.
     #[error("an admin token cannot be limited to prefixes; leave them out, or make a write token")]
     AdminPrefixes,
-    /// Without this admin token, nobody could change the cluster any more.
+    /// Tokens would be required without a non-expiring admin token, so operators could be locked
+    /// out.
     #[error(
         "a cluster that requires tokens needs an admin token without an end; make one first with \
          `norikv token create NAME --scope admin`"
@@ -144,8 +145,9 @@ pub enum Refusal {
 }
 
 impl ClusterMap {
-    /// The map after `change`, with the next revision; equal to this one if nothing changed.
-    /// [`replan`](Self::replan) then says where replicas belong.
+    /// Returns the map after `change`, with the next revision. If nothing changed, the result
+    /// equals this map. Call [`replan`](Self::replan) afterwards to update the placement of
+    /// replicas.
     ///
     /// # Errors
     /// See [`Refusal`]. Nothing is changed.
@@ -161,7 +163,8 @@ impl ClusterMap {
             }
             MapChange::Introduce(entry) => next.introduce(entry)?,
             MapChange::Drain(node) => {
-                // A leaving member holds nothing either: a late drain must not keep it as a member.
+                // Only an active member changes role. A late drain must not cancel a pending
+                // removal.
                 if next.joined(*node)?.role == NodeRole::Active {
                     next.retire(*node, NodeRole::Draining)?;
                 }
@@ -196,7 +199,7 @@ impl ClusterMap {
         Ok(next.following(self))
     }
 
-    /// The map without the invitations and the tokens that ended by `now`.
+    /// Returns the map without the invitations and tokens that have expired at `now`.
     #[must_use]
     pub fn expire(&self, now: WallMs) -> Self {
         let mut next = self.clone();
@@ -208,8 +211,8 @@ impl ClusterMap {
         next.following(self)
     }
 
-    /// The map without the leaving members in `empty`, which hold no replica any more. Members that the
-    /// map still places replicas on stay.
+    /// Removes the leaving members that are in `empty`, the set of nodes that no longer hold a
+    /// replica. A member stays if the map still places replicas on it.
     #[must_use]
     pub fn dismiss(&self, empty: &BTreeSet<NodeId>) -> Self {
         let mut next = self.clone();
@@ -221,7 +224,8 @@ impl ClusterMap {
         next.following(self)
     }
 
-    /// This map with the revision that follows `before`, or with the same one if they are equal.
+    /// Sets the revision to that of `before` plus one, or to that of `before` if the maps are
+    /// otherwise equal.
     #[must_use]
     pub fn following(mut self, before: &Self) -> Self {
         self.revision = before.revision;
@@ -244,12 +248,12 @@ impl ClusterMap {
         Ok(())
     }
 
-    /// Gives `node` a role in which it holds nothing, as long as the others can hold every replica.
+    /// Gives `node` a role without replicas, provided that the other nodes can hold every replica.
     fn retire(&mut self, node: NodeId, role: NodeRole) -> Result<(), Refusal> {
         let entry = self.entry(node)?;
         let before = core::mem::replace(&mut entry.role, role);
         let (left, wanted) = (self.active_members(), self.replication);
-        // A node that is drained already holds nothing that the others would have to take.
+        // If the node is already drained, the other nodes have no replicas to take over.
         if before == NodeRole::Active && left < wanted {
             return Err(Refusal::TooFewNodes { node, left, wanted });
         }
@@ -269,7 +273,7 @@ impl ClusterMap {
         for plan in &mut self.groups {
             let before = plan.replicas.len();
             plan.replicas.retain(|held| *held != node);
-            // No longer pinned: the planner chooses the node that takes the place of the lost one.
+            // Unpin the group if it lost a replica, so that the planner chooses a replacement node.
             plan.pinned &= plan.replicas.len() == before;
         }
         Ok(())
@@ -289,7 +293,8 @@ impl ClusterMap {
         let plan = self.plan_of(group)?;
         let is_held = |node: &&NodeId| plan.replicas.contains(node);
         let held = add.iter().find(is_held);
-        // Otherwise the group would lose a replica. Repeating a change that is done has no effect.
+        // Refuse to move a replica onto a node that has one, because the group would lose a
+        // replica. Repeating a completed change is allowed and has no effect.
         if let Some(node) = held.filter(|_| remove.iter().any(|node| is_held(&node))) {
             return Err(Refusal::Held { group, node: *node });
         }
@@ -336,7 +341,7 @@ impl ClusterMap {
         }
     }
 
-    /// Refuses a node that is to hold nothing.
+    /// Checks that `node` is active and may therefore hold replicas.
     fn host(&mut self, node: NodeId) -> Result<(), Refusal> {
         match self.joined(node)?.role {
             NodeRole::Active => Ok(()),
@@ -364,7 +369,8 @@ impl ClusterMap {
 }
 
 impl GroupPlan {
-    /// Sorts the replicas after the leader: their order means nothing, and equal plans are equal.
+    /// Sorts the followers. Their order has no meaning, and sorting makes equivalent plans compare
+    /// equal.
     fn sort_followers(&mut self) {
         if let Some((_leader, followers)) = self.replicas.split_first_mut() {
             followers.sort_unstable();
@@ -372,12 +378,12 @@ impl GroupPlan {
     }
 }
 
-/// Numbers of nodes in the width that maps have them.
+/// Converts a node count to the `u32` that the map uses.
 fn count(nodes: usize) -> u32 {
     u32::try_from(nodes).unwrap_or(u32::MAX)
 }
 
-/// How many replicas a group can have: an even number survives no more failures than the odd one
+/// The supported replication factors. An even factor tolerates no more failures than the odd factor
 /// below it.
 const REPLICATIONS: [u32; 3] = [1, 3, 5];
 

@@ -2,7 +2,7 @@
 
 use norikv_types::NodeId;
 
-/// A refused plan or map. Nothing was made.
+/// An invalid plan or map. Nothing was created.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -18,14 +18,14 @@ pub enum Error {
     /// A group needs at least one replica.
     #[error("a replication factor of 0 keeps nothing")]
     NoReplication,
-    /// A later release wrote the map in a layout that this one cannot read.
+    /// A later release wrote the map in a format that this release cannot read.
     #[error(
         "the cluster's map has format {found} and this release reads {known}; upgrade this node"
     )]
     MapFormat {
         /// The format that the map has.
         found: u8,
-        /// The newest one that this release knows.
+        /// The newest format that this release can read.
         known: u8,
     },
     /// The bytes are not a map, or the map contradicts itself.

@@ -1,7 +1,7 @@
 //! Which shard a key hashes to, which group serves it, and which nodes replicate the group.
 //!
-//! **Invariant: placement is a pure function.** The same key has the same shard and the same
-//! (nodes, groups, replication) has the same plan on every host.
+//! **Invariant: placement is a pure function.** On every host, the same key maps to the same shard,
+//! and the same (nodes, groups, replication) produce the same plan.
 #![no_std]
 #![forbid(unsafe_code)]
 #![doc = include_str!("../README.md")]

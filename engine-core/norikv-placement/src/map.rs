@@ -1,8 +1,8 @@
-//! The map of a cluster: who its members are, and where the replicas of each group belong.
+//! The cluster map: the members of a cluster, and the intended placement of each group's replicas.
 //!
-//! **Invariant: a map names each member once, and every replica is on a member.** It says where
-//! replicas *should* be. The groups' own configurations say where they are, and each group's leader
-//! moves them to where the map has them.
+//! **Invariant: a map lists each member once, and every replica is on a member.** The map records
+//! where replicas *should* be. Each group's Raft configuration records where they actually are. The
+//! group's leader moves replicas until the two agree.
 
 use alloc::collections::BTreeSet;
 use alloc::string::String;
@@ -18,17 +18,17 @@ use crate::{Access, Error, Placement};
 pub struct ClusterMap {
     /// Counts the changes, from 0 in the founding map. The map with the higher revision is newer.
     pub revision: u64,
-    /// The cluster version: what every member understands. It only rises.
+    /// The cluster version, which every member supports. It never decreases.
     pub version: u16,
     /// How many replicas a group should have.
     pub replication: u32,
-    /// Whether replicas stay where they are until an operator says otherwise.
+    /// Whether an operator has paused all replica moves.
     pub paused: bool,
-    /// The number of the next new member. No number is given twice.
+    /// The number of the next new member. Numbers are never reused.
     pub next_node: NodeId,
     /// Ascending by number.
     pub members: Vec<NodeEntry>,
-    /// By number; the map's own group comes last.
+    /// Indexed by group number. The group that stores the map itself comes last.
     pub groups: Vec<GroupPlan>,
     /// The tokens, and whether clients need one.
     pub access: Access,
@@ -39,7 +39,7 @@ pub struct ClusterMap {
 pub struct NodeEntry {
     /// Its number.
     pub node: NodeId,
-    /// What it does.
+    /// Its role.
     pub role: NodeRole,
     /// The id of its data directory; 0 where it is not known.
     pub directory: u64,
@@ -47,34 +47,35 @@ pub struct NodeEntry {
     pub peer_address: String,
     /// Where clients reach it, `HOST:PORT`; empty where it is not known.
     pub client_address: String,
-    /// The failure domain that it shares with other members; empty if it shares none.
+    /// Its failure domain. Empty if it shares no failure domain with other members.
     pub zone: String,
-    /// Its share of the replicas, relative to the others; 100 unless an operator says otherwise.
+    /// Its share of the replicas, relative to the other members. The default is 100.
     pub weight: u32,
 }
 
-/// What a member does.
+/// The membership state of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NodeRole {
-    /// It was given a number and has not joined yet. It is forgotten at the given time.
+    /// The node has a number but has not joined yet. It is removed when the invitation expires.
     Invited {
-        /// When the invitation ends.
+        /// When the invitation expires.
         until: WallMs,
     },
     /// It holds its share of the replicas.
     Active,
-    /// It is to hold no replicas until an operator says otherwise.
+    /// The node should hold no replicas until an operator restores it.
     Draining,
-    /// It is to hold no replicas. Once it holds none, it is removed from the members.
+    /// The node should hold no replicas. Once it holds none, it is removed from the cluster.
     Leaving,
 }
 
 /// Where the replicas of a group belong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupPlan {
-    /// The nodes, the one that should lead first.
+    /// The nodes, with the preferred leader first.
     pub replicas: Vec<NodeId>,
-    /// Whether an operator chose them. They then stay as long as those nodes may hold replicas.
+    /// Whether an operator chose the nodes. Pinned replicas stay on them as long as the nodes may
+    /// hold replicas.
     pub pinned: bool,
 }
 
@@ -111,21 +112,21 @@ impl ClusterMap {
         self.members.iter().find(|member| member.node == node)
     }
 
-    /// Whether `node` was a member and no longer is. That is final: no number is given twice.
+    /// Whether `node` is a former member. Removal is final, because numbers are never reused.
     #[must_use]
     pub fn was_removed(&self, node: NodeId) -> bool {
         node < self.next_node && self.member(node).is_none()
     }
 
-    /// Where the replicas of `group` belong, the node that should lead first; empty for a group
-    /// that does not exist.
+    /// The nodes that should hold `group`, with the preferred leader first. Empty if the group does
+    /// not exist.
     #[must_use]
     pub fn replicas(&self, group: GroupId) -> &[NodeId] {
         let plan = self.place_of(group).and_then(|at| self.groups.get(at));
         plan.map_or(&[], |plan| &plan.replicas)
     }
 
-    /// Every group, the map's own last.
+    /// Every group. The group that stores the map comes last.
     pub fn group_ids(&self) -> impl Iterator<Item = GroupId> + use<> {
         let others = u32::try_from(self.groups.len().saturating_sub(1)).unwrap_or(0);
         (0..others).map(GroupId).chain([GroupId::MAP])
@@ -146,8 +147,8 @@ impl ClusterMap {
         }
     }
 
-    /// Its bytes, as `docs/formats/cluster-map.md` describes them: the format version, then the map
-    /// in postcard. The last field is left out if it has its default value.
+    /// Encodes the map as described in `docs/formats/cluster-map.md`: the format version, then the
+    /// map in postcard. The last field is omitted if it has its default value.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         debug_assert!(self.is_consistent(), "{self:?}");
@@ -186,11 +187,11 @@ impl ClusterMap {
         Self::try_decode(bytes).ok()
     }
 
-    /// The map in `bytes`. What a later release appended is skipped.
+    /// Decodes the map in `bytes`. Fields that a later release appended are ignored.
     ///
     /// # Errors
-    /// [`Error::MapFormat`] for a format that this release does not know, [`Error::DamagedMap`] for what
-    /// no release writes.
+    /// [`Error::MapFormat`] if this release does not know the format. [`Error::DamagedMap`] if the
+    /// bytes are not a valid map.
     pub fn try_decode(bytes: &[u8]) -> Result<Self, Error> {
         let (&format, body) = bytes.split_first().ok_or(Error::DamagedMap)?;
         if format != FORMAT {
@@ -220,12 +221,13 @@ impl ClusterMap {
         consistent.then_some(map).ok_or(Error::DamagedMap)
     }
 
-    /// Whether members ascend below the next number, and each group is on distinct members.
+    /// Checks that member numbers are ascending and below `next_node`, and that the replicas of
+    /// each group are on distinct members.
     fn is_consistent(&self) -> bool {
         let numbers: Vec<NodeId> = self.members.iter().map(|member| member.node).collect();
         let ascend = numbers.is_sorted_by(|one, next| one < next);
         let last = numbers.last().copied().unwrap_or(NodeId(0));
-        // The highest number has none after it.
+        // If a member has the highest possible number, `next_node` cannot be greater.
         let is_free = last < self.next_node || last == NodeId(u64::MAX);
         let is_placed = |plan: &GroupPlan| {
             let distinct: BTreeSet<&NodeId> = plan.replicas.iter().collect();
@@ -240,7 +242,7 @@ impl ClusterMap {
 }
 
 impl NodeEntry {
-    /// A member of which nothing but its number is known.
+    /// An active member with the given number and default values in all other fields.
     #[must_use]
     pub const fn new(node: NodeId) -> Self {
         Self {
@@ -255,11 +257,11 @@ impl NodeEntry {
     }
 }
 
-/// What every encoded map has, in order.
+/// The fields that every encoded map contains, in order.
 type FirstFields = (u64, u16, u32, bool, NodeId, Vec<NodeEntry>, Vec<GroupPlan>);
 
-/// The layout of an encoded map. A later release appends fields to the map; any other change of the
-/// layout needs another number.
+/// The format version of an encoded map. A later release may append fields under the same version.
+/// Any other change to the layout needs a new version.
 const FORMAT: u8 = 1;
 /// The weight of a member unless an operator sets another one.
 const WEIGHT_DEFAULT: u32 = 100;

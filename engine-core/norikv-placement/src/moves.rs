@@ -1,4 +1,4 @@
-//! What differs between two maps, group by group.
+//! The differences between two maps, by group.
 
 use alloc::vec::Vec;
 
@@ -13,14 +13,14 @@ pub struct GroupMove {
     pub group: GroupId,
     /// Nodes that get a replica, ascending.
     pub add: Vec<NodeId>,
-    /// Nodes that give theirs up, ascending.
+    /// Nodes that give up their replica, ascending.
     pub remove: Vec<NodeId>,
-    /// The node that should lead, if that is another one than before.
+    /// The new preferred leader, if it changed.
     pub lead: Option<NodeId>,
 }
 
 impl ClusterMap {
-    /// What has to change for `next` to come true, by group. Groups without changes are left out.
+    /// The moves that turn this map's placement into that of `next`. Unchanged groups are omitted.
     #[must_use]
     pub fn moves_to(&self, next: &Self) -> Vec<GroupMove> {
         let moved = |group| {

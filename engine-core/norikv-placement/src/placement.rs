@@ -1,4 +1,4 @@
-//! The whole path from a shard to its replicas.
+//! Maps shards to groups, and groups to replicas.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -11,14 +11,15 @@ use crate::{Error, SHARD_COUNT, plan::plan};
 
 /// Which group serves a shard and which nodes replicate a group.
 ///
-/// Group g serves the contiguous shards `g·(1024 / groups) .. (g + 1)·(1024 / groups)`. The map's
-/// group is not one of them: it has a shard of its own after the last one, to which no key hashes.
+/// Group g serves the contiguous shards `g·(1024 / groups) .. (g + 1)·(1024 / groups)`. An
+/// additional group stores the cluster map. It has its own shard, numbered after the last data
+/// shard. No key hashes to that shard.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Placement {
     /// The replicas of all groups in one list, the preferred leader of each group first. Every
     /// group has as many replicas as the map's group.
     replicas: Vec<NodeId>,
-    /// Those of the map's group: the lowest nodes.
+    /// The replicas of the map's group: the nodes with the lowest ids.
     map_replicas: Vec<NodeId>,
     shards_per_group: u16,
     groups: u32,
@@ -30,12 +31,12 @@ impl Placement {
     /// The default number of replicas of a group.
     pub const REPLICATION_DEFAULT: u32 = 3;
 
-    /// The plan for `nodes` (in any order), `groups` and `replication`; with fewer nodes than
-    /// `replication` each of them holds every group.
+    /// The plan for `nodes` (in any order), `groups` and `replication`. If there are fewer nodes
+    /// than `replication`, every node holds every group.
     ///
     /// # Errors
     /// [`Error::NoNodes`], [`Error::DuplicateNode`], [`Error::GroupCount`] unless `groups` divides
-    /// 1,024, [`Error::NoReplication`]. Nothing was made.
+    /// 1,024, [`Error::NoReplication`].
     pub fn new(nodes: &[NodeId], groups: u32, replication: u32) -> Result<Self, Error> {
         let mut distinct = BTreeSet::new();
         for node in nodes {
@@ -72,7 +73,7 @@ impl Placement {
     /// The group that serves `shard`.
     ///
     /// # Panics
-    /// When `shard` is neither below [`SHARD_COUNT`] nor that of the map's group.
+    /// When `shard` is neither below [`SHARD_COUNT`] nor the shard of the map's group.
     #[must_use]
     pub fn group_of(&self, shard: ShardId) -> GroupId {
         if shard == MAP_SHARD {
@@ -85,7 +86,7 @@ impl Placement {
     /// The shards that `group` serves; the end is exclusive and may be 1,024.
     ///
     /// # Panics
-    /// When `group` is not of this plan.
+    /// When `group` is not part of this plan.
     #[must_use]
     pub fn shards(&self, group: GroupId) -> Range<ShardId> {
         if group == GroupId::MAP {
@@ -100,7 +101,7 @@ impl Placement {
     /// The nodes that replicate `group`, the preferred leader first, the others ascending.
     ///
     /// # Panics
-    /// When `group` is not of this plan.
+    /// When `group` is not part of this plan.
     #[must_use]
     pub fn replicas(&self, group: GroupId) -> &[NodeId] {
         if group == GroupId::MAP {
@@ -118,7 +119,7 @@ impl Placement {
     /// of at most ⌈groups / nodes⌉ groups.
     ///
     /// # Panics
-    /// When `group` is not of this plan.
+    /// When `group` is not part of this plan.
     #[must_use]
     pub fn preferred_leader(&self, group: GroupId) -> NodeId {
         let Some(leader) = self.replicas(group).first() else {

@@ -1,8 +1,9 @@
-//! The replica plan: which nodes hold a copy of each group, and who should lead it.
+//! The replica plan: which nodes hold a copy of each group, and which node should lead it.
 //!
-//! **Invariant: a plan over the nodes n₁ < n₂ < … < nₖ is the plan over the first k − 1 of them in
-//! which nₖ took ⌊replicas / k⌋ replicas from the fullest nodes.** So loads differ by at most one,
-//! and a node with a new highest id moves the fewest replicas that balance allows.
+//! **Invariant: the plan for the nodes n₁ < n₂ < … < nₖ is derived from the plan for the first k −
+//! 1 nodes: nₖ takes ⌊replicas / k⌋ replicas from the fullest nodes.** Loads therefore differ by at
+//! most one. Adding a node with a new highest id moves the fewest replicas that keep the plan
+//! balanced.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -10,9 +11,10 @@ use alloc::vec::Vec;
 use norikv_types::{GroupId, NodeId};
 use xxhash_rust::xxh64::xxh64;
 
-/// For each group its replicas, the preferred leader first, the others ascending.
+/// Returns the replicas of each group: the preferred leader first, then the others ascending.
 ///
-/// `nodes` is not empty and `replication` is at least 1. With fewer nodes each holds every group.
+/// `nodes` must not be empty, and `replication` must be at least 1. If there are fewer nodes than
+/// `replication`, every node holds every group.
 pub(crate) fn plan(nodes: &BTreeSet<NodeId>, groups: u32, replication: u32) -> Vec<Vec<NodeId>> {
     let first = usize::try_from(replication).unwrap_or(usize::MAX);
     let founders: BTreeSet<NodeId> = nodes.iter().copied().take(first).collect();
@@ -58,10 +60,11 @@ fn affinity(group: GroupId, node: NodeId) -> u64 {
     xxh64(&node.0.to_le_bytes(), u64::from(group.0))
 }
 
-/// Puts a leader at the head of each group, at most ⌈groups / nodes⌉ for any node.
+/// Puts a leader first in each group. No node leads more than ⌈groups / nodes⌉ groups.
 ///
-/// Such a choice exists: any set of s groups has s·r replicas, spread over nodes that hold at most
-/// ⌈groups·r / nodes⌉ ≤ r·⌈groups / nodes⌉ each (Hall). Augmenting paths find it.
+/// Such a choice exists by Hall's theorem. With r replicas per group, any s groups have s·r
+/// replicas, and each node holds at most ⌈groups·r / nodes⌉ ≤ r·⌈groups / nodes⌉ of them. The
+/// choice is found with augmenting paths.
 fn lead(replicas: &[BTreeSet<NodeId>], nodes: usize) -> Vec<Vec<NodeId>> {
     let cap = replicas.len().div_ceil(nodes);
     let mut led: BTreeMap<NodeId, Vec<usize>> = BTreeMap::new();

@@ -1,9 +1,14 @@
-//! Where replicas belong, with the fewest moves.
+//! Recomputes the placement of replicas with the fewest moves.
 //!
-//! **Invariant: no other plan is better by this order.** Replicas that an operator placed stay;
-//! replicas of a group share no zone; loads are in proportion to weights; replicas stay where they
-//! are, above all those that lead. Then leaders are chosen among the replicas by the same order.
-//! Only rules about staying depend on the current plan, so planning again changes nothing.
+//! **Invariant: the plan is optimal under the following goals, in order of priority.**
+//!
+//! 1. Replicas that an operator placed stay where they are.
+//! 2. The replicas of a group are in different zones.
+//! 3. Loads are proportional to weights.
+//! 4. Replicas stay where they are, especially leaders.
+//!
+//! Leaders are then chosen among the replicas with the same priorities. Only the goals about
+//! staying depend on the current plan, so planning a second time changes nothing.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -14,11 +19,12 @@ use crate::assign::{Cost, FOLLOWER, Host, Item, MOVE, PIN, WEIGHT_MAX, assign};
 use crate::{ClusterMap, GroupPlan, NodeRole};
 
 impl ClusterMap {
-    /// The map with its replicas placed anew while the members in `away` are down. Its revision is
-    /// the same. Nothing moves while the map is paused.
+    /// Returns the map with a new placement, given that the members in `away` are down. The
+    /// revision is unchanged. Nothing moves while the map is paused.
     ///
-    /// Replicas belong on active members that are not away. If there are fewer of them than a group
-    /// should have replicas, each has one. If there are none, nothing changes.
+    /// Replicas are placed on active members that are not in `away`. If there are fewer such
+    /// members than the replication factor, each holds a replica of every group. If there are none,
+    /// nothing changes.
     #[must_use]
     pub fn replan(&self, away: &BTreeSet<NodeId>) -> Self {
         let mut next = self.clone();
@@ -28,7 +34,8 @@ impl ClusterMap {
         }
         if let Some((own, others)) = next.groups.split_last_mut() {
             planner.plan(others);
-            // The map's own group is one small key. It is no load, and moves only when it must.
+            // The map's own group stores one small key. It adds no load, so it moves only when it
+            // must.
             for host in &mut planner.hosts {
                 host.weight = host.weight.min(1);
             }
@@ -56,7 +63,7 @@ impl Planner {
             if member.role != NodeRole::Active || away.contains(&member.node) {
                 continue;
             }
-            // A zone has the number of the first member in it.
+            // A zone is identified by the index of its first member.
             let mut members = map.members.iter();
             let first = members.position(|other| other.zone == member.zone);
             let first = first.filter(|_| !member.zone.is_empty());
@@ -112,7 +119,8 @@ impl Planner {
         }
     }
 
-    /// How many replicas a group should have. An operator may have given it more or fewer than others.
+    /// How many replicas a group should have. A pinned group keeps the number that the operator
+    /// gave it.
     fn wanted(&self, plan: &GroupPlan) -> usize {
         match plan.pinned {
             true => plan.replicas.len(),
@@ -121,7 +129,7 @@ impl Planner {
     }
 }
 
-/// What it costs to have a replica or the leader of a group on another node.
+/// The cost of moving a replica or the leader of a group to another node.
 const fn price_of_move(plan: &GroupPlan) -> Cost {
     if plan.pinned { PIN } else { MOVE }
 }

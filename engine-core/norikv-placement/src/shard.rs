@@ -1,6 +1,7 @@
-//! Key → shard: xxh64 with seed 0 of the key, or of the tag in its braces, then jump consistent hash.
+//! Maps a key to its shard. The key, or its `{tag}`, is hashed by xxh64 with seed 0. Jump
+//! consistent hash then selects the shard.
 //!
-//! **Invariant: the shard of a key never changes.** Stored keys begin with it.
+//! **Invariant: the shard of a key never changes.** Stored keys are prefixed with their shard.
 
 use norikv_types::{GroupId, ShardId};
 use xxhash_rust::xxh64::xxh64;
@@ -8,10 +9,10 @@ use xxhash_rust::xxh64::xxh64;
 /// Number of virtual shards. Fixed for all time: it is part of the stored format.
 pub const SHARD_COUNT: u16 = 1_024;
 
-/// The shard that the map's group has for itself.
+/// The shard reserved for the group that stores the cluster map.
 pub(crate) const MAP_SHARD: ShardId = ShardId(SHARD_COUNT);
 
-/// The shard in which `group` keeps `key`: that of the key, or the one of the map's group.
+/// The shard in which `group` stores `key`. The map's group always uses its reserved shard.
 #[must_use]
 pub fn shard_for(group: GroupId, key: &[u8]) -> ShardId {
     match group {
@@ -26,8 +27,9 @@ pub fn shard_of(key: &[u8]) -> ShardId {
     ShardId(jump(xxh64(tag(key), 0), SHARD_COUNT))
 }
 
-/// The part of a key that decides its shard: the text between its first `{` and the next `}`, if
-/// there is any; else all of it. Keys with one tag share a shard, for transactions over them.
+/// The part of a key that determines its shard. This is the text between the first `{` and the next
+/// `}`, or the whole key if that text is missing or empty. Keys with the same tag share a shard, so
+/// a transaction can span them.
 fn tag(key: &[u8]) -> &[u8] {
     let open = key.iter().position(|byte| *byte == b'{');
     let tagged = open.and_then(|open| key.get(open + 1..));
@@ -38,8 +40,8 @@ fn tag(key: &[u8]) -> &[u8] {
     tag.filter(|tag| !tag.is_empty()).unwrap_or(key)
 }
 
-/// Jump consistent hash, as published ("A Fast, Minimal Memory, Consistent Hash Algorithm",
-/// Lamping & Veach, 2014, figure 1): one of `buckets`, ln(buckets) rounds.
+/// Jump consistent hash, as published ("A Fast, Minimal Memory, Consistent Hash Algorithm", Lamping
+/// & Veach, 2014, figure 1). Selects one of `buckets` in about ln(buckets) rounds.
 ///
 /// The arithmetic is finite f64 division and multiplication, which every host rounds alike.
 #[expect(
