@@ -1,6 +1,7 @@
 //! Time that moves only when the test moves it.
 //!
-//! **Invariant: `now` never goes back.** The wall clock may, and each node's may differ.
+//! **Invariant: `now` never decreases.** The wall clock may jump back, and may differ between
+//! nodes.
 
 mod drifting;
 
@@ -12,11 +13,11 @@ use norikv_types::{Mono, WallMs};
 
 pub use self::drifting::DriftingClock;
 
-/// The clock of one node: read by everything on that node, set by the simulation alone.
+/// The clock of one node. All code on the node reads it, and only the simulation sets it.
 #[derive(Debug)]
 pub struct VirtualClock {
     now: AtomicU64,
-    /// Wall time when `now` was zero; moving it is a clock jump.
+    /// The wall time when `now` was zero. Changing it simulates a clock jump.
     wall_at_zero: AtomicU64,
 }
 
@@ -30,21 +31,21 @@ impl VirtualClock {
         }
     }
 
-    /// Sets the monotonic time; the wall clock moves along.
+    /// Sets the monotonic time. The wall clock advances by the same amount.
     ///
     /// # Panics
-    /// When `now` lies before the present reading.
+    /// When `now` is earlier than the current time.
     pub fn set(&self, now: Mono) {
         assert!(self.now() <= now, "a monotonic clock never goes back");
         self.now.store(now.as_nanos(), Ordering::Relaxed);
     }
 
-    /// Moves the monotonic time on by `by`.
+    /// Advances the monotonic time by `by`.
     pub fn advance(&self, by: Duration) {
         self.set(self.now() + by);
     }
 
-    /// Lets the wall clock jump by `by_ms`, forward or back. The monotonic time stays the same.
+    /// Shifts the wall clock forward or back by `by_ms`. The monotonic time stays the same.
     pub fn jump_wall(&self, by_ms: i64) {
         let base = self.wall_at_zero.load(Ordering::Relaxed);
         self.wall_at_zero

@@ -1,6 +1,7 @@
 //! Counters that can be added up, and that list the faults that fired by name.
 
-/// A struct of counters: first what was done, then how often each fault fired.
+/// Defines a struct of counters. `work` counts operations, and `faults` counts how often each fault
+/// fired.
 macro_rules! counters {
     (
         $(#[$outer:meta])*

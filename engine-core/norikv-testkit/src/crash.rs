@@ -1,9 +1,9 @@
-//! Power cuts one by one: at every point of a workload, with every way in which unsynced writes can
-//! survive.
+//! Exhaustive crash testing: a power cut at every point of a workload, with every combination of
+//! surviving unsynced writes. A *unit* is a block that a power cut keeps, loses or tears.
 //!
-//! **Invariant: nothing is drawn here.** Where [`SimDisk`](crate::SimDisk) draws one outcome of a
-//! crash from a seed, these disks let the test walk through all of them. [`fates`] lists them, up
-//! to a stated number of units.
+//! **Invariant: these disks use no randomness.** [`SimDisk`](crate::SimDisk) draws one outcome of a
+//! crash from a seed, whereas these disks let the test enumerate all outcomes. [`fates`] lists
+//! them, exhaustively up to a documented number of units.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -16,32 +16,37 @@ mod disk;
 pub use self::device::CrashDevice;
 pub use self::disk::CrashDisk;
 
-/// What happens at one operation.
+/// A fault that is injected at one operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CrashFault {
-    /// The power goes: this operation and all after it fail.
+    /// The power fails: this operation and all later ones fail.
     PowerCut,
-    /// This one operation fails for lack of space and does nothing, if it needs any.
+    /// If this operation needs space, it fails for lack of space and has no effect.
     NoSpace,
-    /// This one sync or barrier fails, and the cache forgets that its pages were not written.
+    /// This sync or barrier fails, and the cache marks the unwritten pages as clean.
     SyncFailed,
 }
 
 /// What a power cut does to one unit (or name) that was not synced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UnitFate {
-    /// As it was before.
+    /// The old content remains.
     Lost,
-    /// As it was written.
+    /// The new content survives.
     Kept,
-    /// Partly new; without power-safe overwrite, garbage. A name is kept.
+    /// The unit is partly new, or garbage if the disk lacks power-safe overwrite. For a name, this
+    /// is the same as `Kept`.
     Torn,
 }
 
-/// Possible fates of `count` undecided units. Up to 6 units these are **all** 3ⁿ. Up to 10 units
-/// these are all 2ⁿ of kept and lost, and each single unit torn with all others kept or all others
-/// lost. Above that they are every prefix kept, also with the next unit torn; each single unit
-/// kept, lost or torn against all others; and `draws` drawn from `prng`.
+/// Lists possible fates of `count` unsynced units.
+///
+/// - Up to 6 units: **all** 3ⁿ combinations.
+/// - Up to 10 units: all 2ⁿ combinations of kept and lost. In addition, each single unit is torn
+///   while the others are all kept or all lost.
+/// - More than 10 units: every prefix is kept, with the next unit lost or torn. Each single unit is
+///   kept, lost or torn while the others share a different fate. Another `draws` combinations are
+///   drawn from `prng`.
 pub fn fates(count: usize, draws: usize, prng: &mut Prng) -> Vec<Vec<UnitFate>> {
     use UnitFate::{Kept, Lost, Torn};
     let mut all = Vec::new();

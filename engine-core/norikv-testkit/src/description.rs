@@ -7,11 +7,11 @@ use core::fmt::Debug;
 use crate::history::{History, Outcome};
 use crate::linearizability::Violation;
 
-/// Describes a violation under `title`: the states that were possible, then one operation a line.
-/// The unexplained operation is marked with `=>`.
+/// Describes a violation under `title`: the possible states, then one operation per line. The
+/// unexplained operation is marked with `=>`.
 ///
 /// # Panics
-/// When the violation is not of this history.
+/// When the violation does not come from this history.
 #[must_use]
 pub fn describe<K, I: Debug, O: Debug, S: Debug>(
     title: &str,

@@ -1,9 +1,11 @@
-//! A disk in memory that loses unsynced writes and, if the test asks for it, lies and rots.
+//! An in-memory disk that loses unsynced writes in a crash. On request it also corrupts data
+//! (*damage*) and acknowledges operations that it did not perform (*lies*).
 //!
-//! **Invariant: what a crash takes away is exactly what the contract of `BlockStore` does not
-//! promise.** Each unit of an unsynced append is old, new or torn; a created object that was never
-//! synced may be gone; a deleted one may be back, unless a barrier and then a durable change
-//! followed. Everything is drawn from the caller's generator, so a run repeats.
+//! **Invariant: a crash can lose any data that the `BlockStore` contract does not guarantee, and no
+//! other data.** Each unit of an unsynced append is old, new or torn. A created object that was
+//! never synced may be gone. A deleted object may reappear, unless the delete was followed by a
+//! barrier and then a durable change. All randomness comes from the caller's generator, so runs are
+//! reproducible.
 
 mod crash;
 mod damage;
@@ -34,8 +36,9 @@ use self::names::Names;
 use self::object::SimObject;
 use crate::counters::counters;
 
-/// A [`BlockStore`](nori_env::BlockStore) in memory with faults. A clone is another handle on the same disk, so that the
-/// test keeps one while the store under test holds the other.
+/// An in-memory [`BlockStore`](nori_env::BlockStore) with fault injection. A clone is another
+/// handle to the same disk, so the test can keep one handle while the store under test holds
+/// another.
 ///
 /// ```
 /// use nori_env::{BlockStore, ObjectId};
@@ -63,28 +66,28 @@ pub struct SimDisk {
 pub struct DiskOptions {
     /// Tearing unit in bytes, a power of two.
     pub unit: u32,
-    /// Whether a write harms only bytes in its range. Without it a crash may tear acknowledged
-    /// bytes that share a unit with unsynced ones.
+    /// Power-safe overwrite: whether a write can damage only the bytes in its own range. Without
+    /// it, a crash may tear acknowledged bytes that share a unit with unsynced bytes.
     pub psow: bool,
     /// Whether objects can be recycled.
     pub recycle: bool,
-    /// Bytes that fit at first; `None`: no bound.
+    /// The initial capacity in bytes, or `None` for no limit.
     pub capacity: Option<u64>,
 }
 
 counters! {
-    /// What a disk has done and suffered since it was made.
+    /// Counts the operations and faults of a disk since its creation.
     pub struct DiskCounters {
         work {
-            /// Appends asked for.
+            /// Appends requested.
             appends,
-            /// Bytes in them.
+            /// Bytes in these appends.
             appended_bytes,
-            /// Syncs asked for.
+            /// Syncs requested.
             syncs,
-            /// Reads asked for.
+            /// Reads requested.
             reads,
-            /// Bytes in them.
+            /// Bytes in these reads.
             read_bytes,
             /// Operations that change the disk: create, recycle, delete, link, barrier, append, sync.
             mutations,
@@ -92,9 +95,9 @@ counters! {
             units_kept,
         }
         faults {
-            /// Operations that failed by a fail point or because the power was off.
+            /// Operations that failed because of a fail point or because the power was off.
             injected_failures,
-            /// Syncs among them that poisoned their object.
+            /// Syncs that failed in this way and poisoned their object.
             syncs_failed,
             /// Crashes.
             crashes,
@@ -114,7 +117,7 @@ counters! {
             bits_flipped,
             /// Sectors that became unreadable.
             sectors_broken,
-            /// Reads that such a sector failed.
+            /// Reads that failed on an unreadable sector.
             media_errors,
             /// Operations refused because the disk was full.
             refused_full,
@@ -124,14 +127,14 @@ counters! {
     }
 }
 
-/// Everything behind the lock of one disk.
+/// The state of a disk, protected by its lock.
 struct Platter {
-    /// Grows at each crash or restart; older handles are fenced.
+    /// Incremented at each crash or restart. Handles from an older generation are fenced.
     generation: u64,
     owner: Option<Owner>,
     names: Names,
     used: u64,
-    /// Bytes that fit now.
+    /// The current capacity in bytes.
     capacity: Option<u64>,
     faults: Faults,
     lies: Lies,
@@ -166,8 +169,9 @@ impl SimDisk {
         }
     }
 
-    /// Cuts the power and brings it back: unsynced bytes and names survive as `prng` draws. Every
-    /// handle on an object from before is fenced, the owner's lock is free, and fail points are gone.
+    /// Cuts and restores the power. `prng` decides which unsynced bytes and names survive. All
+    /// existing object handles are fenced, the owner's lock is released, and all fail points are
+    /// removed.
     pub fn crash(&self, prng: &mut Prng) -> CrashReport {
         let mut platter = self.platter.lock();
         let report = crash::crash(&mut platter, self.options, prng);
@@ -175,10 +179,10 @@ impl SimDisk {
         report
     }
 
-    /// Ends the process that held the disk, while the power stays on: nothing is lost, and unsynced
-    /// writes are not durable yet either. Handles are fenced, the owner's lock is free, and a
-    /// poisoned object can be opened again, as a file can: a reader then sees bytes that may still
-    /// be lost.
+    /// Simulates the exit of the process that held the disk, while the power stays on. Nothing is
+    /// lost, but unsynced writes are still not durable. Handles are fenced and the owner's lock is
+    /// released. As with a real file, a poisoned object can be opened again, and a reader then sees
+    /// bytes that a crash may still lose.
     pub fn restart(&self) {
         let mut platter = self.platter.lock();
         for (_, inode) in platter.names.iter() {
@@ -198,7 +202,7 @@ impl SimDisk {
         platter.begin_generation();
     }
 
-    /// A disk of its own with the same content, unsynced state, fail points, lies and damage.
+    /// An independent disk with the same content, unsynced state, fail points, lies and damage.
     #[must_use]
     pub fn fork(&self) -> Self {
         let platter = self.platter.lock();
@@ -218,25 +222,27 @@ impl SimDisk {
         }
     }
 
-    /// Lets coming operations fail.
+    /// Adds a fail point, which makes future operations fail.
     pub fn fail(&self, point: FailPoint) {
         self.platter.lock().faults.add(point);
     }
 
-    /// Takes back every fail point and turns the power on.
+    /// Removes all fail points and turns the power on.
     pub fn clear_failures(&self) {
         self.platter.lock().faults = Faults::default();
     }
 
-    /// Cuts the power in the middle of a mutation (see [`DiskCounters::mutations`]), after
-    /// `mutations` further ones: it and every later operation fail until [`crash`](Self::crash).
-    /// Walking `mutations` up from 0 visits every crash point of a workload.
+    /// Allows `mutations` more mutations (see [`DiskCounters::mutations`]), then cuts the power
+    /// during the next one. That mutation and every later operation fail until
+    /// [`crash`](Self::crash). Counting `mutations` up from 0 visits every crash point of a
+    /// workload.
     pub fn power_off_after(&self, mutations: u64) {
         self.platter.lock().faults.power_off_after(mutations);
     }
 
-    /// Cuts the power now: every operation fails until [`crash`](Self::crash), or until
-    /// [`restart`](Self::restart), which is then the death of a process between two operations.
+    /// Cuts the power now. Every operation fails until [`crash`](Self::crash) or
+    /// [`restart`](Self::restart) is called. The latter simulates a process that died between two
+    /// operations.
     pub fn power_off(&self) {
         self.platter.lock().faults.power_off();
     }
@@ -247,19 +253,19 @@ impl SimDisk {
         self.platter.lock().faults.is_off()
     }
 
-    /// Sets how many bytes fit from now on; `None`: no bound. If more are taken already, nothing
-    /// can grow until enough is deleted.
+    /// Sets the capacity in bytes, or removes the limit with `None`. If the disk already holds
+    /// more, nothing can grow until enough is deleted.
     pub fn set_capacity(&self, capacity: Option<u64>) {
         self.platter.lock().capacity = capacity;
     }
 
-    /// What the disk has done and suffered.
+    /// The disk's operation and fault counters.
     #[must_use]
     pub fn counters(&self) -> DiskCounters {
         self.platter.lock().counters
     }
 
-    /// Bytes taken.
+    /// Bytes in use.
     #[must_use]
     pub fn used(&self) -> u64 {
         self.platter.lock().used
@@ -272,8 +278,9 @@ impl SimDisk {
         u32::try_from(count).unwrap_or(u32::MAX)
     }
 
-    /// A number that two disks share only if they had the same appends since their last crash and
-    /// hold the same names. It is cheap, since each write updates it.
+    /// A hash of the disk's state. Two disks have the same digest only if they hold the same names
+    /// and had the same appends since their last crash. It is cheap, because each write updates it
+    /// incrementally.
     #[must_use]
     pub fn digest(&self) -> u64 {
         let platter = self.platter.lock();
@@ -320,7 +327,7 @@ impl Platter {
         fits
     }
 
-    /// Counts the operation and asks the fail points about it.
+    /// Counts the operation and checks it against the fail points.
     fn enter(&mut self, op: IoOp, id: Option<ObjectId>, offset: u64) -> Result<Fate, IoError> {
         let fate = self.faults.meet(op, id);
         if fault::mutates(op) {

@@ -1,8 +1,8 @@
 //! A picture of why a history is not linearizable.
 //!
-//! **Invariant: the picture is well-formed whatever the values contain, and needs no other file.**
-//! Time runs to the right, in the order of events and not to scale; each process has a lane, and
-//! each operation a bar from its invocation to its return.
+//! **Invariant: the picture is self-contained, and is well-formed whatever the values contain.**
+//! Time runs to the right in event order, not to scale. Each process has a lane. Each operation is
+//! a bar from its invocation to its return.
 
 mod layout;
 mod text;
@@ -17,15 +17,17 @@ use self::text::{clipped, escaped};
 use crate::history::{History, OperationId, Outcome};
 use crate::linearizability::Violation;
 
-/// Draws a violation of `history` as an SVG document, readable on light and on dark ground.
+/// Draws a violation of `history` as an SVG document that is readable on light and dark
+/// backgrounds.
 ///
-/// The unexplained operation is red, pointed and marked with a cross; the others of the window are
-/// filled; bystanders are dashed outlines (the latest sixteen of them). A bar that ends in dots has
-/// no known end. Labels are `#operation input → output`, long ones cut; the whole text is in the
-/// bar's tooltip.
+/// The unexplained operation is red, pointed and marked with a cross. The other operations in
+/// [`Violation::window`] are filled. The latest sixteen [`Violation::bystanders`] are dashed
+/// outlines. A bar that ends in dots has no known end. Labels have the form
+/// `#operation input → output`. Long labels are truncated, and the bar's tooltip shows the full
+/// text.
 ///
 /// # Panics
-/// When the violation is not of this history.
+/// When the violation does not come from this history.
 #[must_use]
 pub fn draw<K: Debug, I: Debug, O: Debug, S: Debug>(
     history: &History<K, I, O>,

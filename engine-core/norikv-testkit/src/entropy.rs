@@ -1,4 +1,4 @@
-//! Randomness that a seed repeats.
+//! Reproducible randomness from a seed.
 
 use nori_env::Entropy;
 use nori_env::sync::Mutex;

@@ -1,17 +1,18 @@
 //! Reads histories that other tools have recorded.
 //!
 //! **Invariant: no line that could be an operation is skipped, and no input causes a panic.** A
-//! line that is not understood is an error that names it. Only blank lines, lines of other loggers
-//! and actions of the nemesis are left out.
+//! line that cannot be parsed produces an error with its line number. Only blank lines, lines from
+//! other loggers and nemesis actions are ignored.
 //!
-//! | where | a line | read by |
+//! | source | example line | read by |
 //! |---|---|---|
 //! | jepsen's log | `INFO  jepsen.util - 2 :invoke :cas [3 0]` | [`read_jepsen_log`] |
 //! | jepsen's history | `{:process 2, :type :invoke, :f :cas, :value [3 0]}` | [`read_edn_register`] |
 //! | key-value history | `{:process 2, :type :ok, :f :append, :key "a", :value "x"}` | [`read_edn_text`] |
 //!
-//! `:ok` returned; `:fail` certainly took no effect, and a `:fail` of a compare-and-set with its
-//! pair of values met another value; `:info` is unknown, and so is an operation without an end.
+//! `:ok` means that the operation returned. `:fail` means that it certainly had no effect. A
+//! `:fail` of a compare-and-set that includes its pair of values means that the comparison failed.
+//! The outcome is unknown after `:info`, and for an operation that never completes.
 
 mod edn;
 mod event;
@@ -26,11 +27,11 @@ use self::replay::{Ending, replay};
 use crate::history::History;
 use crate::model::{CasInput, CasOutput, TextInput, TextOutput};
 
-/// Why a recorded history was not read. Lines count from 1. Nothing of the history is kept.
+/// An error while parsing a recorded history. Lines count from 1. No partial history is returned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum FormatError {
-    /// The line is not of this format, from this byte on.
+    /// The line has a syntax error at this byte.
     #[error("line {line}: not understood from byte {byte}")]
     Syntax {
         /// Which line.
@@ -64,7 +65,8 @@ pub enum FormatError {
         /// Which process.
         process: u64,
     },
-    /// A process gets an answer without an open operation, or to another one.
+    /// A process gets a response although it has no pending operation, or the response is for a
+    /// different operation.
     #[error("line {line}: process {process} did not ask this")]
     NotAsked {
         /// Which line.
@@ -80,7 +82,7 @@ pub type RegisterHistory = History<(), CasInput<i64>, CasOutput<i64>>;
 /// The history of keys that hold text.
 pub type TextHistory = History<String, TextInput, TextOutput>;
 
-/// Reads the operations of a register out of a log of jepsen: `read`, `write`, `cas`.
+/// Reads register operations (`read`, `write`, `cas`) from a jepsen log.
 ///
 /// ```
 /// use norikv_testkit::{CasRegister, Verdict, linearizable, read_jepsen_log};
@@ -101,7 +103,7 @@ pub fn read_jepsen_log(text: &str) -> Result<RegisterHistory, FormatError> {
     replay(log_events(text), register_input, register_output)
 }
 
-/// Reads the operations of a register, one EDN map a line: `read`, `write`, `cas`.
+/// Reads register operations (`read`, `write`, `cas`), with one EDN map per line.
 ///
 /// # Errors
 /// See [`FormatError`].
@@ -109,7 +111,7 @@ pub fn read_edn_register(text: &str) -> Result<RegisterHistory, FormatError> {
     replay(edn_events(text), register_input, register_output)
 }
 
-/// Reads operations on keys that hold text, one EDN map a line: `get`, `put`, `append`.
+/// Reads operations on text keys (`get`, `put`, `append`), with one EDN map per line.
 ///
 /// # Errors
 /// See [`FormatError`].

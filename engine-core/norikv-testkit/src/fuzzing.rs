@@ -1,4 +1,5 @@
-//! Runs fuzz bodies where there is no fuzzer: on stable, for a while, over seeded bytes and a corpus.
+//! Runs fuzz targets (*bodies*) without a fuzzer, on stable Rust and for a limited time. The inputs
+//! are a corpus and seeded random bytes.
 //!
 //! **Invariant: the name of a body and the number of an input determine the input.** Only the
 //! number of inputs depends on the clock.
@@ -15,12 +16,12 @@ use norikv_types::Prng;
 /// A fuzz body: its name, and the function that a fuzzer calls.
 type Body = (&'static str, fn(&[u8]));
 
-/// Calls the body `name` of `bodies` with every file of the folder `corpus/name` of the crate in
-/// `folder`, then for ten seconds (or `NORI_FUZZ_SECONDS`) with inputs derived from them and random
-/// ones. When a body panics, its own message says what is wrong, and the input follows in hex.
+/// Runs the body called `name` on every file in `corpus/name` under the crate directory `folder`.
+/// Then runs it on mutated and random inputs for ten seconds (or `NORI_FUZZ_SECONDS`). If the body
+/// panics, the input is printed in hex after the panic message.
 ///
 /// # Panics
-/// When there is no such body or no corpus; when one input takes longer than ten seconds.
+/// When there is no such body or no corpus, or when one input takes longer than ten seconds.
 pub fn fuzz(folder: &str, bodies: &[Body], name: &str) {
     let (_, body) = (bodies.iter().find(|(body, _)| *body == name)).expect("a body of that name");
     let corpus = corpus(&Path::new(folder).join("corpus").join(name));
@@ -44,7 +45,7 @@ pub fn fuzz(folder: &str, bodies: &[Body], name: &str) {
     }
 }
 
-/// An input, which is printed when a panic drops it.
+/// An input that is printed if it is dropped during a panic.
 struct Shown(Vec<u8>);
 
 impl Drop for Shown {
@@ -60,7 +61,7 @@ impl Drop for Shown {
     }
 }
 
-/// The files of a folder, by name.
+/// The contents of the files in `folder`, sorted by file name.
 fn corpus(folder: &Path) -> Vec<Vec<u8>> {
     let entries = std::fs::read_dir(folder).expect("a folder of inputs");
     let mut files: Vec<_> = entries.map(|entry| entry.expect("a file").path()).collect();
@@ -72,14 +73,14 @@ fn corpus(folder: &Path) -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// Makes an input: random bytes, or one of the corpus with a few changes.
+/// Generates an input: either random bytes, or a corpus entry with a few mutations.
 fn made(prng: &mut Prng, corpus: &[Vec<u8>]) -> Vec<u8> {
     let nth =
         |prng: &mut Prng, len: usize| usize::try_from(prng.below(len.max(1) as u64)).unwrap_or(0);
     if corpus.is_empty() || prng.below(3) == 0 {
         let len = [4, 16, 64, 256, 1_024][nth(prng, 5)];
         let mut bytes = vec![0; 1 + nth(prng, len)];
-        // Small bytes decide more often than large ones.
+        // Favour small byte values, which select a branch more often than large ones.
         let top = [4, 16, 256][nth(prng, 3)];
         bytes.fill_with(|| u8::try_from(prng.below(top)).unwrap_or(0));
         return bytes;

@@ -1,8 +1,8 @@
 //! The operations of clients and their results.
 //!
 //! **Invariant: operations are ordered by the events of this history, not by clock readings.** One
-//! operation is before another only if it returned before the other was invoked; an operation of
-//! unknown outcome is pending for ever.
+//! operation precedes another only if it returned before the other was invoked. An operation with
+//! an unknown outcome stays pending forever.
 
 use alloc::vec::Vec;
 
@@ -24,11 +24,11 @@ pub struct OperationId(pub u32);
 pub struct Operation<K, I, O> {
     /// The client.
     pub process: u64,
-    /// The key; operations on different keys are judged apart.
+    /// The key. Operations on different keys are checked independently.
     pub key: K,
     /// The arguments.
     pub input: I,
-    /// When.
+    /// When it was invoked.
     pub invoked: Moment,
     /// The result.
     pub outcome: Outcome<O>,
@@ -37,9 +37,9 @@ pub struct Operation<K, I, O> {
 /// An event of a history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Moment {
-    /// Counts the events; this decides which of two came first.
+    /// The sequence number of the event, which defines the order of events.
     pub event: u64,
-    /// The time, for people.
+    /// The time, for display only.
     pub at: Mono,
 }
 
@@ -48,11 +48,11 @@ pub struct Moment {
 pub enum Outcome<O> {
     /// It is unknown whether it took effect, or when it will.
     Unknown,
-    /// It took effect, once, before it returned this.
+    /// It took effect exactly once, before it returned.
     Returned {
-        /// What it answered.
+        /// The response.
         output: O,
-        /// When.
+        /// When it returned.
         at: Moment,
     },
     /// It certainly never takes effect.
@@ -84,7 +84,7 @@ impl<K, I, O> History<K, I, O> {
         OperationId(id)
     }
 
-    /// The operation took effect and answers.
+    /// Records that the operation took effect and returned `output`.
     ///
     /// # Panics
     /// When its outcome is known already.
@@ -110,13 +110,13 @@ impl<K, I, O> History<K, I, O> {
     /// One operation.
     ///
     /// # Panics
-    /// When `id` is of another history.
+    /// When `id` comes from another history.
     #[must_use]
     pub fn operation(&self, id: OperationId) -> &Operation<K, I, O> {
         &self.operations[id.0 as usize]
     }
 
-    /// The same history with other keys and inputs, which `f` gives for each operation.
+    /// Returns a copy of the history in which `f` has mapped each operation's key and input.
     #[must_use]
     pub fn map<L, J>(&self, mut f: impl FnMut(&K, &I) -> (L, J)) -> History<L, J, O>
     where

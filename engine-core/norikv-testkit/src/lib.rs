@@ -1,7 +1,7 @@
 //! Virtual time, disk and network with faults drawn from a seed, and a linearizability checker.
 //!
-//! **Invariant: nothing here knows a protocol, and nothing here reads a clock or draws from
-//! anything but a seed.** The same seed and the same calls give the same run on every target.
+//! **Invariant: this crate is independent of any protocol, reads no real clock, and takes all
+//! randomness from a seed.** The same seed and the same calls give the same run on every target.
 #![no_std]
 #![forbid(unsafe_code)]
 #![doc = include_str!("../README.md")]

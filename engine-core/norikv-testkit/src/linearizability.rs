@@ -1,10 +1,12 @@
-//! Whether a history could have come from one copy that does one thing at a time.
+//! Checks whether a history could have come from a single copy that runs one operation at a time.
 //!
-//! **Invariant: `Yes` means an order exists, `No` means none exists, and if the search gave up, the
-//! answer is `Unknown`.** The search is that of Wing and Gong with Lowe's cache of configurations
-//! ("Testing for linearizability", 2016): a configuration is the set of operations done and the
-//! state reached; none is searched twice. Keys are judged apart, since linearizability is local
-//! (Herlihy and Wing 1990).
+//! **Invariant: `Yes` means that a valid order exists, and `No` means that none exists. If the
+//! search gives up, the verdict is `Unknown`.**
+//!
+//! The search is Wing and Gong's, with Lowe's cache of configurations ("Testing for
+//! linearizability", 2016). A configuration is the set of linearized operations together with the
+//! resulting state. No configuration is searched twice. Keys are checked independently, because
+//! linearizability is a local property (Herlihy and Wing 1990).
 
 mod done;
 mod explain;
@@ -22,29 +24,29 @@ use self::search::{Answer, Call};
 use crate::history::{History, OperationId, Outcome};
 use crate::model::Model;
 
-/// The answer.
+/// The result of a linearizability check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Verdict<K, S> {
     /// There is an order of all operations that explains every answer.
     Yes,
-    /// There is none.
+    /// No such order exists.
     No(Box<Violation<K, S>>),
-    /// The search reached its limit at this key, perhaps at later ones too, and found no violation
-    /// at the others.
+    /// The search reached its limit for this key, and possibly for later keys. It found no
+    /// violation for any other key.
     Unknown {
         /// The key.
         key: K,
     },
 }
 
-/// How long a search may go on.
+/// The budget of a search.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limit {
     /// Steps of the model per key.
     pub steps_max: u64,
 }
 
-/// Judges a history, key by key, with the default [`Limit`].
+/// Checks a history, key by key, with the default [`Limit`].
 ///
 /// ```
 /// use norikv_testkit::{CasRegister, History, CasInput, CasOutput, Verdict, linearizable};
@@ -71,10 +73,10 @@ where
     linearizable_within(history, model, Limit::default())
 }
 
-/// Judges a history, key by key.
+/// Checks a history, key by key.
 ///
-/// Every key gets a short search before any gets a long one. So a violation that is easy to find is
-/// found even if another key is hard to judge.
+/// Every key gets a short search before any key gets a long one. An obvious violation is therefore
+/// found even if another key is expensive to check.
 pub fn linearizable_within<K, M>(
     history: &History<K, M::Input, M::Output>,
     model: &M,
@@ -134,7 +136,7 @@ fn partition<K: Ord, I, O>(history: &History<K, I, O>) -> BTreeMap<&K, Vec<Call<
 const FIRST_STEPS_MAX: u64 = 100_000;
 
 impl Default for Limit {
-    /// Five million steps a key: a few seconds.
+    /// Five million steps per key, which takes a few seconds.
     fn default() -> Self {
         Self {
             steps_max: 5_000_000,

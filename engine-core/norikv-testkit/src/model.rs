@@ -1,7 +1,7 @@
-//! Models: which answers an object may give.
+//! Sequential models, which define the responses that an object may give.
 //!
-//! **Invariant: a model is a function.** If an outcome is unknown, the state records what is not
-//! known, instead of the model guessing.
+//! **Invariant: a model is deterministic.** If an outcome is unknown, the model records the
+//! uncertainty in its state instead of guessing.
 
 mod cas_register;
 mod counter;
@@ -51,8 +51,9 @@ pub trait Model {
         output: Option<&Self::Output>,
     ) -> Option<Self::State>;
 
-    /// Whether `input` that answered `output` changes nothing in any state. The search does such an
-    /// operation as soon as it can and tries no other place for it, so a wrong `true` makes the
-    /// verdict wrong; a wrong `false` only makes the search slow.
+    /// Whether `input` with the response `output` leaves every state unchanged. The search
+    /// linearizes such an operation as early as possible and tries no other position for it. An
+    /// incorrect `true` therefore makes the verdict wrong. An incorrect `false` only slows the
+    /// search down.
     fn is_read(&self, input: &Self::Input, output: &Self::Output) -> bool;
 }

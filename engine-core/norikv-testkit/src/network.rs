@@ -1,11 +1,12 @@
 //! A network that delays, loses, duplicates, reorders, replays, damages and holds back messages,
 //! and that can be partitioned.
 //!
-//! **Invariant: the same seed and the same calls give the same deliveries, in the order of (time,
-//! sequence).** Messages on one channel of a link keep their order, except under the reorder and
-//! replay faults, which strict channels do not have. A cut link delivers nothing, neither messages
-//! sent while it is cut nor those that were in flight; a clogged link and a slow receiver lose
-//! nothing.
+//! **Invariant: the same seed and the same calls give the same deliveries, ordered by (time,
+//! sequence).**
+//!
+//! Messages on one channel of a link keep their order unless they are reordered or replayed. Strict
+//! channels have neither of these faults. A cut link drops both the messages in flight and those
+//! sent while it is cut. A clogged link and a slow receiver delay messages but never lose them.
 
 mod faults;
 mod memory;
@@ -26,7 +27,7 @@ use self::receiver::Receiver;
 use crate::counters::counters;
 use crate::schedule::{Schedule, Slot};
 
-/// Messages of type `T` on their way between nodes.
+/// A simulated network that carries messages of type `T` between nodes.
 #[derive(Debug, Clone)]
 pub struct Network<T> {
     faults: LinkFaults,
@@ -34,14 +35,14 @@ pub struct Network<T> {
     in_flight: Schedule<InFlight<T>>,
     cuts: BTreeSet<(NodeId, NodeId)>,
     flaps: BTreeMap<(NodeId, NodeId), Flap>,
-    /// Links that let nothing through until then.
+    /// Clogged links, each with the time until which it holds messages back.
     clogs: BTreeMap<(NodeId, NodeId), Mono>,
     receivers: BTreeMap<NodeId, Receiver>,
     /// Links with faults of their own.
     links: BTreeMap<(NodeId, NodeId), LinkFaults>,
-    /// When the last message in order arrives on each channel of each link.
+    /// The arrival time of the last in-order message on each channel of each link.
     last_arrival: BTreeMap<(NodeId, NodeId, Channel), Mono>,
-    /// The size of `last_arrival` at which entries of the past are dropped.
+    /// The size at which past entries are dropped from `last_arrival`.
     prune_at: usize,
     memory: Memory<T>,
     /// Whether any link replays.
@@ -49,18 +50,18 @@ pub struct Network<T> {
     counters: NetworkCounters,
 }
 
-/// One message on its way.
+/// A message in flight.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Message<T> {
     /// The sender.
     pub from: NodeId,
     /// The receiver.
     pub to: NodeId,
-    /// On which channel.
+    /// The channel.
     pub channel: Channel,
     /// When it was sent.
     pub sent: Mono,
-    /// What the wire did to it.
+    /// How the message was damaged, if at all.
     pub harmed: Option<Harm>,
     /// The content.
     pub payload: T,
@@ -69,24 +70,24 @@ pub struct Message<T> {
 /// One of the independent streams from one node to another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Channel {
-    /// Tells the channels of a link apart.
+    /// Identifies the channel within its link.
     pub number: u8,
-    /// Never duplicates, reorders or replays, like a stream of a connection. Loss and damage stay
-    /// possible.
+    /// Whether the channel never duplicates, reorders or replays, like a stream of a connection.
+    /// Loss and damage are still possible.
     pub strict: bool,
 }
 
 counters! {
-    /// What a network has done since it was made.
+    /// Counts the messages and faults of a network since its creation.
     pub struct NetworkCounters {
         work {
-            /// Messages handed in.
+            /// Messages sent.
             sent,
-            /// Messages handed out, second copies included.
+            /// Messages delivered, including duplicates.
             delivered,
         }
         faults {
-            /// Messages whose delay is in the tail.
+            /// Messages whose delay came from the tail of the distribution.
             tailed,
             /// Messages lost by chance.
             lost,
@@ -94,11 +95,11 @@ counters! {
             duplicated,
             /// Messages that arrived out of order.
             reordered,
-            /// Old messages put on their way again.
+            /// Old messages that were sent again.
             replayed,
             /// Messages that were truncated.
             truncated,
-            /// Messages of which a bit flipped.
+            /// Messages with a flipped bit.
             flipped,
             /// Messages that were lost on a cut link.
             cut,
@@ -115,7 +116,8 @@ counters! {
 #[derive(Debug, Clone)]
 struct InFlight<T> {
     message: Message<T>,
-    /// Whether it has arrived and waits for its slow receiver: then no link can lose it any more.
+    /// Whether the message has arrived and is queued at a slow receiver. Link faults can no longer
+    /// drop it.
     arrived: bool,
 }
 
@@ -147,7 +149,7 @@ impl<T: Payload> Network<T> {
         }
     }
 
-    /// Puts a message on its way. `now` never goes back from one call to the next.
+    /// Sends a message. `now` must not decrease between calls.
     pub fn send(&mut self, now: Mono, from: NodeId, to: NodeId, channel: Channel, payload: T) {
         self.counters.sent += 1;
         let link = (from, to);
@@ -188,7 +190,8 @@ impl<T: Payload> Network<T> {
         self.put(arrives, message);
     }
 
-    /// Takes out the next message that arrives. Messages that are lost on cut links are skipped.
+    /// Removes and returns the next message to arrive. Messages that are lost on cut links are
+    /// skipped.
     pub fn pop(&mut self) -> Option<(Slot, Message<T>)> {
         self.settle();
         let (slot, InFlight { message, arrived }) = self.in_flight.pop()?;
@@ -235,8 +238,8 @@ impl<T> Network<T> {
         self.in_flight.next_at()
     }
 
-    /// Drops everything on its way to or from `node`, as when its process dies. When the node
-    /// starts again it has fresh links; old messages may still be replayed, as on a real network.
+    /// Drops all messages in flight to or from `node`, as if its process had died. A restarted node
+    /// has fresh links. Old messages may still be replayed, as on a real network.
     pub fn drop_node(&mut self, node: NodeId) {
         self.in_flight
             .retain(|own| own.message.from != node && own.message.to != node);
@@ -247,13 +250,13 @@ impl<T> Network<T> {
         }
     }
 
-    /// Lets every link without faults of its own behave like `faults`.
+    /// Sets the default faults, which apply to every link without faults of its own.
     pub fn set_faults(&mut self, faults: LinkFaults) {
         self.faults = faults;
         self.forget_if_nothing_replays();
     }
 
-    /// Lets one direction of one link behave like `faults`; `None` makes it ordinary again.
+    /// Sets the faults of one direction of a link. `None` restores the default faults.
     pub fn set_link(&mut self, from: NodeId, to: NodeId, faults: Option<LinkFaults>) {
         match faults {
             Some(faults) => self.links.insert((from, to), faults),
@@ -262,12 +265,12 @@ impl<T> Network<T> {
         self.forget_if_nothing_replays();
     }
 
-    /// Lets nothing through from `from` to `to` until `until`; then everything comes at once, in
-    /// order. What is in flight is held back too. Clogging a clogged link can only make it longer.
+    /// Holds back all messages from `from` to `to`, including those in flight. At `until` they are
+    /// all delivered, in order. Clogging a link again can only extend the clog.
     pub fn clog(&mut self, from: NodeId, to: NodeId, until: Mono) {
         let clogged = self.clogs.entry((from, to)).or_default();
         *clogged = until.max(*clogged);
-        // A message that arrives at exactly `until` has to stay behind those that are held back.
+        // A message that arrives at exactly `until` must be delivered after the held messages.
         let held = self.in_flight.extract(|slot, own| {
             let link = (own.message.from, own.message.to);
             slot.at <= until && !own.arrived && link == (from, to)
@@ -278,9 +281,9 @@ impl<T> Network<T> {
         }
     }
 
-    /// Lets the way from `from` to `to` be up in the first half of each `period`, counted from time
-    /// zero, and down in the second, until `until`. While it is down it loses what is sent and what
-    /// arrives, as a cut link does.
+    /// Makes the link from `from` to `to` flap until `until`. The link is up in the first half of
+    /// each `period`, counted from time zero, and down in the second half. Like a cut link, it
+    /// drops messages that are sent or arrive while it is down.
     ///
     /// # Panics
     /// When `period` is below two nanoseconds.
@@ -290,8 +293,8 @@ impl<T> Network<T> {
         self.flaps.insert((from, to), Flap { half_nanos, until });
     }
 
-    /// Lets `node` take a message only every `service`; what arrives meanwhile waits, in order.
-    /// With zero it is as fast again as all others, once it has taken what waits.
+    /// Limits `node` to one message per `service` interval. Other messages are queued in order. A
+    /// zero interval removes the limit once the queue has drained.
     pub fn slow_receiver(&mut self, node: NodeId, service: Duration) {
         let receiver = self.receivers.entry(node).or_insert_with(Receiver::new);
         receiver.set(service);
@@ -304,20 +307,20 @@ impl<T> Network<T> {
         self.is_cut(from, to) || flap.is_some_and(|flap| flap.is_down(at))
     }
 
-    /// How many messages are on their way.
+    /// The number of messages in flight.
     #[must_use]
     pub fn in_flight_count(&self) -> usize {
         self.in_flight.len()
     }
 
-    /// Everything on its way, in the order of arrival.
+    /// All messages in flight, in order of arrival.
     pub fn in_flight(&self) -> impl Iterator<Item = (Slot, &Message<T>)> {
         self.in_flight
             .iter()
             .map(|(slot, own)| (slot, &own.message))
     }
 
-    /// What the network has done.
+    /// The network's message and fault counters.
     #[must_use]
     pub const fn counters(&self) -> NetworkCounters {
         self.counters
@@ -335,7 +338,7 @@ impl<T> Network<T> {
         self.in_flight.push(at, InFlight { message, arrived });
     }
 
-    /// When a message arrives that is sent at `now`.
+    /// Draws the arrival time of a message sent at `now`.
     fn arrival(&mut self, now: Mono, link: (NodeId, NodeId), faults: &LinkFaults) -> Mono {
         let (delay, tail) = faults.delay.draw_and_tell(&mut self.prng);
         self.counters.tailed += u64::from(tail);
@@ -356,7 +359,7 @@ impl<T> Network<T> {
         }
     }
 
-    /// Whether the link loses a message at `at`; counts it.
+    /// Whether the link drops a message at `at`. Counts the drop.
     fn swallows(&mut self, link: (NodeId, NodeId), at: Mono) -> bool {
         if !self.cuts.is_empty() && self.cuts.contains(&link) {
             self.counters.cut += 1;
@@ -400,7 +403,8 @@ impl<T> Network<T> {
         }
     }
 
-    /// Drops the entries of `last_arrival` that lie in the past, rarely enough to cost nothing.
+    /// Drops past entries from `last_arrival`. This happens so rarely that the amortised cost is
+    /// negligible.
     fn prune(&mut self, now: Mono) {
         if self.last_arrival.len() >= self.prune_at {
             self.last_arrival.retain(|_, at| *at > now);
@@ -444,7 +448,7 @@ impl Channel {
     }
 }
 
-/// The smallest `last_arrival` that is searched for old entries.
+/// `last_arrival` is not pruned below this size.
 const PRUNE_MIN: usize = 256;
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! A queue of events by time.
 //!
-//! **Invariant: items come out ordered by (time, sequence): two items of one time in the order in
-//! which they were put in.** The order is the same on every target.
+//! **Invariant: items are ordered by (time, sequence), so items with the same time come out in
+//! insertion order.** The order is the same on every target.
 
 use alloc::collections::BinaryHeap;
 use alloc::vec::Vec;
@@ -9,23 +9,25 @@ use core::cmp::Reverse;
 
 use norikv_types::Mono;
 
-/// A queue of things that happen at a time.
+/// A priority queue of timed events.
 #[derive(Debug, Clone)]
 pub struct Schedule<T> {
-    /// Where each item lies. It is separate from the items, so that sorting moves only a few bytes.
+    /// The slot of each item and its index in `items`. Keeping the items out of the heap makes
+    /// reordering cheap.
     order: BinaryHeap<Reverse<(Slot, usize)>>,
     items: Vec<Option<T>>,
-    /// Places in `items` that are free.
+    /// Free indices in `items`.
     free: Vec<usize>,
     next_sequence: u64,
 }
 
-/// The place of an item in a [`Schedule`]: unique, and ordered as the items come out.
+/// The position of an item in a [`Schedule`]. Slots are unique and sort in the order in which items
+/// come out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Slot {
     /// When it is due.
     pub at: Mono,
-    /// Counts the items ever put in.
+    /// The number of items inserted before this one.
     pub sequence: u64,
 }
 
@@ -62,13 +64,13 @@ impl<T> Schedule<T> {
         slot
     }
 
-    /// Takes the first item out, whenever it is due.
+    /// Removes and returns the first item, regardless of when it is due.
     pub fn pop(&mut self) -> Option<(Slot, T)> {
         let Reverse((slot, place)) = self.order.pop()?;
         self.take(place).map(|item| (slot, item))
     }
 
-    /// Takes a particular item out. Searches all of them.
+    /// Removes the item in `slot`. This scans all items.
     pub fn remove(&mut self, slot: Slot) -> Option<T> {
         let found = self.order.iter().find(|Reverse((own, _))| *own == slot);
         let Reverse((_, place)) = *found?;
@@ -76,7 +78,7 @@ impl<T> Schedule<T> {
         self.take(place)
     }
 
-    /// Takes out the items that `wanted` picks, in order.
+    /// Removes and returns the items for which `wanted` returns `true`, in order.
     pub(crate) fn extract(&mut self, mut wanted: impl FnMut(Slot, &T) -> bool) -> Vec<(Slot, T)> {
         let mut places: Vec<(Slot, usize)> = Vec::new();
         self.order.retain(|Reverse((slot, place))| {
@@ -93,12 +95,12 @@ impl<T> Schedule<T> {
             .collect()
     }
 
-    /// Drops the items that `keep` refuses.
+    /// Drops the items for which `keep` returns `false`.
     pub fn retain(&mut self, mut keep: impl FnMut(&T) -> bool) {
         self.extract(|_, item| !keep(item));
     }
 
-    /// The first item, left in.
+    /// Returns the first item without removing it.
     #[must_use]
     pub fn peek(&self) -> Option<(Slot, &T)> {
         let Reverse((slot, place)) = self.order.peek()?;

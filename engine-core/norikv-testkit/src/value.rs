@@ -5,7 +5,8 @@ use alloc::vec;
 use bytes::Bytes;
 use norikv_types::Prng;
 
-/// The number of a write: unique in a run, so that a read names the write it saw.
+/// The number of a write. It is unique within a run, so a value that is read identifies the write
+/// that stored it.
 ///
 /// ```
 /// use norikv_testkit::ValueId;
@@ -17,8 +18,8 @@ use norikv_types::Prng;
 pub struct ValueId(pub u64);
 
 impl ValueId {
-    /// The bytes of the value, 8 to `bytes_max`: the number, then filler. The number determines the
-    /// length and the byte of the filler.
+    /// Encodes the value as 8 to `bytes_max` bytes: the number, followed by filler. The number
+    /// determines the length and the filler byte.
     #[must_use]
     pub fn bytes(self, bytes_max: u32) -> Bytes {
         let len = 8 + Prng::new(self.0).below(u64::from(bytes_max.saturating_sub(7)).max(1));
@@ -28,7 +29,7 @@ impl ValueId {
         bytes.into()
     }
 
-    /// The number of the value, if these are its bytes under the same `bytes_max`.
+    /// Decodes a value. Returns `None` unless `bytes` is a valid encoding for the same `bytes_max`.
     #[must_use]
     pub fn parse(bytes: &[u8], bytes_max: u32) -> Option<Self> {
         let head = bytes.get(..8)?.try_into().ok()?;

@@ -22,8 +22,8 @@ pub enum StoreStep {
     Reading(ObjectId),
 }
 
-/// Passes every operation on, and reports it to an observer. The observer may block, and may use
-/// the code that uses the store.
+/// Forwards every operation to the inner store and reports it to an observer. The observer may
+/// block, and may call back into the code that uses the store.
 pub struct WatchedStore {
     store: Arc<dyn BlockStore>,
     told: Told,

@@ -1,8 +1,8 @@
-//! What a node's clock shows at each moment of the world.
+//! Converts between a node's local time and *world time*, the true time of the simulation.
 //!
 //! **Invariant: the clock never goes back, and [`world`](DriftingClock::world) finds the exact
-//! nanosecond at which it first shows a time.** It uses only integers, so it is the same on every
-//! host.
+//! nanosecond at which the clock first reaches a given time.** The conversion uses only integers,
+//! so it is the same on every host.
 
 use core::time::Duration;
 
@@ -25,19 +25,19 @@ use norikv_types::Mono;
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DriftingClock {
-    /// How many nanoseconds it advances in a million of the world's.
+    /// Local nanoseconds per million nanoseconds of world time.
     rate: u64,
-    /// When it was set last, in the world's time.
+    /// The world time at which the clock was last set.
     since: Mono,
-    /// What it showed then.
+    /// The local time at `since`.
     shown: Mono,
 }
 
 impl DriftingClock {
-    /// A clock that shows zero at the world's zero and gains `drift_ppm` nanoseconds in a million.
+    /// A clock that reads zero at world time zero and gains `drift_ppm` nanoseconds per million.
     ///
     /// # Panics
-    /// When it would stand still or run backwards: at -1,000,000 or less.
+    /// When `drift_ppm` is -1,000,000 or less, because the clock would stop or run backwards.
     #[must_use]
     pub const fn new(drift_ppm: i32) -> Self {
         Self {
@@ -47,8 +47,8 @@ impl DriftingClock {
         }
     }
 
-    /// What it shows at `world`. For a time before it was last set, that is the time to which it
-    /// was set.
+    /// The local time at world time `world`. If `world` is before the clock was last set, returns
+    /// the time to which it was set.
     #[must_use]
     pub fn local(&self, world: Mono) -> Mono {
         let elapsed = world.as_nanos().saturating_sub(self.since.as_nanos());
@@ -60,8 +60,8 @@ impl DriftingClock {
         Mono::from_nanos(self.shown.as_nanos().saturating_add(own))
     }
 
-    /// The first moment, not before it was last set, at which it shows `local` or more.
-    /// [`Mono::MAX`], which never comes, stays [`Mono::MAX`].
+    /// The earliest world time at which the clock reads `local` or later. The result is never
+    /// before the clock was last set. [`Mono::MAX`] means "never" and maps to [`Mono::MAX`].
     #[must_use]
     pub fn world(&self, local: Mono) -> Mono {
         if local == Mono::MAX {
@@ -76,13 +76,13 @@ impl DriftingClock {
         Mono::from_nanos(self.since.as_nanos().saturating_add(elapsed))
     }
 
-    /// Jumps ahead by `by` at `world`, as when the machine was suspended for so long.
+    /// Jumps ahead by `by` at `world`, as if the machine had been suspended for that long.
     pub fn jump(&mut self, world: Mono, by: Duration) {
         self.shown = self.local(world) + by;
         self.since = self.since.max(world);
     }
 
-    /// Runs at another rate from `world` on. What it shows at that moment stays.
+    /// Changes the rate from `world` on. The local time at that moment is unchanged.
     ///
     /// # Panics
     /// As [`new`](Self::new).
@@ -103,7 +103,7 @@ const fn rate(drift_ppm: i32) -> u64 {
     rate
 }
 
-/// `nanos` times `by` over `over`.
+/// Computes `nanos * by / over`.
 fn scale(nanos: u64, by: u64, over: u64, round: Round) -> u64 {
     let rest = match round {
         Round::Down => 0,

@@ -59,7 +59,7 @@ impl CrashDevice {
         }
     }
 
-    /// A copy that shares nothing with this one, power on and no fault armed.
+    /// An independent copy, with the power on and no fault armed.
     #[must_use]
     pub fn fork(&self) -> Self {
         let mut state = self.state.lock().clone();
@@ -76,24 +76,25 @@ impl CrashDevice {
         self.state.lock().ops
     }
 
-    /// Arms `fault` for the operation after the first `op`.
+    /// Arms `fault` to fire after `op` operations in total have run.
     pub fn arm(&self, op: u64, fault: CrashFault) {
         self.state.lock().fault = Some((op, fault));
     }
 
-    /// A fault that was armed and did not happen yet.
+    /// Whether a fault is armed and has not fired yet.
     #[must_use]
     pub fn armed(&self) -> bool {
         self.state.lock().fault.is_some()
     }
 
-    /// Blocks whose fate a power cut would decide.
+    /// The number of unflushed blocks, which a power cut may keep, lose or tear.
     #[must_use]
     pub fn undecided(&self) -> usize {
         self.state.lock().dirty.len()
     }
 
-    /// The device after the power went, with these fates of the undecided blocks in ascending order.
+    /// Returns the device after a power cut. `fates` applies to the unflushed blocks in ascending
+    /// order.
     ///
     /// # Panics
     /// When there are fewer fates than blocks.
@@ -128,7 +129,7 @@ impl CrashDevice {
         from..from + len
     }
 
-    /// Counts an operation, and returns the fault that strikes it.
+    /// Counts an operation, and returns the fault that fires on it, if any.
     fn step(state: &mut State, op: IoOp) -> Result<Option<CrashFault>, IoError> {
         if state.off {
             return Err(IoError::store(IoErrorKind::Other, op));

@@ -12,15 +12,15 @@ use nori_env::{BlockObject, BlockStore, Geometry, IoError, IoErrorKind, IoOp, Ob
 use super::device::settle;
 use super::{CrashFault, UnitFate};
 
-/// An object store. Clones share it; [`fork`](Self::fork) copies it. It has no real lock: every
-/// owner gets it.
+/// An object store. Clones share it; [`fork`](Self::fork) copies it. It does not implement locking:
+/// `acquire` succeeds for every owner.
 #[derive(Debug, Clone)]
 pub struct CrashDisk(Arc<Mutex<State>>, Arc<Mutex<Power>>);
 
-/// What the disks of one machine share.
+/// The power state, shared by the disks of one machine.
 #[derive(Debug, Clone, Default)]
 struct Power {
-    /// Operations that change something, so far.
+    /// Number of mutating operations so far.
     ops: u64,
     fault: Option<(u64, CrashFault)>,
     off: bool,
@@ -41,7 +41,7 @@ struct State {
 struct File {
     now: Vec<u8>,
     stable: Vec<u8>,
-    /// Units that differ and may reach the disk by themselves.
+    /// Unsynced units, which may reach the disk without a sync.
     dirty: BTreeSet<u64>,
     reserved: bool,
     poisoned: bool,
@@ -52,7 +52,7 @@ struct Object {
     disk: CrashDisk,
     id: ObjectId,
     file: u64,
-    /// Where the last append through this opening ended.
+    /// The end of the last append through this handle.
     end: AtomicU64,
 }
 
@@ -76,9 +76,9 @@ impl CrashDisk {
         Self(Arc::new(Mutex::new(state)), Arc::default())
     }
 
-    /// An empty disk of the same kind in the same machine: operations on both are counted together,
-    /// and the power goes for both at once. A disk that comes out of a crash or a fork is in a
-    /// machine of its own.
+    /// Creates an empty disk of the same kind in the same machine. The two disks share one
+    /// operation counter and lose power together. A disk returned by a crash or a fork is in a
+    /// separate machine.
     #[must_use]
     pub fn beside(&self) -> Self {
         let Geometry {
@@ -100,13 +100,13 @@ impl CrashDisk {
         )
     }
 
-    /// Operations that change something, so far.
+    /// Number of mutating operations so far.
     #[must_use]
     pub fn ops(&self) -> u64 {
         self.1.lock().ops
     }
 
-    /// Arms `fault` for the operation after the first `op`.
+    /// Arms `fault` to fire after `op` operations in total have run.
     pub fn arm(&self, op: u64, fault: CrashFault) {
         self.1.lock().fault = Some((op, fault));
     }
@@ -116,13 +116,13 @@ impl CrashDisk {
         self.0.lock().unreadable = Some((id, range));
     }
 
-    /// A fault that was armed and did not happen yet.
+    /// Whether a fault is armed and has not fired yet.
     #[must_use]
     pub fn armed(&self) -> bool {
         self.1.lock().fault.is_some()
     }
 
-    /// Names and units whose fate a power cut would decide.
+    /// The number of unsynced names and units, whose fate a power cut would decide.
     #[must_use]
     pub fn undecided(&self) -> usize {
         let state = self.0.lock();
@@ -139,10 +139,11 @@ impl CrashDisk {
         (ways(3, units).zip(ways(2, names))).map_or(u64::MAX, |(u, n)| u.saturating_mul(n))
     }
 
-    /// The disk after the power went, with these fates of the undecided names and units.
+    /// Returns the disk after a power cut. `fates` applies to the unsynced names, then to the
+    /// unsynced units.
     ///
     /// # Panics
-    /// When there are fewer fates.
+    /// When there are fewer fates than unsynced names and units.
     #[must_use]
     pub fn crash_as(&self, fates: &[UnitFate]) -> Self {
         let mut fates = fates.iter();
@@ -153,8 +154,8 @@ impl CrashDisk {
         })
     }
 
-    /// The disk after the power went, in the way that `pick(choices)` picks for each name (lost,
-    /// kept) and each unit (lost, kept, torn).
+    /// Returns the disk after a power cut. `pick(choices)` selects the fate of each name (lost,
+    /// kept) and of each unit (lost, kept, torn).
     #[must_use]
     pub fn crash(&self, mut pick: impl FnMut(u64) -> u64) -> Self {
         let mut state = self.0.lock().clone();
@@ -177,8 +178,8 @@ impl CrashDisk {
                 file.stable.resize(known.max(to), 0);
                 settle(&mut file.stable[from..to], &file.now[from..to], fate, psow);
                 if fate == UnitFate::Torn && psow && known < to {
-                    // Of a torn unit that made the object longer, only the first half of the new
-                    // bytes is there.
+                    // If a torn unit extended the object, only the first half of the new bytes
+                    // survives.
                     file.stable
                         .truncate(known.max(from) + (to - known.max(from)) / 2);
                 }
@@ -192,7 +193,8 @@ impl CrashDisk {
         Self(Arc::new(Mutex::new(state)), self.powered())
     }
 
-    /// The disk after the process ended. The machine goes on, so caches stay.
+    /// Returns the disk after the process exited. The machine keeps running, so cached writes
+    /// remain.
     #[must_use]
     pub fn restart(&self) -> Self {
         let mut state = self.0.lock().clone();
@@ -229,7 +231,8 @@ impl CrashDisk {
         true
     }
 
-    /// Counts an operation, and returns the fault that strikes it, unless the fault stops it.
+    /// Counts an operation, and returns the fault that fires on it. Returns an error instead if the
+    /// fault prevents the operation.
     fn step(&self, op: IoOp, id: ObjectId) -> Result<Option<CrashFault>, IoError> {
         let mut power = self.1.lock();
         let failed = |kind| Err(id.error(kind, op, 0));
@@ -277,7 +280,7 @@ impl State {
         ids.into_iter().filter(pending).collect()
     }
 
-    /// Makes the name durable as it is now; a renamed file loses its old name.
+    /// Makes the current state of the name durable. A renamed file loses its old name.
     fn settle(&mut self, id: ObjectId) {
         match self.names.get(&id).copied() {
             Some(file) => {

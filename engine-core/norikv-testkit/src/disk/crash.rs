@@ -1,8 +1,8 @@
-//! What a power cut leaves of unsynced writes.
+//! Decides which unsynced writes survive a power cut.
 //!
-//! How a crash behaves is drawn once for the whole disk (everything lost, everything kept, kept up
-//! to a point, each unit for itself), because each way finds other bugs. Independent draws for each
-//! unit would hardly ever keep a long append.
+//! A crash draws one mode for the whole disk: lose everything, keep everything, keep a prefix, or
+//! decide each unit independently. Each mode finds different bugs. With independent draws alone, a
+//! long append would almost never survive.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -19,11 +19,11 @@ use super::{DiskOptions, Platter};
 pub struct CrashReport {
     /// Unsynced units that survived whole.
     pub units_kept: u64,
-    /// Unsynced units that are as they were before.
+    /// Unsynced units that reverted to their old content.
     pub units_lost: u64,
-    /// Unsynced units that are neither: partly new, or zero.
+    /// Unsynced units that were partly written or zeroed.
     pub units_torn: u64,
-    /// Creates, recycles, links and deletes that never happened.
+    /// Creates, recycles, links and deletes that the crash undid.
     pub names_lost: u64,
 }
 
@@ -31,9 +31,10 @@ pub struct CrashReport {
 enum Manner {
     LoseAll,
     KeepAll,
-    /// The first so many in a million of each object's units survive, the next one is torn.
+    /// This fraction of each object's units survives, in parts per million, counted from the start.
+    /// The next unit is torn.
     Prefix(u32),
-    /// Each unit is kept so many times in a million, else lost or torn.
+    /// Each unit is kept with this probability in parts per million. Otherwise it is lost or torn.
     EachUnit(u32),
 }
 
@@ -129,7 +130,7 @@ fn settle(
     inode.digest = xxh3_64(&inode.content);
 }
 
-/// The length after the crash, between what was synced and what was written.
+/// The object's length after the crash: at least the synced length, at most the written length.
 fn surviving_extent(inode: &Inode, manner: Manner, prng: &mut Prng) -> u64 {
     let grown = inode.extent - inode.durable_extent;
     let kept = match manner {
@@ -168,7 +169,7 @@ fn draw_unit(manner: Manner, nth: usize, count: usize, prng: &mut Prng) -> Unit 
     }
 }
 
-/// Leaves `unit` with a new start and an old end, the other way round, or zero.
+/// Tears `unit`: only its start is new, only its end is new, or it is zeroed.
 fn tear(unit: &mut [u8], new: &[u8], prng: &mut Prng) {
     let cut = usize::try_from(prng.below(unit.len() as u64 + 1)).unwrap_or(0);
     match prng.below(4) {
@@ -178,7 +179,7 @@ fn tear(unit: &mut [u8], new: &[u8], prng: &mut Prng) {
     }
 }
 
-/// The parts of `range` in each unit, as far as there is content.
+/// Splits `range` at unit boundaries, and clips each part to `content_len`.
 fn split(range: &Range<u64>, unit: u32, content_len: usize) -> Vec<Range<usize>> {
     let unit = u64::from(unit);
     let mut parts = Vec::new();

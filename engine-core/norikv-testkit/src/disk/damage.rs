@@ -1,7 +1,6 @@
-//! Damage to stored bytes: rot, sectors that the disk cannot read, and writes that went to a wrong
-//! place.
+//! Damage to stored bytes: bit rot, unreadable sectors and misdirected writes.
 //!
-//! **Invariant: every damage is recorded**, so that a test can check that it is found.
+//! **Invariant: all damage is recorded**, so that a test can check that it is detected.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -28,9 +27,9 @@ pub enum Scope {
 /// Damage to stored bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Damage {
-    /// What it is.
+    /// The kind of damage.
     pub kind: DamageKind,
-    /// The object, by its name at that time.
+    /// The object's name when it was damaged.
     pub object: ObjectId,
     /// First byte.
     pub offset: u64,
@@ -45,9 +44,9 @@ pub enum DamageKind {
     BitRot,
     /// Reads fail with `Media`.
     BadSector,
-    /// An acknowledged write never came: the bytes are what they were before.
+    /// An acknowledged write was lost, so the old bytes remain.
     LostWrite,
-    /// Bytes of a misdirected write have replaced these.
+    /// A misdirected write overwrote these bytes.
     Overwritten,
 }
 
@@ -62,22 +61,22 @@ impl Scope {
 }
 
 impl SimDisk {
-    /// Flips one bit of what the platter holds; `false` when the object is not that long.
+    /// Flips one stored bit. Returns `false` if the object is too short.
     #[must_use]
     pub fn flip_bit(&self, id: ObjectId, bit: u64) -> bool {
         self.platter.lock().flip_bit(id, bit)
     }
 
-    /// Makes every read that touches the unit of byte `offset` of the object fail with `Media`;
-    /// `false` when there is no such object.
+    /// Makes the unit that contains byte `offset` unreadable: every read that touches it fails with
+    /// `Media`. Returns `false` if there is no such object.
     #[must_use]
     pub fn break_sector(&self, id: ObjectId, offset: u64) -> bool {
         let unit = self.options.unit;
         self.platter.lock().break_sector(id, offset, unit).is_some()
     }
 
-    /// Flips a bit, drawn by `prng`, of a byte within `scope` that was written and is durable, and
-    /// returns where; `None` when there is no such byte. Never damages the same byte twice.
+    /// Flips a random bit of a written, durable byte within `scope`, and returns its location.
+    /// Returns `None` if there is no such byte. Never damages the same byte twice.
     pub fn rot(&self, prng: &mut Prng, scope: Scope) -> Option<Damage> {
         let mut platter = self.platter.lock();
         let (object, offset) = platter.draw_durable_byte(prng, scope, DamageKind::BitRot)?;
@@ -85,8 +84,8 @@ impl SimDisk {
         flipped.then(|| platter.damage.last().copied()).flatten()
     }
 
-    /// Makes a sector unreadable that holds a written, durable byte within `scope`, drawn by
-    /// `prng`, and returns it; `None` when there is no such byte. Never breaks the same sector
+    /// Picks a random written, durable byte within `scope`, makes its sector unreadable, and
+    /// returns the sector. Returns `None` if there is no such byte. Never breaks the same sector
     /// twice.
     pub fn break_random_sector(&self, prng: &mut Prng, scope: Scope) -> Option<Damage> {
         let mut platter = self.platter.lock();
@@ -104,8 +103,9 @@ impl SimDisk {
 }
 
 impl Platter {
-    /// Writes the bytes of an append to `id` to a wrong place, at the same offset within a unit,
-    /// and cuts them at the end of the object there. `false` when there is no such place.
+    /// Writes an append to `id` to a wrong location that has the same offset within its unit. The
+    /// bytes are truncated at the end of the target object. Returns `false` if there is no such
+    /// location.
     pub(super) fn misdirect(
         &mut self,
         id: ObjectId,
@@ -115,7 +115,7 @@ impl Platter {
         prng: &mut Prng,
     ) -> bool {
         let unit = u64::from(unit);
-        // How many places each object has, without the right one.
+        // Count the candidate locations in each object, excluding the correct one.
         let places: Vec<(ObjectId, InodeRef, u64)> = self
             .names
             .iter()
@@ -180,7 +180,7 @@ impl Platter {
         Some(damage)
     }
 
-    /// A written and durable byte without such damage, each with the same probability.
+    /// Picks uniformly at random a written, durable byte that has no damage of this `kind` yet.
     fn draw_durable_byte(
         &self,
         prng: &mut Prng,

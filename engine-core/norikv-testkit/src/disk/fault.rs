@@ -1,4 +1,4 @@
-//! Operations that fail because the test wants them to.
+//! Injected I/O failures.
 
 use alloc::vec::Vec;
 
@@ -10,19 +10,19 @@ use nori_env::{IoErrorKind, IoOp, ObjectId, ObjectKind};
 /// other error an `append` leaves its range unsynced, and a `sync` poisons its object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FailPoint {
-    /// Only this operation; `None` fits any.
+    /// The operation to match. `None` matches any operation.
     pub op: Option<IoOp>,
-    /// Only objects of this kind; `None` fits any, and operations on the store too.
+    /// The kind of object to match. `None` matches any kind, and also operations on the store.
     pub kind: Option<ObjectKind>,
-    /// Matching operations that still succeed before it strikes.
+    /// How many matching operations succeed before the first failure.
     pub skip: u64,
-    /// Matching operations that fail then; afterwards the point is gone.
+    /// How many matching operations fail. The fail point is then removed.
     pub times: u64,
     /// The error that the caller gets.
     pub error: IoErrorKind,
 }
 
-/// All waiting failures.
+/// All pending fail points, and the power state.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Faults {
     points: Vec<FailPoint>,
@@ -42,7 +42,8 @@ enum Power {
 pub(super) enum Fate {
     /// It takes place.
     Proceed,
-    /// It takes place, unsynced, and its caller gets an error: the power failed in the middle.
+    /// It takes effect without being synced, and the caller gets an error, as if the power failed
+    /// midway.
     ProceedThenFail(IoErrorKind),
     /// It does not take place.
     Refuse(IoErrorKind),
@@ -55,7 +56,7 @@ impl FailPoint {
         Self::nth(op, 0, error)
     }
 
-    /// The `op` after `skip` more fails with `error`.
+    /// After `skip` successful operations of kind `op`, the next one fails with `error`.
     #[must_use]
     pub const fn nth(op: IoOp, skip: u64, error: IoErrorKind) -> Self {
         Self {
@@ -67,7 +68,7 @@ impl FailPoint {
         }
     }
 
-    /// The same for objects of `kind` only.
+    /// Restricts the fail point to objects of `kind`.
     #[must_use]
     pub const fn on(self, kind: ObjectKind) -> Self {
         Self {
@@ -76,7 +77,7 @@ impl FailPoint {
         }
     }
 
-    /// The same for `times` operations in a row.
+    /// Makes `times` consecutive matching operations fail.
     #[must_use]
     pub const fn times(self, times: u64) -> Self {
         Self { times, ..self }

@@ -1,7 +1,9 @@
-//! The bytes of one object, and which of them a crash may take.
+//! The bytes of one object, and which of them a crash may lose.
 //!
-//! **Invariant: `content` is what a reader sees; undoing `unsynced` from the last to the first
-//! gives what is certainly on the platter.**
+//! **Invariant: `content` holds the bytes that a reader sees. Undoing `unsynced` in reverse order
+//! yields the bytes that are certainly durable.**
+//!
+//! A *life* of an object begins when it is created or recycled.
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -15,7 +17,7 @@ pub(super) type InodeRef = Arc<Mutex<Inode>>;
 
 #[derive(Debug, Clone)]
 pub(super) struct Inode {
-    /// What readers see; bytes from its end to `extent` are zero.
+    /// The readable bytes. Bytes between the end of this vector and `extent` read as zero.
     pub(super) content: Vec<u8>,
     /// Readable length.
     pub(super) extent: u64,
@@ -23,17 +25,18 @@ pub(super) struct Inode {
     pub(super) durable_extent: u64,
     /// End of the last append of this life.
     pub(super) end: u64,
-    /// End of what was written in this life; less than `end` after a crash with a reserve.
+    /// End of the data written in this life. After a crash it can be less than `end` if the object
+    /// has reserved space.
     pub(super) written: u64,
-    /// Grows when the object is recycled.
+    /// Incremented when the object is recycled.
     pub(super) life: u64,
-    /// Names that point here.
+    /// Number of names that refer to this inode.
     pub(super) links: u32,
     pub(super) poisoned: bool,
     pub(super) unsynced: Vec<Unsynced>,
     /// Sectors that the device cannot read.
     pub(super) bad: Vec<Range<u64>>,
-    /// A hash over all appends; after a crash it starts anew from the content.
+    /// A hash of all appends. A crash recomputes it from the content.
     pub(super) digest: u64,
 }
 
@@ -44,7 +47,7 @@ pub(super) struct Unsynced {
     pub(super) old: Old,
 }
 
-/// What a range held before.
+/// The previous content of a range.
 #[derive(Debug, Clone)]
 pub(super) enum Old {
     Zero,
@@ -71,19 +74,20 @@ impl Inode {
         }
     }
 
-    /// The object gets a new name and starts over; its bytes are stale.
+    /// Starts a new life after the object was recycled. The old bytes remain as stale data.
     pub(super) const fn begin_life(&mut self) {
         self.life += 1;
         self.end = 0;
         self.written = 0;
     }
 
-    /// Bytes by which an append of `len` at `at` lets the object grow.
+    /// The number of bytes by which an append of `len` bytes at `at` grows the object.
     pub(super) const fn growth(&self, at: u64, len: u64) -> u64 {
         (at + len).saturating_sub(self.extent)
     }
 
-    /// Writes, unsynced. `shared_unit` is the unit whose earlier bytes the write may harm.
+    /// Appends without syncing. `shared_unit` is the unit size if the write may also damage earlier
+    /// bytes in its first unit.
     pub(super) fn append(&mut self, at: u64, bufs: &[&[u8]], shared_unit: Option<u32>) {
         let len: u64 = bufs.iter().map(|buf| buf.len() as u64).sum();
         let start = shared_unit.map_or(at, |unit| at / u64::from(unit) * u64::from(unit));
@@ -112,8 +116,8 @@ impl Inode {
         self.move_end(at + len);
     }
 
-    /// Overwrites bytes by those of a misdirected write, up to the end of the object. This is
-    /// durable: the old bytes that a crash would restore are overwritten too.
+    /// Applies a misdirected write, which must end within the object. The change is durable: it
+    /// also overwrites the old bytes that a crash would restore.
     pub(super) fn stamp(&mut self, at: u64, bytes: &[u8]) {
         let to = at + bytes.len() as u64;
         debug_assert!(to <= self.extent);
@@ -152,8 +156,9 @@ impl Inode {
             .any(|bad| bad.start < range.end && range.start < bad.end)
     }
 
-    /// Repairs every sector that a write touches, as a whole, since no device writes a part of a
-    /// sector. So a read of the whole sector returns the bytes that were just acknowledged.
+    /// Repairs every bad sector that a write touches. The whole sector is repaired, because devices
+    /// write only whole sectors. A later read of the sector therefore returns the acknowledged
+    /// bytes.
     fn remap(&mut self, written: &Range<u64>) {
         (self.bad).retain(|bad| bad.end <= written.start || written.end <= bad.start);
     }
@@ -172,7 +177,8 @@ impl Inode {
         self.extent = self.extent.max(end);
     }
 
-    /// Saves what `range` holds now. A range that touches the last saved one is joined to it.
+    /// Saves the current content of `range`. A range that directly follows the last saved range is
+    /// merged with it.
     fn remember(&mut self, range: Range<u64>) {
         let fresh = index(range.start) >= self.content.len();
         match self.unsynced.last_mut() {
@@ -202,7 +208,7 @@ impl Inode {
 }
 
 impl Old {
-    /// The bytes, written out even if they are all zero.
+    /// Returns the bytes, first expanding `Zero` to `len` zero bytes.
     fn bytes(&mut self, len: u64) -> &mut Vec<u8> {
         if matches!(self, Self::Zero) {
             *self = Self::Bytes(vec![0; index(len)]);

@@ -6,8 +6,8 @@ use nori_env::ObjectId;
 
 use super::{Scope, SimDisk};
 
-/// A lie that waits for a matching operation. Unlike fail points, lies outlive crashes and
-/// restarts, since the device itself is at fault.
+/// A rule that makes matching operations report success without doing their work. Unlike fail
+/// points, lies survive crashes and restarts, because the device itself is faulty.
 ///
 /// ```
 /// use nori_env::{BlockStore, ObjectKind};
@@ -21,33 +21,34 @@ use super::{Scope, SimDisk};
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lie {
-    /// What is not done.
+    /// How the disk misbehaves.
     pub kind: LieKind,
-    /// Only on these objects.
+    /// The affected objects.
     pub scope: Scope,
-    /// Matching operations that are still done before it.
+    /// How many matching operations work correctly before the first lie.
     pub skip: u64,
-    /// Matching operations that are not done then.
+    /// How many matching operations are affected after that.
     pub times: u64,
 }
 
 /// The kinds of [`Lie`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LieKind {
-    /// A sync makes nothing durable, neither bytes nor the name. A later honest sync makes up for
-    /// it; a power cut before that may take any of it.
+    /// A sync makes neither the bytes nor the name durable. A later honest sync makes them durable,
+    /// but a power cut before then may lose any of them.
     EmptySync,
     /// An append is never written: its range stays zero or stale for ever.
     LostWrite,
-    /// An append lands at another place of the same or another object, durable at once, and its own
-    /// range stays zero or stale. `seed` draws the place; if there is none, the write is lost.
+    /// An append is written to another location in the same or another object, where it is durable
+    /// immediately. Its own range stays zero or stale. If there is no other location, the write is
+    /// lost.
     MisdirectedWrite {
-        /// Draws the place.
+        /// Seed for choosing the location.
         seed: u64,
     },
 }
 
-/// All waiting lies.
+/// All pending lies.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Lies(Vec<Lie>);
 
@@ -79,25 +80,25 @@ impl Lie {
         }
     }
 
-    /// The same on objects of `scope` only.
+    /// Restricts the lie to the objects in `scope`.
     #[must_use]
     pub const fn on(self, scope: Scope) -> Self {
         Self { scope, ..self }
     }
 
-    /// The same after `skip` more operations that are done.
+    /// Delays the lie until `skip` matching operations have worked correctly.
     #[must_use]
     pub const fn after(self, skip: u64) -> Self {
         Self { skip, ..self }
     }
 
-    /// The same for `times` operations in a row.
+    /// Applies the lie to `times` consecutive matching operations.
     #[must_use]
     pub const fn times(self, times: u64) -> Self {
         Self { times, ..self }
     }
 
-    /// The same until [`SimDisk::tell_truth`].
+    /// Applies the lie until [`SimDisk::tell_truth`] is called.
     #[must_use]
     pub const fn always(self) -> Self {
         self.times(u64::MAX)
@@ -111,12 +112,12 @@ impl LieKind {
 }
 
 impl SimDisk {
-    /// Lets coming syncs or appends report success without doing their work.
+    /// Makes future syncs or appends report success without doing their work.
     pub fn lie(&self, lie: Lie) {
         self.platter.lock().lies.0.push(lie);
     }
 
-    /// Takes back every lie. Lost writes stay lost; the next sync makes unsynced writes durable.
+    /// Removes all lies. Lost writes stay lost; the next sync makes unsynced writes durable.
     pub fn tell_truth(&self) {
         self.platter.lock().lies = Lies::default();
     }

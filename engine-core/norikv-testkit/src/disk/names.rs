@@ -1,8 +1,9 @@
 //! Which objects exist, and which of them a crash may remove or bring back.
 //!
-//! **Invariant: a name change survives a crash only if all changes before the last barrier that
-//! precedes it survive, and all earlier changes of the same name.** Syncing an object makes its own
-//! name durable, and by this rule everything ordered before it.
+//! **Invariant: a name change survives a crash only if every change ordered before it survives.** A
+//! change is ordered before another if a barrier separates them, or if it is an earlier change to
+//! the same name. Syncing an object makes its name durable, and therefore also every change ordered
+//! before that name.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
@@ -63,7 +64,7 @@ impl Names {
         self.epoch += 1;
     }
 
-    /// `id` was synced: its existence survives from now on.
+    /// Makes the name `id` durable, after the object was synced.
     pub(super) fn make_durable(&mut self, id: ObjectId) {
         let adds = |change: &Change| change.adds.as_ref().is_some_and(|(own, _)| *own == id);
         let Some(last) = self.pending.iter().rposition(adds) else {
@@ -158,7 +159,7 @@ impl Names {
         });
     }
 
-    /// A change survives with every earlier change of the names it touches.
+    /// Extends `survives`: if a change survives, so does every earlier change to the same names.
     fn close_over_names(&self, survives: &mut [bool]) {
         let mut touched = BTreeSet::new();
         for (change, survives) in self.pending.iter().zip(survives).rev() {

@@ -14,7 +14,7 @@ pub(super) struct SimObject {
     pub(super) id: ObjectId,
     pub(super) generation: u64,
     pub(super) life: u64,
-    /// No append of this handle starts before it.
+    /// The lowest offset at which this handle may append.
     pub(super) floor: u64,
     pub(super) inode: InodeRef,
 }
@@ -27,7 +27,7 @@ impl SimObject {
         platter.enter(op, Some(self.id), offset)
     }
 
-    /// Carries out a lying append, of which only the range was recorded.
+    /// Completes a lost or misdirected append. The inode has recorded only its range.
     fn write_wrong(&self, platter: &mut Platter, lie: LieKind, at: u64, bufs: &[&[u8]]) {
         let len = bufs.iter().map(|buf| buf.len() as u64).sum();
         platter.damage.push(Damage {

@@ -1,4 +1,4 @@
-//! The disk as the engine sees it.
+//! The `BlockStore` implementation of the simulated disk.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;

@@ -1,7 +1,7 @@
 //! The positions of all parts of the picture.
 //!
-//! **Invariant: no two bars of a row meet, and no label reaches the next bar of its row.** Events
-//! get columns; each column is placed far enough to the right for the labels before it.
+//! **Invariant: bars in the same row never touch, and no label reaches the next bar in its row.**
+//! Each event gets a column, which is placed far enough to the right to clear the preceding labels.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 pub(super) struct Bar {
     pub(super) process: u64,
     pub(super) start: u64,
-    /// `None`: never, or unknown.
+    /// `None` if the operation never returned or its end is unknown.
     pub(super) end: Option<u64>,
     pub(super) label: String,
     /// The whole label.
@@ -21,7 +21,7 @@ pub(super) struct Bar {
     pub(super) class: &'static str,
 }
 
-/// Places in pixels.
+/// The layout of the picture, in pixels.
 #[derive(Debug)]
 pub(super) struct Layout {
     pub(super) width: u32,
@@ -29,11 +29,11 @@ pub(super) struct Layout {
     /// Where the first column is.
     pub(super) left: u32,
     pub(super) lanes: Vec<Lane>,
-    /// One a bar.
+    /// The position of each bar.
     pub(super) places: Vec<Place>,
 }
 
-/// One process: the line above its rows.
+/// The separator line above the rows of one process.
 #[derive(Debug)]
 pub(super) struct Lane {
     pub(super) process: u64,
@@ -86,8 +86,8 @@ impl Layout {
     }
 }
 
-/// The bars of each row of each process: more than one row if a process goes on after an operation
-/// without end.
+/// Assigns the bars of each process to rows. A process needs more than one row if it continues
+/// after an operation that never returned.
 fn rows(bars: &[Bar]) -> BTreeMap<u64, Vec<Vec<usize>>> {
     let mut rows = BTreeMap::<u64, Vec<Vec<usize>>>::new();
     for (nth, bar) in bars.iter().enumerate() {
@@ -104,7 +104,7 @@ fn rows(bars: &[Bar]) -> BTreeMap<u64, Vec<Vec<usize>>> {
     rows
 }
 
-/// The place of each event, and where the last label ends.
+/// Returns the x position of each event, and the x position where the last label ends.
 fn columns(
     bars: &[Bar],
     rows: &BTreeMap<u64, Vec<Vec<usize>>>,
@@ -113,7 +113,7 @@ fn columns(
     let starts = bars.iter().map(|bar| bar.start);
     let ends = bars.iter().filter_map(|bar| bar.end);
     let mut columns: BTreeMap<u64, u32> = starts.chain(ends).map(|event| (event, 0)).collect();
-    // Event → the event before it in its row, and the distance that the label in between needs.
+    // Maps an event to the previous event in its row and the width of the label between them.
     let mut apart = BTreeMap::new();
     for row in rows.values().flatten() {
         for pair in row.windows(2) {
@@ -149,7 +149,7 @@ fn text_width(chars: usize) -> u32 {
     u32::try_from(chars).unwrap_or(u32::MAX / 8) * 8
 }
 
-/// Digits.
+/// The number of decimal digits.
 fn count(number: u64) -> usize {
     number.checked_ilog10().unwrap_or(0) as usize + 1
 }

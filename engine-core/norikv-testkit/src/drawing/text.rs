@@ -2,7 +2,7 @@
 
 use alloc::string::String;
 
-/// The first `max` characters, the last of them `…` if there are more.
+/// Truncates `text` to `max` characters. A truncated text ends in `…`.
 pub(super) fn clipped(text: &str, max: usize) -> String {
     match text.char_indices().nth(max) {
         None => String::from(text),

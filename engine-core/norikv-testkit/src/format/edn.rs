@@ -12,7 +12,7 @@ pub(super) enum Edn {
     Nil,
     Integer(i64),
     Text(String),
-    /// A keyword without its colon, a symbol, a boolean, or a number that is no 64-bit integer.
+    /// A keyword without its colon, a symbol, a boolean, or a number that is not a 64-bit integer.
     Word(String),
     /// A vector or a list.
     List(Vec<Self>),
@@ -52,7 +52,7 @@ impl Edn {
         }
     }
 
-    /// What a map holds under a keyword.
+    /// Looks up `keyword` in a map.
     pub(super) fn get(&self, keyword: &str) -> Option<&Self> {
         let Self::Map(pairs) = self else { return None };
         pairs
@@ -71,7 +71,7 @@ pub(super) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    /// Starts at byte `at`, which lies on a character's edge.
+    /// Starts at byte `at`, which must be a character boundary.
     pub(super) const fn new(text: &'a str, at: usize, line: u64) -> Self {
         Self { text, at, line }
     }
@@ -81,7 +81,7 @@ impl<'a> Reader<'a> {
         self.nested(0)
     }
 
-    /// Checks that nothing but space is left.
+    /// Checks that only whitespace is left.
     pub(super) fn end(&mut self) -> Result<(), FormatError> {
         self.skip_space();
         match self.peek() {
@@ -195,7 +195,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// A comma is space, too.
+/// EDN treats commas as whitespace.
 fn is_space(c: char) -> bool {
     c.is_whitespace() || c == ','
 }

@@ -1,4 +1,4 @@
-//! Pairs each invocation with its end.
+//! Pairs each invocation with its completion.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;

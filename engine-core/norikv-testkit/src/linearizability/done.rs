@@ -1,8 +1,9 @@
-//! The set of operations that are done, in compact form.
+//! A compact set of the operations that the search has linearized (*done*).
 //!
-//! **Invariant: `full` words of `required` have every bit set and the next does not; beyond `high`
-//! no bit is set.** Operations that must take effect are done nearly in the order of invocation, so
-//! the words between `full` and `high` are few however long the history is.
+//! **Invariant: exactly the first `full` words of `required` are all ones, and no bit is set in the
+//! words from `high` on.** Required operations are those that must take effect. They are done
+//! nearly in invocation order, so only a few words are between `full` and `high`, however long the
+//! history is.
 
 use alloc::boxed::Box;
 use alloc::vec;
@@ -17,7 +18,7 @@ pub(super) struct Done {
     high: usize,
 }
 
-/// A set of few bits. Equal sets are equal values.
+/// A small bit set. Equal sets have equal representations.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(super) enum Words {
     Few([u64; 2]),
@@ -77,8 +78,8 @@ impl Done {
         }
     }
 
-    /// The required operations that are done: how many full words come first, and the words that
-    /// differ.
+    /// Returns the required operations that are done, as the number of leading all-ones words and
+    /// the remaining words up to `high`.
     pub(super) fn required(&self) -> (usize, Words) {
         let differ = self.full.min(self.high)..self.high;
         (self.full, Words::new(&self.required[differ]))
@@ -100,7 +101,7 @@ impl Words {
         }
     }
 
-    /// Whether `other` has every bit that this has. Both are of as many words.
+    /// Whether this set is a subset of `other`. Both must have the same number of words.
     pub(super) fn is_subset(&self, other: &Self) -> bool {
         let subset = |(own, other): (&u64, &u64)| own & !other == 0;
         self.words().iter().zip(other.words()).all(subset)

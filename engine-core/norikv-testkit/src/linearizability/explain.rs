@@ -1,10 +1,12 @@
-//! Explains with few operations why a history has no order.
+//! Reduces a non-linearizable history to a small window of operations that shows the violation.
 //!
 //! **Invariant: the operations of the window contradict each other, given everything before them.**
-//! Operations that returned long before keep their answers (one may have used up an operation of
-//! unknown outcome, for example). Each operation around the unexplained one is dropped in turn: it
-//! may then have had any answer, at any later time, or no effect. If there is still no order, it
-//! stays dropped. So every operation that is left is needed.
+//!
+//! Operations that returned long before the violation keep their responses. For example, one of
+//! them may already have observed an operation with an unknown outcome. Each operation near the
+//! unexplained one is dropped in turn. A dropped operation may have any response, take effect at
+//! any later time, or have no effect. If there is still no valid order, the operation stays
+//! dropped. Every remaining operation is therefore needed.
 
 use alloc::vec::Vec;
 
@@ -15,23 +17,23 @@ use crate::model::Model;
 /// Why a history is not linearizable.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Violation<K, S> {
-    /// The key at which it breaks.
+    /// The key whose history is not linearizable.
     pub key: K,
     /// The first operation whose answer no order explains, given all answers before it.
     pub unexplained: OperationId,
-    /// The operations that contradict each other after all that came before them, the unexplained
-    /// one among them, in the order of invocation. None can be left out (if the search for a
-    /// smaller window did not reach its limit), and no other operation of that time resolves the
-    /// contradiction, however it ended.
+    /// The operations that contradict each other, given all earlier operations. They are in
+    /// invocation order and include the unexplained operation. The window is minimal unless the
+    /// minimisation reached its step limit. No other concurrent operation resolves the
+    /// contradiction, whatever its outcome.
     pub window: Vec<OperationId>,
     /// The other operations that ran at the same time as the unexplained one or whose outcome is
     /// unknown, in the order of invocation. None of them explains it.
     pub bystanders: Vec<OperationId>,
-    /// Every state that the key can have been in when the first operation of the window was
-    /// invoked. Empty if there were too many.
+    /// Every possible state of the key when the first operation of the window was invoked. Empty if
+    /// there were too many.
     pub states_before: Vec<S>,
-    /// Every state that the key can have been in when the unexplained one was invoked, with or
-    /// without the effects of operations then in progress. Empty if there were too many.
+    /// Every possible state of the key when the unexplained operation was invoked, with or without
+    /// the effects of the operations then in progress. Empty if there were too many.
     pub states: Vec<S>,
 }
 
@@ -81,8 +83,8 @@ pub(super) fn explain<K, M: Model>(
     }
 }
 
-/// The calls as known before the event `end`: operations in progress then need not have taken
-/// effect.
+/// Truncates the history just before the event `end`. Operations that are still in progress at that
+/// point need not have taken effect.
 pub(super) fn until<'a, I, O>(calls: &[Call<'a, I, O>], end: u64) -> Vec<Call<'a, I, O>> {
     calls
         .iter()
@@ -98,9 +100,10 @@ pub(super) fn until<'a, I, O>(calls: &[Call<'a, I, O>], end: u64) -> Vec<Call<'a
         .collect()
 }
 
-/// The places of the operations whose answer may matter, in the order in which to drop them: first
-/// those that ran at the same time, then the last few that returned before. Of these, reads come
-/// before writes, since writes explain more, and earlier ones before later ones.
+/// Returns the indices of the operations whose responses may matter, in the order in which to drop
+/// them. Concurrent operations come first, followed by the last few that returned earlier. Among
+/// the latter, reads are dropped before writes, because writes explain more. Otherwise earlier
+/// operations are dropped first.
 fn around<M: Model>(
     model: &M,
     story: &[Call<'_, M::Input, M::Output>],

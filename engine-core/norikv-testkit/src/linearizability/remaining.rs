@@ -4,7 +4,7 @@
 use alloc::vec::Vec;
 
 pub(super) struct Remaining {
-    /// Place 0 is the ring's head; operation n has place n + 1.
+    /// Index 0 is the head of the ring. Operation n has index n + 1.
     next: Vec<u32>,
     prev: Vec<u32>,
 }

@@ -1,13 +1,18 @@
-//! Depth-first search for an order, never through one configuration twice.
+//! Depth-first search for a valid order. A *configuration* is the set of operations done together
+//! with the resulting state. No configuration is visited twice.
 //!
 //! **Invariant: `remaining` links exactly the operations whose bit in `done` is not set.** An
 //! operation may come next if it was invoked before the first return among those that remain.
 //!
-//! Three things keep the search short. A read whose answer fits is done at once, and no later place
-//! is tried for it: that could not help any other operation. (A write that happens to change
-//! nothing here is no read: it may be needed later.) Operations that need not take effect are tried
-//! last, since leaving them out is always allowed. And a configuration is skipped if one was
-//! searched that differs only in having used fewer of those (see [`Seen`]).
+//! Three rules keep the search short:
+//!
+//! 1. A read whose response matches the state is done immediately. No later position is tried for
+//!    it, because that could not help any other operation. A write that happens to change nothing
+//!    in this state does not count as a read, because it may be needed later.
+//! 2. Optional operations, which need not take effect, are tried last, because leaving them out is
+//!    always allowed.
+//! 3. A configuration is skipped if it differs from a searched one only by having used more
+//!    optional operations (see [`Seen`]).
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -23,25 +28,25 @@ use crate::model::Model;
 pub(super) struct Call<'a, I, O> {
     pub(super) id: OperationId,
     pub(super) input: &'a I,
-    /// `None`: any output fits.
+    /// `None` matches any output.
     pub(super) output: Option<&'a O>,
     pub(super) invoked: u64,
-    /// `u64::MAX`: it need not take effect.
+    /// `u64::MAX` if the operation need not take effect.
     pub(super) returned: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Answer {
     Yes,
-    /// No order explains the answer of the call at this place.
+    /// No order explains the response of the call at this index.
     No {
         unexplained: usize,
     },
     Unknown,
 }
 
-/// Searches for an order of `calls` (sorted by invocation) in at most `steps_max` steps, and
-/// returns how many it took.
+/// Searches for a valid order of `calls` (sorted by invocation) in at most `steps_max` steps. Also
+/// returns the number of steps taken.
 pub(super) fn search<M: Model>(
     model: &M,
     calls: &[Call<'_, M::Input, M::Output>],
@@ -77,20 +82,21 @@ struct Search<'a, M: Model> {
     path: Vec<Frame>,
     /// The choices of every frame, one after another.
     choices: Vec<u32>,
-    /// Where the choices of optional operations are gathered.
+    /// Scratch space for collecting the optional operations among a frame's choices.
     optional: Vec<u32>,
-    /// How far the longest order came: the first return that it did not reach, and the place of
-    /// that call.
+    /// The progress of the longest order found: the first return event that it did not reach, and
+    /// the index of that call.
     frontier: (u64, usize),
-    /// The states in which an order ended, if all are wanted.
+    /// The final states of all valid orders, if the caller asked for them.
     ends: Option<BTreeSet<u32>>,
     steps_left: u64,
 }
 
-/// What to try next in a configuration on the path, and how to leave it.
+/// A configuration on the search path, with its remaining choices and the data needed to backtrack.
 struct Frame {
     state: u32,
-    /// The next choice in `choices`; the frame's own run to the end when it is on top.
+    /// The index of the next choice in `choices`. The choices of the top frame extend to the end of
+    /// that vector.
     next: usize,
     first: usize,
     /// The operation that led here.
@@ -173,7 +179,7 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// Goes to a configuration and lists what may come next.
+    /// Pushes a frame for a configuration, and lists the operations that may come next.
     fn enter(&mut self, state: u32, by: Option<u32>) {
         let first = self.choices.len();
         let mut first_return = (u64::MAX, 0);
@@ -200,7 +206,7 @@ impl<'a, M: Model> Search<'a, M> {
         });
     }
 
-    /// Goes back to where the last frame was entered from.
+    /// Backtracks by one frame.
     fn leave(&mut self) {
         let Some(frame) = self.path.pop() else {
             return;

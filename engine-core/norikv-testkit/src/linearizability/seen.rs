@@ -1,9 +1,11 @@
 //! The configurations that were searched.
 //!
 //! **Invariant: for each state and set of required operations done, none of the stored sets of
-//! optional operations contains another.** An optional operation may take effect but need not. So a
-//! configuration that has used more of them can reach nothing that one with fewer cannot: if the
-//! one with fewer was searched in vain (or is being searched), the other is skipped.
+//! optional operations contains another.**
+//!
+//! An optional operation may take effect but need not. A configuration that has used a superset of
+//! the optional operations therefore cannot reach anything new. It is skipped if the configuration
+//! with the subset was already searched without success, or is being searched.
 
 use alloc::vec::Vec;
 use core::hash::{BuildHasher, BuildHasherDefault, Hash};
@@ -16,7 +18,7 @@ use super::hasher::{Fold, Map};
 #[derive(Default)]
 pub(super) struct Seen(Map<(usize, Words, u32), Least>);
 
-/// Sets none of which contains another; nearly always just one.
+/// Sets of which none contains another. There is nearly always just one.
 struct Least {
     first: Words,
     more: Vec<Words>,
@@ -29,7 +31,7 @@ pub(super) struct States<S> {
 }
 
 impl Seen {
-    /// Stores a configuration; false if it need not be searched.
+    /// Stores a configuration. Returns `false` if it need not be searched.
     pub(super) fn insert(&mut self, done: &Done, state: u32) -> bool {
         let (full, words) = done.required();
         let optional = done.optional();

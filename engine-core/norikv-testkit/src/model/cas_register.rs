@@ -1,4 +1,4 @@
-//! A cell that is read, written, and swapped if it holds what was expected.
+//! A register with read, write and compare-and-swap.
 
 use core::fmt::Debug;
 use core::hash::Hash;
@@ -10,7 +10,7 @@ use super::Model;
 #[derive(Debug, Clone, Copy)]
 pub struct CasRegister<V>(PhantomData<V>);
 
-/// What it is asked to do.
+/// An operation on the register.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CasInput<V> {
     /// Reads the value.
@@ -26,14 +26,14 @@ pub enum CasInput<V> {
     },
 }
 
-/// What it answers.
+/// A response of the register.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum CasOutput<V> {
-    /// To a read.
+    /// The value that a read returned.
     Holds(Option<V>),
-    /// To a write, and to a swap that took place.
+    /// The write or swap succeeded.
     Done,
-    /// To a swap that met another value.
+    /// The swap failed because the register held another value.
     Differs,
 }
 

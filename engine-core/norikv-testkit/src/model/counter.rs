@@ -1,4 +1,4 @@
-//! A number that is added to.
+//! A counter with read and add.
 
 use super::Model;
 
@@ -6,7 +6,7 @@ use super::Model;
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Counter;
 
-/// What a counter is asked to do.
+/// An operation on the counter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum CounterInput {
     /// Reads the value.

@@ -9,12 +9,12 @@ use super::Model;
 
 /// A list of `V`: append, read all of it. Empty at first.
 ///
-/// Reads of a list say in which order all earlier appends took effect, so with values that differ
-/// a history of it is judged more sharply, and faster, than one of a register.
+/// A read of a list reveals the order of all earlier appends. With unique values, checking a list
+/// history is therefore stricter and faster than checking a register history.
 #[derive(Debug, Clone, Copy)]
 pub struct AppendList<V>(PhantomData<V>);
 
-/// What a list is asked to do.
+/// An operation on the list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ListInput<V> {
     /// Reads all elements, first to last.
@@ -23,12 +23,12 @@ pub enum ListInput<V> {
     Append(V),
 }
 
-/// What a list answers.
+/// A response of the list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ListOutput<V> {
-    /// To a read.
+    /// The elements that a read returned.
     Holds(Vec<V>),
-    /// To an append.
+    /// The append succeeded.
     Done,
 }
 

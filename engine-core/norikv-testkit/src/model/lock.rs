@@ -11,7 +11,7 @@ use super::Model;
 #[derive(Debug, Clone, Copy)]
 pub struct Lock<P>(PhantomData<P>);
 
-/// What a lock is asked to do.
+/// An operation on the lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LockInput<P> {
     /// Acquires the lock for this owner.
@@ -22,16 +22,16 @@ pub enum LockInput<P> {
     Holder,
 }
 
-/// What a lock answers.
+/// A response of the lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LockOutput<P> {
-    /// To an acquire of a free lock, and to a release by its owner.
+    /// The lock was acquired, or was released by its owner.
     Done,
-    /// To an acquire of a lock that is held.
+    /// The acquire failed because the lock is held.
     Busy,
-    /// To a release by a client that does not hold it.
+    /// The release failed because the client does not hold the lock.
     NotHeld,
-    /// To a query for the holder.
+    /// The current holder.
     HeldBy(Option<P>),
 }
 

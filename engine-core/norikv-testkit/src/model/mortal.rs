@@ -5,13 +5,13 @@ use core::hash::Hash;
 
 use super::{Expect, Model, VersionedInput, VersionedKey, VersionedOutput, VersionedState};
 
-/// A [`VersionedKey`] with values that expire some time after they were written; the model does not
-/// know when. If an operation finds no value where there was such a one, the value has expired and
-/// never comes back.
+/// A [`VersionedKey`] whose values may expire at an unknown time after they were written. If an
+/// operation finds the key empty after an expiring value was written, that value has expired and
+/// never reappears.
 #[derive(Debug, Clone, Copy)]
 pub struct MortalKey<V, W>(VersionedKey<V, W>);
 
-/// What such a key is asked to do.
+/// An operation on the key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MortalInput<V, W> {
     /// The operation.
@@ -20,7 +20,7 @@ pub struct MortalInput<V, W> {
     pub ends: bool,
 }
 
-/// What is known of such a key.
+/// The known state of the key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct MortalState<V, W> {
     /// The state of the key as long as its value has not expired.
@@ -81,12 +81,12 @@ where
     }
 
     fn is_read(&self, MortalInput { asked, .. }: &Self::Input, output: &Self::Output) -> bool {
-        // An answer that the value is gone changes the state, so it is no read.
+        // Observing that the value is gone changes the state, so it does not count as a read.
         !met_nothing(asked, Some(output)) && self.0.is_read(asked, output)
     }
 }
 
-/// Whether the answer says that the key held nothing.
+/// Whether the response implies that the key had no value.
 fn met_nothing<V, W>(asked: &VersionedInput<V, W>, output: Option<&VersionedOutput<V, W>>) -> bool {
     let creates = matches!(
         asked,

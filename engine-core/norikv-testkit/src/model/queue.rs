@@ -12,7 +12,7 @@ use super::Model;
 #[derive(Debug, Clone, Copy)]
 pub struct Queue<V>(PhantomData<V>);
 
-/// What a queue is asked to do.
+/// An operation on the queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum QueueInput<V> {
     /// Adds this element at the end.
@@ -21,14 +21,14 @@ pub enum QueueInput<V> {
     Dequeue,
 }
 
-/// What a queue answers.
+/// A response of the queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum QueueOutput<V> {
-    /// To an enqueue.
+    /// The enqueue succeeded.
     Done,
-    /// To a dequeue.
+    /// The element that a dequeue returned.
     Took(V),
-    /// To a dequeue that met an empty queue.
+    /// The dequeue found the queue empty.
     Empty,
 }
 

@@ -10,7 +10,7 @@ use super::Model;
 #[derive(Debug, Clone, Copy)]
 pub struct Register<V>(PhantomData<V>);
 
-/// What a register is asked to do.
+/// An operation on the register.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RegisterInput<V> {
     /// Reads the value.
@@ -19,12 +19,12 @@ pub enum RegisterInput<V> {
     Write(V),
 }
 
-/// What a register answers.
+/// A response of the register.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RegisterOutput<V> {
-    /// To a read.
+    /// The value that a read returned.
     Holds(Option<V>),
-    /// To a write.
+    /// The write succeeded.
     Done,
 }
 

@@ -1,4 +1,4 @@
-//! A key of a store of strings, which can be appended to.
+//! A key with a string value that supports appends.
 
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -10,7 +10,7 @@ use super::Model;
 #[derive(Debug, Clone, Copy, Default)]
 pub struct TextKey;
 
-/// What a key is asked to do.
+/// An operation on the key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TextInput {
     /// Reads the value.
@@ -21,12 +21,12 @@ pub enum TextInput {
     Append(String),
 }
 
-/// What a key answers.
+/// A response of the key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TextOutput {
-    /// To a get.
+    /// The value that a get returned.
     Holds(String),
-    /// To a put and to an append.
+    /// The put or append succeeded.
     Done,
 }
 

@@ -1,4 +1,4 @@
-//! Several keys of one model, judged as one object.
+//! Several keys of one model, checked as one object.
 
 use alloc::collections::BTreeMap;
 use core::fmt::Debug;
@@ -8,8 +8,8 @@ use super::Model;
 
 /// Keys `K`, each of model `M`, as one object.
 ///
-/// Judging the keys apart gives the same verdict, faster. This model is for histories in which
-/// something else spans the keys, and for measurements.
+/// Checking the keys independently gives the same verdict and is faster. This model is for
+/// histories in which something else spans the keys, and for measurements.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Together<K, M> {
     each: M,

@@ -10,9 +10,10 @@ use super::Model;
 
 /// A small map from `K` to `V` under transactions; empty at first.
 ///
-/// A transaction checks its comparisons. If all of them hold it runs `then`, otherwise `otherwise`:
-/// one action after another, each seeing the effects of those before it. All of it happens at one
-/// moment. The history of a map is judged as a whole: give all its operations the same key.
+/// A transaction first evaluates its comparisons. If all of them hold, it runs `then`; if not, it
+/// runs `otherwise`. The actions run in order, and each sees the effects of the earlier ones. The
+/// whole transaction is atomic. The history of a map must be checked as a whole, so give all its
+/// operations the same history key.
 ///
 /// ```
 /// use norikv_testkit::{Comparison, History, Transaction, TransactionOutput, Transactions};
@@ -36,25 +37,25 @@ use super::Model;
 #[derive(Debug, Clone, Copy)]
 pub struct Transactions<K, V>(PhantomData<(K, V)>);
 
-/// What the map is asked to do.
+/// A transaction on the map.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Transaction<K, V> {
     /// The comparisons, which decide between `then` and `otherwise`.
     pub compare: Vec<(K, Comparison<V>)>,
-    /// What is done if all comparisons hold.
+    /// The actions to run if all comparisons hold.
     pub then: Vec<Action<K, V>>,
-    /// What is done if one does not.
+    /// The actions to run if any comparison fails.
     pub otherwise: Vec<Action<K, V>>,
 }
 
-/// What a transaction compares before it decides.
+/// A condition on one key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Comparison<V> {
-    /// It holds nothing.
+    /// The key has no value.
     Absent,
-    /// It holds something.
+    /// The key has a value.
     Present,
-    /// It holds this.
+    /// The key has this value.
     Equals(V),
 }
 
@@ -74,7 +75,7 @@ pub enum Action<K, V> {
 pub struct TransactionOutput<V> {
     /// Whether all comparisons held.
     pub held: bool,
-    /// What the gets found, in order.
+    /// The results of the gets, in order.
     pub got: Vec<Option<V>>,
 }
 

@@ -1,4 +1,4 @@
-//! One key of a store whose writes carry versions that grow.
+//! One key of a store whose writes have increasing versions.
 
 use core::fmt::Debug;
 use core::hash::Hash;
@@ -8,12 +8,13 @@ use super::Model;
 
 /// A key with values `V` and versions `W`: put, delete, get; writes may have a condition.
 ///
-/// Each write that takes place gives the key a version above every earlier one, deletes included.
-/// The version of a write of unknown outcome is open until an operation reads it.
+/// Each successful write, including a delete, gives the key a version higher than all earlier ones.
+/// If the outcome of a write is unknown, its version stays undetermined until an operation observes
+/// it.
 #[derive(Debug, Clone, Copy)]
 pub struct VersionedKey<V, W>(PhantomData<(V, W)>);
 
-/// What a key is asked to do.
+/// An operation on the key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VersionedInput<V, W> {
     /// Reads the value.
@@ -25,7 +26,7 @@ pub enum VersionedInput<V, W> {
         /// The condition.
         expect: Expect<W>,
     },
-    /// Deletes the value. Deleting what is not there is a write too.
+    /// Deletes the value. Deleting an absent key also counts as a write.
     Delete {
         /// The condition.
         expect: Expect<W>,
@@ -35,7 +36,7 @@ pub enum VersionedInput<V, W> {
 /// The condition of a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Expect<W> {
-    /// None.
+    /// No condition.
     Any,
     /// The key holds nothing.
     Absent,
@@ -43,24 +44,24 @@ pub enum Expect<W> {
     Version(W),
 }
 
-/// What a key answers.
+/// A response of the key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VersionedOutput<V, W> {
-    /// To a write that took place.
+    /// The write succeeded with this version.
     Written(W),
-    /// To a get.
+    /// The value and version that a get returned.
     Value(V, W),
-    /// To a get of a key that holds nothing.
+    /// The get found no value.
     Absent,
-    /// To a write whose condition did not hold, with the version that it met, if the answer has
-    /// one.
+    /// The condition of the write failed. Contains the key's actual version if the response
+    /// included it.
     Conflict(Option<W>),
 }
 
-/// What is known of a key.
+/// The known state of a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct VersionedState<V, W> {
-    /// What it holds.
+    /// The current value.
     pub value: Option<V>,
     /// The version of the last write, or a version below it if `exact` is false. `None` before the
     /// first write.
@@ -84,7 +85,7 @@ impl<V, W> Default for VersionedKey<V, W> {
 }
 
 impl<V: Copy + Eq, W: Copy + Ord> VersionedState<V, W> {
-    /// The same, if the last write's version can be `version`.
+    /// Fixes the version of the last write at `version`. Returns `None` if that is impossible.
     fn pinned(self, version: W) -> Option<Self> {
         let possible = if self.exact {
             self.version == Some(version)
@@ -115,7 +116,7 @@ impl<V: Copy + Eq, W: Copy + Ord> VersionedState<V, W> {
         }
     }
 
-    /// The state in which the condition holds, if it can.
+    /// Narrows the state by assuming that the condition holds. Returns `None` if it cannot hold.
     fn where_holds(self, expect: Expect<W>) -> Option<Self> {
         match expect {
             Expect::Any => Some(self),
@@ -124,7 +125,8 @@ impl<V: Copy + Eq, W: Copy + Ord> VersionedState<V, W> {
         }
     }
 
-    /// The state in which the condition fails and the key has version `met`, if it can.
+    /// Narrows the state by assuming that the condition fails and the key has version `met`.
+    /// Returns `None` if that is impossible.
     fn where_fails(self, expect: Expect<W>, met: Option<W>) -> Option<Self> {
         let state = match met {
             Some(version) => self.pinned(version)?,
@@ -184,8 +186,7 @@ where
             }
             Some(VersionedOutput::Conflict(met)) => state.where_fails(expect, *met),
             Some(VersionedOutput::Value(..) | VersionedOutput::Absent) => None,
-            // A write that failed changes nothing, so only the case that it took place needs a
-            // step.
+            // A failed write changes nothing, so only the successful case needs a step.
             None => state.where_holds(expect)?.written(value, None),
         }
     }

@@ -1,11 +1,11 @@
-//! What can happen on a link.
+//! The fault settings of a link.
 
 use core::time::Duration;
 
 use norikv_types::Prng;
 use serde::{Deserialize, Serialize};
 
-/// What can happen on a link, each drawn for every message. All rates are messages in a million.
+/// The faults of a link, drawn for each message. All rates are in parts per million.
 ///
 /// In a scenario file durations are whole microseconds: `delay = { min_us = 200, max_us = 1200 }`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,12 +19,14 @@ pub struct LinkFaults {
     pub duplicate_ppm: u32,
     /// Messages that may overtake others and be overtaken. Never on a strict channel.
     pub reorder_ppm: u32,
-    /// Messages with which an old one is sent again, one that was delivered on this link at any
-    /// time before. Never on a strict channel.
+    /// Messages that trigger a replay of an old message, which was delivered on this link at any
+    /// earlier time. Never on a strict channel.
     pub replay_ppm: u32,
-    /// Messages that are truncated. On strict channels too: there the host ends the connection.
+    /// Messages that are truncated. This also applies to strict channels, where the host then
+    /// closes the connection.
     pub truncate_ppm: u32,
-    /// Messages in which a bit flips. On strict channels too: there the host ends the connection.
+    /// Messages with a flipped bit. This also applies to strict channels, where the host then
+    /// closes the connection.
     pub flip_ppm: u32,
 }
 
@@ -32,15 +34,15 @@ pub struct LinkFaults {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Delay {
-    /// The least.
+    /// The minimum delay.
     #[serde(rename = "min_us", with = "micros")]
     pub min: Duration,
-    /// The most outside the tail, at least `min`.
+    /// The maximum delay outside the tail. It must be at least `min`.
     #[serde(rename = "max_us", with = "micros")]
     pub max: Duration,
-    /// Draws in a million that fall into the tail.
+    /// The probability of a tail delay, in parts per million.
     pub tail_ppm: u32,
-    /// The most in the tail; half of the tail's draws lie below an eighth of it.
+    /// The maximum tail delay. Half of the tail delays are below an eighth of this value.
     #[serde(rename = "tail_max_us", with = "micros")]
     pub tail_max: Duration,
 }
@@ -62,7 +64,7 @@ impl LinkFaults {
 }
 
 impl Delay {
-    /// Always the same.
+    /// A constant delay.
     #[must_use]
     pub const fn fixed(delay: Duration) -> Self {
         Self {
@@ -93,7 +95,8 @@ impl Delay {
     }
 }
 
-/// Draws only if the rate is not 0, as most are.
+/// Returns `true` with probability `ppm`. Skips the draw if the rate is 0, which is the common
+/// case.
 pub(super) fn chance(ppm: u32, prng: &mut Prng) -> bool {
     ppm > 0 && prng.chance_ppm(ppm)
 }

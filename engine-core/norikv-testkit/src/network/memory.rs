@@ -1,7 +1,7 @@
-//! Messages that were delivered, kept to be delivered again.
+//! Keeps delivered messages so that they can be replayed.
 //!
-//! **Invariant: the number of kept messages is bounded.** Which of them stay is drawn, so that some
-//! grow old.
+//! **Invariant: the number of kept messages is bounded.** Eviction is random, so some messages stay
+//! for a long time.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -26,7 +26,7 @@ impl<T: Clone> Memory<T> {
         if kept.len() < MESSAGES_MAX {
             kept.push(message.clone());
         } else {
-            // Each place keeps its message about four times as long as the one before it.
+            // Each slot keeps its message about four times as long as the previous slot.
             let place = draw_index(kept, prng);
             if prng.below(1 << (2 * place).min(16)) == 0 {
                 kept[place] = message.clone();

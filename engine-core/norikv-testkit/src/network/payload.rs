@@ -1,4 +1,4 @@
-//! What is sent, and how the wire may damage it.
+//! Message payloads, and how the network may damage them.
 
 use alloc::vec::Vec;
 
@@ -8,7 +8,7 @@ use norikv_types::Prng;
 /// Something that a [`Network`](super::Network) carries. A type that cannot be damaged keeps the
 /// default methods; then truncation and flips do nothing and are not counted.
 pub trait Payload: Clone {
-    /// Cuts off a part of the end, at least something; `false` when there is nothing to cut off.
+    /// Removes at least one byte from the end. Returns `false` if there is nothing to remove.
     fn truncate(&mut self, _prng: &mut Prng) -> bool {
         false
     }
@@ -19,8 +19,8 @@ pub trait Payload: Clone {
     }
 }
 
-/// What the wire did to a message. A host whose transport authenticates messages turns a damaged
-/// one into a dropped packet or a broken connection.
+/// How the network damaged a message. A host whose transport authenticates messages turns a damaged
+/// message into a dropped packet or a broken connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Harm {
     /// Its end is missing.

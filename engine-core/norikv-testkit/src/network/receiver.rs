@@ -1,18 +1,18 @@
-//! A node that takes its messages slowly.
+//! A node that receives messages slowly.
 
 use core::time::Duration;
 
 use norikv_types::Mono;
 
-/// Hands a node's messages out one at a time.
+/// Delivers a node's messages one at a time.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Receiver {
-    /// The time between two messages. It is above zero, so that two are never taken at one time and
-    /// no later message can overtake a waiting one.
+    /// The time between two deliveries. It is always positive, so two messages are never delivered
+    /// at the same time and a later message cannot overtake a queued one.
     service: Duration,
-    /// The receiver is fast again, but waiting messages still come first.
+    /// Whether the slowdown has been lifted. Queued messages are still delivered first.
     ending: bool,
-    /// When the next message can be taken.
+    /// The earliest time of the next delivery.
     free_at: Mono,
 }
 
@@ -30,19 +30,19 @@ impl Receiver {
         self.ending = service.is_zero();
     }
 
-    /// When a message that arrives at `at` can be taken.
+    /// The delivery time of a message that arrives at `at`.
     pub(super) fn due(&self, at: Mono) -> Mono {
         self.free_at.max(at)
     }
 
-    /// A message is taken at `at`. Returns whether the receiver is as fast again as all others.
+    /// Records a delivery at `at`. Returns whether the slowdown is over and the queue has drained.
     pub(super) fn take(&mut self, at: Mono) -> bool {
         let waited = self.free_at > at;
         self.free_at = at + self.service;
         self.ending && !waited
     }
 
-    /// The node starts again: nothing waits.
+    /// Clears the queue when the node restarts.
     pub(super) const fn reset(&mut self) {
         self.free_at = Mono::ZERO;
     }

@@ -24,7 +24,8 @@ impl<T> Network<T> {
         }
     }
 
-    /// Cuts `node` off from all of `others`, both ways. It may be among them.
+    /// Cuts the links between `node` and all of `others` in both directions. `others` may include
+    /// `node`.
     pub fn isolate(&mut self, node: NodeId, others: &[NodeId]) {
         self.one_way(&[node], others);
         self.one_way(others, &[node]);
@@ -49,14 +50,15 @@ impl<T> Network<T> {
         self.partition(&[&without(left), &without(right)]);
     }
 
-    /// Cuts links among `nodes` both ways, but keeps all nodes connected, if only over others.
-    /// `cut_ppm` is the share of the other links to cut, in a million. Returns how many were cut.
+    /// Cuts random links among `nodes` in both directions, but keeps a spanning tree so that all
+    /// nodes stay connected. Each other link is cut with probability `cut_ppm`, in parts per
+    /// million. Returns how many links were cut.
     pub fn partial_mesh(&mut self, nodes: &[NodeId], cut_ppm: u32, prng: &mut Prng) -> u32 {
         let mut order = nodes.to_vec();
         prng.shuffle(&mut order);
         let mut links = 0;
         for (nth, node) in order.iter().enumerate().skip(1) {
-            // Each node keeps its link to one node before it: this tree connects all.
+            // Each node keeps its link to one earlier node. These links form the spanning tree.
             let kept = usize::try_from(prng.below(nth as u64)).unwrap_or(0);
             for (mth, other) in order.iter().enumerate().take(nth) {
                 if mth != kept && chance(cut_ppm, prng) {
@@ -68,7 +70,7 @@ impl<T> Network<T> {
         links
     }
 
-    /// Heals every cut and stops all flapping. Clogged links stay clogged until their time.
+    /// Heals every cut and stops all flapping. Clogged links stay clogged until their clog expires.
     pub fn heal(&mut self) {
         self.cuts.clear();
         self.flaps.clear();
