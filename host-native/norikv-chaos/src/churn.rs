@@ -1,4 +1,4 @@
-//! Changes the members of a cluster while it serves: machines join, are lost for good, leave,
+//! Changes the members of a cluster under load: machines join, are lost permanently, leave,
 //! restart, and come back without their data.
 //!
 //! **Invariant: the next change begins only when every group has all its replicas again.** So each
@@ -26,23 +26,24 @@ use crate::worker::Failures;
 /// Options of a run with changing members.
 #[derive(Debug, Clone)]
 pub struct ChurnOptions {
-    /// The cluster; its nodes are the founders.
+    /// The cluster. Its nodes are the founding members.
     pub settings: Settings,
-    /// How long members change. Each kind of change happens at least once, however long it takes.
+    /// How long to keep changing members. Each kind of change happens at least once, even if that
+    /// takes longer.
     pub duration: Duration,
     /// Seed for the changes and for the clients' operations.
     pub seed: u64,
     /// Clients.
     pub clients: u64,
-    /// How long an epoch's keys are in use.
+    /// The length of an epoch. Each epoch uses fresh keys, and its history is checked separately.
     pub epoch: Duration,
 }
 
 /// Changes the members under load, and checks the clients' histories.
 ///
 /// # Errors
-/// When the run cannot take place. A violation is not an error but part of the report. No process
-/// remains if the future is dropped or fails.
+/// When the run cannot be carried out. A violation is part of the report, not an error. No process
+/// is left running if the future is dropped or fails.
 pub async fn churn(
     options: &ChurnOptions,
     progress: &(dyn Fn(Progress) + Sync),
@@ -92,5 +93,6 @@ pub async fn churn(
     })
 }
 
-/// Longer than a restart takes.
+/// How long a node may be down before its replicas are replaced. This is longer than a restart
+/// takes.
 const REPLACE_AFTER: Duration = Duration::from_secs(5);

@@ -1,8 +1,8 @@
 //! The processes of a cluster, their disks and the links between them.
 //!
-//! **Invariant: no process, mount or socket outlives its [`Cluster`].** Processes are ended by
-//! their ids. A node's standard input is a pipe from this process, so that the node ends even if
-//! this process is killed.
+//! **Invariant: no process, mount or socket outlives its [`Cluster`].** Processes are killed by
+//! process id. A node's standard input is a pipe from this process, so the node exits even if this
+//! process is killed.
 
 mod disk;
 mod layout;
@@ -33,7 +33,7 @@ pub(crate) struct Cluster {
     nodes: RwLock<Vec<Arc<Node>>>,
     /// The links between them.
     pub mesh: Arc<Mesh>,
-    /// Small file systems that can be filled; otherwise why they are not available.
+    /// Small file systems that can be filled, or the reason why they are unavailable.
     pub disks: Result<Disks, String>,
     _relays: Relays,
     asker: Client,
@@ -49,7 +49,7 @@ pub struct Settings {
     /// An empty folder.
     pub folder: PathBuf,
     /// `Ok` to mount small file systems for the nodes' stores, which requires a separate mount
-    /// namespace; otherwise why not.
+    /// namespace. `Err` holds the reason for not mounting them.
     pub disks: Result<(), String>,
     /// Seed for the links' faults.
     pub seed: u64,
@@ -161,7 +161,7 @@ impl Cluster {
         Placement::new(&ids, GROUPS, Placement::REPLICATION_DEFAULT).context("placing the groups")
     }
 
-    /// `host:port` of every node, that of `first` first.
+    /// The `host:port` of every node, starting with node `first`.
     #[must_use]
     pub(crate) fn endpoints(&self, first: u64) -> Vec<String> {
         let mut all: Vec<String> = self.nodes().iter().map(|node| node.http.clone()).collect();
@@ -245,10 +245,10 @@ impl Cluster {
         }
     }
 
-    /// Tells every node to stop, and waits until all have ended.
+    /// Tells every node to stop, and waits until all have exited.
     ///
     /// # Errors
-    /// When a node does not end, or fails.
+    /// When a node does not exit, or exits with an error.
     pub(crate) async fn stop(&self) -> Result<()> {
         let mut wrong = Vec::new();
         for node in self.nodes() {
@@ -264,7 +264,7 @@ impl Cluster {
     }
 }
 
-/// Runs a command to its end.
+/// Runs a command to completion.
 fn run(command: &mut std::process::Command) -> Result<()> {
     let name = command.get_program().to_string_lossy().into_owned();
     let output = command

@@ -1,7 +1,7 @@
-//! The commands, one in each file, and shared functions.
+//! The subcommands, one per file, and their shared functions.
 //!
-//! **Invariant: a folder remains after its run only if there was a violation,** and no process
-//! remains.
+//! **Invariant: no process outlives a run, and the run's folder is kept only if there was a
+//! violation.**
 
 pub(crate) mod cluster;
 mod common;
@@ -18,7 +18,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use tempfile::TempDir;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// Runs a plan to its end, or until Ctrl-C or SIGTERM. All processes have been killed when this
+/// Runs a plan to completion, or until Ctrl-C or SIGTERM. All processes have been killed when this
 /// returns. If the run fails, the nodes' standard error is shown.
 fn carry_out<T>(folder: &Path, plan: impl Future<Output = Result<T>>) -> Result<T> {
     let runtime = tokio::runtime::Builder::new_multi_thread()

@@ -25,7 +25,7 @@ pub struct FailoverOptions {
     pub settings: Settings,
     /// How often a node is killed.
     pub kills: u32,
-    /// Draws the victims and the pauses.
+    /// Seed for choosing the nodes to kill and the pauses between kills.
     pub seed: u64,
 }
 
@@ -41,20 +41,20 @@ pub struct Failover {
 pub struct Kill {
     /// The killed node.
     pub node: u64,
-    /// The groups that it led, and how long each accepted no write, in milliseconds.
+    /// The groups that the node led, each with its write outage in milliseconds.
     pub groups: Vec<(u32, u64)>,
 }
 
 /// Percentiles of times in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Spread {
-    /// Half are at most this long.
+    /// The median.
     pub p50: u64,
-    /// Nine of ten.
+    /// The 90th percentile.
     pub p90: u64,
-    /// 99 of 100.
+    /// The 99th percentile.
     pub p99: u64,
-    /// All.
+    /// The maximum.
     pub max: u64,
 }
 
@@ -85,26 +85,27 @@ impl Spread {
 }
 
 impl Failover {
-    /// The spread of the outages of whole nodes.
+    /// Percentiles of the outage per kill, which lasts until all of the node's groups have
+    /// recovered.
     #[must_use]
     pub fn by_kill(&self) -> Spread {
         Spread::of(self.kills.iter().map(Kill::outage_ms).collect())
     }
 
-    /// The spread of the outages of single groups.
+    /// Percentiles of the outage per group.
     #[must_use]
     pub fn by_group(&self) -> Spread {
         let groups = self.kills.iter().flat_map(|kill| &kill.groups);
         Spread::of(groups.map(|(_, ms)| *ms).collect())
     }
 
-    /// As a table.
+    /// Formats the percentiles as a table.
     #[must_use]
     pub fn text(&self) -> String {
         let mut text = String::from("milliseconds                       p50   p90   p99   max\n");
         for (name, spread) in [
             ("every group that it led", self.by_kill()),
-            ("each group for itself", self.by_group()),
+            ("each group separately", self.by_group()),
         ] {
             let Spread { p50, p90, p99, max } = spread;
             // Writing to a string does not fail.
@@ -149,7 +150,10 @@ pub async fn failover(
                 |write: &Option<Written>| write.is_some_and(|write| write.begun >= since);
             let first = tokio::time::timeout(GIVE_UP, writer.wait_for(begun_after)).await;
             let Ok(first) = first else {
-                bail!("group {group} took no write for {} s", GIVE_UP.as_secs());
+                bail!(
+                    "group {group} accepted no write for {} s",
+                    GIVE_UP.as_secs()
+                );
             };
             let acknowledged = first
                 .context("a writer ended")?
@@ -178,7 +182,7 @@ async fn victim(cluster: &Cluster, prng: &mut Prng) -> Result<(u64, Vec<u32>)> {
             led.entry(leader).or_default().push(group);
         }
     }
-    ensure!(!led.is_empty(), "nobody leads anything");
+    ensure!(!led.is_empty(), "no group has a leader");
     let nth = prng.below(led.len() as u64);
     let drawn = led.into_iter().nth(usize::try_from(nth)?);
     drawn.context("as many as were counted")

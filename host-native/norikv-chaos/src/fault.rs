@@ -27,7 +27,7 @@ pub enum Fault {
     Transfer {
         /// The group.
         group: u32,
-        /// The node that shall lead it.
+        /// The new leader.
         to: u64,
     },
     /// The operator removes a replica, and restores it afterwards.
@@ -142,14 +142,15 @@ pub enum Kind {
     MoveReplica,
 }
 
-/// A group of kinds. Faults of one lane follow each other; those of different lanes overlap.
+/// A category of fault kinds. Faults in the same lane run sequentially, and faults in different
+/// lanes overlap.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lane {
     /// Faults of processes and their disks.
     Processes,
     /// Faults of links.
     Network,
-    /// An operator's moves.
+    /// Leader transfers and replica moves by an operator.
     Moves,
 }
 
@@ -351,7 +352,7 @@ impl Fault {
 }
 
 impl Links {
-    /// The affected links. `leader` is the leader of the group in the target, if there is one.
+    /// The affected links. If the target is a group's leader, `leader` is that node.
     #[must_use]
     pub fn resolve(&self, nodes: u64, leader: Option<u64>) -> Vec<Link> {
         let around = |own: Option<u64>| {
@@ -380,9 +381,14 @@ impl fmt::Display for Fault {
             Self::Pause(target) => write!(f, "SIGSTOP {target}"),
             Self::FillDisk(node) => write!(f, "full disk of node {node}"),
             Self::ReplaceDisk(node) => write!(f, "empty disk in place of node {node}'s"),
-            Self::Transfer { group, to } => write!(f, "node {to} is to lead group {group}"),
+            Self::Transfer { group, to } => {
+                write!(f, "transfer leadership of group {group} to node {to}")
+            }
             Self::Move { group, node } => {
-                write!(f, "node {node}'s replica of group {group} away and back")
+                write!(
+                    f,
+                    "remove and restore node {node}'s replica of group {group}"
+                )
             }
             Self::Network(links, trouble) => write!(f, "{trouble}: {links}"),
         }

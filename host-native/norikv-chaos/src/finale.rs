@@ -26,15 +26,17 @@ pub struct Rest {
     pub converged_ms: u64,
     /// Records that every replica holds.
     pub records: u64,
-    /// Keys of the final linearizable reads.
+    /// Number of keys that the final linearizable reads covered.
     pub read: u64,
-    /// The same, after all processes were killed at once and started again.
+    /// Like `converged_ms`, but measured after all processes were killed at once and restarted.
     pub converged_again_ms: u64,
 }
 
-/// Checks a run at its end, with all nodes running and all links healthy. The cluster must come to
-/// rest, every epoch must be linearizable with a last read of every key, and all replicas must hold
-/// the same records, also after all nodes were killed at once.
+/// Runs the final checks, with all nodes running and all links healthy:
+///
+/// - The replicas must converge.
+/// - Every epoch must be linearizable, including a final read of every key.
+/// - All replicas must hold the same records, both before and after all nodes are killed at once.
 ///
 /// # Errors
 /// The first check that fails.
@@ -180,8 +182,9 @@ async fn ends(cluster: &Cluster) -> BTreeMap<u32, u64> {
     ends
 }
 
-/// Removes from both the keys whose version in `after` satisfies `is_late`. These are late writes
-/// of clients that gave up: a healed link delivers held packets, which may still be applied.
+/// Removes each key whose version in `after` satisfies `is_late` from both maps. Such keys come
+/// from late writes of clients that timed out. A healed link delivers the packets that it held, so
+/// these writes can still be applied.
 fn pass_over_late(
     before: &mut Contents,
     after: &mut Contents,
@@ -196,7 +199,7 @@ fn pass_over_late(
     });
 }
 
-/// The first difference between two replicas, in words.
+/// Describes the first difference between two replicas.
 #[must_use]
 fn difference(agreed: &Contents, own: &Contents) -> Option<String> {
     let keys = agreed.keys().chain(own.keys());
@@ -212,7 +215,7 @@ fn difference(agreed: &Contents, own: &Contents) -> Option<String> {
         ),
     };
     Some(format!(
-        "{} is {} there and {} here",
+        "{} should be {} but is {}",
         String::from_utf8_lossy(key),
         show(agreed.get(key)),
         show(own.get(key))
@@ -243,9 +246,9 @@ async fn scan(node: &Node, consistency: Consistency) -> Result<Contents, Violati
     }
 }
 
-/// Maximum time until a healthy cluster comes to rest.
+/// Maximum time for a healthy cluster to converge.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// The number of the client for the final reads.
+/// The client number used for the final reads.
 const READER: u64 = 1_000;
 
 #[cfg(test)]

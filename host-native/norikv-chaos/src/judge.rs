@@ -1,4 +1,4 @@
-//! Checks the linearizability of an epoch.
+//! Checks the linearizability of an epoch, a period in which the clients use one set of keys.
 
 use std::time::{Duration, Instant};
 
@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::record::{KeyHistory, KeyModel};
 use crate::violation::Violation;
 
-/// Numbers of verdicts.
+/// Counts the verdicts of the checker.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Verdicts {
     /// Linearizable histories.
@@ -17,11 +17,11 @@ pub struct Verdicts {
     pub no: u64,
     /// Histories for which the search gave up.
     pub unknown: u64,
-    /// Operations in all of them, a scan as one for each key.
+    /// Total operations in all histories. A scan counts once for each key.
     pub operations: u64,
-    /// The longest history, operations.
+    /// Number of operations in the longest history.
     pub longest: u64,
-    /// Time it took.
+    /// Total time spent checking.
     #[serde(serialize_with = "seconds")]
     pub took: Duration,
 }

@@ -1,4 +1,4 @@
-//! The clients' operations and the verdicts on their histories, which every report has.
+//! The part that all reports share: the clients' operations and the verdicts on their histories.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
@@ -21,7 +21,7 @@ pub trait Outcome: Serialize {
     /// Writes the report as Markdown.
     ///
     /// # Errors
-    /// Those of `page`.
+    /// When writing to `page` fails.
     fn write(&self, page: &mut String) -> fmt::Result;
 
     /// The report as Markdown.
@@ -36,7 +36,7 @@ pub trait Outcome: Serialize {
 /// The longest call during a step, including retries.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct LongestCall {
-    /// Milliseconds; 0 where no call ended.
+    /// The duration in milliseconds, or 0 if no call completed.
     #[serde(rename = "longest_call_ms")]
     pub ms: u64,
     /// The operation.
@@ -69,16 +69,16 @@ pub(crate) fn millis(time: Duration) -> u64 {
 pub struct Judgement {
     /// Clients.
     pub clients: u64,
-    /// Seconds that an epoch's keys are in use.
+    /// The length of an epoch in seconds. Each epoch uses fresh keys.
     pub epoch_seconds: u64,
     /// Epochs.
     pub epochs: u64,
     /// How the operations of each kind ended.
     #[serde(serialize_with = "by_op")]
     pub operations: BTreeMap<OpKind, OpCounters>,
-    /// Epochs judged as they ended.
+    /// Verdicts from checking each epoch as soon as it ended.
     pub judged: Verdicts,
-    /// Epochs judged at the end, with a last read of every key.
+    /// Verdicts from checking all epochs again after the run, with a final read of every key.
     pub judged_at_last: Verdicts,
     /// The results of the final checks.
     pub rest: Rest,
@@ -102,7 +102,8 @@ impl Judgement {
         }
     }
 
-    /// Writes the beginning of a report. `asked` are the arguments that repeat the run.
+    /// Writes the beginning of a report. `asked` holds the command-line arguments that repeat the
+    /// run.
     pub(crate) fn write_head(
         &self,
         page: &mut String,
@@ -123,8 +124,7 @@ impl Judgement {
         Ok(())
     }
 
-    /// Writes the report of a plan whose steps are the rows of one table, with `columns` as its
-    /// head.
+    /// Writes a report that lists the plan's steps in one table. `columns` is the table's header.
     pub(crate) fn write_steps(
         &self,
         page: &mut String,
@@ -192,7 +192,7 @@ impl Judgement {
         if self.rest == Rest::default() {
             return writeln!(
                 page,
-                "The run ended before the cluster could be looked at at rest."
+                "The run ended before the final checks were completed."
             );
         }
         writeln!(

@@ -1,7 +1,7 @@
 //! The common workload of all plans, and its checks.
 //!
-//! **Invariant: a history is checked only after all its operations have ended,** and a node that
-//! ends by itself under load is a violation.
+//! **Invariant: a history is checked only after all its operations have ended.** A node that exits
+//! unexpectedly under load counts as a violation.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -23,11 +23,11 @@ use crate::worker::{Failures, Worker};
 /// The parameters of a workload.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Demand {
-    /// Seed of their operations.
+    /// Seed for the clients' operations.
     pub seed: u64,
     /// Number of clients, each with one call at a time.
     pub clients: u64,
-    /// How long an epoch's keys are in use.
+    /// The length of an epoch. Each epoch uses fresh keys, and its history is checked separately.
     pub epoch: Duration,
     /// Whether calls may fail.
     pub failures: Failures,
@@ -36,13 +36,13 @@ pub(crate) struct Demand {
 /// The progress of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
-    /// Since the clients began.
+    /// Time since the clients started.
     pub elapsed: Duration,
-    /// Operations ended.
+    /// Number of completed operations.
     pub operations: u64,
     /// Steps of the plan: started faults or completed changes.
     pub steps: u64,
-    /// Epochs judged.
+    /// Number of epochs checked.
     pub judged: u64,
 }
 
@@ -157,7 +157,7 @@ impl Load {
     /// # Panics
     /// When the clients were not stopped.
     pub(crate) async fn judge(self) -> Judgement {
-        assert!(self.clients.is_empty(), "clients still ask");
+        assert!(self.clients.is_empty(), "clients are still running");
         let mut at_last = Verdicts::default();
         let mut rest = Rest::default();
         if !self.findings.any() {
@@ -188,14 +188,14 @@ impl Load {
 
 const TELL_EVERY: Duration = Duration::from_millis(250);
 
-/// Looks for nodes that end without being told to.
+/// Reports a violation when a node exits unexpectedly.
 async fn watch_over(cluster: Arc<Cluster>, findings: Arc<Findings>) {
     loop {
         for node in cluster.nodes() {
             if let Some(status) = node.ended_by_itself().await {
                 findings.add(Violation::Ended {
                     node: node.number,
-                    how: format!("ended by itself with {status}\n{}", node.tail()),
+                    how: format!("exited unexpectedly with {status}\n{}", node.tail()),
                 });
             }
         }

@@ -11,8 +11,8 @@ use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
-/// Starts a cluster of norikv processes on this machine, does harm to it by a plan that a seed draws,
-/// and judges what its clients heard.
+/// Starts a cluster of norikv processes on this machine, injects faults from a seeded plan, and
+/// checks the responses that its clients received.
 #[derive(Debug, Parser)]
 #[command(version, args_conflicts_with_subcommands = true)]
 struct Cli {
@@ -24,11 +24,11 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum What {
-    /// Measures how long writes stand still when a node is killed that leads groups.
+    /// Measures how long writes are unavailable after a node that leads groups is killed.
     Failover(commands::failover::Args),
     /// Upgrades a cluster from an older release, node by node, while clients use it.
     Upgrade(commands::upgrade::Args),
-    /// Has members join, get lost, leave and restart while clients use the cluster.
+    /// Adds, loses, removes and restarts members while clients use the cluster.
     Cluster(commands::cluster::Args),
 }
 

@@ -1,7 +1,7 @@
 //! Injects the faults of a plan.
 //!
-//! **Invariant: every fault that begins is undone and counted.** A fault that has no target, such
-//! as killing the leader of a group without one, is counted as passed over.
+//! **Invariant: every fault that begins is undone and counted.** A fault may have no target, for
+//! example if it would kill the leader of a leaderless group. It is then counted in `passed_over`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -42,12 +42,12 @@ pub struct Tally {
     pub fired: u64,
     /// Faults without a target.
     pub passed_over: u64,
-    /// How often a node ended because its disk was full.
+    /// How often a node exited because its disk was full.
     pub halted: u64,
 }
 
 impl Nemesis {
-    /// Creates it for a cluster. The plan's times count from now.
+    /// Creates a fault injector for a cluster. Times in the plan are relative to this call.
     #[must_use]
     pub(crate) fn new(
         cluster: Arc<Cluster>,
@@ -133,7 +133,8 @@ impl Nemesis {
             }
             Fault::Stop(number) => {
                 let node = self.cluster.node(number);
-                // Before a node serves, it does not handle SIGTERM, so the signal itself ends it.
+                // A node that is not serving yet has no SIGTERM handler, so the signal terminates
+                // it.
                 let serves = self.cluster.answers(number).await;
                 if let Err(how) = node.stop(serves).await {
                     self.ended(&node, how);
@@ -191,8 +192,8 @@ impl Nemesis {
                 took_ms,
             });
         };
-        // The end of the fault would influence a longer outage, so the measurement stops and is
-        // reported as open.
+        // Undoing the fault would affect a longer outage. So stop measuring, and record the outage
+        // without a duration.
         let both = async { tokio::join!(tokio::time::sleep(lasts), measure) };
         if tokio::time::timeout(lasts + LONGER, both).await.is_err() {
             self.outages.lock().push(Outage {
@@ -250,7 +251,7 @@ impl Nemesis {
         halts
     }
 
-    /// Whether a node with a full disk ended. Any other cause is a violation.
+    /// Whether a node with a full disk has exited. An exit for any other reason is a violation.
     async fn halted(&self, node: &Node) -> bool {
         let Some(status) = node.ended().await else {
             return false;
@@ -259,7 +260,7 @@ impl Nemesis {
         if status.code() != Some(1) || !tail.contains("no space") {
             self.ended(
                 node,
-                format!("met a full disk and ended with {status}\n{tail}"),
+                format!("had a full disk and exited with {status}\n{tail}"),
             );
         }
         true
@@ -290,7 +291,7 @@ impl Nemesis {
         });
     }
 
-    /// The leader of a group, if there is one soon.
+    /// Returns the leader of a group, waiting briefly if there is none.
     async fn leader(&self, group: u32) -> Option<u64> {
         for _ in 0..20 {
             if let Some(leader) = self.cluster.leader(group).await {
@@ -313,9 +314,9 @@ impl Nemesis {
     }
 }
 
-/// Shortest pause: longer than leases and elections last.
+/// The minimum length of a pause. It is longer than a lease or an election.
 const PAUSE_MIN: Duration = Duration::from_millis(1_200);
 const AFTERMATH: Duration = Duration::from_secs(2);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// How long an outage is measured after its fault has ended.
+/// How long a fault is extended if its outage is still being measured.
 const LONGER: Duration = Duration::from_millis(500);

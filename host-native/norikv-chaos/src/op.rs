@@ -8,7 +8,7 @@ use norikv_types::{Prng, Version};
 /// One operation of a client on the keys of one epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Op {
-    /// Stores the value that names this write.
+    /// Stores a value that identifies this write.
     Put {
         /// The key's number in its epoch.
         key: u32,

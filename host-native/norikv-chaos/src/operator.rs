@@ -1,8 +1,8 @@
-//! Actions of an operator during other faults: moves leaders and replicas, and replaces a lost disk
-//! by an empty one.
+//! Operator actions that run during other faults: moving leaders and replicas, and replacing a lost
+//! disk with an empty one.
 //!
-//! **Invariant: a replica is only taken from a group with all its voters**, and only one at a time.
-//! So a majority always keeps every acknowledged write.
+//! **Invariant: replicas are removed one at a time, and only from a group that has all its
+//! voters.** A majority therefore always keeps every acknowledged write.
 
 use std::fs;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::cluster::Cluster;
 #[derive(Debug)]
 pub(crate) struct Operator {
     cluster: Arc<Cluster>,
-    /// The regular placement of each group.
+    /// The initial placement, to which every group is restored.
     placement: Placement,
     client: Client,
     /// Held while a group lacks a voter.
@@ -62,15 +62,15 @@ impl Operator {
         if !self.waits_for_whole(group).await {
             return Ok(false);
         }
-        // The result is often not known in time, but the next steps are correct in both cases.
+        // This call often times out with an unknown outcome. The next steps are correct either way.
         let gone = self.client.change_replicas(group, &[], &[node]).await;
         tokio::time::sleep(lasts).await;
         self.gather(group).await?;
         Ok(gone.is_ok())
     }
 
-    /// Kills a node, empties its disk, starts it and waits until it votes again in each of its
-    /// groups; `false` if one of these groups lacked a voter before.
+    /// Kills a node, empties its disk, restarts it, and waits until it votes again in each of its
+    /// groups. Returns `false` without doing so if one of these groups already lacks a voter.
     ///
     /// # Errors
     /// When the disk cannot be emptied, or the node cannot be started or does not vote again.
@@ -113,7 +113,7 @@ impl Operator {
         Ok(true)
     }
 
-    /// Moves every group back to its regular nodes.
+    /// Moves every group back to its initial nodes.
     ///
     /// # Errors
     /// When that fails.
@@ -125,7 +125,7 @@ impl Operator {
         Ok(())
     }
 
-    /// Repeats the request until all regular voters of a group vote.
+    /// Adds the group's initial nodes back, and retries until all of them are voters.
     async fn gather(&self, group: u32) -> Result<()> {
         let home = self.home(group);
         let since = Instant::now();
@@ -141,7 +141,7 @@ impl Operator {
                     Err(why) => why.to_string(),
                 };
                 bail!(
-                    "group {group} was to have the voters {home:?} again and has not within {} s: {last}",
+                    "group {group} did not regain the voters {home:?} within {} s: {last}",
                     PATIENCE.as_secs()
                 );
             }
@@ -149,13 +149,13 @@ impl Operator {
         }
     }
 
-    /// Whether a node votes in a group, by its own log.
+    /// Whether a node is a voter in a group, according to its own log.
     async fn votes(&self, node: u64, group: u32) -> bool {
         let members = self.members(node, group).await;
         members.is_some_and(|now| now.voters.contains(&node))
     }
 
-    /// The members of a group, by a node's own log.
+    /// The members of a group, according to a node's own log.
     async fn members(&self, node: u64, group: u32) -> Option<ReplicasBody> {
         let statuses = self.cluster.statuses().await;
         let own = statuses
@@ -167,7 +167,7 @@ impl Operator {
         own.replica?.configuration
     }
 
-    /// Like [`Self::whole`], but waits a moment for it.
+    /// Like [`Self::whole`], but waits briefly for the condition to become true.
     async fn waits_for_whole(&self, group: u32) -> bool {
         let since = Instant::now();
         loop {
@@ -179,8 +179,8 @@ impl Operator {
         }
     }
 
-    /// Whether a group has exactly its regular voters, by its leader's log, with no change in
-    /// progress.
+    /// Whether the leader's log lists exactly the group's initial nodes as voters, with no change
+    /// in progress.
     async fn whole(&self, group: u32) -> bool {
         let Some(leader) = self.cluster.leader(group).await else {
             return false;

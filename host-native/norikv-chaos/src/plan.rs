@@ -1,7 +1,7 @@
 //! The schedule of faults.
 //!
-//! **Invariant: a plan depends only on the seed and the options.** The run does not: real processes
-//! have their own timing, so the same plan gives another history each time.
+//! **Invariant: a plan depends only on the seed and the options.** The run is not deterministic:
+//! real processes have their own timing, so the same plan gives a different history each time.
 
 use std::fmt;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::fault::{Fault, Kind, Lane};
 pub struct Plan {
     /// Faults of processes and disks, one after the other.
     pub processes: Vec<Planned>,
-    /// Faults of links; those of one lane overlap with those of the other.
+    /// Faults of links, in two lanes so that they can overlap.
     pub network: [Vec<Planned>; 2],
     /// Moves by the operator.
     pub moves: Vec<Planned>,
@@ -24,7 +24,8 @@ pub struct Plan {
 /// One fault of a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Planned {
-    /// When it begins, since the start of the run. It begins later if the previous one took longer.
+    /// The start time, relative to the start of the run. The fault starts later if the previous one
+    /// overran.
     pub at: Duration,
     /// How long it lasts.
     pub lasts: Duration,
@@ -52,19 +53,19 @@ pub struct Scope {
 pub struct Pace {
     lasts: (Duration, Duration),
     gap: (Duration, Duration),
-    /// How long a disk stays full at least, when its node does not end of it.
+    /// Minimum time for which a disk stays full, unless its node halts.
     pub(crate) full: Duration,
 }
 
 impl Pace {
-    /// For a run of minutes: 1.2–7 s each, pauses of 0.5–5 s. Some pauses of nodes are longer than
-    /// leases, elections and connection timeouts.
+    /// For a run of several minutes. Faults last 1.2–7 s, with gaps of 0.5–5 s. Some node pauses
+    /// are therefore longer than leases, elections and connection timeouts.
     pub const STEADY: Self = Self {
         lasts: (Duration::from_millis(1_200), Duration::from_millis(7_000)),
         gap: (Duration::from_millis(500), Duration::from_millis(5_000)),
         full: Duration::from_secs(12),
     };
-    /// For a run of seconds: each kind once in about twenty.
+    /// For a short run. Each kind of fault occurs once in about twenty seconds.
     pub const SHORT: Self = Self {
         lasts: (Duration::from_millis(900), Duration::from_millis(1_300)),
         gap: (Duration::from_millis(200), Duration::from_millis(700)),
@@ -101,7 +102,7 @@ impl Plan {
         }
     }
 
-    /// Every fault, in the order of their beginnings.
+    /// Every fault, ordered by start time.
     #[must_use]
     pub fn faults(&self) -> Vec<Planned> {
         let mut all: Vec<Planned> = self
@@ -116,7 +117,7 @@ impl Plan {
     }
 }
 
-/// The faults of one lane: `first`, then some of `kinds` by their rates.
+/// Draws the faults of one lane: each kind in `first`, then random `kinds` weighted by their rates.
 fn lane(prng: &mut Prng, scope: &Scope, first: &[Kind], kinds: &[Kind]) -> Vec<Planned> {
     let mut faults = Vec::new();
     let mut at = prng.duration(scope.pace.gap.0, scope.pace.gap.1);

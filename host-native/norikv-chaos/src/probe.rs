@@ -27,8 +27,8 @@ pub struct Outage {
     pub kind: Kind,
     /// Whether there was no other fault at the same time.
     pub undisturbed: bool,
-    /// Milliseconds from the fault to the first acknowledgement of a write that began after it;
-    /// `None` if the outage was longer than it was measured.
+    /// Milliseconds from the fault to the first acknowledgement of a write that began after it.
+    /// `None` if the measurement stopped before the outage ended.
     pub took_ms: Option<u64>,
 }
 

@@ -1,8 +1,8 @@
 //! Records the clients' operations and answers, in epochs with separate keys.
 //!
-//! **Invariant: the history contains only what a client can know.** An operation without an answer
-//! may have taken effect, or may still do so. It counts as without effect only if a refusal covers
-//! all its attempts. An epoch is checked once all its operations have ended.
+//! **Invariant: the history contains only information that a client has.** An operation without an
+//! answer may have taken effect, or may still do so. It is recorded as having no effect only if a
+//! refusal covers all its attempts. An epoch is checked once all its operations have ended.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -63,13 +63,13 @@ struct Epoch {
 /// How the operations of a kind ended.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct OpCounters {
-    /// Done.
+    /// Operations that succeeded.
     pub answered: u64,
     /// Writes whose condition did not hold.
     pub conflicts: u64,
-    /// Certainly without effect.
+    /// Operations that certainly had no effect.
     pub refused: u64,
-    /// Outcome unknown.
+    /// Operations with an unknown outcome.
     pub unknown: u64,
 }
 
@@ -94,7 +94,7 @@ pub enum Heard {
     Value(Option<(Bytes, Version)>),
     /// The keys of a scan.
     Page(Page),
-    /// The condition did not hold; with the actual version, if known.
+    /// The condition failed. Contains the key's actual version, if known.
     Conflict(Option<Version>),
     /// It certainly had no effect.
     Refused,
@@ -210,7 +210,7 @@ impl Record {
         self.state.lock().counters.clone()
     }
 
-    /// Operations ended, however.
+    /// Number of completed operations, whatever their outcome.
     #[must_use]
     pub fn ended(&self) -> u64 {
         let sum = |own: &OpCounters| own.answered + own.conflicts + own.refused + own.unknown;

@@ -1,5 +1,5 @@
-//! The report of a run with faults. As far as possible, its facts do not depend on the machine's
-//! speed.
+//! The report of a run with faults. As far as possible, its results are independent of the
+//! machine's speed.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
@@ -35,8 +35,8 @@ pub struct Report {
 }
 
 impl Report {
-    /// The outages after faults of a kind, ascending, and how many did not end while they were
-    /// measured. `undisturbed` leaves out those with another fault at the same time.
+    /// Returns the sorted outages after faults of `kind`, and the number of outages that outlasted
+    /// their measurement. `undisturbed` excludes outages that overlapped with another fault.
     #[must_use]
     pub fn outages_of(&self, kind: Kind, undisturbed: bool) -> (Vec<u64>, usize) {
         let of_kind =

@@ -29,7 +29,7 @@ pub struct Options {
     pub pace: Pace,
     /// Clients.
     pub clients: u64,
-    /// How long an epoch's keys are in use.
+    /// The length of an epoch. Each epoch uses fresh keys, and its history is checked separately.
     pub epoch: Duration,
 }
 
@@ -50,8 +50,8 @@ impl Options {
 /// Runs a cluster under faults, and checks the clients' histories.
 ///
 /// # Errors
-/// When the run cannot take place. A violation is not an error but part of the report. No process
-/// remains if the future is dropped or fails.
+/// When the run cannot be carried out. A violation is part of the report, not an error. No process
+/// is left running if the future is dropped or fails.
 pub async fn run(options: &Options, progress: &(dyn Fn(Progress) + Sync)) -> Result<Report> {
     let findings = Arc::new(Findings::new());
     let cluster = Arc::new(Cluster::start(&options.settings).await?);

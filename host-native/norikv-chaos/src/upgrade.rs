@@ -1,4 +1,4 @@
-//! Upgrades a cluster from an older release to a newer one while it serves.
+//! Upgrades a cluster from an older release to a newer one under load.
 //!
 //! **Invariant: only one node at a time is down, and the next one stops only when all are ready.**
 //! So there is always a majority, and every request succeeds after some retries.
@@ -28,21 +28,21 @@ pub struct UpgradeOptions {
     pub settings: Settings,
     /// The binary of the newer release.
     pub newer: PathBuf,
-    /// How long it takes, excluding the time until nodes are ready.
+    /// The length of the run, excluding the time spent waiting for nodes to become ready.
     pub duration: Duration,
     /// Seed of the plan and of the clients' operations.
     pub seed: u64,
     /// Clients.
     pub clients: u64,
-    /// How long an epoch's keys are in use.
+    /// The length of an epoch. Each epoch uses fresh keys, and its history is checked separately.
     pub epoch: Duration,
 }
 
 /// Upgrades a cluster under load, and checks the clients' histories.
 ///
 /// # Errors
-/// When the run cannot take place. A violation is not an error but part of the report. No process
-/// remains if the future is dropped or fails.
+/// When the run cannot be carried out. A violation is part of the report, not an error. No process
+/// is left running if the future is dropped or fails.
 pub async fn upgrade(
     options: &UpgradeOptions,
     progress: &(dyn Fn(Progress) + Sync),

@@ -14,9 +14,9 @@ pub enum Violation {
     NotLinearizable {
         /// The epoch.
         epoch: usize,
-        /// The key and the relevant operations, one in each line.
+        /// The key and the relevant operations, one per line.
         window: String,
-        /// A drawing of them, SVG.
+        /// An SVG drawing of these operations.
         drawing: String,
     },
     /// A read returned a value that no client wrote to the key.
@@ -31,7 +31,7 @@ pub enum Violation {
         /// Both versions.
         versions: [Version; 2],
     },
-    /// Two writes of a group were acknowledged with one version.
+    /// Two writes in one group were acknowledged with the same version.
     SharedVersion {
         /// The group.
         group: u32,
@@ -42,17 +42,17 @@ pub enum Violation {
     },
     /// A call failed in an unexpected way.
     Failure {
-        /// The failure in words.
+        /// A description of the failure.
         message: String,
     },
-    /// A node ended without being told to, or in an unexpected way.
+    /// A node exited without being told to, or in an unexpected way.
     Ended {
         /// The node.
         node: u64,
-        /// How, and the last lines of its log.
+        /// How it exited, and the last lines of its log.
         how: String,
     },
-    /// The cluster did not come to rest although all nodes run and all links are healthy.
+    /// The cluster did not converge although all nodes are running and all links are healthy.
     NotConverged {
         /// The last observed state.
         seen: String,
@@ -72,7 +72,7 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// None yet.
+    /// Creates an empty collection.
     #[must_use]
     pub fn new() -> Self {
         Self {
@@ -81,19 +81,19 @@ impl Findings {
         }
     }
 
-    /// Adds one.
+    /// Adds a violation.
     pub fn add(&self, violation: Violation) {
         self.found.lock().push(violation);
         self.any.send_replace(true);
     }
 
-    /// All of them.
+    /// All violations.
     #[must_use]
     pub fn all(&self) -> Vec<Violation> {
         self.found.lock().clone()
     }
 
-    /// Whether there is one.
+    /// Whether any violation was found.
     #[must_use]
     pub fn any(&self) -> bool {
         *self.any.borrow()
@@ -121,7 +121,7 @@ impl fmt::Display for Violation {
             Self::UnknownValue { key } => write!(f, "{key} holds a value that nobody wrote there"),
             Self::Twice { write, versions } => write!(
                 f,
-                "write {write} took place twice: as {} and as {}",
+                "write {write} was applied twice: as {} and as {}",
                 Shown(versions[0]),
                 Shown(versions[1])
             ),
@@ -136,7 +136,7 @@ impl fmt::Display for Violation {
                 writes[1],
                 Shown(*version)
             ),
-            Self::Failure { message } => write!(f, "a call failed as none should: {message}"),
+            Self::Failure { message } => write!(f, "a call failed unexpectedly: {message}"),
             Self::Ended { node, how } => write!(f, "node {node} {how}"),
             Self::NotConverged { seen } => write!(f, "the cluster did not come to rest: {seen}"),
             Self::ReplicasDiffer { difference } => write!(f, "replicas differ: {difference}"),

@@ -117,7 +117,7 @@ pub(crate) async fn ask(
     heard.unwrap_or_else(|error| failed(&error, begun, findings, failures))
 }
 
-/// What is known about an operation that failed.
+/// Classifies the outcome of a failed operation.
 fn failed(error: &Error, begun: &Begun, findings: &Findings, failures: Failures) -> Heard {
     let unexpected = match error {
         // A regular answer.

@@ -11,27 +11,27 @@ use crate::judgement::{Judgement, LongestCall, Outcome};
 pub struct ChurnReport {
     /// Seed of the changes and of the clients' operations.
     pub seed: u64,
-    /// Nodes that the cluster was made with.
+    /// The initial number of nodes.
     pub nodes: u64,
     /// Seconds under load.
     pub seconds: u64,
-    /// What happened to the members, in order.
+    /// The membership changes, in order.
     pub changes: Vec<Changed>,
     /// The clients' operations and the verdicts.
     #[serde(flatten)]
     pub judgement: Judgement,
 }
 
-/// Something that happened to a member.
+/// A completed change of one member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Changed {
     /// Milliseconds since the clients began.
     pub at_ms: u64,
     /// The node.
     pub node: u64,
-    /// What happened to it.
+    /// A description of the change.
     pub change: String,
-    /// Milliseconds until every group had all its replicas on nodes that run.
+    /// Milliseconds until every group had all its replicas on running nodes.
     pub whole_ms: u64,
     /// The longest call until the next change.
     #[serde(flatten)]
@@ -45,7 +45,7 @@ impl Outcome for ChurnReport {
 
     fn write(&self, page: &mut String) -> fmt::Result {
         let asked = format!("cluster --seed {} --nodes {}", self.seed, self.nodes);
-        let head = ("Members that come and go under load", &*asked, self.seconds);
+        let head = ("Membership changes under load", &*asked, self.seconds);
         let rows = self.changes.iter().map(|own| {
             format!(
                 "| {} | {} | {} | {} | {} |",
@@ -60,5 +60,5 @@ impl Outcome for ChurnReport {
     }
 }
 
-const COLUMNS: &str = "| at, s | node | what happened to it | all replicas whole after, ms | longest call, ms | which |\n\
+const COLUMNS: &str = "| at, s | node | what happened to it | all replicas restored after, ms | longest call, ms | which |\n\
                        |--:|--:|---|--:|--:|---|";

@@ -1,4 +1,4 @@
-//! Carries out the changes of members, one after the other.
+//! Carries out membership changes one at a time.
 
 use std::fmt;
 use std::fs;
@@ -25,7 +25,7 @@ pub enum Change {
     Lose(u64),
     /// A node is drained and removed, and stopped once it is no longer a member.
     Retire(u64),
-    /// A node ends and is started again.
+    /// A node is stopped or killed, and then started again.
     Restart(u64, Ending),
     /// A node is killed and started again without its data, and without `--replace`.
     Empty(u64),
@@ -55,7 +55,7 @@ enum Turn {
 pub(super) struct Rounds<'a> {
     pub(super) machines: &'a Machines,
     pub(super) record: &'a Record,
-    /// Draws the nodes, and the times between changes.
+    /// Chooses the nodes and the pauses between changes.
     pub(super) prng: Prng,
     pub(super) started: Instant,
     pub(super) duration: Duration,
@@ -64,7 +64,7 @@ pub(super) struct Rounds<'a> {
 }
 
 impl Rounds<'_> {
-    /// Lets the cluster grow, then carries out rounds until the time is over. The first round is
+    /// Grows the cluster, then carries out rounds until `duration` has elapsed. The first round is
     /// always completed.
     ///
     /// # Errors
@@ -173,8 +173,8 @@ impl Rounds<'_> {
         Ok(number)
     }
 
-    /// Removes a node without replicas, and waits until the other nodes, and the node itself if it
-    /// runs, know about it.
+    /// Removes a node that holds no replicas. Waits until the other nodes have seen the removal,
+    /// and until the node itself has too, if it is running.
     async fn dismiss(&self, node: &Node) -> Result<(), Violation> {
         let number = node.number;
         let removed = self.machines.change("remove", number).await;
@@ -191,7 +191,7 @@ impl Rounds<'_> {
                 let seconds = DISMISSAL.as_secs();
                 return Err(Violation::NotConverged {
                     seen: format!(
-                        "node {number} holds nothing and was removed {seconds} s ago. It knows that: {knows}. The others have {map:?}"
+                        "node {number} holds nothing and was removed {seconds} s ago. Node is down or has seen its removal: {knows}. The map is {map:?}"
                     ),
                 });
             }
@@ -243,7 +243,7 @@ fn failure(why: anyhow::Error) -> Violation {
     }
 }
 
-/// As it is written in a table.
+/// Describes the change for the report's table.
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -258,7 +258,8 @@ impl fmt::Display for Change {
 
 /// Number of machines that join the founders.
 const GROWTH: u32 = 2;
-/// Longest time without a process at a restart: too short for the cluster to replace the replicas.
+/// Maximum downtime during a restart. It is too short for the cluster to replace the node's
+/// replicas.
 const AWAY_MAX: Duration = Duration::from_secs(1);
 /// Time between two changes.
 const CALM_MIN: Duration = Duration::from_millis(200);

@@ -8,11 +8,12 @@ use super::Change;
 use crate::cluster::Cluster;
 use crate::violation::Violation;
 
-/// Waits until every replica is where the cluster's map has it, and votes. Each of `holders`, and
-/// no other node, must hold replicas.
+/// Waits until every replica is on the node that the cluster map specifies, and is a voter. Exactly
+/// the nodes in `holders` must hold replicas.
 ///
 /// # Errors
-/// What is still missing after [`PATIENCE`], and the last lines of the nodes' logs.
+/// When this takes longer than [`PATIENCE`]. The error describes the unmet condition and includes
+/// the last lines of the nodes' logs.
 pub(super) async fn wait(cluster: &Cluster, holders: &[u64]) -> Result<(), String> {
     let since = Instant::now();
     loop {
@@ -43,7 +44,7 @@ pub(super) fn never(change: Change, why: &str) -> Violation {
     }
 }
 
-/// Checks that the replicas are where `map` has them, according to each node's own view.
+/// Checks that the replicas are placed as `map` specifies, according to each node's own view.
 fn check(map: &MapBody, views: &[ClusterBody], holders: &[u64]) -> Result<(), String> {
     let replication = usize::try_from(map.replication).unwrap_or(usize::MAX);
     let placed = |nodes: &[u64]| {
@@ -60,7 +61,9 @@ fn check(map: &MapBody, views: &[ClusterBody], holders: &[u64]) -> Result<(), St
     }
     for plan in &map.groups {
         if !placed(&plan.replicas) {
-            return Err(format!("the map has {plan:?}, and {holders:?} are there"));
+            return Err(format!(
+                "the map has {plan:?}, but the expected holders are {holders:?}"
+            ));
         }
         check_group(plan, views)?;
     }
@@ -72,12 +75,12 @@ fn check(map: &MapBody, views: &[ClusterBody], holders: &[u64]) -> Result<(), St
     let leader = views.iter().find(leads).and_then(|view| view.map.as_ref());
     match leader {
         Some(map) if placed(&map.replicas) => Ok(()),
-        other => Err(format!("the map itself is replicated so: {other:?}")),
+        other => Err(format!("the map itself has unexpected replicas: {other:?}")),
     }
 }
 
-/// Checks that all planned replicas of a group vote, each by its own log, and that one of them
-/// leads.
+/// Checks that each planned replica of a group is a voter according to its own log, and that one of
+/// them is the leader.
 fn check_group(plan: &GroupPlanBody, views: &[ClusterBody]) -> Result<(), String> {
     let mut leaders = 0;
     for node in &plan.replicas {
@@ -112,7 +115,7 @@ fn votes_with(replica: &ReplicaBody, nodes: &[u64]) -> bool {
         })
 }
 
-/// Maximum time after a change, on a busy machine.
+/// Maximum time to wait after a change. It allows for a busy machine.
 const PATIENCE: Duration = Duration::from_secs(120);
 const AGAIN: Duration = Duration::from_millis(100);
 

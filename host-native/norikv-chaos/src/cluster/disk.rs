@@ -1,4 +1,4 @@
-//! A small file system for each node's store, that can be filled and freed.
+//! A small file system for each node's store, which can be filled and freed.
 
 use std::fs::{self, File};
 use std::os::unix::fs::symlink;

@@ -13,7 +13,7 @@ use norikv_types::Prng;
 
 use super::{GROUPS, Settings, Sizes, run};
 
-/// The nodes' addresses, held until the nodes are started.
+/// The nodes' addresses. Their sockets stay bound until the nodes are started.
 #[derive(Debug)]
 pub(super) struct Ports(BTreeMap<u64, (TcpListener, UdpSocket, SocketAddr, SocketAddr)>);
 
@@ -95,7 +95,7 @@ pub(super) fn configure(
     fs::write(&path, text).with_context(|| format!("writing {}", path.display()))
 }
 
-/// Lines below `[tuning]`.
+/// The lines of the `[tuning]` section.
 pub(super) const fn tuning(sizes: Sizes) -> &'static str {
     match sizes {
         Sizes::Small => {

@@ -1,7 +1,8 @@
 //! A cluster with changing machines, administered with the operator's commands.
 //!
-//! **Invariant: a machine belongs to [`Cluster::nodes`] from its first start until it ends for good.**
-//! Each has its own address, and the nodes are controlled only by `norikv` commands.
+//! **Invariant: a machine is in [`Cluster::nodes`] from its first start until it is permanently
+//! shut down.** Each machine has its own address. The nodes are controlled only by `norikv`
+//! commands.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -31,7 +32,7 @@ pub(crate) struct Machines {
 
 impl Machines {
     /// Creates a cluster with `norikv init` in a new folder `cluster`, and starts its nodes. They
-    /// connect directly, without relays. A node's replicas are replaced once it is gone for
+    /// connect directly, without relays. A node's replicas are replaced once it has been down for
     /// `replace_after`.
     ///
     /// # Errors
@@ -124,7 +125,8 @@ impl Machines {
         succeed(&mut change).await
     }
 
-    /// Removes a node's machine from [`Cluster::nodes`]. Its process continues until it is ended.
+    /// Removes a node's machine from [`Cluster::nodes`]. Its process keeps running until it is
+    /// stopped.
     pub(crate) fn take_away(&self, number: u64) -> Arc<Node> {
         let node = self.cluster.node(number);
         let mut nodes = self.cluster.nodes.write();

@@ -32,7 +32,7 @@ struct Process {
     binary: PathBuf,
     /// Killed when it is dropped.
     child: Option<Child>,
-    /// Whether it may end without being told to.
+    /// Whether the process may exit without being told to.
     may_end: bool,
 }
 
@@ -56,7 +56,7 @@ impl Node {
         &self.folder
     }
 
-    /// Sets the binary that it runs from its next start on.
+    /// Sets the binary that the node runs from its next start on.
     pub(crate) async fn set_binary(&self, binary: &Path) {
         self.process.lock().await.binary = binary.to_path_buf();
     }
@@ -67,12 +67,12 @@ impl Node {
     /// When the binary cannot be started.
     ///
     /// # Panics
-    /// When it has a process.
+    /// When the node is already running.
     pub(crate) async fn start(&self) -> Result<()> {
         self.start_as(false).await
     }
 
-    /// Like [`start`](Self::start). `may_end` says whether the process may end by itself.
+    /// Like [`start`](Self::start). `may_end` allows the process to exit on its own.
     pub(crate) async fn start_as(&self, may_end: bool) -> Result<()> {
         self.start_with(&[], may_end).await
     }
@@ -83,7 +83,7 @@ impl Node {
     /// When the binary cannot be started.
     ///
     /// # Panics
-    /// When it has a process.
+    /// When the node is already running.
     pub(crate) async fn start_with_empty_disk(&self) -> Result<()> {
         self.start_with(&["--replace"], false).await
     }
@@ -95,7 +95,7 @@ impl Node {
     /// When the binary cannot be started.
     ///
     /// # Panics
-    /// When it has a process.
+    /// When the node is already running.
     pub(crate) async fn join(&self, invitation: &Path) -> Result<()> {
         fs::create_dir_all(self.folder.join("log"))?;
         let flags = [
@@ -120,7 +120,11 @@ impl Node {
 
     async fn spawn(&self, flags: &[&OsStr], may_end: bool) -> Result<()> {
         let mut process = self.process.lock().await;
-        assert!(process.child.is_none(), "node {} runs", self.number);
+        assert!(
+            process.child.is_none(),
+            "node {} is already running",
+            self.number
+        );
         let stderr = File::options()
             .create(true)
             .append(true)
@@ -140,7 +144,7 @@ impl Node {
         Ok(())
     }
 
-    /// Sends SIGKILL, and waits for the process to end.
+    /// Sends SIGKILL, and waits for the process to exit.
     pub(crate) async fn kill(&self) {
         let mut process = self.process.lock().await;
         if let Some(mut child) = process.child.take() {
@@ -149,12 +153,12 @@ impl Node {
         }
     }
 
-    /// Sends SIGTERM, and waits for the process to end. Unless the node `serves` already, the
-    /// signal itself may end it.
+    /// Sends SIGTERM, and waits for the process to exit. If `serves` is false, the node may not
+    /// handle the signal yet, so termination by the signal also counts as success.
     ///
     /// # Errors
-    /// How it ended, if not successfully within [`STOP_PATIENCE`]. The process has ended in any
-    /// case.
+    /// When the process does not exit successfully within [`STOP_PATIENCE`]. The error describes
+    /// what happened. The process is gone in either case.
     pub(crate) async fn stop(&self, serves: bool) -> Result<(), String> {
         let mut process = self.process.lock().await;
         let Some(mut child) = process.child.take() else {
@@ -174,7 +178,7 @@ impl Node {
                 signal(&child, Signal::KILL);
                 let _status = child.wait().await;
                 format!(
-                    "was told to stop and did not within {} s",
+                    "was told to stop and did not exit within {} s",
                     STOP_PATIENCE.as_secs()
                 )
             }
@@ -191,7 +195,7 @@ impl Node {
         }
     }
 
-    /// Sets whether it may end by itself.
+    /// Sets whether the process may exit on its own.
     pub(crate) async fn may_end(&self, may: bool) {
         self.process.lock().await.may_end = may;
     }
@@ -201,7 +205,7 @@ impl Node {
         self.process.lock().await.child.is_some()
     }
 
-    /// How its process ended, if it has.
+    /// The exit status, if the process has exited.
     pub(crate) async fn ended(&self) -> Option<ExitStatus> {
         let mut process = self.process.lock().await;
         let status = process.child.as_mut()?.try_wait().ok()??;
@@ -209,7 +213,7 @@ impl Node {
         Some(status)
     }
 
-    /// How its process ended, if it ended without being allowed to.
+    /// The exit status, if the process has exited unexpectedly.
     pub(crate) async fn ended_by_itself(&self) -> Option<ExitStatus> {
         let mut process = self.process.lock().await;
         if process.may_end {
@@ -242,11 +246,11 @@ impl Node {
 fn signal(child: &Child, signal: Signal) {
     let pid = child.id().and_then(|id| i32::try_from(id).ok());
     if let Some(pid) = pid.and_then(Pid::from_raw) {
-        // The process may have ended, but its id is not reused before it is waited for.
+        // The process may have exited, but its id is not reused until it has been reaped.
         let _ended = kill_process(pid, signal);
     }
 }
 
-/// How long a node may take to stop by itself.
+/// How long a node may take to exit after SIGTERM.
 pub(super) const STOP_PATIENCE: Duration = Duration::from_secs(20);
 const LINES: usize = 25;

@@ -16,27 +16,28 @@ pub(crate) struct Common {
     /// The norikv binary.
     #[arg(long, env = "NORIKV_BIN", default_value = "norikv")]
     pub(super) binary: PathBuf,
-    /// How long the plan goes on [default: 1 under faults, otherwise 3].
+    /// How long to run, in minutes [default: 1 for a run with faults, otherwise 3].
     #[arg(long)]
     minutes: Option<f64>,
-    /// Draws the plan, and what the clients ask. The plan of a seed is always the same; what comes of it
-    /// is not.
+    /// Seed for the plan and the clients' operations. The same seed always gives the same plan, but
+    /// the outcome varies.
     #[arg(long, default_value_t = 1)]
     pub(super) seed: u64,
-    /// Nodes that the cluster is made with.
+    /// Initial number of nodes.
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=9))]
     pub(super) nodes: u64,
-    /// Clients, each with one call under way.
+    /// Number of clients, each with one call in flight.
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u64).range(1..=256))]
     pub(super) clients: u64,
-    /// Write the report there, as Markdown. Without it, it is printed.
+    /// Write the report to this file as Markdown, instead of printing it.
     #[arg(long)]
     report: Option<PathBuf>,
     /// Print the report as one line of JSON.
     #[arg(long)]
     json: bool,
-    /// Where the nodes' folders go, in a fresh folder that is removed at the end and kept when there
-    /// was a violation [default: the folder for temporary files].
+    /// Parent directory for the nodes' data. The run creates a new directory in it, and removes
+    /// that directory at the end unless there was a violation [default: the system's temporary
+    /// directory].
     #[arg(long)]
     dir: Option<PathBuf>,
 }
@@ -87,7 +88,7 @@ impl Common {
     }
 }
 
-/// A progress bar, which disappears when it is dropped. `steps` names what the plan counts.
+/// A progress bar, which disappears when it is dropped. `steps` is the label of the step counter.
 pub(super) fn bar(duration: Duration, steps: &str) -> Result<impl Fn(Progress) + Sync> {
     let bar = progress_bar(duration.as_secs(), "{bar:30} {pos}/{len} s  {msg}")?;
     let bar = bar.with_finish(ProgressFinish::AndClear);

@@ -13,17 +13,17 @@ pub(crate) struct Args {
     /// The norikv binary; measure a release build.
     #[arg(long, env = "NORIKV_BIN")]
     binary: PathBuf,
-    /// How often a node is killed.
+    /// Number of times to kill a node.
     #[arg(long, default_value_t = 100)]
     kills: u32,
-    /// Draws the victims and the pauses.
+    /// Seed for choosing the nodes to kill and the pauses between kills.
     #[arg(long, default_value_t = 1)]
     seed: u64,
     /// Print one line of JSON.
     #[arg(long)]
     json: bool,
-    /// Where the nodes' folders go, in a fresh folder that is removed at the end [default: the folder
-    /// for temporary files].
+    /// Parent directory for the nodes' data. The run creates a new directory in it, and removes
+    /// that directory at the end [default: the system's temporary directory].
     #[arg(long)]
     dir: Option<PathBuf>,
 }

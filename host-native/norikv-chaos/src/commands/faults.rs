@@ -1,4 +1,4 @@
-//! Without a command: concurrent faults of processes, links and disks.
+//! The default command: concurrent faults of processes, links and disks.
 
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -14,14 +14,14 @@ use super::{carry_out, existing};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
-    /// Shorter faults in quicker succession: each kind once in about twenty seconds.
+    /// Inject shorter faults more often, so that each kind occurs once in about twenty seconds.
     #[arg(long)]
     short: bool,
     /// Print the plan and do nothing.
     #[arg(long)]
     plan: bool,
-    /// Whether disks are filled; takes a mount namespace of its own, and is reported where it cannot
-    /// be had.
+    /// Whether to inject full-disk faults. They require a separate mount namespace. The report says
+    /// so if none is available.
     #[arg(long, value_enum, default_value_t)]
     disks: Disks,
     #[command(flatten)]
@@ -30,10 +30,10 @@ pub(crate) struct Args {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 enum Disks {
-    /// Where it is possible.
+    /// Fill disks if possible.
     #[default]
     Auto,
-    /// Not at all.
+    /// Never fill disks.
     Never,
 }
 
@@ -75,7 +75,7 @@ pub(crate) fn run(args: &Args) -> Result<bool> {
 }
 
 /// Re-executes this process in a separate mount namespace, so that its mounts disappear however it
-/// ends. The inner error says why this is impossible.
+/// exits. The inner error gives the reason if no namespace is used.
 fn own_namespace(disks: Disks) -> Result<Result<(), String>> {
     if disks == Disks::Never {
         return Ok(Err("not asked for".to_owned()));
@@ -101,5 +101,5 @@ fn own_namespace(disks: Disks) -> Result<Result<(), String>> {
             return Err(failed).context("running unshare");
         }
     }
-    Ok(Err("no mount namespace can be had".to_owned()))
+    Ok(Err("no mount namespace is available".to_owned()))
 }

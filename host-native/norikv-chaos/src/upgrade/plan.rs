@@ -1,7 +1,7 @@
 //! The schedule of an upgrade's restarts.
 //!
-//! **Invariant: a plan depends only on the seed and the scope,** and upgrades every node exactly
-//! once.
+//! **Invariant: a plan depends only on the seed, the number of nodes and the duration.** It
+//! upgrades every node exactly once.
 
 use std::fmt;
 use std::time::Duration;
@@ -22,17 +22,17 @@ pub struct UpgradePlan {
 pub struct Restart {
     /// The node.
     pub node: u64,
-    /// How it ends.
+    /// How the node is terminated.
     pub ending: Ending,
-    /// How long it has no process.
+    /// How long the node stays down.
     pub away: Duration,
-    /// Whether it starts with the newer release, or with the same one as before.
+    /// Whether the node switches to the newer release. Otherwise it keeps its current release.
     pub upgraded: bool,
     /// Time until the next restart, once every node is ready.
     pub calm: Duration,
 }
 
-/// How a node ends.
+/// How a node is terminated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ending {
     /// SIGTERM, like an operator's stop.
@@ -82,7 +82,8 @@ impl UpgradePlan {
     }
 }
 
-/// Every node once, alternating between both endings, so that every seed has both.
+/// Lists every node once, in random order. SIGTERM and SIGKILL alternate, so that every seed tests
+/// both.
 fn round(prng: &mut Prng, nodes: u64) -> Vec<(u64, Ending)> {
     let mut order: Vec<u64> = (1..=nodes).collect();
     prng.shuffle(&mut order);
@@ -142,7 +143,7 @@ impl fmt::Display for Restart {
     }
 }
 
-/// Longest time without a process. By then, the other nodes have deleted the log that it lacks.
+/// Maximum downtime of a node. By then, the other nodes have deleted the log entries that it lacks.
 const AWAY_MAX: Duration = Duration::from_secs(8);
 
 #[cfg(test)]

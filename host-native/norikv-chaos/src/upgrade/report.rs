@@ -31,9 +31,9 @@ pub struct Restarted {
     pub node: u64,
     /// The signal.
     pub ending: &'static str,
-    /// Whether it started with the newer release, or with the same one as before.
+    /// Whether the node switched to the newer release. Otherwise it kept its current release.
     pub upgraded: bool,
-    /// Milliseconds without a process.
+    /// The node's downtime in milliseconds.
     pub away_ms: u64,
     /// Milliseconds from its start until every node was ready.
     pub ready_ms: u64,
