@@ -9,14 +9,13 @@ mod layout;
 mod machines;
 mod node;
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use norikv_api::{ClusterBody, MapBody};
-use norikv_client::{Client, Config};
+use norikv_client::{Client, Config, Consistency};
 use norikv_placement::Placement;
 use norikv_types::NodeId;
 use parking_lot::RwLock;
@@ -24,7 +23,7 @@ use parking_lot::RwLock;
 pub(crate) use self::disk::Disks;
 pub(crate) use self::machines::Machines;
 pub(crate) use self::node::Node;
-use crate::mesh::{Link, Mesh, Relays};
+use crate::mesh::{Mesh, Relays};
 
 /// A cluster of real processes.
 #[derive(Debug)]
@@ -66,6 +65,15 @@ pub enum Sizes {
     Default,
 }
 
+/// How the nodes reach each other.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Wiring {
+    /// Directly, so the links cannot have faults.
+    Direct,
+    /// Through the relays of the [`Mesh`].
+    Relayed,
+}
+
 /// Raft groups of a cluster.
 pub(crate) const GROUPS: u32 = 8;
 
@@ -74,27 +82,18 @@ impl Cluster {
     ///
     /// # Errors
     /// When one of them cannot be created; the others are then removed.
-    pub(crate) async fn start(settings: &Settings) -> Result<Self> {
+    pub(crate) async fn start(settings: &Settings, wiring: Wiring) -> Result<Self> {
         let mesh = Arc::new(Mesh::new(settings.nodes, settings.seed));
         let ports = layout::Ports::draw(settings.nodes)?;
-        let relays = Relays::start(&mesh, &ports.quic()).await?;
+        let relays = match wiring {
+            Wiring::Direct => Relays::default(),
+            Wiring::Relayed => Relays::start(&mesh, &ports.quic()).await?,
+        };
         layout::certificates(settings)?;
         let mut nodes = Vec::new();
         for number in 1..=settings.nodes {
-            let peers: BTreeMap<_, _> = (1..=settings.nodes)
-                .filter(|peer| *peer != number)
-                .map(|peer| {
-                    (
-                        peer,
-                        relays.address(Link {
-                            from: number,
-                            to: peer,
-                        }),
-                    )
-                })
-                .collect();
             let folder = settings.folder.join(format!("node-{number}"));
-            layout::configure(&folder, number, &ports, &peers, settings.sizes)?;
+            layout::configure(&folder, number, &ports, &relays, settings.sizes)?;
             let http = ports.http(number);
             let node = Node::new(number, http, folder, settings.binary.clone());
             nodes.push(Arc::new(node));
@@ -243,6 +242,28 @@ impl Cluster {
                 )
             }
         }
+    }
+
+    /// Checks that the relays carry all traffic between the nodes: with every link cut, no node may
+    /// answer a linearizable read.
+    ///
+    /// # Errors
+    /// When a node answers. The faults of the links then had no effect.
+    pub(crate) async fn check_relays(&self) -> Result<()> {
+        if self.nodes().len() == 1 {
+            return Ok(());
+        }
+        let mut config = Config::new(self.endpoints(1));
+        config.timeout = Duration::from_millis(250);
+        let client = Client::new(config);
+        let cut = self.mesh.cut_all();
+        let read = client.get(b"relays", Consistency::Linearizable).await;
+        self.mesh.end(cut);
+        ensure!(
+            read.is_err(),
+            "a linearizable read succeeded while all links were cut: the nodes bypass the relays"
+        );
+        Ok(())
     }
 
     /// Tells every node to stop, and waits until all have exited.

@@ -16,7 +16,7 @@ use serde::Serialize;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::cluster::{Cluster, GROUPS, Settings};
+use crate::cluster::{Cluster, GROUPS, Settings, Wiring};
 
 /// Options of a measurement.
 #[derive(Debug, Clone)]
@@ -123,7 +123,7 @@ pub async fn failover(
     options: &FailoverOptions,
     progress: &(dyn Fn(u32, &Kill) + Sync),
 ) -> Result<Failover> {
-    let cluster = Cluster::start(&options.settings).await?;
+    let cluster = Cluster::start(&options.settings, Wiring::Direct).await?;
     cluster.ready().await?;
     let placement = cluster.placement()?;
     let mut prng = Prng::new(options.seed);

@@ -1,7 +1,8 @@
 //! The links between nodes, and their current faults.
 //!
-//! Nodes reach each other through relays in this process. In node `a`'s configuration, its peer `b`
-//! has the address of a relay, which forwards packets to `b` and returns `b`'s answers.
+//! Nodes reach each other through relays in this process. Each node advertises the address of its
+//! relay, so the cluster's map holds no address that bypasses one. A relay identifies the sender of
+//! a packet by its source address.
 //!
 //! **Invariant: each packet is subject to the faults of its own direction,** whichever node opened
 //! the connection. So a link can be cut in one direction, without special privileges.
@@ -123,6 +124,12 @@ impl Mesh {
             }
         }
         id
+    }
+
+    /// Cuts every link.
+    pub(crate) fn cut_all(&self) -> TroubleId {
+        let links: Vec<Link> = self.0.lock().links.keys().copied().collect();
+        self.begin(&links, Trouble::Cut)
     }
 
     /// Ends a fault. Packets that it held are forwarded.

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use tokio::task::JoinSet;
 
-use crate::cluster::{Cluster, GROUPS, Settings};
+use crate::cluster::{Cluster, GROUPS, Settings, Wiring};
 use crate::load::{Demand, Load, Progress};
 use crate::nemesis::Nemesis;
 use crate::operator::Operator;
@@ -54,7 +54,7 @@ impl Options {
 /// is left running if the future is dropped or fails.
 pub async fn run(options: &Options, progress: &(dyn Fn(Progress) + Sync)) -> Result<Report> {
     let findings = Arc::new(Findings::new());
-    let cluster = Arc::new(Cluster::start(&options.settings).await?);
+    let cluster = Arc::new(Cluster::start(&options.settings, Wiring::Relayed).await?);
     cluster.ready().await?;
     let mut scope = options.scope();
     scope.disks = cluster.disks.is_ok();
@@ -96,9 +96,8 @@ pub async fn run(options: &Options, progress: &(dyn Fn(Progress) + Sync)) -> Res
     load.stop().await?;
     let seconds = load.started().elapsed().as_secs();
 
-    // A move that timed out may still have taken effect.
     if !findings.any()
-        && let Err(why) = operator.gather_all().await
+        && let Err(why) = wind_up(&cluster, &operator).await
     {
         findings.add(Violation::Failure {
             message: format!("{why:#}"),
@@ -116,4 +115,11 @@ pub async fn run(options: &Options, progress: &(dyn Fn(Progress) + Sync)) -> Res
         outages: nemesis.outages(),
         judgement,
     })
+}
+
+/// Restores the placement, and checks that the faults of the links were real.
+async fn wind_up(cluster: &Cluster, operator: &Operator) -> Result<()> {
+    // A move that timed out may still have taken effect.
+    operator.gather_all().await?;
+    cluster.check_relays().await
 }

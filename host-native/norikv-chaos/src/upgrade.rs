@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 
 pub use self::plan::{Ending, Restart, UpgradePlan};
 pub use self::report::{Restarted, UpgradeReport};
-use crate::cluster::{Cluster, Settings};
+use crate::cluster::{Cluster, Settings, Wiring};
 use crate::judgement::{LongestCall, millis};
 use crate::load::{Demand, Load, Progress};
 use crate::violation::{Findings, Violation};
@@ -50,7 +50,7 @@ pub async fn upgrade(
     let nodes = options.settings.nodes;
     let plan = UpgradePlan::draw(options.seed, nodes, options.duration);
     let findings = Arc::new(Findings::new());
-    let cluster = Arc::new(Cluster::start(&options.settings).await?);
+    let cluster = Arc::new(Cluster::start(&options.settings, Wiring::Direct).await?);
     cluster.ready().await?;
     let demand = Demand {
         seed: options.seed,

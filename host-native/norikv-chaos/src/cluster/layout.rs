@@ -12,6 +12,7 @@ use anyhow::{Context, Result};
 use norikv_types::Prng;
 
 use super::{GROUPS, Settings, Sizes, run};
+use crate::mesh::Relays;
 
 /// The nodes' addresses. Their sockets stay bound until the nodes are started.
 #[derive(Debug)]
@@ -74,12 +75,12 @@ pub(super) fn certificates(settings: &Settings) -> Result<()> {
     Ok(())
 }
 
-/// Writes a node's configuration file, in which each peer's address is that of a relay.
+/// Writes a node's configuration file, in which a relay's address replaces that of its node.
 pub(super) fn configure(
     folder: &Path,
     node: u64,
     ports: &Ports,
-    peers: &BTreeMap<u64, SocketAddr>,
+    relays: &Relays,
     sizes: Sizes,
 ) -> Result<()> {
     fs::create_dir_all(folder.join("log"))?;
@@ -88,8 +89,12 @@ pub(super) fn configure(
         "cluster = \"{CLUSTER}\"\nnode = {node}\nhttp = \"{http}\"\nquic = \"{quic}\"\ngroups = {GROUPS}\n"
     );
     write!(text, "\n[tuning]\n{}", tuning(sizes))?;
-    for (peer, relay) in peers {
-        write!(text, "\n[[peers]]\nnode = {peer}\nquic = \"{relay}\"\n")?;
+    if let Some(relay) = relays.address(node) {
+        write!(text, "\n[advertise]\nquic = \"{relay}\"\n")?;
+    }
+    for (peer, own) in ports.quic().into_iter().filter(|(peer, _)| *peer != node) {
+        let quic = relays.address(peer).unwrap_or(own);
+        write!(text, "\n[[peers]]\nnode = {peer}\nquic = \"{quic}\"\n")?;
     }
     let path = folder.join(FILE_NAME);
     fs::write(&path, text).with_context(|| format!("writing {}", path.display()))

@@ -61,9 +61,8 @@ impl Machines {
             nodes.push(Arc::new(node));
         }
         let mesh = Arc::new(Mesh::new(0, settings.seed));
-        let relays = Relays::start(&mesh, &[].into()).await?;
         let disks = Err("not asked for".to_owned());
-        let cluster = Cluster::launch(nodes, mesh, disks, relays).await?;
+        let cluster = Cluster::launch(nodes, mesh, disks, Relays::default()).await?;
         // The clients of a run have no tokens.
         let mut open = Command::new(&settings.binary);
         open.args(["--timeout", "60", "--data-dir"])

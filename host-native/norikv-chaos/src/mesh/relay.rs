@@ -6,123 +6,85 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use bytes::Bytes;
-use parking_lot::Mutex;
 use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
 
 use super::{Link, Mesh, Packet};
 
-/// A relay for each ordered pair of nodes. Dropping this ends them.
-#[derive(Debug)]
+/// A relay in front of each node. Dropping this ends them.
+#[derive(Debug, Default)]
 pub(crate) struct Relays {
-    addresses: BTreeMap<Link, SocketAddr>,
-    _tasks: JoinSet<()>,
+    addresses: BTreeMap<u64, SocketAddr>,
+    tasks: JoinSet<()>,
+}
+
+/// The relay of one node.
+#[derive(Debug)]
+struct Relay {
+    node: u64,
+    /// The address on which the node listens, and from which it sends.
+    target: SocketAddr,
+    socket: Arc<UdpSocket>,
 }
 
 impl Relays {
-    /// Starts the relays between nodes that listen at `nodes`.
+    /// Starts the relays of the nodes that listen at `nodes`.
     ///
     /// # Errors
     /// When a socket cannot be opened.
     pub(crate) async fn start(mesh: &Arc<Mesh>, nodes: &BTreeMap<u64, SocketAddr>) -> Result<Self> {
-        let mut addresses = BTreeMap::new();
-        let mut tasks = JoinSet::new();
-        for from in nodes.keys() {
-            for (to, target) in nodes.iter().filter(|(to, _)| *to != from) {
-                let near = bind().await?;
-                let far = bind().await?;
-                let link = Link {
-                    from: *from,
-                    to: *to,
-                };
-                addresses.insert(link, near.local_addr()?);
-                let dialler = Arc::new(Mutex::new(None));
-                tasks.spawn(there(
-                    Arc::clone(mesh),
-                    link,
-                    Arc::clone(&near),
-                    Arc::clone(&far),
-                    *target,
-                    Arc::clone(&dialler),
-                ));
-                let back = Link {
-                    from: *to,
-                    to: *from,
-                };
-                tasks.spawn(and_back(Arc::clone(mesh), back, far, near, dialler));
-            }
+        let mut relays = Self::default();
+        let mut all = Vec::new();
+        for (&node, &target) in nodes {
+            let socket = UdpSocket::bind("127.0.0.1:0").await;
+            let socket = Arc::new(socket.context("a socket for a relay")?);
+            relays.addresses.insert(node, socket.local_addr()?);
+            all.push(Relay {
+                node,
+                target,
+                socket,
+            });
         }
-        Ok(Self {
-            addresses,
-            _tasks: tasks,
-        })
+        let all: Arc<[Relay]> = all.into();
+        for index in 0..all.len() {
+            let (mesh, all) = (Arc::clone(mesh), Arc::clone(&all));
+            let forward = async move { all[index].forward(&mesh, &all).await };
+            relays.tasks.spawn(forward);
+        }
+        Ok(relays)
     }
 
-    /// The address to which `link.from` sends packets for `link.to`.
-    ///
-    /// # Panics
-    /// When there is no such link.
-    #[must_use]
-    pub(crate) fn address(&self, link: Link) -> SocketAddr {
-        self.addresses[&link]
-    }
-}
-
-/// Forwards packets from the dialling node, and remembers its address.
-async fn there(
-    mesh: Arc<Mesh>,
-    link: Link,
-    near: Arc<UdpSocket>,
-    far: Arc<UdpSocket>,
-    target: SocketAddr,
-    dialler: Arc<Mutex<Option<SocketAddr>>>,
-) {
-    let mut buffer = vec![0; DATAGRAM_MAX];
-    loop {
-        // Errors refer to an earlier packet, whose receiver is gone.
-        let Ok((len, from)) = near.recv_from(&mut buffer).await else {
-            continue;
-        };
-        *dialler.lock() = Some(from);
-        let packet = Packet {
-            via: Arc::clone(&far),
-            to: target,
-            bytes: Bytes::copy_from_slice(&buffer[..len]),
-        };
-        mesh.carry(link, packet);
+    /// The address of a node's relay, if it has one.
+    pub(crate) fn address(&self, node: u64) -> Option<SocketAddr> {
+        self.addresses.get(&node).copied()
     }
 }
 
-/// Returns packets from the dialled node.
-async fn and_back(
-    mesh: Arc<Mesh>,
-    link: Link,
-    far: Arc<UdpSocket>,
-    near: Arc<UdpSocket>,
-    dialler: Arc<Mutex<Option<SocketAddr>>>,
-) {
-    let mut buffer = vec![0; DATAGRAM_MAX];
-    loop {
-        let Ok((len, _from)) = far.recv_from(&mut buffer).await else {
-            continue;
-        };
-        let Some(to) = *dialler.lock() else {
-            continue;
-        };
-        let packet = Packet {
-            via: Arc::clone(&near),
-            to,
-            bytes: Bytes::copy_from_slice(&buffer[..len]),
-        };
-        mesh.carry(link, packet);
+impl Relay {
+    /// Forwards the packets for this node. Each leaves through the sender's relay, so the answer
+    /// returns through a relay too.
+    async fn forward(&self, mesh: &Mesh, all: &[Self]) {
+        let mut buffer = vec![0; DATAGRAM_MAX];
+        loop {
+            // Errors refer to an earlier packet, whose receiver is gone.
+            let Ok((len, source)) = self.socket.recv_from(&mut buffer).await else {
+                continue;
+            };
+            let Some(sender) = all.iter().find(|relay| relay.target == source) else {
+                continue;
+            };
+            let link = Link {
+                from: sender.node,
+                to: self.node,
+            };
+            let packet = Packet {
+                via: Arc::clone(&sender.socket),
+                to: self.target,
+                bytes: Bytes::copy_from_slice(&buffer[..len]),
+            };
+            mesh.carry(link, packet);
+        }
     }
-}
-
-async fn bind() -> Result<Arc<UdpSocket>> {
-    let socket = UdpSocket::bind("127.0.0.1:0")
-        .await
-        .context("a socket for a relay")?;
-    Ok(Arc::new(socket))
 }
 
 const DATAGRAM_MAX: usize = 65_536;

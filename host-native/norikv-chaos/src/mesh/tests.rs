@@ -8,7 +8,7 @@ struct Pair {
     _relays: Relays,
     one: UdpSocket,
     two: UdpSocket,
-    /// Where node 1 sends what is for node 2.
+    /// The address of node 2's relay.
     door: SocketAddr,
 }
 
@@ -21,7 +21,7 @@ async fn pair() -> Pair {
         (2, two.local_addr().unwrap()),
     ]);
     let relays = Relays::start(&mesh, &nodes).await.unwrap();
-    let door = relays.address(Link { from: 1, to: 2 });
+    let door = relays.address(2).unwrap();
     Pair {
         mesh,
         _relays: relays,
