@@ -1,8 +1,9 @@
-//! Applies committed entries: on the event loop if that needs no disk, else on a thread.
+//! Applies committed entries. The event loop applies them itself if that needs no disk access.
+//! Otherwise the apply thread does.
 //!
 //! **Invariant: entries are applied, and their results reported, in the order in which the node
-//! issued them.** The event loop applies entries itself only while the thread has no task and no
-//! result of the thread is on its way.
+//! issued them.** The event loop applies entries itself only while the apply thread has no task and
+//! all of its results have been received.
 
 use core::time::Duration;
 use std::sync::Arc;
@@ -20,11 +21,11 @@ use crate::shared::Shared;
 use crate::traces::StepKind;
 use crate::workers::{JobAlarm, give};
 
-/// The event loop's side: decides where a task runs.
+/// Decides whether a task runs on the event loop or on the apply thread.
 pub(crate) struct Applies {
     applier: Arc<Applier>,
     thread: Sender<ApplyTask>,
-    /// Tasks of the thread whose results the event loop has not received.
+    /// Number of tasks sent to the apply thread whose results the event loop has not yet received.
     outstanding: usize,
     /// Bytes that the event loop may still apply in this turn.
     budget_bytes: u64,
@@ -32,7 +33,8 @@ pub(crate) struct Applies {
 
 /// The worker that the event loop and the thread share.
 pub(crate) struct Applier {
-    /// With the time at which the jobs are next woken, whatever the storage says.
+    /// The worker, and the time from which an apply wakes the background jobs even if the storage
+    /// does not ask for maintenance.
     worker: Mutex<(ApplyWorker, Mono)>,
     storage: Arc<dyn Storage>,
     clock: Arc<dyn Clock>,
@@ -50,7 +52,8 @@ impl Applies {
         }
     }
 
-    /// Applies `task` and returns its results, or passes it to the thread and returns nothing.
+    /// Applies `task` and returns its results, or passes it to the apply thread and returns no
+    /// results.
     pub(crate) fn run(&mut self, task: ApplyTask) -> Vec<Input> {
         let bytes: u64 = task.entries.iter().map(Entry::size).sum();
         if self.outstanding == 0
@@ -65,12 +68,12 @@ impl Applies {
         Vec::new()
     }
 
-    /// The results of one task of the thread have arrived.
+    /// Records that the apply thread has delivered the results of one task.
     pub(crate) const fn received(&mut self) {
         self.outstanding -= 1;
     }
 
-    /// The event loop begins a turn.
+    /// Resets the byte budget. Called at the start of each turn of the event loop.
     pub(crate) const fn begin_turn(&mut self) {
         self.budget_bytes = TURN_BYTES;
     }
@@ -92,7 +95,7 @@ impl Applier {
         }
     }
 
-    /// The thread's loop.
+    /// The main loop of the apply thread.
     pub(crate) fn serve(&self, tasks: &Receiver<ApplyTask>, inbox: &Inbox) {
         for task in tasks {
             inbox.put(Message::Applied(self.run(&task)));
@@ -116,7 +119,9 @@ impl Applier {
     }
 }
 
-/// Bytes of entries that the event loop applies in one turn: a few milliseconds of work.
+/// Bytes of entries that the event loop applies in one turn at most. This is a few milliseconds of
+/// work.
 const TURN_BYTES: u64 = 256 << 10;
-/// How often writes wake the jobs for work that is not urgent, such as deleting unused tables.
+/// How often writes wake the background jobs for work that is not urgent, such as deleting unused
+/// tables.
 const JOBS_INTERVAL: Duration = Duration::from_millis(500);

@@ -10,19 +10,19 @@ use norikv_types::NodeId;
 
 use crate::Error;
 
-/// Everything that is needed to start a node.
+/// The settings needed to start a node.
 #[derive(Debug, Clone)]
 pub struct RuntimeConfig {
-    /// The data directory; created if necessary. Locked while the node runs.
+    /// The data directory. It is created if necessary, and locked while the node runs.
     pub data_dir: PathBuf,
     /// The configuration of the state machine. Its `boot` and `seed` are replaced by new random
     /// values at every start.
     pub node: NodeConfig,
-    /// The address to listen on for peers; port 0 takes a free one.
+    /// The address to listen on for peers. Port 0 selects a free port.
     pub listen: SocketAddr,
     /// Addresses of the other nodes, each as `HOST:PORT` with a name or an IP address.
     pub peers: BTreeMap<NodeId, String>,
-    /// The node's certificate and the cluster's authority.
+    /// The node's certificate and the cluster's certificate authority.
     pub tls: Credentials,
     /// Limits and timeouts of the connections between nodes.
     pub transport: Limits,
@@ -66,14 +66,15 @@ impl RuntimeConfig {
         let unknown = nodes
             .iter()
             .find(|node| *node != id && !self.peers.contains_key(node));
-        // A joining node needs only one member's address; the map has the others.
+        // A joining node needs the address of only one member. It learns the other addresses from
+        // the cluster map.
         if let Some(node) = unknown.filter(|_| nodes.contains(id)) {
             return Err(Error::Config(format!("{id} has no address for {node}")));
         }
         if !(1..=64).contains(&self.storage.readers) {
             let readers = self.storage.readers;
             return Err(Error::Config(format!(
-                "{readers} readers; 1 to 64 are possible"
+                "{readers} readers are configured, but the number must be from 1 to 64"
             )));
         }
         Ok(())

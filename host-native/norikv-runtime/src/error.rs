@@ -1,4 +1,4 @@
-//! Why a node cannot be started.
+//! Errors that prevent a node from starting.
 
 use std::io;
 use std::path::PathBuf;
@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use nori_env::IoError;
 use norikv_node::PortError;
 
-/// Why a node was not started. After an error nothing runs and nothing is locked; files that were
-/// already created remain.
+/// Why a node was not started. After an error, nothing is running and nothing is locked. Files that
+/// were already created remain.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -33,13 +33,13 @@ pub enum Error {
         configured: String,
     },
     /// The directory holds data but no identity file.
-    #[error("{path} holds data but no identity file; it is not touched", path = path.display())]
+    #[error("{path} holds data but no identity file; it was left unchanged", path = path.display())]
     Unidentified {
         /// The data directory.
         path: PathBuf,
     },
-    /// The identity file fails its checks.
-    #[error("{path} is damaged: its checks fail", path = path.display())]
+    /// The identity file failed validation.
+    #[error("{path} is damaged: it failed validation", path = path.display())]
     BadIdentity {
         /// The file.
         path: PathBuf,
@@ -60,7 +60,7 @@ pub enum Error {
         /// The store's error.
         source: IoError,
     },
-    /// The stored data cannot be opened; the source names object and range.
+    /// The stored data cannot be opened. `source` names the object and the byte range.
     #[error("{path}: {source}", path = path.display())]
     Stored {
         /// The store's directory.

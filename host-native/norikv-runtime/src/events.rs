@@ -3,10 +3,10 @@
 use norikv_node::Event;
 use norikv_types::NodeId;
 
-/// Logs `event` of the node `own`, if an operator may want to know of it.
+/// Logs `event` of the node `own` if it is of interest to an operator.
 pub(crate) fn log(own: NodeId, event: &Event) {
     match event {
-        Event::Halted(error) => tracing::error!(%error, "the node stopped acknowledging"),
+        Event::Halted(error) => tracing::error!(%error, "the node stopped acknowledging writes"),
         Event::Raft { group, event: raft } => {
             tracing::debug!(group = group.0, event = ?raft, "raft");
         }
@@ -27,27 +27,30 @@ pub(crate) fn log(own: NodeId, event: &Event) {
             tracing::warn!(
                 group = group.0,
                 node = node.0,
-                "a voter lost its replica, or may have lost its vote; it gets a new one"
+                "a voter lost its replica, or may have lost its vote; it will get a new replica"
             );
         }
         Event::ReplicaRemoved { group } => {
             tracing::info!(
                 group = group.0,
-                "the group counts without this replica: erasing it"
+                "the group no longer includes this replica; erasing it"
             );
         }
         Event::ReplicaBegun { group } => {
-            tracing::info!(group = group.0, "an empty replica begins");
+            tracing::info!(group = group.0, "created an empty replica");
         }
         Event::Settled(standing) => {
-            tracing::info!(?standing, "this node's part in the cluster is decided");
+            tracing::info!(
+                ?standing,
+                "decided whether this node founds or joins the cluster"
+            );
         }
         Event::AwaitsPeers(nodes) => {
             let nodes: Vec<u64> = nodes.iter().map(|node| node.0).collect();
             tracing::warn!(?nodes, "{AWAITS_PEERS}");
         }
         Event::PeerRefused(mismatch) => tracing::error!("{mismatch}"),
-        Event::MapFounded => tracing::info!("the cluster gets a map"),
+        Event::MapFounded => tracing::info!("creating the cluster map"),
         Event::MapLearnt { revision } => tracing::debug!(revision, "the cluster's map changed"),
         Event::Dismissed => tracing::warn!("{own} {DISMISSED}"),
         Event::FrameRefused { from, reason } => {
@@ -58,9 +61,10 @@ pub(crate) fn log(own: NodeId, event: &Event) {
 }
 
 /// Logged when a node starts on an empty directory while other nodes are missing.
-const AWAITS_PEERS: &str = "this node has no data yet and waits for these nodes, to hear whether the \
-    cluster exists: start them. If the cluster is new and they come later, start this node and \
-    others, a majority of all, with --found. If other machines took their places, these connect to this \
-    node where it listened before; if it listens elsewhere now, remove it and invite it anew";
+const AWAITS_PEERS: &str = "this node has no data yet and is waiting for these nodes to report \
+    whether the cluster exists: start them. If the cluster is new and they will start later, start \
+    a majority of all nodes, including this one, with --found. If other machines have replaced \
+    them, those machines connect to this node at its previous address; if its address has changed, \
+    remove this node and invite it again";
 /// Logged when this node was removed from its cluster.
 const DISMISSED: &str = "was removed from the cluster: stop it, and remove its data directory";

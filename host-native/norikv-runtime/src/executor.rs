@@ -1,8 +1,8 @@
 //! The node's own thread: a single-threaded tokio runtime.
 //!
 //! **Invariant: no task on this thread blocks.** The event loop, the connections to peers and
-//! possibly those of clients all run here, so a packet becomes an input, an output and a packet
-//! again without waking another thread.
+//! possibly the connections to clients all run here. So the node can receive a packet, process it
+//! and send the reply without waking another thread.
 
 use core::time::Duration;
 use std::io;
@@ -12,10 +12,11 @@ use std::thread::{self, JoinHandle};
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 
-/// A thread that runs tasks. Dropping this drops them without waiting.
+/// A thread that runs tasks. Dropping the executor drops the tasks and does not wait for the
+/// thread.
 pub(crate) struct Executor {
     handle: Handle,
-    /// The thread runs for as long as this exists.
+    /// The thread runs until this sender is dropped.
     running: oneshot::Sender<()>,
     thread: JoinHandle<()>,
 }
@@ -61,5 +62,5 @@ impl Executor {
 
 /// The name of the thread.
 pub(crate) const NAME: &str = "norikv-node";
-/// How long the end waits for a file that is still being written.
+/// How long shutdown waits for a file that is still being written.
 const FILES_PATIENCE: Duration = Duration::from_secs(1);

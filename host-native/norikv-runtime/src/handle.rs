@@ -18,7 +18,7 @@ use crate::Notice;
 use crate::inbox::{Inbox, Message};
 use crate::shared::Shared;
 
-/// A handle to a running node; cheap to clone. Once the node has stopped, calls fail.
+/// A handle to a running node. It is cheap to clone. Once the node has stopped, calls fail.
 #[derive(Debug, Clone)]
 pub struct RuntimeHandle(Arc<Inner>);
 
@@ -37,7 +37,7 @@ struct Inner {
     calls_max: u32,
 }
 
-/// Counts a call while its caller waits.
+/// A guard that counts a call as in flight while its caller waits.
 struct Counted<'a>(&'a AtomicU32);
 
 impl RuntimeHandle {
@@ -64,12 +64,13 @@ impl RuntimeHandle {
         }))
     }
 
-    /// Carries out `call` on this node, or on the leader. Dropping the future does not cancel the
+    /// Executes `call` on this node, or on the leader. Dropping the future does not cancel the
     /// call.
     ///
     /// # Errors
-    /// The [`Failure`] says whether the write was applied. After `patience` it is `TimedOut`;
-    /// `applied` is then `Unknown` for a write that was already proposed.
+    /// The [`Failure`] reports whether the write was applied. If there is no answer within
+    /// `patience`, the call fails with `TimedOut`. In that case, `applied` is `Unknown` for a write
+    /// that was already proposed.
     pub async fn call(&self, call: Call, patience: Duration) -> Result<Answer, Failure> {
         let inner = &*self.0;
         let write = call.is_write();
@@ -99,13 +100,13 @@ impl RuntimeHandle {
         });
         match answer.await {
             Ok(result) => result,
-            // The loop ended while the call was in progress, or before it was taken.
+            // The loop ended while the call was in progress, or still queued.
             Err(_gone) => Err(stopped(if write { Applied::Unknown } else { Applied::No })),
         }
     }
 
-    /// The node's view of itself and its cluster; `None` when it has stopped or does not answer
-    /// within a second.
+    /// Returns the node's view of itself and its cluster, or `None` if the node has stopped or does
+    /// not answer within a second.
     pub async fn status(&self) -> Option<NodeStatus> {
         let (reply, status) = oneshot::channel();
         self.0.inbox.put(Message::Status(reply));
@@ -121,8 +122,8 @@ impl RuntimeHandle {
         self.failure().is_none() && self.status().await.is_some_and(|status| status.ready)
     }
 
-    /// Why the node no longer serves: its disk failed, or one of its threads panicked. `None` while
-    /// it serves.
+    /// Returns why the node no longer serves: its disk failed, or one of its threads panicked.
+    /// Returns `None` if the node has not failed.
     #[must_use]
     pub fn failure(&self) -> Option<String> {
         self.0.shared.failure()
@@ -157,32 +158,32 @@ impl RuntimeHandle {
 
     /// The single-threaded runtime on which the node runs. A [`call`](Self::call) from a task that
     /// is spawned here wakes no other thread. Such a task must not block, and is dropped when the
-    /// node ends.
+    /// node stops.
     #[must_use]
     pub fn executor(&self) -> &Handle {
         &self.0.executor
     }
 
-    /// The access rules that the node knows. Never waits.
+    /// Returns the node's current copy of the access rules. Never blocks.
     #[must_use]
     pub fn access(&self) -> Arc<KnownAccess> {
         self.0.shared.access()
     }
 
-    /// The meters of the node and its host, up to date.
+    /// Refreshes and returns the metrics of the node and this runtime.
     #[must_use]
     pub fn metrics(&self) -> &Meter {
         self.0.shared.metrics.refresh(&self.peers());
         &self.0.shared.meter
     }
 
-    /// Subscribes to events of the node from now on. A slow receiver misses the oldest.
+    /// Subscribes to the node's future events. A slow receiver misses the oldest events.
     #[must_use]
     pub fn subscribe(&self) -> broadcast::Receiver<Notice> {
         self.0.shared.subscribe()
     }
 
-    /// Statistics of each peer's connection; empty once the node has ended.
+    /// Returns statistics of each peer's connection. The list is empty once the node has stopped.
     #[must_use]
     pub fn peers(&self) -> Vec<PeerStats> {
         self.0
@@ -193,10 +194,10 @@ impl RuntimeHandle {
             .unwrap_or_default()
     }
 
-    /// Uses `tls` for new connections to peers. Does nothing once the node has ended.
+    /// Uses `tls` for new connections to peers. Does nothing once the node has stopped.
     ///
     /// # Errors
-    /// When the credentials are not the node's. The old ones then stay in use.
+    /// When the credentials do not belong to this node. The old credentials then stay in use.
     pub fn renew(&self, tls: &Credentials) -> Result<(), norikv_transport_quic::Error> {
         let transport = self.0.transport.lock();
         transport.as_ref().map_or(Ok(()), |own| own.renew(tls))
@@ -208,7 +209,7 @@ impl RuntimeHandle {
         self.0.address
     }
 
-    /// Refuses further calls, stops the event loop and hands out the transport.
+    /// Refuses further calls, stops the event loop and returns the transport.
     pub(crate) fn close(&self) -> Option<Arc<Transport>> {
         self.0.closing.store(true, Ordering::Release);
         self.0.inbox.put(Message::Stop);

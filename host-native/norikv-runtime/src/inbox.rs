@@ -1,8 +1,8 @@
-//! The one queue in front of the event loop.
+//! The single input queue of the event loop.
 //!
 //! **Invariant: all inputs of the node pass through this queue, in order of arrival.** Senders
-//! never wait. The queue is bounded by its sources: calls by the handle, frames by their credits,
-//! results by the number of outstanding tasks.
+//! never wait. The queue has no limit of its own, but each source is bounded. The handle limits
+//! calls, flow-control credits limit frames, and the number of outstanding tasks limits results.
 
 use norikv_node::{Answer, Call, Failure, Input, NodeStatus};
 use norikv_transport_quic::Inbound;
@@ -24,13 +24,13 @@ pub(crate) enum Message {
     },
     /// Results from a worker.
     Inputs(Vec<Input>),
-    /// The results of one task of the thread that applies entries.
+    /// The results of one task of the apply thread.
     Applied(Vec<Input>),
     /// An event from the transport.
     Peer(Inbound),
     /// A request for the node's status.
     Status(oneshot::Sender<NodeStatus>),
-    /// Ends the loop. Unanswered calls stay unanswered.
+    /// Stops the loop without answering pending calls.
     Stop,
 }
 

@@ -1,7 +1,7 @@
-//! The copy of the cluster's map that a data directory keeps.
+//! The copy of the cluster map in a node's data directory.
 //!
-//! **Invariant: a damaged copy counts as missing.** The copy tells a starting node which members to
-//! connect to; they then send the newest map. So the file is not synced, and losing it in a power
+//! **Invariant: a damaged copy counts as missing.** A starting node uses the copy to find the other
+//! members, which then send it the newest map. So the file is not synced, and losing it in a power
 //! cut does no harm.
 //!
 //! The file `map` is described in `docs/formats/kept-map.md`.
@@ -12,7 +12,7 @@ use std::path::Path;
 
 use norikv_placement::ClusterMap;
 
-/// The map that the directory keeps.
+/// Reads the map stored in `directory`. Returns `None` if the file is missing or damaged.
 ///
 /// # Errors
 /// When the file exists but cannot be read.
@@ -22,7 +22,7 @@ pub(crate) fn read(directory: &Path) -> io::Result<Option<ClusterMap>> {
             let map = decode(&bytes);
             if map.is_none() {
                 let path = directory.join(FILE);
-                tracing::warn!(path = %path.display(), "the kept map is spoilt; another member sends it");
+                tracing::warn!(path = %path.display(), "the stored cluster map is damaged; another member will send the map");
             }
             Ok(map)
         }
@@ -34,7 +34,7 @@ pub(crate) fn read(directory: &Path) -> io::Result<Option<ClusterMap>> {
 /// Stores a newer map in the directory.
 ///
 /// # Errors
-/// I/O; the old file is unchanged.
+/// When an I/O operation fails. The old file is then unchanged.
 pub(crate) fn write(directory: &Path, map: &ClusterMap) -> io::Result<()> {
     let draft = directory.join("map.new");
     fs::write(&draft, encode(map))?;

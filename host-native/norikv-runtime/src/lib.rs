@@ -2,9 +2,9 @@
 //!
 //! **Invariant: all decisions are made by the node, never by this crate.** The node is a
 //! deterministic state machine. This crate turns its outputs into system calls and feeds their
-//! results back as inputs, in order. One thread runs the node and its sockets, and reads and
-//! applies what is in memory. Work that may block has other threads: the log, cold reads and
-//! applies, snapshots and background work.
+//! results back as inputs, in order. One thread runs the node and its sockets. It also performs the
+//! reads and applies that need only memory. Work that may block runs on other threads: log I/O,
+//! reads and applies that need the disk, snapshots and background jobs.
 #![doc = include_str!("../README.md")]
 
 mod applier;

@@ -1,4 +1,4 @@
-//! Meters of the host. The node has its own.
+//! Metrics of the runtime that hosts the node. The node registers its own metrics separately.
 
 use std::collections::BTreeMap;
 
@@ -8,32 +8,33 @@ use norikv_transport_quic::PeerStats;
 use norikv_types::NodeId;
 use parking_lot::Mutex;
 
-/// The host's meters. Each is updated by one thread and read by any number.
+/// The host's metrics. Each is updated by one thread and may be read by any thread.
 #[derive(Debug)]
 pub(crate) struct HostMetrics {
     /// Time of one group commit, its sync included.
     pub(crate) log_sync: Histogram,
-    /// Writes that one group commit served.
+    /// Number of writes in one group commit.
     pub(crate) log_batch: Histogram,
-    /// Times that an idle log was sealed.
+    /// Number of times an idle log was sealed.
     pub(crate) log_seals: Counter,
     /// Flushes of the memtable to the storage's files.
     pub(crate) flushes: Counter,
-    /// Inputs that one turn of the event loop took.
+    /// Number of inputs processed in one turn of the event loop.
     pub(crate) loop_inputs: Histogram,
     peers_up: Gauge,
     dropped: BTreeMap<Lane, Counter>,
-    /// Dropped frames at the last refresh, by peer and lane, to add only new ones to the counters.
+    /// The number of dropped frames for each peer and lane at the last refresh. The next refresh
+    /// adds only the difference to the counters.
     known: Mutex<BTreeMap<(NodeId, Lane), u64>>,
 }
 
 impl HostMetrics {
-    /// Registers the host's meters in `meter`.
+    /// Registers the host's metrics in `meter`.
     ///
     /// # Panics
-    /// When they are registered there already.
+    /// When the metrics are already registered in `meter`.
     pub(crate) fn register(meter: &Meter) -> Self {
-        let help = "Frames that this node did not send: pushed out of a full queue, refused, or lost with a connection.";
+        let help = "Frames that this node did not send: dropped from a full queue, refused, or lost with a connection.";
         let dropped = Lane::ALL.map(|lane| {
             let labels = [("lane", lane.word())];
             (
@@ -49,22 +50,22 @@ impl HostMetrics {
             )),
             log_batch: required(meter.histogram(
                 "norikv_log_batch",
-                "Writes that one group commit of the log served.",
+                "Number of writes in one group commit of the log.",
                 &[],
             )),
             log_seals: required(meter.counter(
                 "norikv_log_seals",
-                "Times that an idle log was sealed: its end is proven from then on.",
+                "Number of times an idle log was sealed. A seal proves where the log ends.",
                 &[],
             )),
             flushes: required(meter.counter(
                 "norikv_flushes",
-                "Times that what was in memory reached the storage's files.",
+                "Number of memtable flushes to the storage's files.",
                 &[],
             )),
             loop_inputs: required(meter.histogram(
                 "norikv_loop_inputs",
-                "Inputs that one turn of the event loop took.",
+                "Number of inputs processed in one turn of the event loop.",
                 &[],
             )),
             peers_up: required(meter.gauge(
@@ -77,7 +78,7 @@ impl HostMetrics {
         }
     }
 
-    /// Updates the meters from the transport's own statistics.
+    /// Updates the metrics from the transport's own statistics.
     pub(crate) fn refresh(&self, peers: &[PeerStats]) {
         let up = peers.iter().filter(|peer| peer.up).count();
         self.peers_up.set(i64::try_from(up).unwrap_or(i64::MAX));
@@ -93,7 +94,8 @@ impl HostMetrics {
     }
 }
 
-/// Names, labels and kinds here are constants, so a refusal is a mistake in this file.
+/// Unwraps the result of a registration. All names, labels and kinds are constants, so an error is
+/// a bug in this file.
 fn required<T>(registered: Result<T, nori_observe::Error>) -> T {
     match registered {
         Ok(handle) => handle,

@@ -6,15 +6,15 @@ use norikv_placement::ClusterMap;
 use norikv_transport_quic::Transport;
 use norikv_types::NodeId;
 
-/// The peers' addresses from the configuration file, used until the node has a map.
+/// The peers' addresses from the configuration file, used until the node has a cluster map.
 pub(crate) struct Peers(pub(crate) BTreeMap<NodeId, String>);
 
 impl Peers {
     /// Connects a node's transport to the other members of the cluster.
     ///
     /// A removed node may connect, so that it learns of its removal. While this node has no map,
-    /// any node may connect: all nodes in the file may be gone, and then another member has to dial
-    /// this one.
+    /// any node may connect. All nodes in the configuration file may be gone, in which case another
+    /// member has to dial this node.
     pub(crate) fn connect(&self, transport: &Transport, own: NodeId, map: Option<&ClusterMap>) {
         transport.admit_guests_below(map.map_or(NodeId(u64::MAX), |map| map.next_node));
         let belongs = !map.is_some_and(|map| map.was_removed(own));
@@ -25,8 +25,9 @@ impl Peers {
         });
     }
 
-    /// The members of the map with their addresses, taken from the file where the map has none.
-    /// Without a map, the nodes in the file.
+    /// Returns the members of `map` with their addresses. If the map has no address for a member,
+    /// the address from the configuration file is used. Without a map, returns the nodes in that
+    /// file.
     fn by(&self, map: Option<&ClusterMap>) -> BTreeMap<NodeId, String> {
         let Some(map) = map else {
             return self.0.clone();
@@ -34,7 +35,7 @@ impl Peers {
         let members = map.members.iter().map(|member| {
             let known = Some(&member.peer_address).filter(|address| !address.is_empty());
             let address = known.or_else(|| self.0.get(&member.node));
-            // An invited node has no known address yet; it connects by itself.
+            // An invited node has no known address yet, so it has to dial this node.
             (member.node, address.cloned().unwrap_or_default())
         });
         members.collect()

@@ -23,8 +23,8 @@ use crate::traces::{Proposals, Traces};
 use crate::workers::{self, Watch};
 use crate::{Error, RuntimeConfig, RuntimeHandle};
 
-/// A running node. Dropping it ends the node without waiting; [`shutdown`](Self::shutdown) ends it
-/// cleanly.
+/// A running node. Dropping it stops the node without waiting. Use [`shutdown`](Self::shutdown) for
+/// a clean stop.
 pub struct Runtime {
     handle: RuntimeHandle,
     threads: Vec<JoinHandle<()>>,
@@ -33,11 +33,11 @@ pub struct Runtime {
 }
 
 impl Runtime {
-    /// Opens the data directory, restores the node's state and starts the node. Blocks while it
-    /// reads.
+    /// Opens the data directory, restores the node's state and starts the node. Blocks while
+    /// reading the directory.
     ///
     /// # Errors
-    /// See [`Error`]: nothing runs and nothing is locked.
+    /// See [`Error`]. After an error, nothing is running and nothing is locked.
     pub fn start(config: RuntimeConfig) -> Result<Self, Error> {
         Self::start_traced(config, None)
     }
@@ -45,14 +45,14 @@ impl Runtime {
     /// Like [`start`](Self::start), but records the steps of writes in `traces`.
     ///
     /// # Errors
-    /// Those of [`start`](Self::start).
+    /// The same as for [`start`](Self::start).
     pub fn start_traced(config: RuntimeConfig, traces: Option<Traces>) -> Result<Self, Error> {
         config.check()?;
         let stores = Stores::open(&config)?;
         Self::over(stores, config, traces)
     }
 
-    /// Starts a node over opened stores.
+    /// Starts a node on stores that are already open.
     fn over(stores: Stores, config: RuntimeConfig, traces: Option<Traces>) -> Result<Self, Error> {
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
         let entropy = OsEntropy;
@@ -148,12 +148,12 @@ impl Runtime {
         &self.handle
     }
 
-    /// Stops the node: refuses new calls, fails unanswered ones, disconnects from the peers, flushes,
-    /// closes the log and releases the directory.
+    /// Stops the node. It refuses new calls, fails pending calls and disconnects from its peers. It
+    /// then flushes the storage, closes the log and releases the directory.
     ///
     /// # Errors
-    /// When the storage could not be flushed or the log not closed. Nothing acknowledged is lost, but
-    /// the next start has to read more of the log. The directory is released.
+    /// When the storage could not be flushed or the log could not be closed. No acknowledged write
+    /// is lost, but the next start has to read more of the log. The directory is still released.
     pub async fn shutdown(mut self) -> Result<(), Error> {
         let transport = self.handle.close();
         let threads = core::mem::take(&mut self.threads);
@@ -219,9 +219,10 @@ impl fmt::Debug for Runtime {
 
 /// How long to wait for peers when closing their connections.
 const GOODBYE_PATIENCE: Duration = Duration::from_secs(1);
-/// Maximum time for the last flush. If it is incomplete, the next start reads more of the log.
+/// Maximum time for the flush at shutdown. If the flush is incomplete, the next start reads more of
+/// the log.
 const FLUSH_PATIENCE: Duration = Duration::from_secs(10);
-/// Bytes of one step of the last flush.
+/// Bytes written in one step of the flush at shutdown.
 const FLUSH_STEP_BYTES: u64 = 16 << 20;
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use tokio::sync::{broadcast, watch};
 use crate::Traces;
 use crate::metrics::HostMetrics;
 
-/// Something that happened on a node, for subscribers.
+/// An event that a node reports to its subscribers.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub enum Notice {
@@ -33,7 +33,8 @@ pub enum Notice {
         /// Why.
         reason: DownReason,
     },
-    /// A connection was refused: another cluster, a wrong certificate or another version.
+    /// A connection was refused because of another cluster id, a wrong certificate or another
+    /// protocol version.
     PeerRefused {
         /// The peer, if known.
         peer: Option<NodeId>,
@@ -72,7 +73,7 @@ impl Shared {
         }
     }
 
-    /// Sends `notice` to all subscribers. A slow one misses the oldest.
+    /// Sends `notice` to all subscribers. A slow subscriber misses the oldest notices.
     pub(crate) fn notify(&self, notice: Notice) {
         let _nobody = self.notices.send(notice);
     }
@@ -105,5 +106,5 @@ impl Shared {
     }
 }
 
-/// Notices kept for a slow subscriber.
+/// Maximum number of notices buffered for a slow subscriber.
 const NOTICES_MAX: usize = 4_096;

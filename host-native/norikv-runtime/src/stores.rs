@@ -1,12 +1,12 @@
 //! A node's data directory: its lock, its identity, its log and its storage.
 //!
-//! **Invariant: nothing in the directory is touched before it is locked and known to be this
-//! node's.**
+//! **Invariant: nothing in the directory is touched until the directory is locked and verified to
+//! belong to this node.**
 //!
 //! ```text
 //! <data_dir>/lock       held while the node runs
-//! <data_dir>/identity   whose data this is
-//! <data_dir>/map        the newest map of the cluster that the node knows
+//! <data_dir>/identity   the node and cluster that own the data
+//! <data_dir>/map        the node's latest copy of the cluster map
 //! <data_dir>/log/       the replicated log of all groups
 //! <data_dir>/data/      the storage
 //! ```
@@ -29,20 +29,20 @@ use crate::identity::{DATA, Identity, LOG};
 use crate::kept_map;
 use crate::{Error, RuntimeConfig};
 
-/// Makes the node's decision about the founding durable in the data directory.
+/// Durably records in the data directory whether the node founds the cluster or joins it.
 pub(crate) type Settle = Arc<dyn Fn(&Directory) -> Result<(), PortError> + Send + Sync>;
 
 /// Stores a newer map of the cluster in the data directory.
 pub(crate) type Keep = Arc<dyn Fn(&ClusterMap) + Send + Sync>;
 
-/// Everything that is open while a node runs. Dropping it releases the directory.
+/// The open stores of a running node. Dropping this value releases the directory.
 #[derive(Debug)]
 pub(crate) struct Stores {
     pub(crate) log: Arc<dyn ReplicatedLog>,
     pub(crate) storage: Arc<dyn Storage>,
     /// The groups that this node may hold.
     pub(crate) groups: Vec<GroupId>,
-    /// What the directory knows of the cluster's founding.
+    /// The directory's record of how the cluster was founded.
     pub(crate) identity: Directory,
     /// The map of the cluster that was stored in the directory.
     pub(crate) map: Option<ClusterMap>,
@@ -54,11 +54,11 @@ pub(crate) struct Stores {
 }
 
 impl Stores {
-    /// Locks the directory, checks whose it is, and opens what is in it.
+    /// Locks the directory, checks that it belongs to this node, and opens the log and the storage.
     ///
     /// # Errors
-    /// `Locked`, `Foreign`, `Unidentified`, `BadIdentity`; `Store` and `Stored`, which name the
-    /// object and the range. After an error nothing is open or locked.
+    /// `Locked`, `Foreign`, `Unidentified`, `BadIdentity`, `Store` or `Stored`. The last two name
+    /// the object and the byte range. After an error nothing is open or locked.
     pub(crate) fn open(config: &RuntimeConfig) -> Result<Self, Error> {
         let NodeConfig {
             nodes,
@@ -99,8 +99,9 @@ impl Stores {
             tracing::error!(
                 %path,
                 groups,
-                "votes may be lost with the corrupt bytes: this node counts for nothing in these groups \
-                 until their other replicas have replaced its own, which takes a majority of all"
+                "votes may be lost with the corrupt bytes: this node takes no part in these groups \
+                 until the other replicas have replaced its replica, which needs a majority of all \
+                 replicas"
             );
         }
         if report.uncertain_bytes > 0 {
@@ -164,7 +165,7 @@ impl Stores {
         )
     }
 
-    /// Stores with a given log and storage; nothing is locked.
+    /// Wraps the given log and storage without locking anything.
     #[cfg(test)]
     pub(crate) fn of(
         log: Arc<dyn ReplicatedLog>,
@@ -192,7 +193,7 @@ impl Stores {
         }
     }
 
-    /// A function that makes a decision about the founding durable.
+    /// Returns a function that durably records whether the node founds the cluster or joins it.
     pub(crate) fn settle(&self, config: &NodeConfig) -> Settle {
         if self._root.is_none() {
             return Arc::new(|_| Ok(()));
@@ -215,7 +216,7 @@ impl Stores {
         })
     }
 
-    /// A function that stores a newer map for the next start.
+    /// Returns a function that stores a newer map for the next start.
     pub(crate) fn keep(&self) -> Keep {
         if self._root.is_none() {
             return Arc::new(|_| {});
@@ -223,8 +224,8 @@ impl Stores {
         let path = self.directory.clone();
         Arc::new(move |map| {
             if let Err(error) = kept_map::write(&path, map) {
-                // The next start asks the peers of the configuration file.
-                tracing::warn!(path = %path.display(), %error, "the cluster's map cannot be kept");
+                // The next start asks the peers listed in the configuration file.
+                tracing::warn!(path = %path.display(), %error, "cannot store the cluster map");
             }
         })
     }

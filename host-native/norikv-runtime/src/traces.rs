@@ -35,25 +35,25 @@ pub struct Step {
     pub group: GroupId,
     /// The version that the write creates.
     pub version: Version,
-    /// When it began.
+    /// When the step began.
     pub start: Mono,
 }
 
 /// The kinds of steps of a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StepKind {
-    /// The leader proposes it and waits until a majority has it.
+    /// The leader proposes the write and waits until a majority has stored it.
     Replicate,
-    /// A node appends it to its log and syncs that.
+    /// A node appends the write to its log and syncs the log.
     SyncLog,
-    /// A node applies it.
+    /// A node applies the write.
     Apply,
     /// The leader answers the client.
     Answer,
 }
 
 impl Traces {
-    /// Traces a `share` of all writes, 0 to 1; the same on every node.
+    /// Traces the fraction `share` of all writes, from 0 to 1. Every node must use the same value.
     #[must_use]
     #[expect(
         clippy::cast_possible_truncation,
@@ -68,7 +68,7 @@ impl Traces {
         }))
     }
 
-    /// Whether the write that makes `version` is traced.
+    /// Whether the write that creates `version` is traced.
     #[must_use]
     pub fn has(&self, version: Version) -> bool {
         // The finalizer of SplitMix64.
@@ -84,7 +84,7 @@ impl Traces {
         self.0.led.lock().contains(&group)
     }
 
-    /// Steps that were completed since the last call, each with its end time.
+    /// Removes and returns the steps completed since the last call, each with its end time.
     #[must_use]
     pub fn drain(&self) -> Drained<Step> {
         self.0.steps.drain()
@@ -133,7 +133,8 @@ pub(crate) struct Proposals {
     traces: Traces,
     /// Writes not yet applied, with the time of their proposal.
     proposed: BTreeMap<Write, Mono>,
-    /// Applied writes without an answer yet, with the time at which the event loop learnt of it.
+    /// Writes that are applied but not yet answered, each with the time at which the event loop
+    /// learnt that it was applied.
     applied: Vec<(Write, Mono)>,
 }
 
@@ -163,7 +164,7 @@ impl Proposals {
         }
     }
 
-    /// Entries are sent to the log at `now`.
+    /// Records that `entries` were sent to the log at `now`.
     pub(crate) fn appended(&mut self, group: GroupId, entries: &[Entry], now: Mono) {
         for version in self.traces.among(entries) {
             if self.traces.leads(group) {
@@ -172,7 +173,7 @@ impl Proposals {
         }
     }
 
-    /// Entries are committed, and are applied from `now` on.
+    /// Records that `entries` are committed, and that applying them starts at `now`.
     pub(crate) fn committed(&self, group: GroupId, entries: &[Entry], now: Mono) {
         for version in self.traces.among(entries) {
             let write = (group, version);
@@ -182,7 +183,7 @@ impl Proposals {
         }
     }
 
-    /// Entries are applied.
+    /// Records that the writes in `results` were applied.
     pub(crate) fn applied(&mut self, group: GroupId, results: &[Decided], now: Mono) {
         for decided in results {
             let write = (group, decided.version);
@@ -192,7 +193,7 @@ impl Proposals {
         }
     }
 
-    /// All answers of this turn have been sent.
+    /// Records that all answers of this turn of the event loop have been sent.
     pub(crate) fn told(&mut self, now: impl Fn() -> Mono) {
         for (write, start) in self.applied.drain(..) {
             self.traces.put(StepKind::Answer, write, (start, now()));
