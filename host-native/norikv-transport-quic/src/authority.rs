@@ -1,7 +1,7 @@
 //! The cluster's certificate authority.
 //!
-//! **Invariant: a certificate names exactly one node**, as `node-<id>.norikv`; other names in it are
-//! the node's addresses.
+//! **Invariant: a certificate names exactly one node**, as `node-<id>.norikv`. Any other names in
+//! the certificate are the node's addresses.
 
 use core::fmt;
 use std::fs;
@@ -20,9 +20,11 @@ use rustls_pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
 use crate::credentials::{certificates, name_of};
 use crate::{CredentialTexts, Credentials, Error};
 
-/// Issues the certificates of one cluster's nodes. Needed to create nodes, not to run them.
+/// Issues the certificates of one cluster's nodes. The authority is needed to create nodes, but not
+/// to run them.
 pub struct Authority {
-    /// The authority's own certificate. Further ones that its nodes shall trust may follow it.
+    /// The authority's own certificate. It may be followed by the certificates of other authorities
+    /// that the nodes should trust.
     certificate: String,
     issuer: Issuer<'static, KeyPair>,
 }
@@ -51,7 +53,7 @@ impl Authority {
     /// read the key.
     ///
     /// # Errors
-    /// `File` when one of them already exists or cannot be written.
+    /// `File` when one of the files already exists or cannot be written.
     pub fn save(&self, folder: &Path) -> Result<(), Error> {
         fs::create_dir_all(folder).map_err(|source| Error::File {
             path: folder.to_path_buf(),
@@ -69,10 +71,10 @@ impl Authority {
         )
     }
 
-    /// Reads what [`save`](Self::save) wrote into `folder`.
+    /// Reads the files that [`save`](Self::save) wrote into `folder`.
     ///
     /// # Errors
-    /// `File` and `Pem`, naming the file; `Certificate` when what it holds is no authority.
+    /// `File` or `Pem`, which name the file.
     pub fn load(folder: &Path) -> Result<Self, Error> {
         let path = folder.join(Self::CERTIFICATE_FILE);
         let certificate = read(&path)?;
@@ -93,13 +95,13 @@ impl Authority {
         })
     }
 
-    /// The authority's certificate in a cluster's folder.
+    /// File name of the authority's certificate in a cluster's folder.
     pub const CERTIFICATE_FILE: &str = "ca.crt";
-    /// The authority's key.
+    /// File name of the authority's key.
     pub const KEY_FILE: &str = "ca.key";
 
-    /// Issues a certificate with a new key for `node`, valid for 10 years. `addresses` are the node's
-    /// host names and IP addresses, which clients may check; peers check only the id.
+    /// Issues a certificate with a new key for `node`, valid for 10 years. `addresses` are the
+    /// node's host names and IP addresses, which clients may check. Peers check only the node id.
     ///
     /// # Errors
     /// `Certificate` when an address is neither a name nor an IP address.
@@ -167,8 +169,8 @@ fn named(name: String) -> DistinguishedName {
     distinguished
 }
 
-/// Makes the certificate valid from the start of last year, to tolerate clocks that are behind, until
-/// `years` from now.
+/// Makes the certificate valid until `years` from now. Validity begins at the start of last year,
+/// to tolerate clocks that are behind.
 fn valid_for(params: &mut CertificateParams, years: i32) {
     let seconds = SystemTime::now()
         .duration_since(UNIX_EPOCH)

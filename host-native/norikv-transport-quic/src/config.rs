@@ -16,48 +16,50 @@ pub struct Config {
     pub id: NodeId,
     /// The node's cluster; peers from other clusters are refused.
     pub cluster: u64,
-    /// A number drawn anew at every start.
+    /// The boot id: a random number that is drawn at every start.
     pub boot: u64,
-    /// What this node sends to each peer to introduce itself; opaque here. See
+    /// The introduction that this node sends to each peer. The transport does not interpret it. See
     /// [`Inbound::Up`](crate::Inbound::Up).
     pub introduction: Bytes,
-    /// The UDP address to listen on; port 0 takes a free one.
+    /// The UDP address to listen on. Port 0 selects a free port.
     pub listen: SocketAddr,
-    /// Every other node and the address it listens on, until
-    /// [`Transport::set_peers`](crate::Transport::set_peers) replaces them. This node's own entry is
-    /// ignored.
+    /// The initial peers and their addresses. [`Transport::set_peers`](crate::Transport::set_peers)
+    /// replaces them. This node's own entry is ignored.
     pub peers: BTreeMap<NodeId, SocketAddr>,
-    /// This node's certificate and the cluster's authority.
+    /// This node's certificate and the cluster's certificate authority.
     pub tls: Credentials,
     /// Size limits and timeouts.
     pub limits: Limits,
 }
 
-/// Size limits and timeouts of a transport. The memory for each peer is bounded by its lanes' queues plus
-/// their inbound windows.
+/// Size limits and timeouts of a transport. Each class of traffic to a peer has its own stream,
+/// called a lane. The memory for each peer is bounded by the send queues and receive windows of its
+/// lanes.
 #[derive(Debug, Clone)]
 pub struct Limits {
-    /// Longest frame, bytes.
+    /// Maximum size of a frame, in bytes.
     pub frame_bytes_max: u32,
-    /// Frames that wait in one lane for one peer.
+    /// Maximum number of frames queued in one lane for one peer.
     pub queue_frames_max: u32,
-    /// Bytes that wait in one lane for one peer; a single frame always fits.
+    /// Maximum number of bytes queued in one lane for one peer. A single frame always fits.
     pub queue_bytes_max: u32,
-    /// Received bytes of one lane of one peer that the host may hold before the sender is slowed down.
+    /// Maximum number of received bytes that the host may hold for one lane of one peer. Beyond
+    /// this limit, the sender is slowed down.
     pub inbound_bytes_max: u32,
-    /// Longest packet, bytes; the path may allow less.
+    /// Maximum size of a datagram, in bytes. The network path may allow less.
     pub datagram_bytes_max: u16,
-    /// Silence after which a connection is closed, 3–10 s.
+    /// A connection is closed if nothing is received for this long. Must be 3–10 s.
     pub idle_timeout: Duration,
     /// Interval of keep-alives on an idle connection.
     pub keep_alive: Duration,
     /// How long one attempt to connect may take.
     pub dial_timeout: Duration,
-    /// Wait after the first failed attempt; doubles each time, with a random factor of 0.5–1.5.
+    /// The delay after the first failed attempt. It doubles with each failure, and is multiplied by
+    /// a random factor of 0.5–1.5.
     pub backoff_min: Duration,
-    /// The longest wait between attempts, before the random factor.
+    /// The maximum delay between attempts, before the random factor is applied.
     pub backoff_max: Duration,
-    /// Size asked for each of the socket's two buffers, bytes.
+    /// Requested size of each of the socket's send and receive buffers, in bytes.
     pub socket_buffer_bytes: u32,
 }
 

@@ -1,8 +1,8 @@
 //! A node's certificate, its key and the authorities it trusts.
 //!
-//! **Invariant: each side checks that an authority of the cluster issued the other's certificate, and
-//! that it was issued for the other's node id.** There is more than one authority while an authority is
-//! being replaced.
+//! **Invariant: each side checks that the peer's certificate was issued by an authority of the
+//! cluster, and for the peer's node id.** A cluster has more than one authority during a CA
+//! rotation.
 
 mod texts;
 
@@ -34,11 +34,11 @@ pub struct Credentials {
 }
 
 impl Credentials {
-    /// Reads the certificates of all authorities to trust, this node's certificate (with any
-    /// intermediate ones after it) and its key, all PEM.
+    /// Reads three PEM files: the certificates of all trusted authorities, this node's certificate
+    /// followed by any intermediate certificates, and the node's key.
     ///
     /// # Errors
-    /// `File` and `Pem`, naming the file.
+    /// `File` or `Pem`, which name the file.
     pub fn load(authority: &Path, certificate: &Path, key: &Path) -> Result<Self, Error> {
         let all_of = |path| {
             certificates(&read(path)?).map_err(|detail| no_pem(path, "certificate", &detail))
@@ -54,11 +54,12 @@ impl Credentials {
         })
     }
 
-    /// Takes credentials as [`texts`](Self::texts) gave them: the certificates of all authorities to
-    /// trust, this node's certificate (with any intermediate ones after it) and its key, all PEM.
+    /// Parses the three PEM texts that [`texts`](Self::texts) returns: the certificates of all
+    /// trusted authorities, this node's certificate followed by any intermediate certificates, and
+    /// the node's key.
     ///
     /// # Errors
-    /// `Text`, naming the text that is invalid. A key that does not match the certificate is invalid,
+    /// `Text`, which names the invalid text. A key that does not match the certificate is invalid,
     /// too.
     pub fn from_pem(authorities: &str, certificate: &str, key: &str) -> Result<Self, Error> {
         let wrong = |text, detail| Error::Text { text, detail };
@@ -97,7 +98,8 @@ impl Credentials {
         Ok(taken)
     }
 
-    /// These credentials as texts, for another machine; `None` for those that were loaded from files.
+    /// Returns these credentials as PEM texts, to be sent to another machine. Returns `None` if
+    /// they were loaded from files.
     #[must_use]
     pub fn texts(&self) -> Option<CredentialTexts> {
         self.texts.as_deref().cloned()
@@ -117,12 +119,13 @@ impl Credentials {
         }
     }
 
-    /// Writes credentials that were issued or taken as texts as [`AUTHORITY_FILE`](Self::AUTHORITY_FILE),
-    /// [`CERTIFICATE_FILE`](Self::CERTIFICATE_FILE) and [`KEY_FILE`](Self::KEY_FILE) into `folder`,
-    /// which is created if necessary. Only the owner can read the key.
+    /// Writes the credentials into `folder` as [`AUTHORITY_FILE`](Self::AUTHORITY_FILE),
+    /// [`CERTIFICATE_FILE`](Self::CERTIFICATE_FILE) and [`KEY_FILE`](Self::KEY_FILE). They must
+    /// have been issued by an authority or parsed from texts. The folder is created if necessary.
+    /// Only the owner can read the key.
     ///
     /// # Errors
-    /// `File` when one of them already exists or cannot be written.
+    /// `File` when one of the files already exists or cannot be written.
     ///
     /// # Panics
     /// When these credentials were loaded from files.
@@ -150,10 +153,10 @@ impl Credentials {
         write_new(&folder.join(Self::KEY_FILE), &texts.key, 0o600)
     }
 
-    /// Reads what [`save`](Self::save) wrote into `folder`.
+    /// Reads the files that [`save`](Self::save) wrote into `folder`.
     ///
     /// # Errors
-    /// As [`load`](Self::load).
+    /// The same as for [`load`](Self::load).
     pub fn load_from(folder: &Path) -> Result<Self, Error> {
         Self::load(
             &folder.join(Self::AUTHORITY_FILE),
@@ -162,11 +165,11 @@ impl Credentials {
         )
     }
 
-    /// The certificates of the authorities in a node's folder.
+    /// File name of the authorities' certificates in a node's folder.
     pub const AUTHORITY_FILE: &str = "ca.crt";
-    /// The node's certificate.
+    /// File name of the node's certificate.
     pub const CERTIFICATE_FILE: &str = "node.crt";
-    /// The node's key.
+    /// File name of the node's key.
     pub const KEY_FILE: &str = "node.key";
 
     /// Checks that the certificate was issued for `node`.
@@ -203,7 +206,7 @@ impl Credentials {
     /// The TLS configuration for clients over TCP. Clients need no certificate.
     ///
     /// # Errors
-    /// `Tls` when certificate and key do not belong together.
+    /// `Tls` when the key does not match the certificate.
     pub fn for_clients(&self) -> Result<ServerConfig, Error> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let mut config = ServerConfig::builder_with_provider(provider)
@@ -244,7 +247,7 @@ impl fmt::Debug for Credentials {
     }
 }
 
-/// All certificates in a PEM text, of which there is at least one.
+/// Parses all certificates in a PEM text. Fails if there is none.
 pub(crate) fn certificates(pem: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
     let all = CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>();
     let all = all.map_err(|error| error.to_string())?;
@@ -259,7 +262,7 @@ pub(crate) fn name_of(node: NodeId) -> String {
     format!("node-{}.norikv", node.0)
 }
 
-/// Whether `certificate` was issued for `node`; its issuer is checked by the handshake.
+/// Checks that `certificate` was issued for `node`. The TLS handshake checks the issuer.
 pub(crate) fn certificate_is_for(
     certificate: &CertificateDer<'_>,
     node: NodeId,
@@ -291,8 +294,8 @@ fn no_pem(path: &Path, expected: &'static str, detail: &dyn fmt::Display) -> Err
 /// Supported ALPN protocol names, in order of preference.
 const ALPN: [&[u8]; 2] = [INTRODUCED, b"norikv-peer"];
 
-/// With this protocol, each node sends an introduction after its first hello. The first release knows
-/// only `norikv-peer`, which has frames there.
+/// With this protocol, each node sends an introduction after its first hello. The first release
+/// supports only `norikv-peer`, in which frames follow the hello directly.
 pub(crate) const INTRODUCED: &[u8] = b"norikv-peer/2";
 
 #[cfg(test)]

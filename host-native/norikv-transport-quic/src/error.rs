@@ -6,15 +6,15 @@ use std::path::PathBuf;
 
 use norikv_types::NodeId;
 
-/// A failure to make certificates, to read them or to start a transport. After an error nothing is
-/// listening; files that were already written remain.
+/// A failure to create certificates, to read them or to start a transport. After an error, nothing
+/// is listening. Files that were already written remain.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
     /// Cannot listen on the address; usually another process uses the port.
     #[error("{node} cannot listen on {address} (udp): {source}")]
     Bind {
-        /// The node that wanted it.
+        /// The node that tried to listen.
         node: NodeId,
         /// The address.
         address: SocketAddr,
@@ -39,7 +39,7 @@ pub enum Error {
         /// The parser's error.
         detail: String,
     },
-    /// One of the texts that credentials are made of cannot be used.
+    /// One of the PEM texts of the credentials is invalid.
     #[error("{text} of the credentials: {detail}")]
     Text {
         /// `authorities`, `certificate` or `key`.
@@ -47,35 +47,35 @@ pub enum Error {
         /// What is wrong with it.
         detail: String,
     },
-    /// Certificates could not be made.
-    #[error("cannot make a certificate: {0}")]
+    /// A certificate could not be created.
+    #[error("cannot create a certificate: {0}")]
     Certificate(#[from] rcgen::Error),
     /// The certificate was issued for another node.
     #[error("the certificate was not issued for {node} but for another: {detail}")]
     ForeignCertificate {
-        /// The node that was to use it.
+        /// The node that tried to use the certificate.
         node: NodeId,
         /// The error of the check.
         detail: String,
     },
-    /// Certificate, key and authority do not fit together.
-    #[error("certificate, key and authority do not fit together: {0}")]
+    /// The certificate, key and authority do not match.
+    #[error("certificate, key and authority do not match: {0}")]
     Tls(String),
     /// A limit in the configuration is out of range.
-    #[error("{name} is {value}, which is not within {min} and {max}")]
+    #[error("{name} is {value}, which is not between {min} and {max}")]
     Limit {
         /// The limit.
         name: &'static str,
         /// Its value.
         value: u64,
-        /// The least it may be.
+        /// The minimum allowed value.
         min: u64,
-        /// The most it may be.
+        /// The maximum allowed value.
         max: u64,
     },
 }
 
-/// Why a frame or packet was not taken. It was not sent and will not be.
+/// Why a frame or packet was rejected. It was not sent and will not be.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SendError {
@@ -88,12 +88,12 @@ pub enum SendError {
     /// The lane's queue is full.
     #[error("the queue to {0} is full")]
     Full(NodeId),
-    /// Longer than frames or packets may be.
+    /// The frame or packet exceeds the size limit.
     #[error("{size} bytes are over the limit of {limit}")]
     TooLarge {
-        /// Bytes.
+        /// Its size in bytes.
         size: usize,
-        /// Bytes allowed.
+        /// The limit in bytes.
         limit: usize,
     },
 }

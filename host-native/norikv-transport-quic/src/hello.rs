@@ -1,4 +1,5 @@
-//! The first frame of every stream: names the sender, its cluster and the lane.
+//! The hello is the first frame of every stream. It names the sender, its cluster and the lane (the
+//! class of traffic that the stream carries).
 //!
 //! **Invariant: magic and version keep their position in all versions**, so that a version mismatch is reported
 //! instead of the hello being misread.
@@ -11,10 +12,10 @@
 //!      7     1  0
 //!      8     8  cluster id, u64 LE
 //!     16     8  node id, u64 LE
-//!     24     8  boot id, u64 LE: drawn anew at every start of a node
+//!     24     8  boot id, u64 LE: a new random number at every start of a node
 //! ```
-//! Like every frame it is preceded by its length as u32 LE, here 32. Node 2 of cluster 7, boot 9,
-//! opens its append stream with
+//! Like every frame, a hello is preceded by its length as u32 LE, here 32. For example, node 2 of
+//! cluster 7 with boot id 9 opens its append stream with
 //! `20 00 00 00 4e 4b 56 51 01 00 02 00 07 00 00 00 00 00 00 00 02 00 00 00 00 00 00 00 09 00 00 00 00 00 00 00`.
 
 use norikv_types::NodeId;
@@ -24,15 +25,15 @@ use crate::{Lane, Refusal, lane};
 /// The first bytes of every hello.
 pub const MAGIC: [u8; 4] = *b"NKVQ";
 
-/// The version of frames and hellos that this crate speaks.
+/// The version of frames and hellos that this crate implements.
 pub const PROTOCOL_VERSION: u16 = 1;
 
 /// Identifies the sender and purpose of a stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Hello {
-    /// The speaker's cluster.
+    /// The sender's cluster.
     pub cluster: u64,
-    /// The speaker.
+    /// The sender.
     pub node: NodeId,
     /// Identifies the sender's process: a new number after every restart.
     pub boot: u64,
@@ -41,7 +42,7 @@ pub struct Hello {
 }
 
 impl Hello {
-    /// Bytes of an encoded hello, its length prefix not counted.
+    /// Size of an encoded hello in bytes, without the length prefix.
     pub const SIZE: usize = 32;
 
     /// The encoded hello, without the length prefix.
@@ -64,7 +65,7 @@ impl Hello {
     /// Reads a hello.
     ///
     /// # Errors
-    /// `NotAPeer` when it does not start with the magic or has an impossible length or lane;
+    /// `NotAPeer` when `bytes` does not start with the magic or has an invalid length or lane.
     /// `Version` when the sender's protocol version differs, regardless of the remaining bytes.
     pub fn decode(bytes: &[u8]) -> Result<Self, Refusal> {
         let Some((magic, rest)) = bytes.split_first_chunk::<4>() else {

@@ -9,26 +9,26 @@ use tokio::sync::OwnedSemaphorePermit;
 
 use crate::Lane;
 
-/// Something that happened between this node and another.
+/// An event on the connection between this node and a peer.
 ///
 /// For each peer, `Up` comes before the first frame of a connection, and every `Up` is followed by
 /// one `Down`. A few frames in transit may still arrive after `Down`.
 #[derive(Debug)]
 pub enum Inbound {
-    /// A frame, whole and in the order of its lane.
+    /// A complete frame. The frames of one lane arrive in the order in which they were sent.
     Frame {
-        /// The sender; proven by its certificate.
+        /// The sender, authenticated by its certificate.
         from: NodeId,
-        /// The lane it came in.
+        /// The lane in which the frame arrived.
         lane: Lane,
         /// The frame.
         bytes: Bytes,
-        /// The frame's share of the lane's window; drop it once the frame is processed.
+        /// The frame's share of the lane's receive window. Drop it once the frame is processed.
         credit: Credit,
     },
-    /// A whole datagram; datagrams may be lost, duplicated or reordered.
+    /// A complete datagram. Datagrams may be lost, duplicated or reordered.
     Datagram {
-        /// The sender; proven by its certificate.
+        /// The sender, authenticated by its certificate.
         from: NodeId,
         /// The packet.
         bytes: Bytes,
@@ -37,9 +37,10 @@ pub enum Inbound {
     Up {
         /// The peer.
         peer: NodeId,
-        /// Identifies the peer's process: another number means that the peer restarted.
+        /// Identifies the peer's process. A different number means that the peer restarted.
         boot: u64,
-        /// The peer's introduction; `None` from the first release, which sends none.
+        /// The peer's introduction. `None` if the peer runs the first release, which sends no
+        /// introduction.
         introduction: Option<Bytes>,
     },
     /// The connection was lost. Frames in transit may or may not have arrived.
@@ -70,16 +71,16 @@ pub enum DownReason {
     /// The peer closed the connection because it is shutting down.
     #[error("the peer shut down")]
     Closed,
-    /// The peer came back with another boot id.
+    /// The peer reconnected with a different boot id.
     #[error("the peer restarted")]
     Restarted,
-    /// Nothing was heard for the idle timeout.
-    #[error("nothing was heard from the peer for the idle timeout")]
+    /// Nothing was received within the idle timeout.
+    #[error("nothing was received from the peer within the idle timeout")]
     Silent,
-    /// The peer broke the protocol, or says that this node did.
+    /// The peer violated the protocol, or reported that this node did.
     #[error("protocol error: {0}")]
     Protocol(String),
-    /// [`Transport::set_peers`](crate::Transport::set_peers) left the peer out.
+    /// [`Transport::set_peers`](crate::Transport::set_peers) removed the peer.
     #[error("it is not among this node's peers any more")]
     Removed,
     /// The peer's list of nodes no longer includes this node.
@@ -115,7 +116,7 @@ pub enum Refusal {
     Cluster {
         /// This node's cluster.
         ours: u64,
-        /// The one in the hello.
+        /// The cluster in the hello.
         theirs: u64,
     },
     /// The other side speaks another version of the protocol.
@@ -123,22 +124,22 @@ pub enum Refusal {
     Version {
         /// This node's version.
         ours: u16,
-        /// The one in the hello.
+        /// The version in the hello.
         theirs: u16,
     },
-    /// A node that is not among the peers now, or this node itself.
+    /// The other side is not a current peer, or has this node's own id.
     #[error("{0} is not among this node's peers")]
     UnknownNode(NodeId),
     /// Not a NoriKV server.
     #[error("it does not speak this protocol")]
     NotAPeer,
-    /// The other side refused; in its own words.
+    /// The other side refused the connection, with this reason.
     #[error("it refused this node: {0}")]
     ByPeer(String),
 }
 
-/// A frame's share of its lane's window. The sender is slowed down while the host keeps too many of
-/// them.
+/// A frame's share of its lane's receive window. The sender is slowed down while the host holds too
+/// many credits.
 pub struct Credit {
     /// `None` for a frame that was never on the wire.
     _permit: Option<OwnedSemaphorePermit>,

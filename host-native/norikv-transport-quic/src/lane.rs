@@ -1,5 +1,5 @@
-//! How this transport treats each of the node's lanes. Each lane has its own stream, so that bulk
-//! data never delays a heartbeat.
+//! The properties of each lane, that is, each class of traffic between nodes. Each lane has its own
+//! stream, so that bulk data never delays a heartbeat.
 
 use norikv_node::Lane;
 
@@ -27,7 +27,7 @@ pub(crate) const fn of_number(number: u8) -> Option<Lane> {
     }
 }
 
-/// Priority of the lane's stream when bandwidth is short; higher goes first.
+/// Priority of the lane's stream when bandwidth is limited. A higher priority is sent first.
 pub(crate) const fn priority(lane: Lane) -> i32 {
     match lane {
         Lane::Control => 3,
@@ -37,13 +37,13 @@ pub(crate) const fn priority(lane: Lane) -> i32 {
     }
 }
 
-/// Position in an array over [`ALL`].
+/// The index of `lane` in [`ALL`].
 pub(crate) const fn index(lane: Lane) -> usize {
     number(lane) as usize - 1
 }
 
-/// Whether a full queue drops its oldest frame. Raft resends lost frames of these lanes; a
-/// forwarded call or a snapshot chunk has to be refused instead.
+/// Whether a full queue drops its oldest frame. Raft resends lost frames of the control and append
+/// lanes. A forwarded call or a snapshot chunk has to be refused instead.
 pub(crate) const fn drops_oldest(lane: Lane) -> bool {
     matches!(lane, Lane::Control | Lane::Append)
 }

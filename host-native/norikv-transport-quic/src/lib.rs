@@ -1,10 +1,13 @@
-//! The transport between NoriKV servers: one mutually authenticated QUIC connection for each pair
-//! of nodes, one long-lived stream for each lane, and datagrams for membership.
+//! The transport between NoriKV servers. Each pair of nodes has one mutually authenticated QUIC
+//! connection. Each class of traffic (a *lane*) has one long-lived stream, and the membership
+//! protocol uses datagrams.
 //!
 //! **Invariant: a slow or faulty peer does not affect other peers.** Each peer has its own bounded
-//! queues and tasks. When a queue is full, it drops its oldest frames or refuses new ones; senders
-//! never wait. **The sender of every frame is authenticated:** its certificate was issued by the
-//! cluster's authority for that node id.
+//! queues and tasks. When a queue is full, it drops its oldest frames or refuses new ones, so
+//! senders never wait.
+//!
+//! **The sender of every frame is authenticated:** its certificate was issued by the cluster's
+//! authority for that node id.
 #![doc = include_str!("../README.md")]
 
 mod authority;

@@ -1,7 +1,7 @@
-//! The current peers, and guests: nodes that may connect without being peers.
+//! The current peers and guests. A guest is a node that may connect although it is not a peer.
 //!
-//! **Invariant: a node that leaves the set and returns gets a new [`Peer`].** Tasks that still run for
-//! the old one cannot affect the new one.
+//! **Invariant: a node that leaves the set and returns gets a new [`Peer`].** Tasks that still run
+//! for the old `Peer` cannot affect the new one.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use parking_lot::RwLock;
 use crate::Limits;
 use crate::peer::Peer;
 
-/// The set of peers; read by every send.
+/// The set of peers. Every send reads it.
 #[derive(Default)]
 pub(crate) struct Peers(RwLock<BTreeMap<NodeId, Arc<Peer>>>);
 
@@ -25,8 +25,9 @@ pub(crate) struct Change {
 }
 
 impl Peers {
-    /// Replaces the set by `wanted`. Remaining peers keep their connections, and their addresses are
-    /// updated. Guests are removed, or become peers that are dialled like new ones.
+    /// Replaces the set with `wanted`. Remaining peers keep their connections, and their addresses
+    /// are updated. A guest that is in `wanted` becomes a peer and is dialled like a new peer.
+    /// Other guests are removed.
     pub(crate) fn replace(&self, wanted: BTreeMap<NodeId, String>, limits: &Limits) -> Change {
         let mut change = Change::default();
         if self.are(&wanted) {
@@ -79,7 +80,7 @@ impl Peers {
         Arc::clone(peers.entry(id).or_insert_with(guest))
     }
 
-    /// All of them, by id.
+    /// Returns all peers and guests, ordered by id.
     pub(crate) fn all(&self) -> Vec<Arc<Peer>> {
         self.0.read().values().cloned().collect()
     }

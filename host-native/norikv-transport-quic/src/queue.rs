@@ -1,4 +1,4 @@
-//! The frames that wait in one lane for one peer.
+//! The send queue of one lane to one peer.
 //!
 //! **Invariant: a queue never exceeds its limits**, except that a single frame always fits.
 
@@ -26,7 +26,7 @@ struct Waiting {
     bytes: usize,
 }
 
-/// The queue is full and does not drop what it holds.
+/// The queue is full and does not drop old frames to make room.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Full;
 
@@ -64,8 +64,9 @@ impl LaneQueue {
         Ok(())
     }
 
-    /// Takes waiting frames, up to about `bytes_max`, each preceded by its length. Small frames are
-    /// copied into one buffer to save writes. Empty when nothing waits.
+    /// Dequeues frames until their total size reaches `bytes_max`, and prefixes each frame with its
+    /// length. Small frames are copied into one buffer to save writes. The result is empty if the
+    /// queue is empty.
     pub(crate) fn take(&self, bytes_max: usize) -> Vec<Bytes> {
         let mut chunks = Vec::new();
         let mut small = BytesMut::new();
@@ -111,17 +112,17 @@ impl LaneQueue {
         self.dropped.fetch_add(lost, Ordering::Relaxed);
     }
 
-    /// Counts a frame that was refused before it came here.
+    /// Counts a frame that was refused before it reached the queue.
     pub(crate) fn count_dropped(&self) {
         self.dropped.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Frames that were lost here: dropped, refused or cleared.
+    /// Number of frames that were dropped, refused or cleared.
     pub(crate) fn dropped(&self) -> u64 {
         self.dropped.load(Ordering::Relaxed)
     }
 
-    /// Bytes that wait.
+    /// Number of queued bytes.
     pub(crate) fn bytes(&self) -> u64 {
         self.waiting.lock().bytes as u64
     }

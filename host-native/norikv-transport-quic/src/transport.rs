@@ -1,4 +1,4 @@
-//! The endpoint of one node: its socket, its peers, their connections.
+//! The endpoint of one node, which owns the socket and the connections to the peers.
 
 use core::fmt;
 use std::collections::BTreeMap;
@@ -31,8 +31,8 @@ pub struct Transport {
     shared: Arc<Shared>,
     address: SocketAddr,
     runtime: Handle,
-    /// Tasks to abort when the transport closes; `None` afterwards. Locked while the peers change, so
-    /// that one change is reported before the next begins.
+    /// The tasks to abort when the transport closes, or `None` once it is closed. The lock is held
+    /// while the peers change, so that one change is reported before the next begins.
     tasks: Mutex<Option<Vec<AbortHandle>>>,
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct Shared {
     /// TLS and transport configuration for dialling.
     pub(crate) client: Mutex<ClientConfig>,
     pub(crate) peers: Peers,
-    /// Nodes with lower ids may connect without being peers.
+    /// Nodes with an id below this value may connect as guests, without being peers.
     guests_below: AtomicU64,
     pub(crate) sink: Sink,
     /// The last refusal reported for each address, to avoid repeating it.
@@ -54,7 +54,8 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    /// The peer or guest for a node that connects; `None` if it may not.
+    /// Returns the peer or guest for an incoming connection from `node`, or `None` if `node` may
+    /// not connect.
     pub(crate) fn admit(&self, node: NodeId) -> Option<Arc<Peer>> {
         let may_be_guest = node != self.id && node.0 < self.guests_below.load(Ordering::Relaxed);
         match self.peers.get(node) {
@@ -95,18 +96,18 @@ pub struct PeerStats {
     /// Frames that were not sent, by lane: dropped from a full queue, refused, or lost with a
     /// connection.
     pub dropped: [(Lane, u64); 4],
-    /// Bytes that wait, by lane.
+    /// Queued bytes, by lane.
     pub queued_bytes: [(Lane, u64); 4],
 }
 
 impl Transport {
-    /// Listens, and starts to connect to every peer. Events are passed to `sink`, which is called on
-    /// the runtime's threads and by [`set_peers`](Self::set_peers). It must not block, nor call the
-    /// transport.
+    /// Listens, and starts to connect to every peer. Events are passed to `sink`, which is called
+    /// on the runtime's threads and by [`set_peers`](Self::set_peers). `sink` must not block or
+    /// call the transport.
     ///
     /// # Errors
-    /// `Bind` when the port is taken; `ForeignCertificate` and `Tls` when the credentials are not
-    /// this node's; `Limit`.
+    /// `Bind` when the port is in use. `ForeignCertificate` or `Tls` when the credentials do not
+    /// belong to this node. `Limit` when a limit is out of range.
     pub fn bind(
         config: Config,
         runtime: &Handle,
@@ -165,7 +166,7 @@ impl Transport {
         };
         let text = |(peer, address): (_, SocketAddr)| (peer, address.to_string());
         transport.set_peers(peers.into_iter().map(text).collect());
-        // Accept only once the peers are known; otherwise they would be refused.
+        // Start accepting only after the peers are set. Otherwise they would be refused.
         let accepting = runtime.spawn(accept_forever(shared)).abort_handle();
         if let Some(tasks) = transport.tasks.lock().as_mut() {
             tasks.push(accepting);
@@ -177,9 +178,9 @@ impl Transport {
     /// address. This node's own entry is ignored. Never waits; may be called from any thread.
     ///
     /// New peers are dialled. Removed peers are disconnected, reported as [`Down`](Inbound::Down)
-    /// before this returns, and refused when they dial. A changed address is used from the next dial
-    /// on; an existing connection stays. A peer with an empty address may connect but is not dialled.
-    /// Names are resolved at each dial, and their addresses tried in turn.
+    /// before this returns, and refused when they dial. A changed address takes effect at the next
+    /// dial, and an existing connection stays open. A peer with an empty address may connect but is
+    /// not dialled. Names are resolved at each dial, and the resulting addresses are tried in turn.
     pub fn set_peers(&self, mut peers: BTreeMap<NodeId, String>) {
         let shared = &self.shared;
         peers.remove(&shared.id);
@@ -202,20 +203,21 @@ impl Transport {
         }
     }
 
-    /// Lets nodes with lower ids than `next` connect although they are not peers. They are not
-    /// dialled, and their connections end when the peers change. Without this, such nodes are refused.
+    /// Lets nodes with an id below `next` connect although they are not peers. They are not
+    /// dialled, and their connections end when the peers change. By default, such nodes are
+    /// refused.
     pub fn admit_guests_below(&self, next: NodeId) {
         self.shared.guests_below.store(next.0, Ordering::Relaxed);
     }
 
-    /// Hands a frame to `peer`'s queue in `lane`. Never waits; may be called from any thread.
+    /// Queues a frame for `peer` in `lane`. Never waits; may be called from any thread.
     ///
-    /// Without a connection, a frame in the control lane waits for one; in the other lanes it is
-    /// refused. A full queue loses its oldest frame (control, append) or refuses the new one
-    /// (snapshot, forward).
+    /// If there is no connection, a frame in the control lane is queued, and a frame in any other
+    /// lane is refused. A full control or append queue drops its oldest frame. A full snapshot or
+    /// forward queue refuses the new frame.
     ///
     /// # Errors
-    /// The frame was not and will not be sent. `Ok` does not say that it arrives.
+    /// The frame was not and will not be sent. `Ok` does not guarantee delivery.
     pub fn send(&self, peer: NodeId, lane: Lane, frame: Bytes) -> Result<(), SendError> {
         let to = self
             .shared
@@ -231,8 +233,9 @@ impl Transport {
         }
     }
 
-    /// Sends a datagram, which may get lost. Without a connection, the peer is dialled and the latest
-    /// datagram kept for it. Never waits; may be called from any thread.
+    /// Sends a datagram, which may get lost. Without a connection, the peer is dialled and the
+    /// latest datagram is kept until the connection is established. Never waits; may be called from
+    /// any thread.
     ///
     /// # Errors
     /// The packet was not and will not be sent.
@@ -248,7 +251,8 @@ impl Transport {
     /// Uses `tls` and its authorities for new connections. Existing connections continue.
     ///
     /// # Errors
-    /// Those of [`bind`](Self::bind) about credentials; the old credentials then stay in use.
+    /// The same errors about credentials as for [`bind`](Self::bind). The old credentials then stay
+    /// in use.
     pub fn renew(&self, tls: &Credentials) -> Result<(), Error> {
         tls.check_node(self.shared.id)?;
         let (server, client) = crypto(tls, &self.shared.limits)?;
@@ -262,7 +266,7 @@ impl Transport {
         *self.shared.introduction.lock() = introduction;
     }
 
-    /// Where this node listens.
+    /// The address on which this node listens.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
@@ -313,9 +317,9 @@ impl fmt::Debug for Transport {
     }
 }
 
-/// Accepts connections. Work for unauthenticated clients is bounded: from [`HANDSHAKES_UNPROVEN`]
-/// concurrent handshakes on, a client must prove that it receives at its address, and beyond
-/// [`HANDSHAKES_MAX`] new ones are ignored.
+/// Accepts connections. The work for unauthenticated clients is bounded. Once
+/// [`HANDSHAKES_UNPROVEN`] handshakes are in progress, a client must pass address validation (a
+/// QUIC retry). Once [`HANDSHAKES_MAX`] are in progress, new connections are ignored.
 async fn accept_forever(shared: Arc<Shared>) {
     let places = Arc::new(Semaphore::new(HANDSHAKES_MAX));
     while let Some(incoming) = shared.endpoint.accept().await {
@@ -336,7 +340,8 @@ async fn accept_forever(shared: Arc<Shared>) {
     }
 }
 
-/// Opens a socket with buffers for a burst from every peer, as far as the system allows.
+/// Opens a socket with buffers large enough for a burst from every peer, if the system allows that
+/// size.
 fn listen_on(address: SocketAddr, buffer_bytes: u32) -> std::io::Result<UdpSocket> {
     let socket = Socket::new(
         Domain::for_address(address),
@@ -388,23 +393,24 @@ fn transport_config(limits: &Limits) -> TransportConfig {
 /// times this. QUIC's default of a third of a second is meant for the internet.
 const INITIAL_RTT: core::time::Duration = core::time::Duration::from_millis(50);
 
-/// Packets that a peer may receive without acknowledging them. QUIC's default of one makes every third
-/// packet a bare acknowledgement, which wakes its receiver for nothing. Eight packets fit into the
-/// initial congestion window.
+/// Number of packets that a peer may receive without acknowledging them. QUIC's default of one
+/// makes every third packet a bare acknowledgement, which wakes its receiver needlessly. Eight
+/// packets fit into the initial congestion window.
 const UNACKNOWLEDGED_PACKETS: u32 = 7;
-/// How long a peer may delay an acknowledgement. A sender whose window shrank waits this long.
+/// How long a peer may delay an acknowledgement. A sender whose congestion window has shrunk may
+/// have to wait this long.
 const ACK_DELAY: core::time::Duration = core::time::Duration::from_millis(5);
 
-/// Bytes in flight in one lane. The connection's window is four times this, so that a full lane never
-/// blocks another.
+/// Maximum number of bytes in flight in one lane. The connection's window is four times this, so
+/// that a full lane never blocks another.
 const STREAM_WINDOW: u32 = 4 << 20;
 
-/// Concurrent handshakes.
+/// Maximum number of concurrent handshakes.
 const HANDSHAKES_MAX: usize = 1024;
-/// Concurrent handshakes from which on clients must prove their address.
+/// Clients must pass address validation once this many handshakes are in progress.
 const HANDSHAKES_UNPROVEN: usize = 32;
 
-/// Addresses whose refusal is remembered.
+/// Maximum number of addresses whose last refusal is remembered.
 const REFUSALS_MAX: usize = 256;
 
 #[cfg(test)]

@@ -7,13 +7,13 @@ use core::fmt;
 pub struct CredentialTexts {
     /// The certificates of all authorities to trust.
     pub authorities: String,
-    /// The node's certificate, with any intermediate ones after it.
+    /// The node's certificate, followed by any intermediate certificates.
     pub certificate: String,
     /// The certificate's private key.
     pub key: String,
 }
 
-/// Leaves out the key, which must not get into a log.
+/// Omits the key, which must never be logged.
 impl fmt::Debug for CredentialTexts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("CredentialTexts")

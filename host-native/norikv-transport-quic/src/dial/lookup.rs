@@ -6,7 +6,7 @@ use tokio::net::lookup_host;
 
 use crate::peer::Peer;
 
-/// The lookups of one peer.
+/// The name resolution state of one peer.
 #[derive(Default)]
 pub(super) struct Lookup {
     /// The name, if the last lookup failed.
@@ -14,14 +14,14 @@ pub(super) struct Lookup {
 }
 
 impl Lookup {
-    /// The peer's addresses now; none when its name cannot be resolved.
+    /// Resolves the peer's current addresses. The list is empty if its name cannot be resolved.
     ///
-    /// Waits for as long as the system's resolver does: giving up earlier would leave a thread
+    /// Waits until the system's resolver returns. An earlier timeout would leave a blocked thread
     /// behind at every attempt.
     pub(super) async fn addresses(&mut self, peer: &Peer) -> Vec<SocketAddr> {
         let address = peer.address();
         if address.is_empty() {
-            // This peer is not dialled; it connects by itself.
+            // A peer without an address is not dialled. It has to dial this node.
             return Vec::new();
         }
         let found = lookup_host(address.as_str()).await;
@@ -42,8 +42,8 @@ impl Lookup {
         }
     }
 
-    /// Records an outcome, and returns whether to log it: only changes are logged, and not the first
-    /// success.
+    /// Records the outcome of a lookup and returns whether to log it. Only changes are logged. A
+    /// first lookup that succeeds does not count as a change.
     fn is_news(&mut self, address: &str, failed: bool) -> bool {
         let failed = failed.then(|| address.to_owned());
         let news = failed != self.failed;
