@@ -1,8 +1,8 @@
-//! The simulator in the page.
+//! Runs the simulator in a web page.
 //!
 //! **Invariant: this crate makes no decisions.** It passes calls to one
-//! [`Simulation`](norikv_sim::Simulation) and returns its [`View`](norikv_sim::View) as bytes, so
-//! the page shows the run that every other host computes from the same seed.
+//! [`Simulation`](norikv_sim::Simulation) and returns its [`View`](norikv_sim::View) as bytes. So
+//! the page shows the same run that every other host computes from the same seed.
 #![doc = include_str!("../README.md")]
 
 mod panic;

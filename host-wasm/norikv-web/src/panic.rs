@@ -1,4 +1,4 @@
-//! A panic becomes a JavaScript exception that says what happened, instead of a bare trap.
+//! Turns a panic into a JavaScript exception with the panic message, instead of a bare trap.
 
 #[cfg(target_arch = "wasm32")]
 use wasm_bindgen::prelude::wasm_bindgen;

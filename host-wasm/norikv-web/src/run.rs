@@ -1,7 +1,7 @@
-//! What a world runs, when the run ends, and its result.
+//! A simulation run: its source, its end condition and its result.
 //!
-//! **Invariant: a run that ends is judged once, at the step at which every other host judges it**,
-//! however many steps a page takes at a time.
+//! **Invariant: a finite run is checked once, at the same step as on every other host.** The number
+//! of steps that the page takes at a time does not matter.
 
 mod broken;
 mod open;
@@ -14,7 +14,7 @@ use serde::Serialize;
 use broken::Broken;
 use recorded::Recorded;
 
-/// What a world runs.
+/// The configuration and state of the run that a [`World`](crate::World) executes.
 #[derive(Debug)]
 pub(crate) struct Run {
     pub(crate) config: SimConfig,
@@ -30,9 +30,9 @@ pub(crate) struct Run {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum RunKind {
-    /// A calm cluster for a visitor to break.
+    /// A fault-free cluster into which the page's visitor injects faults.
     Cluster,
-    /// What the standard swarm draws from a seed.
+    /// The standard randomised configuration (the swarm) for a seed.
     Seed,
     /// A scenario file.
     Scenario,
@@ -45,17 +45,18 @@ pub(crate) enum RunKind {
 enum Goal {
     /// Never.
     None,
-    /// After the plan, which ends at this time. The cluster is then brought to rest and judged.
+    /// After the plan, which ends at this time. The cluster is then allowed to settle, and the
+    /// final checks run.
     Verdict(Mono),
     /// After this many steps.
     Steps(u64),
 }
 
-/// What a page is told about a run, in addition to the view of the world.
+/// The state of a run that is sent to the page, in addition to the view of the simulation.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct RunView<'a> {
     kind: RunKind,
-    /// A decimal string: JavaScript's numbers end at 2^53.
+    /// A decimal string, because JavaScript numbers are exact only up to 2^53.
     seed: String,
     note: &'a str,
     /// How much of the run is done, in millionths; null if it has no end.
@@ -66,7 +67,7 @@ pub(crate) struct RunView<'a> {
 }
 
 impl Run {
-    /// A calm cluster, without an end.
+    /// Creates an endless run of a fault-free cluster.
     pub(crate) fn cluster(seed: u64, nodes: u32) -> Self {
         Self {
             config: SimConfig::demo(seed, nodes),
@@ -79,7 +80,7 @@ impl Run {
         }
     }
 
-    /// What the standard swarm draws from a seed, up to its verdict.
+    /// Creates the standard randomised run for `seed`, which ends with the final checks.
     pub(crate) fn seed(seed: u64) -> Self {
         Self::judged(SimConfig::standard(seed), RunKind::Seed)
     }
@@ -105,7 +106,8 @@ impl Run {
         self.over
     }
 
-    /// Whether the next step is beyond the goal.
+    /// Whether the run must end before the next step, because it has reached its goal or violated
+    /// an invariant.
     pub(crate) fn is_due(&self, world: &mut Simulation) -> bool {
         let stands = world.violation().is_some();
         match self.goal {
@@ -115,10 +117,10 @@ impl Run {
         }
     }
 
-    /// Ends the run: brings the cluster to rest and judges it, if that is the goal.
+    /// Ends the run. If the goal is a verdict, lets the cluster settle and runs the final checks.
     ///
-    /// After a violation the world does not change any more: the verdict then affects only the
-    /// hash.
+    /// After a violation, the simulation no longer changes, so the final checks affect only the
+    /// trace hash.
     pub(crate) fn finish(&mut self, world: &mut Simulation) {
         if matches!(self.goal, Goal::Verdict(_)) {
             world.run_to_the_end();

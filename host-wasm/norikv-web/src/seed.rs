@@ -1,4 +1,4 @@
-//! A whole run by its seed, to compare hosts.
+//! Runs a seed to completion, so that its result can be compared across hosts.
 
 use serde::Serialize;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -6,7 +6,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 /// The result of a run, with the field names of `norikv sim --output json`.
 #[derive(Debug, Serialize)]
 struct SeedReport {
-    /// A decimal string: JavaScript's numbers end at 2^53.
+    /// A decimal string, because JavaScript numbers are exact only up to 2^53.
     seed: String,
     /// Sixteen hexadecimal digits.
     trace_hash: String,
@@ -14,8 +14,9 @@ struct SeedReport {
     violation: Option<String>,
 }
 
-/// Runs the standard faulty swarm of a seed to its end: JSON with `seed`, `trace_hash`, `steps` and
-/// `violation`, which is null unless a promise was broken.
+/// Runs the standard randomised simulation with faults for `seed` to its end. Returns JSON with
+/// `seed`, `trace_hash`, `steps` and `violation`. `violation` is null unless an invariant was
+/// violated.
 #[wasm_bindgen]
 #[must_use]
 pub fn run_seed(seed: u64) -> String {

@@ -9,18 +9,18 @@ use wasm_bindgen::prelude::wasm_bindgen;
 
 use crate::run::{Run, RunView};
 
-/// A cluster that a page shows and disturbs. Its behaviour depends only on the run, and on the calls
-/// and the steps at which they are made.
+/// A cluster that a page displays and injects faults into. Its behaviour depends only on the run,
+/// the page's calls, and the step at which each call is made.
 #[wasm_bindgen]
 #[derive(Debug)]
 pub struct World {
     simulation: Simulation,
     run: Run,
-    /// The world at the step that broke a promise.
+    /// The view of the cluster at the step that violated an invariant.
     broken: Option<View>,
 }
 
-/// A frame: the world, and what runs in it.
+/// The data of one frame of the page: the view of the cluster and the state of the run.
 #[derive(Debug, Serialize)]
 struct Frame<'a> {
     #[serde(flatten)]
@@ -30,7 +30,8 @@ struct Frame<'a> {
 
 #[wasm_bindgen]
 impl World {
-    /// A calm cluster of `nodes` nodes that have just been switched on; see [`SimConfig::demo`].
+    /// Creates a fault-free cluster of `nodes` nodes that have just started. See
+    /// [`SimConfig::demo`].
     ///
     /// # Panics
     /// When `nodes` is 0 or above 9.
@@ -46,17 +47,17 @@ impl World {
         Self::with(Run::cluster(seed, nodes))
     }
 
-    /// The standard swarm's run of a seed, from its beginning: what [`run_seed`](crate::run_seed)
-    /// runs, step by step.
+    /// Starts the standard randomised run for `seed`. It is the same run as in
+    /// [`run_seed`](crate::run_seed), but can be executed step by step.
     #[must_use]
     pub fn of_seed(seed: u64) -> Self {
         Self::with(Run::seed(seed))
     }
 
-    /// The run of a file, from its beginning: of a scenario (TOML) or of a recorded trace.
+    /// Starts the run that a file describes. The file is a scenario (TOML) or a recorded trace.
     ///
     /// # Errors
-    /// Why the bytes are neither, or why a page cannot show the run.
+    /// When `bytes` is neither a scenario nor a trace, or when the page cannot show the run.
     pub fn open(bytes: Vec<u8>) -> Result<Self, String> {
         Run::open(bytes).map(Self::with)
     }
@@ -69,15 +70,15 @@ impl World {
         }
     }
 
-    /// Takes up to `count` steps and returns how many were taken. If there were fewer, the run has
-    /// ended and is judged.
+    /// Takes up to `count` steps and returns how many were taken. If fewer were taken, the run has
+    /// ended and has been checked.
     pub fn step(&mut self, count: u32) -> u32 {
         (0..count)
             .take_while(|_| self.step_once())
             .fold(0, |taken, _| taken + 1)
     }
 
-    /// Lets `micros` microseconds of virtual time pass, or less if that would take more than
+    /// Advances virtual time by `micros` microseconds, or by less if that would take more than
     /// `steps_max` steps.
     pub fn advance(&mut self, micros: u32, steps_max: u32) {
         let until = self.simulation.now() + Duration::from_micros(micros.into());
@@ -94,13 +95,13 @@ impl World {
         }
     }
 
-    /// Whether the run has ended, or has stopped at a broken promise.
+    /// Whether the run has ended, or has stopped at an invariant violation.
     #[must_use]
     pub fn is_over(&self) -> bool {
         self.run.is_over()
     }
 
-    /// How much of the run is done, 0 to 1; 0 where it has no end.
+    /// The progress of the run, from 0 to 1. Always 0 for an endless run.
     #[must_use]
     pub fn done(&self) -> f64 {
         f64::from(self.run.done_ppm(&self.simulation).unwrap_or(0)) / 1e6
@@ -121,12 +122,12 @@ impl World {
         stepped
     }
 
-    /// Ends a node's process; its disks keep what they hold.
+    /// Kills a node's process. Its disks keep their contents.
     pub fn kill(&mut self, node: u32) {
         self.simulation.kill(id(node));
     }
 
-    /// Cuts a node's power: what was not synced is lost or torn.
+    /// Cuts a node's power. Unsynced writes are lost or torn.
     pub fn cut_power(&mut self, node: u32) {
         self.simulation.cut_power(id(node));
     }
@@ -145,19 +146,21 @@ impl World {
         self.simulation.partition(&[&here, &there]);
     }
 
-    /// Mends every link.
+    /// Restores every link.
     pub fn heal(&mut self) {
         self.simulation.heal();
     }
 
-    /// Writes a key for a visitor. The result is among the events of a later frame.
+    /// Writes a key on behalf of the page's visitor. The result appears in the events of a later
+    /// frame.
     pub fn put(&mut self, key: &str, value: &str) {
         self.simulation.put(key.as_bytes(), value.as_bytes());
     }
 
-    /// The current world and the events since the last frame: a [`View`](norikv_sim::View) as JSON
-    /// in UTF-8. The additional field `run` has the run, its progress and its result. After a broken
-    /// promise, the world is that of the step that broke it.
+    /// Returns the state of the cluster and the events since the last frame, as a
+    /// [`View`](norikv_sim::View) in UTF-8 JSON. The additional field `run` describes the run, its
+    /// progress and its result. After an invariant violation, every frame shows the state at the
+    /// step of the violation.
     #[must_use]
     pub fn frame(&mut self) -> Vec<u8> {
         let run = self.run.view(&self.simulation);
@@ -171,7 +174,7 @@ impl World {
         frame
     }
 
-    /// Steps so far.
+    /// The number of steps taken so far.
     #[must_use]
     pub fn steps(&self) -> u64 {
         self.simulation.steps()
@@ -188,7 +191,7 @@ fn id(node: u32) -> NodeId {
     NodeId(node.into())
 }
 
-/// JSON of a value that is plain data.
+/// Serialises plain data, for which serialisation cannot fail, as JSON.
 pub(crate) fn json(value: &impl Serialize) -> String {
     match serde_json::to_string(value) {
         Ok(text) => text,
@@ -196,7 +199,7 @@ pub(crate) fn json(value: &impl Serialize) -> String {
     }
 }
 
-/// Nodes that a page has room for.
+/// Maximum number of nodes that a page can show.
 pub(crate) const NODES_MAX: u32 = 9;
 
 #[cfg(test)]

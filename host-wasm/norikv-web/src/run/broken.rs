@@ -1,13 +1,13 @@
-//! The promise that was broken, in parts that a page can name.
+//! Describes an invariant violation in separate fields that the page can display.
 
 use norikv_sim::Violation;
 use norikv_types::{GroupId, Mono, NodeId};
 use serde::Serialize;
 
-/// A broken promise: which, when, and the group and nodes that it concerns.
+/// A violated invariant, with the time of the violation and the group and nodes involved.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct Broken {
-    /// Its name, as `norikv sim --until` takes it.
+    /// The invariant's name, as accepted by `norikv sim --until`.
     invariant: &'static str,
     text: String,
     group: Option<GroupId>,

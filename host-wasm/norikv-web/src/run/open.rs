@@ -7,11 +7,11 @@ use crate::run::{Goal, Run, RunKind};
 use crate::world::NODES_MAX;
 
 impl Run {
-    /// The run in a file. A trace is recognised by its first bytes; everything else must be a
+    /// Parses a file into a run. A trace is recognised by its first bytes. Any other file must be a
     /// scenario.
     ///
     /// # Errors
-    /// Why it is neither, or why a page cannot show it.
+    /// When the file is neither a trace nor a scenario, or when the page cannot show the run.
     pub(crate) fn open(bytes: Vec<u8>) -> Result<Self, String> {
         let run = if bytes.starts_with(TRACE_MAGIC) {
             let recording = Recording::parse(bytes).map_err(|error| error.to_string())?;

@@ -4,7 +4,7 @@ use norikv_sim::Recording;
 use norikv_types::Mono;
 use serde::Serialize;
 
-/// The end of a recorded run, and whether this build reaches the same end.
+/// The outcome of a recorded run, and whether this build reproduces it.
 #[derive(Debug, Serialize)]
 pub(crate) struct Recorded {
     steps: u64,
@@ -13,7 +13,7 @@ pub(crate) struct Recorded {
     trace_hash: String,
     /// Null until the run is over.
     same: Option<bool>,
-    /// The hash of this build's run to the same end, once it is over.
+    /// The trace hash that this build computed for the same run. Null until the run is over.
     hash_here: Option<String>,
     first_difference: Option<Difference>,
     #[serde(skip)]
@@ -23,9 +23,10 @@ pub(crate) struct Recorded {
 /// The first record that differs in this build's run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct Difference {
-    /// Counts from 0.
+    /// The index of the record, from 0.
     record: u64,
-    /// When and where; null past the end of the recorded run.
+    /// The time of the record. This field and `node` are null if the index is past the end of the
+    /// recorded run.
     at: Option<Mono>,
     node: Option<u64>,
 }
