@@ -1,4 +1,5 @@
-//! World `filesystem-checks`: nori-env's conformance suite in the directory that the host opens.
+//! The world `filesystem-checks`. It runs nori-env's conformance suite in the directory that the
+//! host preopens.
 
 use alloc::sync::Arc;
 

@@ -1,7 +1,7 @@
-//! nori-env's storage, clock and entropy over WASI's imports.
+//! Implements nori-env's storage, clock and entropy with WASI imports.
 //!
-//! Objects are files in the directory that the host opens. If it has a file named [`device::NAME`],
-//! that file is a block device that holds all objects.
+//! Objects are files in the directory that the host preopens. If the directory has a file named
+//! [`device::NAME`], that file is instead used as a block device that holds all objects.
 
 mod blocks;
 mod claim;
@@ -26,7 +26,7 @@ pub(crate) use host::Host;
 use crate::bindings::wasi::filesystem::preopens::get_directories;
 use crate::bindings::wasi::filesystem::types::{Descriptor, DescriptorFlags, OpenFlags, PathFlags};
 
-/// The first directory that the host opened.
+/// Returns the first directory that the host preopened.
 pub(crate) fn root() -> Option<Descriptor> {
     let (root, _name) = get_directories().into_iter().next()?;
     // Some hosts list and sync a directory only if the instance has opened it itself.
@@ -40,7 +40,7 @@ pub(crate) fn root() -> Option<Descriptor> {
 }
 
 #[cfg(feature = "store")]
-/// Opens the storage in that directory; `None` if the host opened no directory.
+/// Opens the storage in the [`root`] directory. Returns `None` if the host preopened no directory.
 pub(crate) fn open() -> Option<Result<Arc<dyn BlockStore>, IoError>> {
     let opened = Claim::new(root()?).and_then(Device::open);
     Some(opened.and_then(|found| match found {

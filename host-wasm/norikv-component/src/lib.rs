@@ -1,8 +1,8 @@
 #![doc = include_str!("../README.md")]
 //!
 //! **Invariant: a component imports what its world declares and nothing else.** So it runs the same
-//! in every runtime. In WebAssembly it is built without `std`, which offers no files, clocks or
-//! threads there.
+//! in every runtime. For WebAssembly it is built without `std`, because `std` offers no files,
+//! clocks or threads on that target.
 #![cfg_attr(target_arch = "wasm32", no_std)]
 
 extern crate alloc;
@@ -27,7 +27,7 @@ mod sim;
 #[cfg(feature = "store")]
 mod store;
 
-/// What the component exports.
+/// The type that implements the component's exports.
 #[cfg(any(
     feature = "sim",
     feature = "store",

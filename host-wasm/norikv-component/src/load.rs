@@ -1,4 +1,4 @@
-//! World `load`: a guest that does nothing but set and get.
+//! World `load`: a guest that generates load with `set` and `get` calls.
 
 use alloc::format;
 use alloc::string::String;
@@ -32,7 +32,8 @@ fn bucket() -> Bucket {
     open("").expect("there is a default bucket")
 }
 
-/// Key `n` of `count`. Each key occurs once, in a scattered order.
+/// Returns key `n` of `count` keys. As `n` goes through `0..count`, each key occurs once, in a
+/// scattered order.
 fn key(n: u32, count: u32, from: u32) -> String {
     let place = (u64::from(n) + u64::from(from)) * STEP % u64::from(count);
     format!("{place:016}")

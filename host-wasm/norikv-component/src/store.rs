@@ -1,7 +1,7 @@
 //! The worlds `store` and `store-filesystem`: the storage engine behind `wasi:keyvalue`.
 //!
-//! **Invariant: all drafts show the same buckets.** Each draft is one file that adapts its types to
-//! `norikv-buckets`.
+//! **Invariant: all drafts of `wasi:keyvalue` expose the same buckets.** Each draft has one file
+//! that adapts its types to `norikv-buckets`.
 
 #[macro_use]
 mod adapter;
@@ -20,7 +20,7 @@ use directory as storage;
 #[cfg(not(feature = "filesystem"))]
 use memory as storage;
 
-/// The buckets of this instance; the first call opens their store.
+/// The buckets of this instance. The first call of `open` opens their store.
 static BUCKETS: Mutex<Option<Buckets>> = Mutex::new(None);
 
 fn open(name: &str) -> Result<Bucket, Error> {
@@ -32,5 +32,5 @@ fn open(name: &str) -> Result<Bucket, Error> {
     buckets.insert(opened).open(name)
 }
 
-/// Keys of one page.
+/// Maximum number of keys in one page of a listing.
 const PAGE_KEYS: usize = 1_000;

@@ -1,8 +1,11 @@
 //! The store on a [`Device`]: an `ExtentStore` whose log grows in steps.
 //!
-//! **Invariant: zeros are written only after the end of an object.** So they replace no appended
-//! byte. A sync that also stores a new length flushes the device twice; an append into the zeros
-//! needs one flush. To reserve a whole segment instead, each opening would write 8 MiB.
+//! **Invariant: zeros are written only after the end of an object.** So they never overwrite
+//! appended data.
+//!
+//! The zeros preallocate space for the log. A sync that also stores a new length flushes the device
+//! twice, but a sync after an append into the zeros flushes it only once. Reserving a whole segment
+//! instead would write 8 MiB each time the store is opened.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -88,8 +91,8 @@ impl BlockObject for Segment {
         let end = self.object.len()?;
         // A segment that is written by a single append needs no zeros.
         if end > len_before && at > 0 {
-            // A second handle appends them, so that the first one continues before them. If this
-            // fails, syncs only take longer.
+            // Append the zeros through a second handle, so that the first handle's next append
+            // overwrites them. If this fails, syncs only take longer.
             let second = self.store.open(self.id());
             let _slower = second.and_then(|second| second.append(end, &[&zeros_after(end)]));
         }

@@ -1,12 +1,14 @@
-//! Which instance owns the directory.
+//! Decides which instance owns the directory, and fences older instances.
 //!
 //! **Invariant: the newest instance owns the directory, and finds everything that older instances
-//! acknowledged.** WASI has no file locks, and a lock file would remain after an instance is killed.
-//! So an instance writes a random number into the file `owner` before it reads anything else. An
-//! older instance checks this file after each sync, before it reports success: if the file still has
-//! its own number, the newer instance has not begun to read. The older instance also checks the file
-//! before it changes anything that a newer instance reads. Only a change that is already in progress
-//! cannot be stopped.
+//! acknowledged.** WASI has no file locks, and a lock file would remain after an instance is
+//! killed. So an instance writes a random number into the file `owner` before it reads anything
+//! else.
+//!
+//! An older instance checks this file after each sync, before it reports success. If the file still
+//! holds the older instance's number, the newer instance has not begun to read. The older instance
+//! also checks the file before it changes anything that a newer instance reads. Only a change that
+//! is already in progress cannot be stopped.
 
 use nori_env::sync::{AtomicBool, Ordering};
 use nori_env::{Entropy, IoError, IoErrorKind, IoOp};
@@ -27,7 +29,7 @@ pub(crate) struct Claim {
 }
 
 impl Claim {
-    /// Takes the directory `root` from any other instance.
+    /// Takes over the directory `root` from any other instance.
     pub(crate) fn new(root: Descriptor) -> Result<Self, IoError> {
         let number = Host.draw();
         let record = root.open_at(PathFlags::empty(), NAME, OpenFlags::CREATE, READ_WRITE);
@@ -51,7 +53,7 @@ impl Claim {
         self.check()
     }
 
-    /// Makes all files created, linked or deleted before this call durable.
+    /// Makes all earlier creations, links and deletions of files durable.
     pub(super) fn sync_names(&self) -> Result<(), ErrorCode> {
         if self.is_changed.load(Ordering::Relaxed) {
             self.root.sync()?;
@@ -63,7 +65,7 @@ impl Claim {
     /// Checks that this instance still owns the directory.
     ///
     /// # Errors
-    /// `Fenced` when another instance owns the directory; every later check then fails too.
+    /// `Fenced` when another instance owns the directory. Every later check then fails too.
     pub(super) fn check(&self) -> Result<(), IoErrorKind> {
         let mut number = [0; 8];
         if !self.is_lost.load(Ordering::Relaxed) {

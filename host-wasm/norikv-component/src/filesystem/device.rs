@@ -1,4 +1,4 @@
-//! One file as a block device: after it is opened it is only read, written and synced.
+//! A block device backed by one file. Once the file is open, it is only read, written and synced.
 
 use nori_env::{BlockDevice, Geometry, IoError, IoErrorKind, IoOp};
 
@@ -6,7 +6,7 @@ use super::claim::Claim;
 use super::file::{READ_WRITE, kind_of, read_exact, write_all};
 use crate::bindings::wasi::filesystem::types::{Descriptor, ErrorCode, OpenFlags, PathFlags};
 
-/// The file [`NAME`]. An incomplete block at its end is not used.
+/// The block device in the file [`NAME`]. An incomplete block at its end is not used.
 #[derive(Debug)]
 pub(crate) struct Device {
     file: Descriptor,
@@ -15,7 +15,8 @@ pub(crate) struct Device {
 }
 
 impl Device {
-    /// Opens the device in a directory; returns `claim` if the directory has none.
+    /// Opens the device in the claimed directory. Returns `claim` back if the directory has no
+    /// device file.
     pub(crate) fn open(claim: Claim) -> Result<Result<Self, Claim>, IoError> {
         let failed = |error| IoError::store(kind_of(error), IoOp::Open);
         let flags = (PathFlags::empty(), OpenFlags::empty());
@@ -45,7 +46,7 @@ impl BlockDevice for Device {
         Geometry {
             unit: UNIT,
             psow: true,
-            // The log would reserve each segment in full.
+            // With recycling, the log would reserve each segment in full.
             recycle: false,
             capacity: None,
         }

@@ -40,8 +40,8 @@ impl BlockStore for Dir {
         Geometry {
             unit: 4096,
             psow: true,
-            // An instance that has lost the directory may still write to a file that it has open. So
-            // no file is reused for another object.
+            // An instance that has lost ownership of the directory may still write to a file that
+            // it has open. So no file is reused for another object.
             recycle: false,
             capacity: None,
         }

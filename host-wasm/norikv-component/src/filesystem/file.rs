@@ -1,4 +1,4 @@
-//! Reads and writes of files by position. One call to the host may read or write less than
+//! Positional reads and writes of files. One call to the host may read or write less than
 //! requested.
 
 use alloc::vec;
@@ -8,7 +8,7 @@ use nori_env::IoErrorKind;
 
 use crate::bindings::wasi::filesystem::types::{Descriptor, DescriptorFlags, ErrorCode};
 
-/// What every file is opened for.
+/// The flags with which every file is opened.
 pub(super) const READ_WRITE: DescriptorFlags = DescriptorFlags::READ.union(DescriptorFlags::WRITE);
 
 pub(super) fn write_all(
@@ -50,8 +50,9 @@ pub(super) fn read_exact(
     Ok(())
 }
 
-/// The zeros to write after a segment of the log that ends at `end`. They double its length, within
-/// bounds: most instances write little, and the next opening reads the zeros.
+/// Returns the zeros to write after a log segment that ends at `end`. They double the segment's
+/// length, within fixed bounds. The amount starts small because most instances write little, and
+/// the zeros have to be read when the store is next opened.
 pub(super) fn zeros_after(end: u64) -> Vec<u8> {
     let bytes = usize::try_from(end).unwrap_or(usize::MAX);
     vec![0; bytes.clamp(ZEROS_BYTES_MIN, ZEROS_BYTES_MAX)]

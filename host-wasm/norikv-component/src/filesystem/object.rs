@@ -1,6 +1,6 @@
-//! One file of a directory.
+//! An object that is stored as one file in a directory.
 //!
-//! **Invariant: after a failed sync nothing is appended or synced through this object again.** The
+//! **Invariant: after a failed sync, nothing is appended or synced through this object again.** The
 //! host's cache may have dropped the bytes, and the next sync would succeed without them.
 
 use alloc::sync::Arc;
@@ -42,9 +42,10 @@ impl Object {
         }
     }
 
-    /// Writes zeros after the end of a log from time to time, so that most appends change neither the
-    /// length of the file nor its blocks: a sync that also has to store those takes twice as long.
-    /// Recovery treats the zeros like bytes that a crash left there.
+    /// Preallocates space by writing zeros after the end of a log when the earlier zeros are used
+    /// up. Most appends then neither extend the file nor allocate blocks. A sync that also has to
+    /// store such metadata takes twice as long. Recovery treats the zeros like bytes left by a
+    /// crash.
     fn make_ready(&self, end: u64) {
         if end > self.ready.load(Ordering::Relaxed) {
             let zeros = zeros_after(end);
@@ -80,15 +81,15 @@ impl BlockObject for Object {
         let before = self.end.load(Ordering::Relaxed);
         assert!(at >= before, "an append never goes back");
         let failed = |kind| self.id.error(kind, IoOp::Append, at);
-        // The log is not checked here: bytes that are not synced are not acknowledged, and no newer
-        // instance writes to the same segment.
+        // Appends to the log skip the ownership check. Unsynced bytes are not acknowledged, and no
+        // newer instance writes to the same segment.
         if self.id.kind != ObjectKind::Log {
             self.claim.check().map_err(failed)?;
         }
         let joined;
         let bytes = match bufs {
             [one] => *one,
-            // One append is one call to the host.
+            // Join the buffers, so that the append needs only one call to the host.
             more => {
                 joined = more.concat();
                 &joined

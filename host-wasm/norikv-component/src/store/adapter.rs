@@ -1,6 +1,8 @@
-//! What the drafts have in common: functions with the same name that differ in a type.
+//! Macros for the functions that all drafts of `wasi:keyvalue` share, and that differ only in a
+//! type.
 
-/// `store` of the draft `$draft`, whose cursors are `$cursor`; `$keys` returns a page.
+/// Implements the `store` interface of the draft `$draft`. `$cursor` is the cursor type, and
+/// `$keys` returns a page of keys.
 macro_rules! store {
     ($draft:ident, cursor: $cursor:ty, keys: $keys:expr) => {
         impl From<norikv_buckets::Error> for $draft::store::Error {
@@ -52,8 +54,8 @@ macro_rules! store {
     };
 }
 
-/// `batch` of the draft `$draft`, whose `get-many` returns a `$found` for each key; `$give`
-/// constructs it.
+/// Implements the `batch` interface of the draft `$draft`. Its `get-many` returns a `$found` for
+/// each key, and `$give` constructs that value.
 macro_rules! batch {
     ($draft:ident, found: $found:ty, $give:expr) => {
         impl $draft::batch::Guest for crate::Component {

@@ -1,4 +1,4 @@
-//! A store in the directory that the host opens.
+//! A store in the directory that the host preopens.
 
 use alloc::sync::Arc;
 
@@ -12,7 +12,8 @@ pub(super) fn open() -> Result<Lsm, Error> {
         return Err(Error::Other("the host opened no directory".into()));
     };
     let options = Options {
-        // Small, because the next start reads everything that is not yet in a table from the log.
+        // Keep the memtable small, because the next start replays all unflushed writes from the
+        // log.
         memtable_bytes: 1 << 20,
         cache_bytes: 8 << 20,
         log_segment_bytes: 8 << 20,

@@ -1,4 +1,4 @@
-//! `wasi:keyvalue@0.2.0-draft2`: a cursor is a key, and there is compare-and-swap.
+//! `wasi:keyvalue@0.2.0-draft2`: a cursor is a key, and compare-and-swap is supported.
 
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -30,7 +30,8 @@ pub(super) fn open() -> Result<Lsm, nori_lsm::Error> {
     )
 }
 
-/// Counts its calls: this world imports neither a clock nor randomness.
+/// A stand-in for the clock and the entropy source, which this world does not import. It derives
+/// both from a call counter.
 #[derive(Debug)]
 struct Host(AtomicU64);
 
