@@ -1,7 +1,7 @@
-//! The cluster: N real nodes on simulated disks and a simulated network.
+//! The cluster simulation: N real nodes on simulated disks and a simulated network.
 //!
-//! **Invariant: a node runs the code that it runs on a server**; only what lies behind its ports is
-//! simulated.
+//! **Invariant: a node runs the same code as on a server.** Only the implementations of its I/O
+//! ports are simulated.
 
 mod client;
 mod config;

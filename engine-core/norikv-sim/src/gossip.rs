@@ -1,9 +1,10 @@
-//! The gossip world: up to a thousand and more SWIM members on a faulty network.
+//! The gossip simulation: a thousand or more SWIM members on a faulty network.
 //!
-//! **Invariant: healthy, connected members see each other as alive, and see no dead member as
-//! alive, within a bound that the settings give.** A run executes a [`GossipConfig`]. A member is
-//! stepped when a packet arrives for it or when its deadline comes; there is no scan over all
-//! members.
+//! **Invariant: within a time bound derived from the settings, healthy and connected members see
+//! each other as alive, and see no dead member as alive.**
+//!
+//! A run executes a [`GossipConfig`]. A member is stepped only when a packet arrives for it or its
+//! timer fires. The simulation never polls all members.
 //!
 //! ```
 //! use norikv_sim::gossip::{self, GossipConfig};

@@ -1,8 +1,8 @@
-//! N real nodes in one deterministic world, by seed.
+//! A deterministic, seeded simulator that runs a cluster of real nodes.
 //!
-//! **Invariant: the same configuration gives the same run on every host**, and a run stops at the
-//! first broken promise. [`run_seed`] is the one function that native tests, wasmtime, Node and the
-//! browser call to compare.
+//! **Invariant: the same configuration gives the same run on every host.** A run stops at the first
+//! invariant violation. Native tests, wasmtime, Node and the browser all call [`run_seed`] so that
+//! their results can be compared.
 #![no_std]
 #![forbid(unsafe_code)]
 #![doc = include_str!("../README.md")]

@@ -1,8 +1,8 @@
-//! A trace as a file: everything that a run did, and the scenario that repeats it.
+//! Trace files. A trace file holds every record of a run and the scenario that reproduces the run.
 //!
-//! **Invariant: what is read is what was written, or an error.** Every byte of a file is covered by
-//! a checksum, its end states the number of records, and the trace hash is computed again from the
-//! records. Format 1 is described in `docs/formats/trace.md`.
+//! **Invariant: reading a file returns exactly the recorded data or an error.** A checksum covers
+//! every byte, the footer holds the number of records, and the reader recomputes the trace hash
+//! from the records. `docs/formats/trace.md` describes format 1.
 
 mod chunk;
 mod fingerprint;
@@ -47,7 +47,7 @@ pub struct Recording {
     end: End,
 }
 
-/// What the end of a file states about the run.
+/// The footer of a trace file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct End {
     to_the_end: bool,
@@ -56,17 +56,17 @@ struct End {
     hash: u64,
 }
 
-/// Why bytes are not a recording. Nothing of them is kept.
+/// An error from parsing a trace. No partial recording is returned.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RecordingError {
-    /// The bytes do not begin as a trace does.
+    /// The bytes do not start with the magic number of a trace.
     #[error("not a trace: it begins with {0:02x?}")]
     NotATrace([u8; 4]),
     /// The trace has a later format.
     #[error("trace format {0} is not known; this build reads format {FORMAT}")]
     Format(u16),
-    /// The bytes end too early.
+    /// The trace is truncated.
     #[error("cut off: {missing} bytes are missing at {at}")]
     CutOff {
         /// Where the missing bytes should be.
@@ -74,12 +74,12 @@ pub enum RecordingError {
         /// How many are missing.
         missing: u64,
     },
-    /// Bytes that are not what was written.
+    /// The trace is corrupt.
     #[error("damaged at {at}: {what}")]
     Damaged {
         /// Where the damaged part begins.
         at: u64,
-        /// What is wrong.
+        /// A description of the damage.
         what: &'static str,
     },
     /// This build cannot run the trace's scenario.
@@ -88,39 +88,39 @@ pub enum RecordingError {
 }
 
 impl Recording {
-    /// Reads a trace, all of it.
+    /// Parses and verifies a whole trace.
     ///
     /// # Errors
-    /// [`RecordingError`]; any bytes at all give an error or a recording.
+    /// Returns a [`RecordingError`] if the bytes are not a valid trace. No input causes a panic.
     pub fn parse(bytes: impl Into<Vec<u8>>) -> Result<Self, RecordingError> {
         read::parse(bytes.into())
     }
 
-    /// The file.
+    /// The bytes of the file.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         &self.bytes
     }
 
-    /// The file.
+    /// Returns the bytes of the file.
     #[must_use]
     pub fn into_bytes(self) -> Vec<u8> {
         self.bytes
     }
 
-    /// The scenario that repeats the run, as text.
+    /// The scenario that reproduces the run, as text.
     #[must_use]
     pub fn scenario(&self) -> &str {
         &self.scenario
     }
 
-    /// The configuration that repeats the run.
+    /// The configuration that reproduces the run.
     #[must_use]
     pub const fn config(&self) -> &SimConfig {
         &self.config
     }
 
-    /// Whether the run went to its end and was judged, and was not stopped before.
+    /// Whether the run was completed, including its final checks, rather than stopped early.
     #[must_use]
     pub const fn is_to_the_end(&self) -> bool {
         self.end.to_the_end
@@ -144,22 +144,22 @@ impl Recording {
         self.end.hash
     }
 
-    /// What went into nodes and came out of them, in order.
+    /// Iterates over the records in order.
     #[must_use]
     pub fn records(&self) -> Records<'_> {
         Records::new(self.bytes.get(self.chunks_at..).unwrap_or_default())
     }
 
-    /// Runs the scenario as far as the recorded run went. With the same code the trace hash is the
-    /// same, unless the caller changed the recorded run, for example by a
+    /// Reruns the scenario up to the point where the recorded run stopped. The same code gives the
+    /// same trace hash, unless the caller intervened in the recorded run, for example with
     /// [`kill`](Simulation::kill).
     #[must_use]
     pub fn run_again(&self) -> Simulation {
         self.run_as(self.config.clone())
     }
 
-    /// The number, from 0, of the first record that differs in a run of this build; `None` when no
-    /// record differs.
+    /// Reruns the scenario with this build and returns the index of the first record that differs.
+    /// Returns `None` if all records match.
     #[must_use]
     pub fn first_difference(&self) -> Option<u64> {
         let mut world = self.run_as(SimConfig {

@@ -1,9 +1,11 @@
-//! Scenario files: a run as text that a person can read, change and keep.
+//! Scenario files, which describe a run as editable text.
 //!
-//! **Invariant: what was written is read back equal**, and what is not understood is refused, never
-//! skipped. Format 1 is a TOML document with the number of the format, a note, and one table named
-//! for the world; fields that the table leaves out have their defaults. `docs/formats/scenario.md`
-//! describes it.
+//! **Invariant: a scenario that is written and parsed again is unchanged.** The parser rejects
+//! unknown content instead of skipping it.
+//!
+//! Format 1 is a TOML document with a format number, a note, and one table whose name selects the
+//! simulation. Omitted fields take their default values. `docs/formats/scenario.md` describes the
+//! format.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -21,7 +23,7 @@ use crate::cluster::{Action, Entry};
 use crate::gossip::GossipConfig;
 use crate::storage::StorageConfig;
 
-/// A run as a file.
+/// The contents of a scenario file.
 ///
 /// ```
 /// use norikv_sim::Scenario;
@@ -47,56 +49,57 @@ use crate::storage::StorageConfig;
 /// ```
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scenario {
-    /// What the scenario is about, for people.
+    /// A free-form description of the scenario.
     pub note: String,
-    /// What runs.
+    /// The simulation to run.
     pub world: World,
 }
 
-/// What a scenario runs in.
+/// The kind of simulation that a scenario runs, with its configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum World {
-    /// Whole nodes: the table `cluster`.
+    /// A cluster of complete nodes, from the table `cluster`.
     Cluster(SimConfig),
-    /// One store on a faulty disk: the table `storage`.
+    /// One store on a faulty disk, from the table `storage`.
     Storage(StorageConfig),
-    /// Members of a gossip: the table `gossip`.
+    /// SWIM members on a faulty network, from the table `gossip`.
     Gossip(GossipConfig),
 }
 
-/// Why a text is not a scenario.
+/// An error from parsing a scenario.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ScenarioError {
-    /// Not TOML, or not what a scenario holds. Names line, column and what was expected.
+    /// The text is not valid TOML or does not match the schema. The message gives the line, the
+    /// column and the expected content.
     #[error("{0}")]
     Malformed(String),
     /// The scenario has a later format.
     #[error("scenario format {0} is not known; this build reads format {FORMAT}")]
     Format(u32),
-    /// No world, or more than one.
+    /// The text does not have exactly one of the tables `cluster`, `storage` and `gossip`.
     #[error("a scenario has one of the tables {WORLDS:?}; this one has {0}")]
     Worlds(usize),
-    /// A scenario of another world than the one that was asked for.
+    /// The scenario is for a different kind of simulation than the caller expected.
     #[error("it runs in another world than this")]
     OtherWorld,
-    /// An impossible cluster.
+    /// The cluster configuration is invalid.
     #[error("no such cluster: {0}")]
     Impossible(String),
     /// An entry of the plan has a field that its action does not have.
     #[error("entry {entry} of the plan ({action}) has no field {field:?}")]
     UnknownField {
-        /// The entry, from 1.
+        /// The number of the entry, starting at 1.
         entry: usize,
-        /// What it does.
+        /// The name of the entry's action.
         action: String,
         /// The field.
         field: String,
     },
 }
 
-/// The document.
+/// The schema of the TOML document.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Document {
@@ -109,7 +112,7 @@ struct Document {
 }
 
 impl Scenario {
-    /// A run of a cluster.
+    /// Creates a scenario for a cluster run.
     #[must_use]
     pub const fn new(cluster: SimConfig) -> Self {
         Self {
@@ -118,7 +121,7 @@ impl Scenario {
         }
     }
 
-    /// The run of a cluster, if it is one.
+    /// The cluster configuration, or `None` for another kind of simulation.
     #[must_use]
     pub const fn cluster(&self) -> Option<&SimConfig> {
         match &self.world {
@@ -127,7 +130,7 @@ impl Scenario {
         }
     }
 
-    /// The run of a cluster, if it is one.
+    /// Returns the cluster configuration, or `None` for another kind of simulation.
     #[must_use]
     pub fn into_cluster(self) -> Option<SimConfig> {
         match self.world {
@@ -176,11 +179,11 @@ impl Scenario {
         })
     }
 
-    /// Writes the scenario, with one line for each entry of a list, and without fields that have
-    /// their defaults.
+    /// Formats the scenario as TOML. Each list entry gets its own line, and fields with default
+    /// values are omitted.
     ///
     /// # Panics
-    /// When a number is above 2⁶³ − 1, the largest of TOML; a seed can be.
+    /// If a number exceeds 2⁶³ − 1, the largest TOML integer. A seed can be that large.
     #[must_use]
     pub fn to_text(&self) -> String {
         let (name, world) = match &self.world {
@@ -220,8 +223,8 @@ impl Scenario {
     }
 }
 
-/// The configuration of a world. Fields that the file leaves out have their defaults, in nested
-/// tables too.
+/// Parses the table `world`. Omitted fields take their default values, including those in nested
+/// tables.
 fn over_defaults<Config>(raw: &Table, world: &str) -> Result<Config, ScenarioError>
 where
     Config: Default + Serialize + DeserializeOwned,
@@ -353,7 +356,7 @@ fn bounds(config: &SimConfig) -> [(&'static str, u64, [u64; 2]); 11] {
     ]
 }
 
-/// Refuses fields that an action does not have. With `flatten`, serde accepts them.
+/// Rejects fields that the action does not have. Serde cannot do this because of `flatten`.
 fn no_unknown_field(nth: usize, raw: &Value, entry: &Entry) -> Result<(), ScenarioError> {
     let known = table(entry);
     for field in raw.as_table().into_iter().flat_map(Table::keys) {
@@ -392,12 +395,12 @@ fn table(value: &impl Serialize) -> Table {
     }
 }
 
-/// The number of the format.
+/// The format version.
 const FORMAT: u32 = 1;
-/// The tables of the worlds: a scenario has one of them.
+/// The table names of the simulations. A scenario has exactly one of them.
 const WORLDS: [&str; 3] = ["cluster", "storage", "gossip"];
 const NODES_MAX: u32 = 64;
-/// Half of what leases allow between two clocks.
+/// Half of the relative drift that leases tolerate between two clocks.
 const DRIFT_PPM_MAX: u32 = 5_000;
 /// A year.
 const TIME_MS_MAX: u64 = 31_536_000_000;

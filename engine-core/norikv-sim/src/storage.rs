@@ -1,13 +1,14 @@
-//! The storage world: one LSM with its own log on a faulty disk, against a model.
+//! The storage simulation: one LSM store with its own log runs on a faulty disk and is compared
+//! with a model.
 //!
-//! **Invariant: what the store holds is what was written to it, in order: a prefix that contains
-//! everything acknowledged, or a typed error that says what is damaged.** The disk has the faults
-//! of real disks. If it lies about a sync, no store can notice, and the content only has to be a
-//! prefix.
+//! **Invariant: the store holds a prefix of its writes that includes every acknowledged write, or
+//! it returns a typed error that identifies the damage.** The simulated disk has the faults of real
+//! disks. No store can detect a sync that falsely reports success, so after such a fault any prefix
+//! is accepted.
 //!
-//! A run executes a [`StorageConfig`]. Every operation is drawn from the seed and its own number,
-//! so leaving some out does not change the others. Faults are entries with the number of the
-//! operation before which they are armed.
+//! A run executes a [`StorageConfig`]. Each operation is generated from the seed and its own
+//! number, so omitting some operations does not change the others. Each fault names the operation
+//! before which it is armed.
 //!
 //! ```
 //! use norikv_sim::storage::{self, StorageConfig};

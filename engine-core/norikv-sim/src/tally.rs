@@ -1,7 +1,7 @@
-//! How often things happened, by kind.
+//! Counts events by kind.
 //!
-//! **Invariant: a kind that never happened has no entry**, so two tallies are equal when the same
-//! happened.
+//! **Invariant: a kind that never occurred has no entry**, so tallies with the same counts compare
+//! equal.
 
 use alloc::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ impl<K: Ord + Copy> Tally<K> {
         *self.0.entry(kind).or_default() += 1;
     }
 
-    /// Adds what was counted elsewhere.
+    /// Adds the counts of another tally.
     pub fn add(&mut self, other: &Self) {
         for (kind, count) in other.iter() {
             *self.0.entry(kind).or_default() += count;
@@ -34,13 +34,13 @@ impl<K: Ord + Copy> Tally<K> {
         self.0.get(&kind).copied().unwrap_or(0)
     }
 
-    /// All counts together.
+    /// The sum of all counts.
     #[must_use]
     pub fn total(&self) -> u64 {
         self.0.values().sum()
     }
 
-    /// Each kind that was counted, in order, and how often.
+    /// Iterates over the counted kinds and their counts, in order.
     pub fn iter(&self) -> impl Iterator<Item = (K, u64)> {
         self.0.iter().map(|(kind, count)| (*kind, *count))
     }

@@ -1,7 +1,7 @@
 //! The fingerprint of a run.
 //!
-//! **Invariant: everything that went into a node or came out of it is in the hash, in order, as
-//! little-endian bytes.** Two runs with the same hash did the same.
+//! **Invariant: the hash covers every node input and output, in order, as little-endian bytes.**
+//! Two runs with the same hash behaved identically.
 
 use alloc::vec::Vec;
 
@@ -19,7 +19,7 @@ pub(crate) struct Trace {
     events: u64,
     /// Keeps the whole trace, if the run is recorded.
     pub(crate) recorder: Option<Recorder>,
-    /// Whether the run goes to its end and is judged, and is not stopped before.
+    /// Whether the run is completed, including its final checks, rather than stopped early.
     pub(crate) to_the_end: bool,
 }
 

@@ -1,8 +1,8 @@
-//! Simulated clients. Each sends a call, waits, repeats it with the same idempotency key, and
-//! records the answer.
+//! Simulated clients. Each client sends a call, retries it with the same idempotency key if
+//! necessary, and records the answer.
 //!
-//! **Invariant: the history holds only what the clients can know.** An attempt without an answer
-//! may have taken effect; an operation counts as refused only if nodes refused every attempt.
+//! **Invariant: the history holds only information that the clients can observe.** An unanswered
+//! attempt may have taken effect. An operation counts as refused only if every attempt was refused.
 
 mod hearing;
 
@@ -26,68 +26,68 @@ use crate::cluster::watcher::Watcher;
 use crate::cluster::workload::{Histories, Op, Sees, TAGS};
 use crate::cluster::{SimConfig, Simulation};
 
-/// Every client, and every call under way.
+/// The state of all clients and of their calls in flight.
 #[derive(Debug)]
 pub(crate) struct ClientSide {
     pub(crate) prng: Prng,
     pub(crate) histories: Histories,
     clients: Vec<Client>,
     pub(crate) watchers: Vec<Watcher>,
-    /// Whether the watchers go on.
+    /// Whether the watchers keep polling.
     pub(crate) watching: bool,
     free: bool,
-    /// Whether leases are safe; if not, lease reads ask a majority.
+    /// Whether leases are safe. If they are not, lease reads are sent as linearizable reads.
     pub(crate) leases: bool,
-    /// Whether wall clocks are about right, so that an expiry may be given as a time of day.
+    /// Whether wall clocks are roughly correct, so that a client may send an absolute expiry time.
     true_walls: bool,
     asked: BTreeMap<RequestId, Asked>,
     next_request: u64,
     next_value: u64,
     /// The last version of each key that any client saw.
     versions: BTreeMap<u32, Version>,
-    /// The last version of each key whose write was acknowledged.
+    /// The newest acknowledged version of each key.
     acknowledged: BTreeMap<u32, Version>,
-    /// The value that was last seen under the first key of each tag.
+    /// The value last seen under the first key of each tag. A tag is a set of transaction keys.
     first_seen: BTreeMap<u32, ValueId>,
-    /// Every value that expires must be gone by now.
+    /// Set once every value with a TTL must have expired.
     pub(crate) all_ended: bool,
     pub(crate) counters: ClientCounters,
 }
 
-/// How the operations of a run ended.
+/// Counts the client operations of a run by outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize)]
 pub struct ClientCounters {
-    /// Operations begun.
+    /// Operations started.
     pub invoked: u64,
-    /// Answered.
+    /// Operations that got an answer.
     pub answered: u64,
-    /// Certainly without effect.
+    /// Operations that certainly had no effect.
     pub refused: u64,
-    /// Of unknown outcome.
+    /// Operations whose outcome is unknown.
     pub unknown: u64,
-    /// Calls sent, repeats included.
+    /// Calls sent, including retries.
     pub calls: u64,
-    /// Operations of the plan that busy clients skipped.
+    /// Planned operations that were skipped because the client's queue was full.
     pub let_be: u64,
     /// Changes that watchers received.
     pub watched: u64,
-    /// Pages of scans that were checked against what happened.
+    /// Scan pages that were checked against the applied writes.
     pub scanned: u64,
-    /// Watches whose position was already compacted.
+    /// Watches whose cursor was already compacted.
     pub compacted: u64,
-    /// Values that were found to have expired.
+    /// Reads of a key with a TTL that found no value.
     pub ended: u64,
-    /// Numbers that were added to.
+    /// Successful increments.
     pub added: u64,
-    /// Transactions that did something.
+    /// Transactions that were executed.
     pub transacted: u64,
-    /// Repeated writes that were refused, since the group may have forgotten their idempotency
+    /// Retried writes that were refused because the group may have forgotten their idempotency
     /// keys.
     pub expired: u64,
 }
 
 impl ClientCounters {
-    /// Adds what another run counted.
+    /// Adds the counts of another run.
     pub(crate) const fn add(&mut self, other: &Self) {
         self.invoked += other.invoked;
         self.answered += other.answered;
@@ -108,55 +108,55 @@ impl ClientCounters {
 #[derive(Debug, Default)]
 struct Client {
     active: Option<Active>,
-    /// Operations that it still has to do.
+    /// The queue of operations that the client has not started yet.
     script: VecDeque<Action>,
 }
 
-/// An operation under way.
+/// An operation in progress.
 #[derive(Debug)]
 struct Active {
     op: Op,
     operations: Vec<OperationId>,
     name: Bytes,
-    /// When it began, and its idempotency key was made.
+    /// When the operation started and its idempotency key was created.
     begun: Mono,
     attempts: u32,
     attempts_max: u32,
-    /// The versions of its keys that were acknowledged before it began. It must see none that is
-    /// older.
+    /// The versions of the operation's keys that were acknowledged before it started. The operation
+    /// must not see an older version.
     floor: BTreeMap<u32, Version>,
-    /// The attempt that it waits for.
+    /// The attempt in flight.
     waits_for: Option<RequestId>,
-    /// Some attempt may have taken effect, now or later.
+    /// Whether some attempt may have taken effect, or may still do so.
     doubtful: bool,
 }
 
-/// Where a call comes from.
+/// The sender of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Caller {
     Client(usize),
     Watcher(usize),
-    /// The operator, about a group; whether it moves replicas.
+    /// The operator. The fields are the target group and whether the call moves replicas.
     Operator(GroupId, bool),
-    /// The visitor of the page.
+    /// A visitor of the demo page.
     Visitor,
 }
 
-/// A call under way.
+/// A call in flight.
 #[derive(Debug, Clone)]
 struct Asked {
     caller: Caller,
     host: usize,
-    /// The group that it writes to.
+    /// The group that the call writes to, if it is a write.
     writes: Option<GroupId>,
 }
 
-/// Something at a client.
+/// A scheduled client event.
 #[derive(Debug)]
 pub(crate) enum ClientHappening {
-    /// The client goes on with its operation, or begins a new one.
+    /// The client continues its operation or starts a new one.
     Wake { client: usize },
-    /// A watcher goes on.
+    /// A watcher requests its next page.
     Watch { watcher: usize },
     /// A call reaches a node.
     Arrive {
@@ -173,7 +173,7 @@ pub(crate) enum ClientHappening {
 #[derive(Debug)]
 pub(crate) enum Heard {
     Answered(Result<Answer, Failure>),
-    /// No process listens there.
+    /// No process is running on the node.
     NotConnected,
     /// The connection broke, or the client's timeout passed.
     Nothing,
@@ -204,7 +204,7 @@ impl ClientSide {
         }
     }
 
-    /// Whether no client waits for anything or has anything left to do.
+    /// Whether no client has an active or queued operation.
     pub(crate) fn is_idle(&self) -> bool {
         self.clients
             .iter()
@@ -216,7 +216,7 @@ impl ClientSide {
         !self.histories.mortals.operations().is_empty()
     }
 
-    /// The operation by which a client carries out an entry of the plan.
+    /// Converts a plan action to a client operation. Returns `None` for a fault.
     fn op(&mut self, action: &Action, now: Mono) -> Option<Op> {
         let expect = |key: &u32, wanted: &Wanted| match (wanted, self.versions.get(key)) {
             (Wanted::Any, _) | (Wanted::Seen, None) => Expect::Any,
@@ -332,8 +332,7 @@ impl Simulation {
         }
     }
 
-    /// Has the clients read every key linearizably, each client a part of the keys, after their
-    /// current operations.
+    /// Queues a linearizable read of every key. The keys are divided among the clients.
     pub(crate) fn read_everything(&mut self) {
         let count = self.clients.clients.len();
         for key in 0..self.config.clients.keys {
@@ -351,7 +350,7 @@ impl Simulation {
         }
     }
 
-    /// Has the clients check that no value is left that should have expired.
+    /// Queues reads that check that every value with a TTL has expired.
     pub(crate) fn look_everywhere(&mut self) {
         let count = self.clients.clients.len();
         for key in 0..self.config.clients.keys {
@@ -379,12 +378,12 @@ impl Simulation {
         }
     }
 
-    /// From now on clients do only what the plan says.
+    /// Stops random operations. From now on, clients only follow the plan.
     pub(crate) fn end_free_will(&mut self) {
         self.clients.free = false;
     }
 
-    /// Writes for a visitor of the page. The result is among the events of the view.
+    /// Sends a write for a visitor of the demo page. The result appears in the events of the view.
     pub fn put(&mut self, key: &[u8], value: &[u8]) -> RequestId {
         let call = Call::Put {
             key: Bytes::copy_from_slice(key),
@@ -410,7 +409,8 @@ impl Simulation {
             } => {
                 let machine = &mut self.hosts[host];
                 let deadline = machine.local(self.now + patience);
-                // Without the map a node drops ages: it cannot tell that every member reads them.
+                // A node without the cluster map strips the age from a call, because it cannot know
+                // that every member can decode the field.
                 let drops_age = |node: &Node| node.map().is_none() && has_few_names(&self.config);
                 let is_aged = matches!(call, Call::Aged { .. });
                 let process = machine.process.as_mut();
@@ -437,7 +437,7 @@ impl Simulation {
         }
     }
 
-    /// A node answered a call.
+    /// Handles a node's answer to a call.
     pub(crate) fn reply(
         &mut self,
         host: usize,
@@ -471,7 +471,7 @@ impl Simulation {
         self.hear_later(request, Heard::Answered(result));
     }
 
-    /// A process ended: the clients that wait for it notice.
+    /// Fails the calls that were waiting for a process when it stopped.
     pub(crate) fn hang_up(&mut self, calls: BTreeSet<RequestId>) {
         for request in calls {
             self.hear_later(request, Heard::Nothing);
@@ -504,7 +504,7 @@ impl Simulation {
         let call = active
             .op
             .call(active.name.clone(), value_bytes_max, &self.tags);
-        // The oldest that the call can be when it reaches a node.
+        // An upper bound on the age of the call when it reaches a node.
         let age =
             self.now.since(active.begun) + Duration::from_millis(self.config.clients.patience_ms);
         let age = if active.doubtful { age } else { Duration::ZERO };
@@ -594,7 +594,7 @@ impl Simulation {
             patience,
         };
         self.schedule.push(arrives, Happening::Client(arrive));
-        // Longer than the node's own deadline, which should come first.
+        // The client times out after the node's own deadline, so that the node can answer first.
         let nothing = ClientHappening::Hear {
             request,
             heard: Heard::Nothing,
@@ -622,7 +622,7 @@ impl Simulation {
 }
 
 impl ClientHappening {
-    /// The node at which it happens, if it has to wait while that node is paused.
+    /// The host whose pause delays this event, if any.
     pub(crate) const fn host(&self) -> Option<usize> {
         match self {
             Self::Arrive { host, .. } => Some(*host),
@@ -631,7 +631,7 @@ impl ClientHappening {
     }
 }
 
-/// Queued actions of a client at most.
+/// The maximum number of queued actions per client.
 const SCRIPT_MAX: usize = 4;
 const ATTEMPTS_MAX: u32 = 40;
 const PATIENCE_MORE: Duration = Duration::from_millis(200);

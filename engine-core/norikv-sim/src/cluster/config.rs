@@ -1,4 +1,4 @@
-//! What a run consists of: cluster, clients, network, sizes, and the plan.
+//! The configuration of a cluster run: nodes, clients, network, storage sizes and the plan.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -12,97 +12,99 @@ use crate::cluster::plan::{Action, Entry};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct SimConfig {
-    /// Seeds what the plan leaves open: delays, losses, elections, what a power cut takes.
+    /// Seeds every choice that the plan leaves open: delays, message loss, election timeouts, and
+    /// which writes a power cut loses.
     pub seed: u64,
-    /// Nodes of the cluster; their ids are 1 to `nodes`.
+    /// The number of nodes. Their ids are 1 to `nodes`.
     pub nodes: u32,
-    /// Raft groups.
+    /// The number of Raft groups.
     pub groups: u32,
-    /// Replicas of a group.
+    /// The number of replicas per group.
     pub replication: u32,
-    /// Whether each node runs a release without the cluster's map until its first restart.
+    /// Whether each node runs an older release, which has no cluster map, until its first restart.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub upgraded: bool,
-    /// Zones over which the nodes are spread, in turn; 0: no node has one.
+    /// The number of zones. Nodes are assigned to them round-robin. With 0, no node has a zone.
     pub zones: u32,
-    /// When every fault has ended, in virtual milliseconds; 0: when the last one of the plan has.
+    /// The virtual time in milliseconds at which all faults end. With 0, this is the end of the
+    /// last fault in the plan.
     pub until_ms: u64,
-    /// Largest drift of a node's clock, parts per million either way.
+    /// The maximum drift of a node's clock in either direction, in parts per million.
     pub drift_ppm_max: u32,
-    /// Idle time after which a group falls asleep, in milliseconds; 0: never.
+    /// The idle time after which a group quiesces, in milliseconds. 0 disables quiescing.
     pub quiesce_after_ms: u64,
-    /// Whether at the end of the faults a majority alone is healed first, and must serve while the
-    /// rest stays broken.
+    /// Whether only a majority of the nodes is healed at first when the faults end. That majority
+    /// must serve requests while the other nodes stay broken.
     pub heal_majority_first: bool,
     /// The clients.
     pub clients: Clients,
-    /// How links behave when no fault is on.
+    /// How links behave while no fault is active.
     pub links: LinkFaults,
-    /// Bounds of logs and tables: small, so that short runs rotate, flush, compact and send
-    /// snapshots.
+    /// Size limits of logs and tables. They are small so that even short runs rotate, flush,
+    /// compact and send snapshots.
     pub storage: Sizes,
-    /// What is done, and when.
+    /// The scheduled client operations and faults.
     pub plan: Vec<Entry>,
     /// Whether events are kept for [`view`](crate::Simulation::view).
     #[serde(skip)]
     pub watched: bool,
-    /// Whether the trace is kept whole, for [`take_trace`](crate::Simulation::take_trace).
+    /// Whether the full trace is kept for [`take_trace`](crate::Simulation::take_trace).
     #[serde(skip)]
     pub recorded: bool,
-    /// The number of the delivered frame or packet in which a byte is flipped, for the test of the
-    /// trace.
+    /// Corrupts one byte of the delivered frame or packet with this sequence number. Tests use this
+    /// to check that the trace detects the difference.
     #[serde(skip)]
     pub flip: Option<u64>,
 }
 
-/// The clients and what they do.
+/// The number of clients and their workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Clients {
-    /// How many clients, each with one operation at a time; 0 for none.
+    /// The number of clients. Each runs one operation at a time.
     pub count: u32,
-    /// Whether they also run random operations, without an end, besides those of the plan.
+    /// Whether clients also run random operations continuously, in addition to the planned ones.
     pub free: bool,
-    /// Longest pause between two operations of a free client.
+    /// The longest pause between two random operations of a client.
     pub think_max_ms: u64,
-    /// How many keys they share.
+    /// The number of keys that the clients share.
     pub keys: u32,
-    /// Clients that watch keys all the time.
+    /// The number of clients that watch keys continuously.
     pub watchers: u32,
     /// Longest value in bytes, at least 8.
     pub value_bytes_max: u32,
     /// How long a client waits for the answer to a write.
     pub patience_ms: u64,
-    /// How long it waits for the answer to a read.
+    /// How long a client waits for the answer to a read.
     pub read_patience_ms: u64,
-    /// Answers in a million that get lost on their way.
+    /// The rate at which answers to clients are lost, in parts per million.
     pub answer_loss_ppm: u32,
-    /// Whether every operation is kept and judged at the end.
+    /// Whether every operation is recorded and checked for linearizability at the end.
     pub judged: bool,
 }
 
-/// Bounds of logs and tables.
+/// Size limits of logs and tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Sizes {
-    /// A segment of the log.
+    /// The size of a log segment.
     pub segment_bytes: u64,
-    /// A memtable.
+    /// The size of a memtable.
     pub memtable_bytes: u64,
-    /// A table.
+    /// The size of a table.
     pub table_bytes: u64,
-    /// Flushed log that is kept for followers, in bytes.
+    /// How many bytes of already flushed log are kept for followers.
     pub keep_log_bytes: u64,
-    /// Flushed log that is kept for followers, in entries.
+    /// How many entries of already flushed log are kept for followers.
     pub keep_log_entries: u64,
-    /// Entry bytes of one append message; one entry is always allowed.
+    /// The maximum entry bytes in one append message. A single entry may exceed this.
     pub append_bytes_max: u32,
-    /// Unflushed log above which a flush is asked for, in bytes.
+    /// A flush is requested when the unflushed log exceeds this many bytes.
     pub unflushed_bytes_max: u64,
 }
 
 impl SimConfig {
-    /// A cluster of `nodes` without faults and without clients, for a page or a first look.
+    /// A cluster of `nodes` nodes without faults or clients. It keeps events for views.
     #[must_use]
     pub fn calm(seed: u64, nodes: u32) -> Self {
         Self {
@@ -114,9 +116,11 @@ impl SimConfig {
         }
     }
 
-    /// The cluster on the demo page: every group on every node, a network slow enough to watch,
-    /// with the usual timeouts of Raft, logs and tables so small that they are soon replaced, six
-    /// clients, and no faults except those of the visitor.
+    /// The cluster of the demo page.
+    ///
+    /// Every group has a replica on every node. The network is slow enough to watch, but Raft keeps
+    /// its usual timeouts. Logs and tables are so small that they are soon replaced. There are six
+    /// clients, and only the visitor injects faults.
     #[must_use]
     pub fn demo(seed: u64, nodes: u32) -> Self {
         let mut config = Self::calm(seed, nodes);
@@ -138,24 +142,24 @@ impl SimConfig {
         config
     }
 
-    /// How many replicas of a group can be lost while a majority is left.
+    /// How many replicas a group can lose and still have a majority.
     pub(crate) fn spare_replicas(&self) -> usize {
         (self.replication.min(self.nodes) as usize - 1) / 2
     }
 
-    /// Whether leases are safe: only if no monotonic clock jumps.
+    /// Whether leases are safe, which requires that no monotonic clock jumps.
     pub(crate) fn has_leases(&self) -> bool {
         let mut actions = self.plan.iter().map(|entry| &entry.action);
         !actions.any(|action| matches!(action, Action::JumpClock { .. }))
     }
 
-    /// Whether wall clocks are about right: only if no clock jumps.
+    /// Whether wall clocks stay roughly correct, which requires that no clock jumps.
     pub(crate) fn has_true_walls(&self) -> bool {
         let mut actions = self.plan.iter().map(|entry| &entry.action);
         self.has_leases() && !actions.any(|action| matches!(action, Action::JumpWall { .. }))
     }
 
-    /// When every fault has ended, in virtual milliseconds; 0 when there is none.
+    /// The virtual time in milliseconds at which all faults have ended, or 0 if there are none.
     #[must_use]
     pub fn faults_end_ms(&self) -> u64 {
         let faults = self
@@ -171,7 +175,7 @@ impl SimConfig {
         }
     }
 
-    /// When the last thing of the plan has begun and every fault has ended.
+    /// The time at which the last plan entry has started and all faults have ended.
     #[must_use]
     pub fn plan_end_ms(&self) -> u64 {
         let last = self.plan.iter().map(|entry| entry.at_ms).max();
@@ -180,7 +184,7 @@ impl SimConfig {
 }
 
 impl Default for SimConfig {
-    /// Three calm nodes with eight groups, and no clients.
+    /// Three nodes with eight groups, no faults and no clients.
     fn default() -> Self {
         Self {
             seed: 0,
@@ -223,7 +227,7 @@ impl Default for Clients {
 }
 
 impl Default for Sizes {
-    /// 256 KiB segments and memtables, and little log kept.
+    /// Segments and memtables of 256 KiB, and short log retention.
     fn default() -> Self {
         Self {
             segment_bytes: 256 << 10,
@@ -237,7 +241,7 @@ impl Default for Sizes {
     }
 }
 
-/// Every message takes `min` to `max` microseconds and arrives.
+/// Lossless links with a delay of `min` to `max` microseconds.
 const fn calm_links(min: u64, max: u64) -> LinkFaults {
     LinkFaults::none(Delay {
         min: Duration::from_micros(min),

@@ -1,8 +1,11 @@
-//! Connections between nodes, as each end's transport sees them.
+//! Connections between nodes, as seen by the transport at each end.
 //!
-//! **Invariant: a node is told that the old connection is down before it is told that a new one is
-//! up.** A connection comes up some milliseconds after both processes run and nothing is cut, and
-//! goes down soon after a process ended, or when a cut has outlasted the idle timeout.
+//! **Invariant: a node is notified that the old connection is down before it is notified that a new
+//! one is up.**
+//!
+//! A connection comes up a few milliseconds after both processes are running and the link is
+//! intact. It goes down soon after a process stops, or when the link stays cut for longer than the
+//! idle timeout.
 
 use core::time::Duration;
 
@@ -14,7 +17,7 @@ use crate::cluster::simulation::Happening;
 use crate::cluster::view::Happened;
 
 impl Simulation {
-    /// A process has started: connections come up both ways.
+    /// Schedules connections in both directions after a process has started.
     pub(crate) fn connect(&mut self, host: usize) {
         let id = self.hosts[host].id;
         for other in 0..self.hosts.len() {
@@ -28,7 +31,7 @@ impl Simulation {
         }
     }
 
-    /// A process has ended: its peers notice.
+    /// Schedules the disconnects by which peers notice that a process has stopped.
     pub(crate) fn disconnect(&mut self, node: NodeId) {
         for other in 0..self.hosts.len() {
             if self.hosts[other].connected.contains_key(&node) {
@@ -38,7 +41,8 @@ impl Simulation {
         }
     }
 
-    /// Links were cut or mended: cut connections go down after the idle timeout, others come up.
+    /// Reacts to links being cut or restored. Connections on cut links go down after the idle
+    /// timeout, and missing connections on intact links come up.
     pub(crate) fn links_changed(&mut self) {
         let cuts = self.network.cuts().collect();
         self.events.push(self.now, || Happened::Links { cuts });
@@ -62,7 +66,7 @@ impl Simulation {
         }
     }
 
-    /// Carries out a scheduled change of a connection, if it is still possible.
+    /// Applies a scheduled connection change if it is still possible.
     pub(crate) fn connection_changes(&mut self, host: usize, peer: NodeId, up: bool) {
         let Some(other) = self.host_of(peer) else {
             return;
@@ -100,7 +104,7 @@ impl Simulation {
         }
     }
 
-    /// Damaged bytes came in: both ends give the connection up and dial again.
+    /// Handles corrupt bytes on a connection. Both ends drop the connection and redial.
     pub(crate) fn connection_breaks(&mut self, host: usize, peer: NodeId) {
         let id = self.hosts[host].id;
         let Some(other) = self.host_of(peer) else {

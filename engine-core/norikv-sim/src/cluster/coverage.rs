@@ -1,7 +1,7 @@
-//! Which faults struck, and in which states of the protocol.
+//! Counts the injected faults and the protocol states in which they occurred.
 //!
-//! **Invariant: a pair counts only what happened**: the state is the one in which the fault found
-//! the cluster.
+//! **Invariant: a (fault, state) pair is counted only if it really occurred.** The state is sampled
+//! just before the fault is injected.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -16,32 +16,32 @@ use crate::cluster::{Simulation, Worker};
 /// Counts of faults and of (fault, state) pairs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Coverage {
-    /// How often each kind struck.
+    /// How often each kind of fault was injected.
     pub faults: Tally<FaultKind>,
-    /// How often each kind struck in each state.
+    /// How often each kind of fault was injected in each state.
     pub pairs: Tally<(FaultKind, Phase)>,
 }
 
-/// A state in which a fault can find the cluster, or the node at which it strikes. Several hold at
-/// once.
+/// A state of the cluster, or of the target node, at the time of a fault. Several states can hold
+/// at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Phase {
     /// The node leads a group.
     Leading,
-    /// The node follows in a group.
+    /// The node is a follower in a group.
     Following,
     /// The node asks for votes or pre-votes.
     Campaigning,
     /// No process runs on the node.
     Down,
-    /// Some group has no leader that any node knows.
+    /// No node knows a leader for some group.
     Leaderless,
     /// The log of the node is being written.
     Writing,
     /// Entries wait to be applied.
     Applying,
-    /// A flush, a compaction or a release of log is under way.
+    /// A flush, a compaction or a log truncation is in progress.
     Maintaining,
     /// A follower needs a snapshot.
     Snapshot,
@@ -51,7 +51,7 @@ pub enum Phase {
     Paused,
     /// A follower lacks entries that the leader has.
     Lagging,
-    /// A replica on the node sleeps.
+    /// A replica on the node is quiesced.
     Asleep,
 }
 
@@ -70,7 +70,7 @@ impl Coverage {
         }
     }
 
-    /// Adds what another run counted.
+    /// Adds the counts of another run.
     pub fn add(&mut self, other: &Self) {
         self.faults.add(&other.faults);
         self.pairs.add(&other.pairs);
@@ -106,7 +106,7 @@ impl Phase {
 }
 
 impl Simulation {
-    /// The states that hold now, at `host` or, without one, at any.
+    /// The states that currently hold at `host`, or at any host if `host` is `None`.
     pub(crate) fn phases(&self, host: Option<usize>) -> Vec<Phase> {
         let mut phases = Vec::new();
         let mut holds = |phase| {
@@ -176,5 +176,5 @@ impl Simulation {
     }
 }
 
-/// Entries that a follower may lack without being behind.
+/// A follower counts as lagging if it lacks more than this many entries.
 const LAG: u64 = 8;

@@ -1,7 +1,7 @@
-//! The standard swarm: the configuration and the plan that a seed draws.
+//! Generates a random configuration and plan from a seed (swarm testing).
 //!
-//! **Invariant: each seed switches some faults on and leaves others off**, since faults hide each
-//! other when all are always on, and draws how strong they are.
+//! **Invariant: each seed enables only a subset of the fault kinds**, because faults mask each
+//! other when all are enabled. The seed also selects their intensity.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -15,8 +15,8 @@ use crate::cluster::workload::TAGS;
 use crate::cluster::{Clients, SimConfig, Sizes};
 
 impl SimConfig {
-    /// Three nodes or a few more, mostly eight groups, clients that ask about a hundred times a
-    /// second, and whatever faults the seed draws.
+    /// Generates the standard run for a seed. It has three to five nodes, usually eight groups, 100
+    /// to 200 client operations per second, and a random set of faults.
     #[must_use]
     pub fn standard(seed: u64) -> Self {
         let nodes = match Prng::new(seed ^ SIZE).below(8) {
@@ -27,7 +27,8 @@ impl SimConfig {
         Self::drawn(seed, nodes, UNTIL_MS)
     }
 
-    /// The same for another number of nodes, and with faults for `until_ms` virtual milliseconds.
+    /// Like [`standard`](Self::standard), but with `nodes` nodes and with faults for `until_ms`
+    /// virtual milliseconds.
     #[must_use]
     pub fn drawn(seed: u64, nodes: u32, until_ms: u64) -> Self {
         let prng = &mut Prng::new(seed ^ SWARM);
@@ -66,8 +67,9 @@ impl SimConfig {
     }
 }
 
-/// Draws the number of groups: mostly that of a small cluster, sometimes one, sometimes many, of
-/// which few are busy. All groups have the same number of shards.
+/// Picks the number of groups. It is usually 8, as in a small cluster. Some runs have a single
+/// group, and some have many groups that are mostly idle. Every choice gives all groups the same
+/// number of shards.
 fn draw_groups(prng: &mut Prng) -> u32 {
     match prng.below(64) {
         0..=3 => 1,
@@ -114,7 +116,7 @@ fn draw_links(prng: &mut Prng) -> LinkFaults {
 fn draw_sizes(prng: &mut Prng, value_bytes_max: u32) -> Sizes {
     let bits = |prng: &mut Prng, low: u32, span: u32| 1_u64 << (low + draw(prng, span));
     Sizes {
-        // A segment holds at least the largest batch, which holds at least a value.
+        // A segment must hold the largest batch, and a batch must hold at least one value.
         segment_bytes: bits(prng, 14, 6).max(u64::from(value_bytes_max.next_power_of_two()) * 8),
         memtable_bytes: bits(prng, 15, 5),
         table_bytes: bits(prng, 15, 4),
@@ -125,7 +127,7 @@ fn draw_sizes(prng: &mut Prng, value_bytes_max: u32) -> Sizes {
     }
 }
 
-/// Draws operations: without a pause, or in bursts with idle time in between.
+/// Generates the client operations. With `idle` they come in bursts, otherwise continuously.
 fn draw_operations(prng: &mut Prng, config: &mut SimConfig, idle: bool) {
     let per_second = 100 + u64::from(draw(prng, 100));
     let end = config.until_ms + 1_000;
@@ -212,7 +214,8 @@ pub(crate) fn draw_operation(prng: &mut Prng, client: u32, keys: u32) -> Action 
     }
 }
 
-/// The faults of one run: kinds with weights, how often and for how long.
+/// The fault distribution of one run: the weight of each kind, and limits on the gaps and
+/// durations.
 struct Deck {
     nodes: u32,
     groups: u32,
@@ -228,7 +231,7 @@ impl Deck {
             .into_iter()
             .filter(|kind| !kind.is_operators() && !kind.is_of_members())
             .map(|kind| match kind {
-                // A run with such a jump has no leases.
+                // A monotonic clock jump disables leases for the whole run, so it is rare.
                 FaultKind::JumpClock if draw(prng, 4) > 0 => (kind, 0),
                 _ => (kind, rare(prng, weight_max(kind))),
             })
@@ -250,7 +253,8 @@ impl Deck {
         })
     }
 
-    /// The faults that change the members. They are rare, since each moves replicas for a while.
+    /// The faults that change cluster membership. They are rare because each one causes replicas to
+    /// move for a while.
     fn members(prng: &mut Prng, config: &SimConfig) -> Self {
         Self {
             pause_max_ms: 3_000 + draw(prng, 8_000),
@@ -299,7 +303,7 @@ impl Deck {
         plan
     }
 
-    /// Adds writes while a process is paused, and lease reads that wait for it when it goes on.
+    /// Adds writes during the pause of a process, and lease reads just before the process resumes.
     fn ask_across(&self, prng: &mut Prng, at_ms: u64, for_ms: u64, plan: &mut Vec<Entry>) {
         for key in 0..draw(prng, 4).min(self.clients.keys) {
             let mut ask = |at_ms, action| plan.push(Entry { at_ms, action });
@@ -319,7 +323,7 @@ impl Deck {
         }
     }
 
-    /// A fault of a kind that lasts at most `left_ms`.
+    /// Generates a fault of the given kind that lasts at most `left_ms`.
     fn fault(&self, prng: &mut Prng, kind: FaultKind, left_ms: u64) -> Action {
         let node = 1 + draw(prng, self.nodes);
         let other = 1 + (node + draw(prng, self.nodes.max(2) - 1)) % self.nodes;
@@ -346,8 +350,8 @@ impl Deck {
                 input_us: 50 + draw(prng, 2_000),
                 for_ms,
             },
-            // Less than the ten minutes for which a group remembers idempotency keys: a clock that
-            // is further ahead would let them expire.
+            // Stay below the ten minutes for which a group remembers idempotency keys. A larger
+            // jump would make the keys expire.
             FaultKind::JumpWall => Action::JumpWall {
                 node,
                 by_ms: i64::from(draw(prng, 200_000)) - 100_000,
@@ -440,8 +444,8 @@ impl Deck {
         }
     }
 
-    /// Links to cut so that the others still connect all nodes: in a drawn order, each node keeps
-    /// one link to a node before it.
+    /// Picks links to cut while keeping all nodes connected. The nodes are shuffled, and each node
+    /// keeps at least one link to an earlier node.
     fn mesh(&self, prng: &mut Prng) -> Vec<(u32, u32)> {
         let mut order: Vec<u32> = (1..=self.nodes).collect();
         prng.shuffle(&mut order);
@@ -475,12 +479,12 @@ fn draw_storm(prng: &mut Prng) -> LinkFaults {
     }
 }
 
-/// Shorter than an election takes, or longer.
+/// Picks the maximum tail delay, which is either shorter or longer than an election timeout.
 fn draw_tail(prng: &mut Prng) -> Duration {
     Duration::from_millis([200, 800][draw(prng, 2) as usize])
 }
 
-/// The highest weight of a kind. Faults that end a node for ever are the rarest.
+/// The maximum weight of a fault kind. Permanent disk damage and misconfiguration are the rarest.
 const fn weight_max(kind: FaultKind) -> u32 {
     match kind {
         FaultKind::Kill
@@ -517,7 +521,7 @@ const fn weight_max(kind: FaultKind) -> u32 {
     }
 }
 
-/// Half of the time 0, else a number below `max`.
+/// Returns 0 half of the time, and otherwise a random number below `max`.
 fn rare(prng: &mut Prng, max: u32) -> u32 {
     if prng.below(2) == 0 {
         draw(prng, max)

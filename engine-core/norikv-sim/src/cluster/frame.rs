@@ -1,8 +1,9 @@
-//! Reads frames as an observer: their kind for the view, their Raft messages for the checks.
+//! Decodes peer frames for the simulator. The view shows their kind, and the invariant checks read
+//! their Raft messages.
 //!
-//! **Invariant: a node never depends on this module.** It reads the node's wire format from outside
-//! (an envelope of protocol version, cluster, sender and receiver, then one item after another) and
-//! skips what it cannot read.
+//! **Invariant: a node never depends on this module.** The module parses the node's wire format
+//! independently and skips anything that it cannot decode. A frame is an envelope (protocol
+//! version, cluster, sender, receiver) followed by a sequence of items.
 
 use alloc::vec::Vec;
 
@@ -10,7 +11,7 @@ use nori_raft::Message;
 use norikv_node::Lane;
 use norikv_types::{GroupId, NodeId, Term, Version};
 
-/// The first item of a frame.
+/// The kind and group of the first item in a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Gist {
     pub(crate) kind: &'static str,
@@ -19,7 +20,7 @@ pub(crate) struct Gist {
 
 type Envelope = (u16, u64, NodeId, NodeId);
 
-/// The first item of a frame or packet.
+/// Describes the first item of a frame or packet.
 pub(crate) fn gist(lane: Option<Lane>, bytes: &[u8]) -> Gist {
     if lane.is_none() {
         return Gist {

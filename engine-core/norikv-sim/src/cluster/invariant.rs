@@ -1,8 +1,9 @@
-//! What must hold after every step, checked from what nodes send and store.
+//! The invariants that must hold after every step. They are checked against the messages that nodes
+//! send and the data that they store.
 //!
-//! **Invariant: a check looks only at inputs and outputs of nodes and at what their disks give back
-//! after a crash**, never inside a node, so that it would find the same in a real cluster's trace.
-//! Each check has a file of its own that opens with the sentence it enforces.
+//! **Invariant: a check uses only the inputs and outputs of nodes and the contents of their disks
+//! after a crash.** It never inspects a node's internal state, so it would also work on the trace
+//! of a real cluster. Each check has its own file, which starts with the rule that it enforces.
 
 mod acknowledged;
 pub(crate) mod apart;
@@ -53,19 +54,19 @@ use self::watched::Changes;
 use crate::cluster::Violation;
 use crate::cluster::host::Found;
 
-/// Everything that the checks remember.
+/// The state of all invariant checks.
 #[derive(Debug, Default)]
 pub(crate) struct Invariants {
     groups: BTreeMap<GroupId, GroupMemory>,
     replicas: BTreeMap<(NodeId, GroupId), Replica>,
     /// Snapshots that are being installed.
     installing: BTreeMap<(NodeId, SessionId), (GroupId, Version)>,
-    /// Leaders of groups that another node already leads in a later term.
+    /// Stale leaders: another node already leads their group in a later term.
     outdated: BTreeSet<(NodeId, GroupId)>,
-    /// How many replicas a group is to have.
+    /// The replication factor.
     replication: usize,
     now: Mono,
-    /// How far clocks have jumped ahead, all jumps together.
+    /// The sum of all forward clock jumps.
     jumped_ms: i64,
 }
 
@@ -83,7 +84,7 @@ struct GroupMemory {
 }
 
 impl Invariants {
-    /// The checks at the start of a run in which a group should have `replication` replicas.
+    /// Creates the checks for a run with the replication factor `replication`.
     pub(crate) fn new(replication: usize) -> Self {
         Self {
             replication,
@@ -91,17 +92,17 @@ impl Invariants {
         }
     }
 
-    /// Sets the time of what follows.
+    /// Sets the current time for the following checks.
     pub(crate) const fn go_on(&mut self, now: Mono) {
         self.now = now;
     }
 
-    /// A clock jumped.
+    /// Records a clock jump.
     pub(crate) fn clock_jumped(&mut self, by_ms: i64) {
         self.jumped_ms += by_ms.max(0);
     }
 
-    /// A node asked for something to be made durable.
+    /// Checks and records a node's request to persist Raft state.
     pub(crate) fn persist(
         &mut self,
         node: NodeId,
@@ -133,7 +134,7 @@ impl Invariants {
         Ok(())
     }
 
-    /// A node heard that something is durable.
+    /// Records that a node was notified that a write is durable.
     pub(crate) fn durable(&mut self, node: NodeId, group: GroupId, write: raft::WriteId) {
         self.replicas
             .entry((node, group))
@@ -141,7 +142,7 @@ impl Invariants {
             .durable(write);
     }
 
-    /// A node sends a Raft message.
+    /// Checks a Raft message that a node sends.
     pub(crate) fn said(
         &mut self,
         node: NodeId,
@@ -157,7 +158,7 @@ impl Invariants {
         memory.votes.check(node, to, group, message)
     }
 
-    /// A node took another role.
+    /// Checks and records a node's role change.
     pub(crate) fn role_changed(
         &mut self,
         node: NodeId,
@@ -190,7 +191,7 @@ impl Invariants {
         Ok(())
     }
 
-    /// A node's commit index advanced.
+    /// Checks and records an advance of a node's commit index.
     pub(crate) fn commit_advanced(
         &mut self,
         node: NodeId,
@@ -213,7 +214,8 @@ impl Invariants {
             let replica = self.replicas.get(&(voter, group));
             replica.is_some_and(|replica| replica.holds(committed))
         };
-        // A voter that was removed meanwhile may have decided it. Then other nodes have applied it.
+        // The quorum may have included a voter that has since been removed. In that case other
+        // nodes have already applied the entry.
         let memory = self.groups.get(&group);
         let known = memory.is_some_and(|memory| memory.applied.is_applied(committed));
         if known || configuration::decides(&configuration, holds) {
@@ -226,8 +228,8 @@ impl Invariants {
         })
     }
 
-    /// Whether one of the members that are `up` leads and commits, and none of them knows of a
-    /// later term.
+    /// Whether one of the members in `up` is a leader that has committed an entry, and no member in
+    /// `up` has seen a later term.
     pub(crate) fn is_led(&self, group: GroupId, up: impl Iterator<Item = NodeId>) -> bool {
         let newest = self.configuration(group);
         let members = up.filter(|node| newest.is_none_or(|newest| newest.contains(*node)));
@@ -241,14 +243,14 @@ impl Invariants {
         led == Some(known)
     }
 
-    /// Groups that the node believes it leads while another node leads them in a later term.
+    /// The groups in which `node` is a stale leader: another node leads them in a later term.
     pub(crate) fn lost_without_knowing(&self, node: NodeId) -> impl Iterator<Item = GroupId> {
         let from = (node, GroupId(0));
         let to = (node, GroupId(u32::MAX));
         self.outdated.range(from..=to).map(|(_, group)| *group)
     }
 
-    /// Checks a page of a watch of `prefix` that began at `cursor`.
+    /// Checks a watch page that was requested for `prefix` from `cursor`.
     pub(crate) fn watched(
         &self,
         prefix: &[u8],
@@ -265,7 +267,7 @@ impl Invariants {
         Ok(())
     }
 
-    /// Checks a scan; `group_of` says which group has a key.
+    /// Checks a scan. `group_of` maps a key to its group.
     pub(crate) fn scanned(
         &self,
         scanned: Scanned<'_>,
@@ -280,7 +282,7 @@ impl Invariants {
         Ok(())
     }
 
-    /// Checks what a replica holds after it applied everything up to `at`.
+    /// Checks the digest of a replica's content after it has applied all entries up to `at`.
     pub(crate) fn content(
         &mut self,
         node: NodeId,
@@ -292,7 +294,7 @@ impl Invariants {
         memory.contents.check(node, group, at, digest)
     }
 
-    /// A node hands entries to its applier.
+    /// Checks the entries that a node passes to its apply worker.
     pub(crate) fn apply(
         &mut self,
         node: NodeId,
@@ -305,7 +307,7 @@ impl Invariants {
         Ok(())
     }
 
-    /// A node's applier decided entries.
+    /// Checks the outcomes that a node's apply worker computed for `entries`.
     pub(crate) fn decided(
         &mut self,
         node: NodeId,
@@ -325,7 +327,7 @@ impl Invariants {
         Ok(())
     }
 
-    /// A client was told that its write is done.
+    /// Checks a write that is acknowledged to a client.
     pub(crate) fn acknowledged(&self, group: GroupId, version: Version) -> Result<(), Violation> {
         let (at, settled) = self.settled(group).unzip();
         let of_group = self.replicas.iter().filter(|((_, own), replica)| {
@@ -340,7 +342,7 @@ impl Invariants {
         acknowledged::check(group, in_force, holds, version)
     }
 
-    /// A node has a snapshot installed.
+    /// Records that a node has started to install a snapshot.
     pub(crate) fn install(
         &mut self,
         node: NodeId,
@@ -351,7 +353,7 @@ impl Invariants {
         self.installing.insert((node, session), (group, at));
     }
 
-    /// A node heard that a snapshot is installed, durably.
+    /// Records that a node was notified that a snapshot is durably installed.
     pub(crate) fn installed(
         &mut self,
         node: NodeId,
@@ -365,7 +367,7 @@ impl Invariants {
         }
     }
 
-    /// A node released its log up to `up_to`.
+    /// Records that a node discarded its log up to `up_to`.
     pub(crate) fn released(&mut self, node: NodeId, group: GroupId, up_to: LogIndex) {
         self.replicas
             .entry((node, group))
@@ -373,7 +375,7 @@ impl Invariants {
             .release(up_to);
     }
 
-    /// A node was started from what its disk gave back.
+    /// Checks the state that a restarted node recovered from its disk.
     pub(crate) fn restarted(&mut self, node: NodeId, found: &Found) -> Result<(), Violation> {
         let group = found.group;
         self.outdated.remove(&(node, group));
@@ -385,7 +387,7 @@ impl Invariants {
             .restart(node, found)
     }
 
-    /// Whether a replica lacks something of its log that it may have promised.
+    /// Whether a replica has lost log entries that it may have acknowledged.
     pub(crate) fn is_lacking(&self, node: NodeId, group: GroupId) -> bool {
         let replica = self.replicas.get(&(node, group));
         replica.is_some_and(|own| own.is_present() && own.is_lacking())

@@ -1,7 +1,7 @@
-//! The lives of processes: how one starts from the content of its disks, and how it ends.
+//! Starts a simulated process from the contents of its disks, and stops it.
 //!
-//! **Invariant: a process leaves nothing behind but its disks**, and the clients and peers that
-//! wait for it notice its end.
+//! **Invariant: only the disks survive a process.** Clients and peers that are waiting for the
+//! process notice when it stops.
 
 use alloc::string::ToString;
 use core::time::Duration;
@@ -14,7 +14,7 @@ use crate::cluster::view::Happened;
 use crate::cluster::{Simulation, Violation};
 
 impl Simulation {
-    /// Starts a process. If the power of a disk fails meanwhile, the start is tried again later.
+    /// Starts a process. If a disk loses power during startup, the start is retried later.
     pub(crate) fn start(&mut self, host: usize) {
         let boot = self.prng.next_u64();
         let machine = &mut self.hosts[host];
@@ -73,7 +73,7 @@ impl Simulation {
         }
     }
 
-    /// Ends a process.
+    /// Stops a process.
     pub(crate) fn stop(&mut self, host: usize, power_cut: bool) {
         let machine = &mut self.hosts[host];
         let id = machine.id;

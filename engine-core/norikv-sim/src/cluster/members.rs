@@ -1,7 +1,7 @@
-//! New members, and members that never come back.
+//! Membership faults: new nodes join, and existing nodes are lost permanently.
 //!
-//! **Invariant: the operator only invites and starts new nodes, and takes lost ones out of the
-//! map.** The nodes themselves decide where replicas go then.
+//! **Invariant: the operator only invites and starts new nodes, and removes lost nodes from the
+//! cluster map.** The nodes themselves then decide where to place the replicas.
 
 use alloc::vec::Vec;
 
@@ -21,7 +21,8 @@ impl Simulation {
         maps.max_by_key(|map| map.revision)
     }
 
-    /// Invites a node; `false` while there is no map, which gives out the numbers.
+    /// Invites a node. Returns `false` if there is no cluster map yet, since the map assigns node
+    /// ids.
     pub(super) fn invite(&mut self) -> bool {
         if self.newest_map().is_none() {
             return false;
@@ -40,8 +41,8 @@ impl Simulation {
         }
     }
 
-    /// Starts a machine for each node number that was given out, cut off from the nodes that are
-    /// left broken.
+    /// Starts a machine for each newly assigned node id. The new machine is partitioned from the
+    /// nodes that are deliberately left broken.
     pub(super) fn start_invited(&mut self) {
         let next = self.newest_map().map_or(NodeId(0), |map| map.next_node);
         loop {
@@ -61,7 +62,8 @@ impl Simulation {
         }
     }
 
-    /// Takes a node away for ever; `false` when too few others are left for its replicas.
+    /// Shuts a node down permanently. Returns `false` and does nothing if too few other nodes would
+    /// be left to take over its replicas.
     pub(super) fn lose(&mut self, host: usize, removed: bool) -> bool {
         let node = self.hosts[host].id;
         let takes_part = |map: &ClusterMap, id| {
@@ -86,7 +88,8 @@ impl Simulation {
         true
     }
 
-    /// Asks for a lost node to be removed from the members, and repeats that until it is removed.
+    /// Requests the removal of a lost node from the cluster, and retries until the request takes
+    /// effect.
     pub(super) fn remove(&mut self, host: usize) {
         let node = self.hosts[host].id;
         let leaves = self.newest_map().is_some_and(|map| {

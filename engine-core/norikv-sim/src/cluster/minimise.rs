@@ -1,9 +1,11 @@
-//! Makes a run that breaks a promise smaller, as long as it still breaks the promise.
+//! Shrinks a failing run to a smaller run with the same kind of violation.
 //!
-//! **Invariant: the best so far breaks the same kind of promise as the run it came from**, and does so
-//! when it is run like any other. A run is made smaller by cutting off its end and its beginning, by
-//! taking out entries of its plan in ever smaller pieces (Zeller, Hildebrandt, "Simplifying and
-//! Isolating Failure-Inducing Input", 2002), and by making nodes, groups, rates and times smaller.
+//! **Invariant: the best candidate so far reproduces the original kind of violation** when it is
+//! executed as an ordinary run.
+//!
+//! The search cuts off the end and the beginning of the run. It removes plan entries in ever
+//! smaller chunks (Zeller, Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002).
+//! It also reduces the numbers of nodes and groups, the fault rates and the times.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -13,29 +15,29 @@ use norikv_testkit::LinkFaults;
 use crate::cluster::plan::Entry;
 use crate::cluster::{SimConfig, Simulation};
 
-/// The promise that a smaller run has to break, too.
+/// The kind of violation that a smaller run must reproduce.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Goal {
     violation: &'static str,
 }
 
-/// A run made small.
+/// The result of a minimisation.
 #[derive(Debug, Clone)]
 pub struct Minimised {
     /// The smallest run found.
     pub config: SimConfig,
-    /// Candidates that were tried.
+    /// The number of candidates that were tried.
     pub tried: u64,
 }
 
 impl Goal {
-    /// The promise that `config` breaks; `None` when it breaks none.
+    /// Runs `config` and returns its violation as the goal, or `None` if the run passes.
     #[must_use]
     pub fn of(config: &SimConfig) -> Option<Self> {
         broken_by(config).map(|violation| Self { violation })
     }
 
-    /// Whether `config` breaks the same promise.
+    /// Runs `config` and returns whether it ends in the same kind of violation.
     #[must_use]
     pub fn is_met_by(&self, config: &SimConfig) -> bool {
         broken_by(config) == Some(self.violation)
@@ -48,9 +50,11 @@ fn broken_by(config: &SimConfig) -> Option<&'static str> {
     world.violation().map(crate::Violation::name)
 }
 
-/// Makes `config`, which breaks a promise, as small as possible. `first_met` gets candidates and
-/// returns the first that still meets the goal. It may try them in parallel, and returns none once
-/// it is out of time.
+/// Makes the failing `config` as small as possible.
+///
+/// `first_met` receives a list of candidates and returns the index of the first one that still
+/// meets the goal. It may run them in parallel. It returns `None` if no candidate meets the goal or
+/// if its time is up.
 pub fn minimise(
     config: &SimConfig,
     first_met: &mut dyn FnMut(&[SimConfig]) -> Option<usize>,
@@ -84,10 +88,10 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Takes the first of the candidates that still breaks the promise. Each is tried with the seed
-    /// it has and with a few others, since taking something out shifts every later draw.
+    /// Adopts the first candidate that still fails. Each candidate is tried with its own seed and
+    /// with a few others, because removing an entry shifts all later random choices.
     fn take_first(&mut self, candidates: Vec<SimConfig>) -> Option<usize> {
-        // A smaller run ends sooner and depends more on each draw.
+        // A smaller run is faster and more sensitive to each random choice, so try more seeds.
         let seeds = match self.best.plan.len() {
             0..100 => 8,
             100..400 => 4,
@@ -122,8 +126,8 @@ impl Search<'_> {
         }
     }
 
-    /// Cuts off the end and the beginning of the plan, and moves the rest forward in time. This
-    /// makes every later candidate shorter.
+    /// Cuts off the end and the beginning of the plan, and moves the remaining entries earlier.
+    /// This shortens every later candidate.
     fn cut_off(&mut self) {
         loop {
             let before = self.best.plan.len();
@@ -141,7 +145,7 @@ impl Search<'_> {
         }
     }
 
-    /// A run with one part of the plan only, moved to soon after the start of the cluster.
+    /// A run with only the plan entries from `begin` to `end`, moved to just after cluster startup.
     fn between(&self, begin: u64, end: u64) -> SimConfig {
         let earlier = begin.saturating_sub(BEGIN_MS);
         let plan = self.best.plan.iter();
@@ -157,7 +161,7 @@ impl Search<'_> {
         }
     }
 
-    /// Drops one kind of fault, one client, one key, or the end.
+    /// Tries dropping all entries of one fault kind, of one client or of one key.
     fn drop_whole_kinds(&mut self) {
         type Same = fn(&Entry, &Entry) -> bool;
         let same: [Same; 3] = [
@@ -183,13 +187,13 @@ impl Search<'_> {
         }
     }
 
-    /// Takes pieces out of the plan, halves first, single entries last.
+    /// Removes chunks of the plan, starting with halves and ending with single entries.
     fn drop_entries(&mut self) {
         let mut size = self.best.plan.len().div_ceil(2);
         while size > 0 {
             let mut at = 0;
             while at < self.best.plan.len() {
-                // Several pieces at once, so that `first_met` can try them in parallel.
+                // Submit several candidates at once so that `first_met` can run them in parallel.
                 let starts = (at..self.best.plan.len()).step_by(size).take(AT_ONCE);
                 let candidates: Vec<SimConfig> = starts
                     .map(|start| {
@@ -200,14 +204,15 @@ impl Search<'_> {
                     })
                     .collect();
                 let count = candidates.len();
-                // The pieces before the removed one have just been found to be needed.
+                // Skip the chunks before the removed one. They have just been shown to be
+                // necessary.
                 at += self.take_first(candidates).unwrap_or(count) * size;
             }
             size /= 2;
         }
     }
 
-    /// Drops losses, drift and other background faults.
+    /// Tries disabling message loss, clock drift and other background faults.
     fn calm_down(&mut self) {
         type Calm = fn(&mut SimConfig);
         let calm: [Calm; 11] = [
@@ -269,11 +274,11 @@ impl Search<'_> {
     }
 }
 
-/// Parts into which a run is cut.
+/// The number of parts into which `cut_off` divides a run.
 const PARTS: u64 = 16;
-/// Time that a cluster has for its first elections.
+/// The time allowed for the first elections after startup.
 const BEGIN_MS: u64 = 1_500;
 /// The distance between the seeds with which a candidate is tried.
 const SEED_STEP: u64 = 1_000_003;
-/// Candidates that are handed out at once.
+/// The number of candidates that `drop_entries` submits at once.
 const AT_ONCE: usize = 8;

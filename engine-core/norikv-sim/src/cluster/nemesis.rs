@@ -1,7 +1,7 @@
-//! Carries out the faults of the plan.
+//! Injects the faults of the plan.
 //!
-//! **Invariant: a fault is counted only if it had an effect**, and every fault except lasting
-//! damage ends by itself. What a power cut took stays lost.
+//! **Invariant: a fault is counted only if it had an effect.** Every fault ends by itself, except
+//! for permanent damage. Writes that were lost in a power cut stay lost.
 
 mod end;
 mod harm;
@@ -24,37 +24,37 @@ use crate::cluster::plan::{Action, FaultKind};
 use crate::cluster::simulation::Happening;
 use crate::cluster::view::Happened;
 
-/// The faults of a run: those in force, and counts of the earlier ones.
+/// The fault injector's state: the active faults and the counts of past faults.
 #[derive(Debug)]
 pub(crate) struct Nemesis {
     prng: Prng,
     pub(crate) coverage: Coverage,
-    /// Cut directions, and until when.
+    /// The cut link directions, as (end time, from, to).
     cuts: Vec<(Mono, NodeId, NodeId)>,
-    /// Flapping directions: until when, and in which period.
+    /// The flapping link directions, as (end time, from, to, period).
     flaps: Vec<(Mono, NodeId, NodeId, Duration)>,
-    /// How the whole network behaves, and until when; the last one counts.
+    /// Network-wide faults and their end times. Only the last active one applies.
     storms: Vec<(Mono, LinkFaults)>,
-    /// Nodes whose disks lost data that no restart brings back.
+    /// Nodes whose disks lost data that a restart cannot recover.
     pub(crate) harmed: BTreeSet<NodeId>,
-    /// Nodes whose logs lost entries that their peers bring back.
+    /// Nodes whose logs lost entries that their peers can restore.
     pub(crate) rotten: BTreeSet<NodeId>,
-    /// Replicas that report that they lack a part of their log.
+    /// Replicas that have reported damaged log entries and are not repaired yet.
     pub(crate) in_repair: BTreeSet<(NodeId, GroupId)>,
-    /// How damage in logs was found and repaired.
+    /// Counts of detected and repaired log damage.
     pub(crate) salvaged: Salvaged,
-    /// Nodes that are left broken while the others must serve.
+    /// Nodes that stay broken while the healed majority must serve requests.
     pub(crate) left_broken: BTreeSet<NodeId>,
-    /// Faults that were held back, since they would have left too few good copies.
+    /// Faults that were skipped because they would have left too few intact replicas.
     pub(crate) held_back: u64,
-    /// Nodes that found their damage and stopped.
+    /// Nodes that detected permanent damage and stopped.
     pub(crate) detected: u64,
 }
 
-/// A fault ends.
+/// A scheduled follow-up to a fault, usually its end.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum NemesisHappening {
-    /// Some fault of the links may be over.
+    /// A link fault may have ended.
     Links,
     DiskQuick {
         host: usize,
@@ -75,11 +75,12 @@ pub(crate) enum NemesisHappening {
     Correct {
         host: usize,
     },
-    /// The operator has a drained node take its share again.
+    /// The operator restores a drained node, so that it takes replicas again.
     Restore {
         host: usize,
     },
-    /// The operator has invited a node, and the cluster should have `count` machines.
+    /// The operator checks that an invitation took effect: the cluster should have `count`
+    /// machines.
     Invited {
         count: usize,
     },
@@ -113,7 +114,7 @@ impl Nemesis {
 }
 
 impl Simulation {
-    /// Puts the plan into the schedule.
+    /// Schedules the entries of the plan.
     pub(crate) fn begin_plan(&mut self) {
         for (nth, entry) in self.config.plan.iter().enumerate() {
             let at = Mono::ZERO + Duration::from_millis(entry.at_ms);
@@ -158,7 +159,7 @@ impl Simulation {
         }
     }
 
-    /// Carries out an entry of the plan that is a fault.
+    /// Injects the fault of a plan entry.
     pub(crate) fn strike(&mut self, action: &Action) {
         let Some(kind) = action.fault() else {
             return;
@@ -166,7 +167,7 @@ impl Simulation {
         let host = match action.node() {
             Some(node) => match self.host_of(NodeId(u64::from(node))) {
                 Some(host) => host,
-                // A plan for more nodes than there are.
+                // The plan names a node that does not exist.
                 None => return,
             },
             None => 0,
@@ -185,7 +186,7 @@ impl Simulation {
         }
     }
 
-    /// Applies a fault; `false` when it had no effect.
+    /// Applies a fault. Returns `false` if it had no effect.
     fn take_hold(&mut self, host: usize, action: &Action) -> bool {
         let runs = self.hosts[host].process.is_some();
         match action {
@@ -193,7 +194,7 @@ impl Simulation {
                 self.take_down(host, false, *for_ms);
                 return runs;
             }
-            // This also takes the unsynced writes of a process that died before.
+            // A power cut also loses the unsynced writes of a process that had already died.
             Action::PowerCut { for_ms, .. } => self.take_down(host, true, *for_ms),
             Action::Blackout { for_ms } => {
                 for host in 0..self.hosts.len() {
@@ -294,8 +295,7 @@ impl Simulation {
         true
     }
 
-    /// There is room on the disks again. A node that still runs goes on; one that halted is started
-    /// again.
+    /// Ends a disk-full fault. A running node simply continues, and a halted node is restarted.
     fn room_again(&mut self, host: usize) {
         let machine = &mut self.hosts[host];
         if self.now < machine.full_until {
@@ -308,12 +308,12 @@ impl Simulation {
         }
     }
 
-    /// A node that was taken down starts again after a while.
+    /// Schedules the restart of a node after `for_ms`.
     pub(crate) fn restart_after(&mut self, host: usize, for_ms: u64) {
         self.nemesis_after(for_ms, NemesisHappening::Restart { host });
     }
 
-    /// A node that was started with a wrong configuration is started with the right one.
+    /// Restarts a misconfigured node with the correct configuration.
     fn correct(&mut self, host: usize) {
         if core::mem::take(&mut self.hosts[host].misconfigured) {
             self.stop(host, false);
@@ -343,7 +343,7 @@ impl Simulation {
 }
 
 impl FaultKind {
-    /// Whether no restart repairs it.
+    /// Whether the fault causes damage that a restart cannot repair.
     const fn is_lasting(self) -> bool {
         matches!(
             self,

@@ -1,10 +1,12 @@
-//! The operator: moves leaders and replicas by hand, and gives new disks to nodes that need them,
-//! while everything else goes on. It asks for nothing that the cluster does by itself.
+//! The simulated operator. It moves leaders and replicas manually and replaces damaged disks,
+//! concurrently with the other faults. It never requests work that the cluster does by itself.
 //!
-//! **Invariant: no change is asked for that would leave a group with fewer voters than it began
-//! with**, so that other faults find the group as safe as before. Each group has one change under
-//! way at a time. If the result of a change is unknown, the next one waits until the change is over
-//! for sure. A node with new disks counts as lost until every group is whole again.
+//! **Invariant: the operator requests no change that would leave a group with fewer voters than it
+//! started with.** The group therefore tolerates other faults as well as before.
+//!
+//! Each group has at most one change in progress. If the result of a change is unknown, the next
+//! change waits until the first has certainly finished. A node with new disks counts as lost until
+//! every group is fully replicated again.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
@@ -21,23 +23,23 @@ use crate::cluster::nemesis::NemesisHappening;
 use crate::cluster::plan::{Action, FaultKind};
 use crate::cluster::{SimConfig, Simulation};
 
-/// What the operator knows.
+/// The operator's state.
 #[derive(Debug)]
 pub(crate) struct Operator {
-    /// Whether there is an operator: only if the plan has something to do for one.
+    /// Whether the operator is active, which requires an operator action in the plan.
     pub(crate) works: bool,
     prng: Prng,
-    /// Groups in which a change may be under way, and until when.
+    /// Groups in which a change may be in progress, and the time by which it must have finished.
     busy: BTreeMap<GroupId, Mono>,
-    /// Nodes that got new disks, or a new replica because of a doubtful vote, and do not have
-    /// everything back yet; and lost nodes whose replicas are not all on other nodes yet.
+    /// Nodes whose recovery is not complete. Such a node has new disks, or is rebuilding a replica
+    /// that may have forgotten its vote, or is lost and still has replicas to be moved elsewhere.
     pub(crate) incomplete: BTreeSet<NodeId>,
     /// Nodes that were drained and not restored since.
     drained: BTreeSet<NodeId>,
     pub(crate) counters: OperatorCounters,
 }
 
-/// What the operator of a run achieved.
+/// Counts the completed operator actions of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize)]
 pub struct OperatorCounters {
     /// Groups whose leader was moved.
@@ -46,18 +48,18 @@ pub struct OperatorCounters {
     pub changed: u64,
     /// Replicas that were removed.
     pub removed: u64,
-    /// Replicas that began empty.
+    /// Replicas that were created empty.
     pub begun: u64,
-    /// Nodes that lost their disks, or a vote, and have all their votes back.
+    /// Nodes that lost their disks or a vote, and vote again in all their groups.
     pub rejoined: u64,
     /// Nodes that were invited and started.
     pub joined: u64,
-    /// Nodes that are gone and have all their replicas elsewhere.
+    /// Permanently lost nodes whose replicas have all been moved to other nodes.
     pub succeeded: u64,
 }
 
 impl OperatorCounters {
-    /// Adds what another run counted.
+    /// Adds the counts of another run.
     pub(crate) const fn add(&mut self, other: &Self) {
         self.transferred += other.transferred;
         self.changed += other.changed;
@@ -84,7 +86,7 @@ impl Operator {
 }
 
 impl Simulation {
-    /// The operator carries out an action of the plan; `false` when it skips the action.
+    /// Performs an operator action of the plan. Returns `false` if the action is skipped.
     pub(super) fn operate(&mut self, action: &Action) -> bool {
         let ids = |nodes: &[u32]| -> Vec<NodeId> {
             let ids = nodes.iter().map(|node| NodeId(u64::from(*node)));
@@ -118,7 +120,7 @@ impl Simulation {
         }
     }
 
-    /// Asks a drained node to take its share again, and repeats that until it does.
+    /// Requests that a drained node takes replicas again, and retries until it is active.
     pub(super) fn restore(&mut self, host: usize) {
         let node = self.hosts[host].id;
         let active = |map: &ClusterMap| {
@@ -140,7 +142,7 @@ impl Simulation {
         self.ask(Caller::Operator(GroupId::MAP, false), host, call, None);
     }
 
-    /// Asks for a change; `false` when the change is skipped.
+    /// Requests a replica change. Returns `false` if the change is skipped.
     fn change(&mut self, group: GroupId, add: Vec<NodeId>, remove: Vec<NodeId>) -> bool {
         if self.operator.busy.contains_key(&group) || !self.stays_whole(group, &add, &remove) {
             return false;
@@ -153,7 +155,7 @@ impl Simulation {
         true
     }
 
-    /// The operator gets the result of a change.
+    /// Handles the result of an operator call.
     pub(crate) fn operator_hears(&mut self, group: GroupId, moves: bool, heard: &Heard) {
         if let Heard::Answered(Ok(Answer::Replicas(_))) = heard {
             if moves {
@@ -165,7 +167,7 @@ impl Simulation {
         }
     }
 
-    /// The disks of a node are replaced by empty ones.
+    /// Replaces the disks of a node with empty ones.
     pub(super) fn replace(&mut self, host: usize, for_ms: u64) {
         self.lose_disks(host);
         let machine = &mut self.hosts[host];
@@ -175,7 +177,7 @@ impl Simulation {
         self.restart_after(host, for_ms);
     }
 
-    /// A node ends, and all that it promised is lost.
+    /// Stops a node and records that all its durable state is lost.
     pub(super) fn lose_disks(&mut self, host: usize) {
         self.stop(host, true);
         let id = self.hosts[host].id;
@@ -186,7 +188,7 @@ impl Simulation {
         self.invariants.lost(id);
     }
 
-    /// The regular check of the nodes by the operator.
+    /// Runs the operator's periodic check of the nodes.
     pub(super) fn operator_looks(&mut self) {
         let now = self.now;
         self.operator.busy.retain(|_, until| *until > now);
@@ -196,7 +198,7 @@ impl Simulation {
         self.nemesis_after(LOOK_MS, NemesisHappening::Operator);
     }
 
-    /// Counts the nodes that have everything back, once every group is whole.
+    /// Once every group is fully replicated, counts the nodes in `incomplete` as recovered.
     pub(super) fn look_for_rejoined(&mut self) {
         if self.all_groups().all(|group| self.unwhole(group).is_none()) {
             for node in core::mem::take(&mut self.operator.incomplete) {
@@ -210,8 +212,8 @@ impl Simulation {
         }
     }
 
-    /// A node that lost its disks, or found lasting damage on them, gets new ones after a while. It
-    /// counts as lost already.
+    /// Gives new disks, after a random delay, to nodes that lost their disks or found permanent
+    /// damage on them. Such nodes already count as lost.
     fn replace_retired(&mut self) {
         for host in 0..self.hosts.len() {
             let machine = &self.hosts[host];
@@ -222,7 +224,7 @@ impl Simulation {
         }
     }
 
-    /// Why a group is not as it should be; `None` when it is.
+    /// Returns the reason why a group is not fully replicated, or `None` if it is.
     pub(crate) fn unwhole(&self, group: GroupId) -> Option<String> {
         let (at, own) = self.invariants.settled(group)?;
         let few = own.voters().len() < self.config.replication as usize;
@@ -241,12 +243,12 @@ impl Simulation {
         lacking.map(|node| format!("{node} has no replica of {group}"))
     }
 
-    /// The groups of the shards, and the group of the map.
+    /// The data groups, followed by the group that stores the cluster map.
     pub(crate) fn all_groups(&self) -> impl Iterator<Item = GroupId> + use<> {
         (0..self.config.groups).map(GroupId).chain([GroupId::MAP])
     }
 
-    /// Which node still has a replica of a group of which it is no member; `None` if there is none.
+    /// Describes a node that still has a replica of `group` but is no longer a member, if any.
     pub(crate) fn lingers(&self, group: GroupId) -> Option<String> {
         let own = self.invariants.configuration(group)?;
         let ids = self.hosts.iter().map(|host| host.id);
@@ -263,7 +265,7 @@ impl Simulation {
         };
         let mut voters: BTreeSet<NodeId> = configuration.voters().iter().copied().collect();
         if let Some(map) = self.newest_map() {
-            // Count the replicas where the map places them; they may still be on their way there.
+            // Count the replicas as the map places them, since some may still be moving.
             let planned = map.replicas(group).iter().copied();
             let mut planned: BTreeSet<NodeId> = planned.chain(add.iter().copied()).collect();
             planned.retain(|voter| !remove.contains(voter));
@@ -293,8 +295,8 @@ impl Simulation {
 
 /// How long the operator waits for an answer.
 pub(crate) const PATIENCE_MS: u64 = 4_000;
-/// How long after that a change may still be under way.
+/// How long a change may still be in progress after the operator's timeout.
 pub(crate) const OVER_MS: u64 = 1_000;
-/// How often it looks after the nodes.
+/// The interval between the operator's checks of the nodes.
 const LOOK_MS: u64 = 500;
 const OPERATOR: u64 = 0x4f50_4552_4154_4f52;

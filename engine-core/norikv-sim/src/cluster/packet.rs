@@ -1,7 +1,7 @@
-//! What travels between nodes, and how it leaves and arrives.
+//! Sends and delivers the frames and datagrams between nodes.
 //!
-//! **Invariant: the transport detects damaged bytes.** They never reach a node: a packet is
-//! dropped, and a connection ends.
+//! **Invariant: the transport detects corrupt bytes, so they never reach a node.** A corrupt
+//! datagram is dropped, and a corrupt frame closes its connection.
 
 use bytes::Bytes;
 use norikv_node::{Input, Lane};
@@ -12,15 +12,15 @@ use crate::cluster::invariant::{apart, bounded};
 use crate::cluster::simulation::{Happening, StepKind};
 use crate::cluster::{Simulation, Violation};
 
-/// What a node sent.
+/// A frame or datagram that a node sent.
 #[derive(Debug, Clone)]
 pub(crate) struct Packet {
-    /// `None`: a SWIM packet.
+    /// The lane of a frame, or `None` for a SWIM datagram.
     pub(crate) lane: Option<Lane>,
     pub(crate) bytes: Bytes,
-    /// The start of the receiver that the connection was made to.
+    /// The receiver's process (its start count) to which the connection was made.
     pub(crate) to_life: u64,
-    /// The start of the sender.
+    /// The sender's process (its start count).
     pub(crate) from_life: u64,
 }
 
@@ -62,21 +62,21 @@ impl Simulation {
             to_life,
             from_life,
         } = message.payload;
-        // A connection never delivers to a later start of the receiver; a datagram may.
+        // A frame is never delivered to a restarted receiver, but a datagram may be.
         let machine = &self.hosts[host];
         if machine.process.is_none() || (lane.is_some() && machine.life != to_life) {
             return;
         }
         let from = message.from;
         if message.harmed.is_some() {
-            // The transport detects the damage: a packet is dropped, a connection ends.
+            // The transport detects the corruption. It drops a datagram and closes a connection.
             if lane.is_some() {
                 self.connection_breaks(host, from);
             }
             return;
         }
         if lane.is_some() && !machine.connected.contains_key(&from) {
-            // The node hears of a connection before the first frame on it.
+            // Notify the node of a connection before the first frame arrives on it.
             self.connection_changes(host, from, true);
         }
         if let (Some(lane), Some(sender)) = (lane, self.host_of(from)) {
@@ -117,8 +117,8 @@ impl Simulation {
             to_life: connection.unwrap_or_default(),
             from_life: machine.life,
         };
-        // Raft tolerates faults that real streams do not have, so its lanes are worse here than in
-        // reality.
+        // Raft tolerates faults that real streams do not have, so the Raft lanes are less reliable
+        // here than in production.
         let channel = match lane {
             None => Channel::loose(0),
             Some(Lane::Control) => Channel::loose(1),

@@ -1,8 +1,8 @@
-//! What clients do and what goes wrong, as data.
+//! The plan of a run: its client operations and faults, as data.
 //!
-//! **Invariant: a plan says everything that is done to a cluster, and when.** How the network and
-//! the disks react is drawn from the seed of the run. An entry can be removed from the plan without
-//! removing any other.
+//! **Invariant: a plan lists every action on the cluster and its time.** The seed of the run
+//! determines how the network and the disks react. Entries are independent, so any entry can be
+//! removed on its own.
 
 use alloc::vec::Vec;
 
@@ -10,18 +10,18 @@ use norikv_node::Consistency;
 use norikv_testkit::LinkFaults;
 use serde::{Deserialize, Serialize};
 
-/// One thing that is done, and when.
+/// An action and its scheduled time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     /// Milliseconds after the machines are switched on.
     pub at_ms: u64,
-    /// What.
+    /// The action.
     #[serde(flatten)]
     pub action: Action,
 }
 
-/// What can be done to a cluster. Nodes count from 1, clients and keys from 0. An action with
-/// `for_ms` ends by itself after that time.
+/// A client operation, a fault or an operator action. Nodes are numbered from 1, clients and keys
+/// from 0. An action with `for_ms` ends by itself after that time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "do", rename_all = "snake_case")]
 #[expect(
@@ -58,7 +58,7 @@ pub enum Action {
         client: u32,
         consistency: Consistency,
     },
-    /// A client writes a value that expires, under one of the keys for such values.
+    /// A client writes a value with a TTL. Such values use a separate set of keys.
     Lend {
         client: u32,
         key: u32,
@@ -66,27 +66,27 @@ pub enum Action {
         #[serde(default, skip_serializing_if = "Wanted::is_any")]
         expect: Wanted,
     },
-    /// A client deletes such a value.
+    /// A client deletes a value that `Lend` wrote.
     TakeBack { client: u32, key: u32 },
-    /// A client checks whether such a value still exists.
+    /// A client reads a value that `Lend` wrote, to see whether it still exists.
     Look {
         client: u32,
         key: u32,
         consistency: Consistency,
     },
-    /// A client adds to a number.
+    /// A client increments a counter.
     Add { client: u32, key: u32, by: i64 },
-    /// A client reads a number.
+    /// A client reads a counter.
     Count {
         client: u32,
         key: u32,
         consistency: Consistency,
     },
-    /// A client runs a transaction over the keys of a tag.
+    /// A client runs a transaction over a tag, which is a set of three keys in one group.
     Transact { client: u32, tag: u32, deal: Deal },
-    /// A process dies; its disks keep what was not synced, as a page cache does.
+    /// A process dies. Its unsynced writes survive, as they do in a page cache.
     Kill { node: u32, for_ms: u64 },
-    /// The power of a node goes: unsynced writes are lost or torn.
+    /// A node loses power. Unsynced writes are lost or torn.
     PowerCut { node: u32, for_ms: u64 },
     /// The power fails in the middle of a write, after `writes` further writes on that disk.
     CrashAtWrite {
@@ -95,27 +95,27 @@ pub enum Action {
         writes: u32,
         for_ms: u64,
     },
-    /// The power of all nodes goes at once.
+    /// All nodes lose power at once.
     Blackout { for_ms: u64 },
-    /// A process is paused, and goes on as if nothing had happened.
+    /// A process is paused and later resumes, unaware of the pause.
     Pause { node: u32, for_ms: u64 },
     /// A process gets only a small share of the processor.
     SlowCpu {
         node: u32,
-        /// The time that it needs for each input.
+        /// The processing time of each input.
         input_us: u32,
         for_ms: u64,
     },
     /// A node's wall clock jumps, forward or back.
     JumpWall { node: u32, by_ms: i64 },
-    /// A node's monotonic clock jumps ahead, as after a move between machines. Leases are not safe
-    /// then, so in a plan with such a jump lease reads ask a majority.
+    /// A node's monotonic clock jumps ahead, as after a VM migration. This makes leases unsafe, so
+    /// a plan with such a jump sends its lease reads as linearizable reads.
     JumpClock { node: u32, by_ms: u64 },
-    /// The named nodes and the others do not hear each other.
+    /// The listed nodes are partitioned from the others.
     Partition { nodes: Vec<u32>, for_ms: u64 },
     /// One direction of one link is cut.
     Cut { from: u32, to: u32, for_ms: u64 },
-    /// Two halves, the lower ids and the higher ids, hear each other only through one node.
+    /// The lower and the higher ids form two halves that are connected only through `node`.
     Bridge { node: u32, for_ms: u64 },
     /// Links are cut both ways, so that some nodes reach each other only through others.
     Mesh { links: Vec<(u32, u32)>, for_ms: u64 },
@@ -134,11 +134,11 @@ pub enum Action {
         message_us: u32,
         for_ms: u64,
     },
-    /// The whole network behaves badly.
+    /// The whole network delays, loses, duplicates and corrupts messages as `links` specifies.
     Storm { links: LinkFaults, for_ms: u64 },
     /// A disk becomes slow.
     SlowDisk { node: u32, times: u32, for_ms: u64 },
-    /// A sync fails, after `syncs` further ones. The node halts, and is started again after
+    /// A sync fails after `syncs` more have succeeded. The node halts, and is restarted after
     /// `for_ms`.
     SyncFailure {
         node: u32,
@@ -148,18 +148,18 @@ pub enum Action {
     },
     /// A disk is full; after `for_ms` it has room again.
     DiskFull { node: u32, disk: Disk, for_ms: u64 },
-    /// A bit of a table or of a closed segment of the log flips.
+    /// A bit flips in a table or in a synced part of the log.
     BitRot { node: u32, disk: Disk },
-    /// A sector of a table or of a closed segment of the log cannot be read any more.
+    /// A sector of a table or of a synced part of the log becomes unreadable.
     LatentSector { node: u32, disk: Disk },
     /// A write of a table lands in the wrong place, after `writes` further writes.
     Misdirect { node: u32, writes: u32 },
-    /// A disk is replaced by an empty one. The node stays down: it cannot know what it voted.
+    /// A disk is replaced by an empty one. The node stays down, because it has lost its votes.
     Wipe { node: u32 },
-    /// The disks of a node are replaced by empty ones, and it comes back as if it were new.
+    /// The disks of a node are replaced by empty ones, and the node restarts as if it were new.
     Replace { node: u32, for_ms: u64 },
-    /// As `Replace`, but the node starts at once, with a configuration that names a node too many
-    /// until it is corrected.
+    /// Like `Replace`, but the node starts at once with a configuration that lists one node too
+    /// many. The configuration is corrected after `for_ms`.
     Misconfigure { node: u32, for_ms: u64 },
     /// The operator moves the leadership of a group to another node.
     Transfer { group: u32, to: u32 },
@@ -169,11 +169,11 @@ pub enum Action {
         add: Vec<u32>,
         remove: Vec<u32>,
     },
-    /// The operator has a node give up all its replicas, and later take its share again.
+    /// The operator drains all replicas from a node, and restores the node after `for_ms`.
     Drain { node: u32, for_ms: u64 },
-    /// The operator invites a new node, which gets the next number.
+    /// The operator invites a new node, which gets the next id.
     Join,
-    /// A node never comes back. With `removed` the operator takes it out of the cluster's map.
+    /// A node is lost permanently. With `removed`, the operator removes it from the cluster map.
     Gone {
         node: u32,
         #[serde(default)]
@@ -187,24 +187,24 @@ pub enum Action {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Disk {
-    /// The one of the log.
+    /// The disk that holds the log.
     Log,
-    /// The one of the tables.
+    /// The disk that holds the tables.
     Data,
 }
 
-/// What a transaction does with the three keys of its tag.
+/// The kind of transaction to run on the three keys of a tag.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Deal {
-    /// Writes the first two if the first is absent, else reads them.
+    /// If the first key is absent, writes the first two keys. Otherwise reads them.
     Fill,
-    /// Deletes the first and writes the second if the first exists, else writes the first.
+    /// If the first key exists, deletes it and writes the second. Otherwise writes the first.
     Move,
-    /// Writes the first and the third if the first has the value that was last seen there, else
-    /// reads all.
+    /// If the first key still has the value last seen there, writes the first and third keys.
+    /// Otherwise reads all three.
     Exchange,
-    /// Reads all.
+    /// Reads all three keys.
     Read,
 }
 
@@ -212,12 +212,12 @@ pub enum Deal {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Wanted {
-    /// Anything.
+    /// No condition.
     #[default]
     Any,
-    /// Nothing.
+    /// The key must be absent.
     Absent,
-    /// The version that any client last saw under the key.
+    /// The key must have the version that any client last saw.
     Seen,
 }
 
@@ -260,7 +260,7 @@ pub enum FaultKind {
 }
 
 impl Action {
-    /// Which fault it is; `None` for what a client does.
+    /// The kind of fault, or `None` for a client operation.
     #[must_use]
     pub const fn fault(&self) -> Option<FaultKind> {
         Some(match self {
@@ -300,7 +300,7 @@ impl Action {
         })
     }
 
-    /// The client that does it; `None` for a fault.
+    /// The client that performs the action, or `None` for a fault.
     #[must_use]
     pub const fn client(&self) -> Option<u32> {
         match self {
@@ -318,7 +318,7 @@ impl Action {
         }
     }
 
-    /// Whether a client writes.
+    /// Whether the action is a client write.
     #[must_use]
     pub const fn is_write(&self) -> bool {
         matches!(
@@ -332,7 +332,7 @@ impl Action {
         )
     }
 
-    /// The key that a client names.
+    /// The key of a `Put`, `Delete` or `Get`.
     #[must_use]
     pub const fn key(&self) -> Option<u32> {
         match self {
@@ -341,7 +341,7 @@ impl Action {
         }
     }
 
-    /// How long it lasts; 0 for what is done at once or for good.
+    /// The duration of the action, or 0 if it is instantaneous or permanent.
     #[must_use]
     pub const fn for_ms(&self) -> u64 {
         match self {
@@ -370,7 +370,7 @@ impl Action {
         }
     }
 
-    /// Every node that it names.
+    /// Every node that the action refers to.
     pub(crate) fn nodes(&self) -> impl Iterator<Item = u32> {
         let mut nodes: Vec<u32> = self.node().into_iter().collect();
         match self {
@@ -385,7 +385,7 @@ impl Action {
         nodes.into_iter()
     }
 
-    /// The node that it strikes, if it strikes a single one.
+    /// The target node, if the action has a single target.
     #[must_use]
     pub const fn node(&self) -> Option<u32> {
         match self {
@@ -457,7 +457,7 @@ impl FaultKind {
 }
 
 impl FaultKind {
-    /// Whether an operator causes it or has to repair it.
+    /// Whether an operator causes the fault or has to repair it.
     #[must_use]
     pub const fn is_operators(self) -> bool {
         matches!(
@@ -471,7 +471,7 @@ impl FaultKind {
         )
     }
 
-    /// Whether it changes the members of the cluster, or the address of one.
+    /// Whether the fault changes the cluster's membership or a member's address.
     pub(crate) const fn is_of_members(self) -> bool {
         matches!(self, Self::Join | Self::Gone | Self::Rename)
     }

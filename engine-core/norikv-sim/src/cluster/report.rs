@@ -12,57 +12,57 @@ use crate::cluster::{Coverage, OperatorCounters, Salvaged, SimConfig, Simulation
 /// The result of a run.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Report {
-    /// Its seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// Its trace hash: the same on every host.
+    /// The trace hash, which is the same on every host.
     pub hash: u64,
-    /// Steps.
+    /// The number of steps.
     pub steps: u64,
-    /// What went into nodes and what came out of them.
+    /// The number of trace records, which are mostly node inputs and outputs.
     pub trace_events: u64,
     /// Virtual time, in nanoseconds.
     pub at: Mono,
-    /// How operations ended.
+    /// Client operations by outcome.
     pub clients: ClientCounters,
-    /// Faults that struck, and in which states.
+    /// The injected faults and the states in which they occurred.
     pub coverage: Coverage,
-    /// Faults that were held back, since they would have left too few good copies.
+    /// Faults that were skipped because they would have left too few intact replicas.
     pub held_back: u64,
     /// Nodes that found that their disks had permanently lost data.
     pub detected: u64,
-    /// How damage in logs was found and repaired.
+    /// Counts of detected and repaired log damage.
     pub salvaged: Salvaged,
-    /// Milliseconds from the healing until the last group had a leader that commits; the longest
-    /// such time if a run is healed twice, `None` if nothing was healed.
+    /// Milliseconds from the end of the faults until every group had a leader that commits. If the
+    /// run healed in two stages, this is the longer time. `None` if nothing was healed.
     pub leader_after_ms: Option<u64>,
-    /// How often replicas fell asleep.
+    /// How often replicas quiesced.
     pub slept: u64,
-    /// How often they woke.
+    /// How often quiesced replicas woke up.
     pub woke: u64,
     /// How often snapshots were installed.
     pub snapshots_installed: u64,
     /// How often an interrupted transfer of a snapshot was resumed.
     pub snapshots_resumed: u64,
-    /// What the operator achieved.
+    /// Completed operator actions.
     pub operator: OperatorCounters,
-    /// What the network did.
+    /// Network traffic and faults.
     pub network: NetworkCounters,
-    /// What the disks of all nodes did and suffered.
+    /// Disk operations and faults, summed over all nodes.
     pub disks: DiskCounters,
-    /// A key at which the checker reached its limit, so that it is neither right nor wrong.
+    /// A key for which the linearizability checker hit its search limit without a verdict.
     pub undecided_key: Option<u32>,
-    /// The promise that was broken, if one was.
+    /// The invariant violation, if any.
     pub violation: Option<Violation>,
 }
 
-/// Runs the standard swarm of a seed to its end. The one function that every host calls.
+/// Runs the standard random configuration of a seed to its end. Every host calls this function.
 #[must_use]
 pub fn run_seed(seed: u64) -> Report {
     run(SimConfig::standard(seed))
 }
 
-/// Runs a configuration to its end: through its plan, until the cluster has come to rest, and
-/// judges it. Clients run random operations only until the plan ends.
+/// Runs the plan of a configuration, waits until the cluster converges, and checks the result.
+/// Clients run random operations only until the plan ends.
 #[must_use]
 pub fn run(config: SimConfig) -> Report {
     let mut world = Simulation::new(config);
@@ -105,7 +105,7 @@ impl Simulation {
 }
 
 impl fmt::Display for Report {
-    /// One line, with the broken promise if there is one.
+    /// Formats the report as one line, followed by the violation if there is one.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,

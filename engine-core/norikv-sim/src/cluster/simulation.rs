@@ -1,8 +1,8 @@
-//! The world: machines, network, clients and faults, one event after another.
+//! The event loop that drives the machines, the network, the clients and the faults.
 //!
-//! **Invariant: the next event is the earliest scheduled event, arriving message or deadline of a
-//! node; ties are resolved in this order, and between nodes by id.** Nothing else decides what
-//! happens next, so the seed decides the whole run.
+//! **Invariant: the next event is the earliest of the scheduled events, the message arrivals and
+//! the node deadlines.** Ties are broken in that order, and between nodes by id. Nothing else
+//! affects the order, so the seed determines the whole run.
 
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -24,7 +24,7 @@ use crate::cluster::workload::Tags;
 use crate::cluster::{SimConfig, Violation};
 use crate::trace::Trace;
 
-/// A cluster in one deterministic world.
+/// A deterministic simulation of a cluster.
 ///
 /// ```
 /// use norikv_sim::{SimConfig, Simulation};
@@ -58,12 +58,12 @@ pub struct Simulation {
     pub(crate) operator: Operator,
     pub(crate) events: EventLog,
     pub(crate) violation: Option<Violation>,
-    /// A key at which the checker reached its limit.
+    /// A key for which the linearizability checker hit its search limit.
     pub(crate) undecided_key: Option<u32>,
     /// When every fault of the plan has ended.
     pub(crate) faults_end: Mono,
     pub(crate) delivered: u64,
-    /// How often replicas fell asleep, and woke.
+    /// How often replicas quiesced and woke up.
     pub(crate) slept: u64,
     pub(crate) woke: u64,
     /// How often snapshots were installed, and interrupted transfers resumed.
@@ -71,16 +71,16 @@ pub struct Simulation {
     pub(crate) snapshots_resumed: u64,
 }
 
-/// What one [`Simulation::step`] did.
+/// Describes the event that one [`Simulation::step`] processed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
 pub struct Step {
-    /// Counts from 1.
+    /// The step number, starting at 1.
     pub number: u64,
-    /// When.
+    /// The virtual time of the step.
     pub at: Mono,
     /// The node, if the step happened at one.
     pub node: Option<NodeId>,
-    /// What.
+    /// The kind of event.
     pub kind: StepKind,
 }
 
@@ -90,19 +90,19 @@ pub struct Step {
 pub enum StepKind {
     /// A frame or packet arrived.
     Delivered,
-    /// A node's deadline came.
+    /// A node's timer fired.
     Timeout,
     /// A worker finished.
     Worked(Worker),
     /// A connection came up or went down.
     Connection,
-    /// Something at a client.
+    /// A client event was processed.
     Client,
     /// A fault began or ended, or a process started.
     Fault,
 }
 
-/// What is scheduled.
+/// A scheduled event.
 #[derive(Debug)]
 pub(crate) enum Happening {
     Work {
@@ -110,7 +110,7 @@ pub(crate) enum Happening {
         life: u64,
         worker: Worker,
     },
-    /// A node's decision about the founding becomes durable.
+    /// A node's decision about bootstrapping the cluster becomes durable.
     Settle {
         host: usize,
         life: u64,
@@ -125,13 +125,13 @@ pub(crate) enum Happening {
         up: bool,
     },
     Client(ClientHappening),
-    /// An entry of the plan, by its place.
+    /// The plan entry with this index.
     Entry(usize),
     Nemesis(NemesisHappening),
 }
 
 impl Simulation {
-    /// A world in which every machine has just been switched on.
+    /// Creates a simulation in which every machine has just been switched on.
     ///
     /// # Panics
     /// When the configuration is impossible: no nodes, or more replicas than nodes.
@@ -181,7 +181,7 @@ impl Simulation {
         world
     }
 
-    /// Runs the next event; `None` when there is none, or when a promise was broken.
+    /// Runs the next event. Returns `None` if there is no event or an invariant was violated.
     pub fn step(&mut self) -> Option<Step> {
         if self.violation.is_some() {
             return None;
@@ -217,7 +217,7 @@ impl Simulation {
         })
     }
 
-    /// Runs every event that is due up to `until`, and moves the time there.
+    /// Runs every event that is due up to `until`, then advances the time to `until`.
     pub fn run_until(&mut self, until: Mono) {
         while self.violation.is_none() && self.next_at().is_some_and(|at| at <= until) {
             self.step();
@@ -236,7 +236,7 @@ impl Simulation {
         (next < Mono::MAX).then_some(next)
     }
 
-    /// The time.
+    /// The current virtual time.
     #[must_use]
     pub const fn now(&self) -> Mono {
         self.now
@@ -248,34 +248,34 @@ impl Simulation {
         self.steps
     }
 
-    /// xxh3-64 of everything so far: of every (time, node, input, output) in little-endian bytes,
-    /// and of each node's state and disks every 1,000 steps.
+    /// The xxh3-64 hash of the run so far. It covers every node input and output with its time and
+    /// node, as little-endian bytes. Every 1,000 steps it also covers each node's state and disks.
     #[must_use]
     pub fn trace_hash(&self) -> u64 {
         self.trace.value()
     }
 
-    /// The promise that was broken, if one was. The run has stopped then.
+    /// The invariant violation that stopped the run, if any.
     #[must_use]
     pub const fn violation(&self) -> Option<&Violation> {
         self.violation.as_ref()
     }
 
-    /// Ends a node's process. Its disks keep what was not synced, as a page cache does.
+    /// Kills a node's process. Its unsynced writes survive, as they do in a page cache.
     pub fn kill(&mut self, node: NodeId) {
         if let Some(host) = self.host_of(node) {
             self.stop(host, false);
         }
     }
 
-    /// Takes a node's power: what was not synced is lost or torn.
+    /// Cuts a node's power. Unsynced writes are lost or torn.
     pub fn cut_power(&mut self, node: NodeId) {
         if let Some(host) = self.host_of(node) {
             self.stop(host, true);
         }
     }
 
-    /// Starts a node's process, after ending it if it runs.
+    /// Starts a node's process, stopping it first if it is running.
     pub fn restart(&mut self, node: NodeId) {
         if let Some(host) = self.host_of(node) {
             self.stop(host, false);
@@ -283,7 +283,7 @@ impl Simulation {
         }
     }
 
-    /// Cuts every link between nodes of different groups.
+    /// Partitions the network into the given sets of nodes.
     pub fn partition(&mut self, groups: &[&[NodeId]]) {
         for group in groups {
             let apart = groups.iter().filter(|other| *other != group);
@@ -300,7 +300,7 @@ impl Simulation {
         self.cut_until(Mono::MAX, [(from, to)]);
     }
 
-    /// Mends every cut.
+    /// Restores every link.
     pub fn heal(&mut self) {
         self.heal_links();
     }
@@ -310,8 +310,8 @@ impl Simulation {
         (host < self.hosts.len()).then_some(host)
     }
 
-    /// Gives an input to a node and carries out its outputs. The input is dropped when no process
-    /// runs.
+    /// Passes an input to a node and executes its outputs. The input is dropped if the node's
+    /// process is not running.
     pub(crate) fn feed(&mut self, host: usize, input: Input) {
         let machine = &mut self.hosts[host];
         let id = machine.id;
@@ -352,7 +352,7 @@ impl Simulation {
         self.drain(host);
     }
 
-    /// Ends the run.
+    /// Stops the run with `violation`, unless an earlier violation was recorded.
     pub(crate) fn break_off(&mut self, violation: Violation) {
         self.violation.get_or_insert(violation);
     }
@@ -363,7 +363,7 @@ impl Simulation {
         }
     }
 
-    /// The earliest deadline of a node, and the node's place in `hosts`.
+    /// The earliest node deadline, and that node's index in `hosts`.
     fn next_deadline(&self) -> (Mono, usize) {
         let mut next = (Mono::MAX, 0);
         for (nth, host) in self.hosts.iter().enumerate() {
@@ -433,7 +433,7 @@ impl Simulation {
         self.schedule_work(host);
     }
 
-    /// Checks the content of a replica. A disk that lost something may report an error instead.
+    /// Checks the content of a replica. A read error is allowed if the disk is damaged.
     pub(crate) fn look_at_content(&mut self, host: usize, group: GroupId) {
         let machine = &self.hosts[host];
         let (id, Some(process)) = (machine.id, &machine.process) else {
@@ -441,7 +441,7 @@ impl Simulation {
         };
         let checked = match content::digest(&*process.storage, group) {
             Ok((at, digest)) => self.invariants.content(id, group, at, digest),
-            // The power may be gone, or about to go.
+            // The disk may have lost power, or be about to.
             Err(_) if machine.disk_failing || machine.data_disk.is_off() => Ok(()),
             Err(error) if error.kind == PortErrorKind::Corrupt && self.is_harmed(host) => Ok(()),
             Err(error) => Err(Violation::CannotOpen {

@@ -1,6 +1,6 @@
-//! Many runs on one page.
+//! Summarises many simulator runs as one Markdown page.
 //!
-//! **Invariant: a summary only adds**, so that the order of the runs does not matter.
+//! **Invariant: a summary only accumulates counts**, so the order of the runs does not matter.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -13,46 +13,46 @@ use crate::cluster::{
     ClientCounters, Coverage, FaultKind, OperatorCounters, Phase, Report, Salvaged,
 };
 
-/// The result of a swarm.
+/// The combined results of many runs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Summary {
-    /// Runs.
+    /// The number of runs.
     pub runs: u64,
-    /// Runs that broke a promise.
+    /// Runs that violated an invariant.
     pub broken: u64,
-    /// Runs with a key at which the checker reached its limit.
+    /// Runs in which the linearizability checker hit its search limit for some key.
     pub undecided: u64,
-    /// Steps.
+    /// The number of steps.
     pub steps: u64,
-    /// What went into nodes and what came out of them.
+    /// The number of trace records, which are mostly node inputs and outputs.
     pub trace_events: u64,
     /// Virtual time in milliseconds.
     pub virtual_ms: u64,
-    /// How operations ended.
+    /// Client operations by outcome.
     pub clients: ClientCounters,
-    /// Faults that struck, and in which states.
+    /// The injected faults and the states in which they occurred.
     pub coverage: Coverage,
-    /// Faults that were held back.
+    /// Faults that were skipped because they would have left too few intact replicas.
     pub held_back: u64,
     /// Nodes that found permanent damage.
     pub detected: u64,
-    /// How damage in logs was found and repaired.
+    /// Counts of detected and repaired log damage.
     pub salvaged: Salvaged,
-    /// How many milliseconds after the healing the last group of a run had a leader.
+    /// A histogram of the milliseconds from the end of the faults until every group had a leader.
     pub leader_after_ms: Tally<u64>,
-    /// How often replicas fell asleep.
+    /// How often replicas quiesced.
     pub slept: u64,
-    /// How often they woke.
+    /// How often quiesced replicas woke up.
     pub woke: u64,
     /// How often snapshots were installed.
     pub snapshots_installed: u64,
     /// How often an interrupted transfer of a snapshot was resumed.
     pub snapshots_resumed: u64,
-    /// What operators achieved.
+    /// Completed operator actions.
     pub operator: OperatorCounters,
-    /// What networks did.
+    /// Network traffic and faults.
     pub network: NetworkCounters,
-    /// What disks did and suffered.
+    /// Disk operations and faults.
     pub disks: DiskCounters,
 }
 
@@ -82,7 +82,8 @@ impl Summary {
         self.disks += report.disks;
     }
 
-    /// In how many milliseconds after the healing `percent` of the runs had all their leaders.
+    /// The `percent` percentile of the time from the end of the faults until every group had a
+    /// leader, in milliseconds.
     #[must_use]
     pub fn leaders_within_ms(&self, percent: u64) -> u64 {
         let enough = (self.leader_after_ms.total() * percent).div_ceil(100);
@@ -94,45 +95,51 @@ impl Summary {
         times.next().map_or(0, |(after_ms, _)| after_ms)
     }
 
-    /// Every count that shows that something happened at all, with its name.
+    /// Returns labelled event counts. A zero shows that the runs never exercised that event.
     #[must_use]
     pub fn counts(&self) -> Vec<(&'static str, u64)> {
         let mut counts = alloc::vec![
-            ("operations begun", self.clients.invoked),
+            ("operations started", self.clients.invoked),
             ("operations answered", self.clients.answered),
             ("operations refused", self.clients.refused),
             ("operations of unknown outcome", self.clients.unknown),
-            ("operations that busy clients let be", self.clients.let_be),
-            ("values that had ended", self.clients.ended),
-            ("numbers added to", self.clients.added),
+            ("operations skipped by busy clients", self.clients.let_be),
+            ("reads of an expired or absent TTL key", self.clients.ended),
+            ("counter increments", self.clients.added),
             ("transactions", self.clients.transacted),
-            ("expired names", self.clients.expired),
-            ("changes that watchers were told", self.clients.watched),
-            ("pages of scans", self.clients.scanned),
-            ("watches whose past was gone", self.clients.compacted),
+            (
+                "retries with an expired idempotency key",
+                self.clients.expired
+            ),
+            ("changes delivered to watchers", self.clients.watched),
+            ("scan pages checked", self.clients.scanned),
+            ("watches with a compacted cursor", self.clients.compacted),
             ("replicas that fell asleep", self.slept),
             ("replicas that woke", self.woke),
             ("snapshots installed", self.snapshots_installed),
-            (
-                "snapshots that went on where they stood",
-                self.snapshots_resumed,
-            ),
+            ("snapshot transfers resumed", self.snapshots_resumed),
             ("leaders transferred", self.operator.transferred),
             ("replica sets changed", self.operator.changed),
             ("replicas removed", self.operator.removed),
-            ("replicas begun empty", self.operator.begun),
-            ("lost disks whose node votes again", self.operator.rejoined),
+            ("replicas created empty", self.operator.begun),
+            (
+                "nodes that rejoined after losing a disk or a vote",
+                self.operator.rejoined
+            ),
             ("nodes that joined", self.operator.joined),
             (
-                "nodes gone whose replicas are elsewhere",
+                "lost nodes whose replicas were moved",
                 self.operator.succeeded,
             ),
-            ("strikes held back", self.held_back),
-            ("lasting harm found by its node", self.detected),
-            ("starts over a damaged log", self.salvaged.starts),
+            ("faults skipped to keep enough replicas", self.held_back),
+            ("nodes that detected permanent damage", self.detected),
+            ("starts with a damaged log", self.salvaged.starts),
             ("damaged entries found", self.salvaged.found),
             ("replicas that were repaired", self.salvaged.repaired),
-            ("replicas whose vote was in doubt", self.salvaged.doubted),
+            (
+                "replicas that may have lost their vote",
+                self.salvaged.doubted
+            ),
         ];
         counts.extend(self.network.faults());
         let told = self.disks.faults();
@@ -142,8 +149,8 @@ impl Summary {
 }
 
 impl fmt::Display for Summary {
-    /// Markdown: what happened, the faults, the pairs of faults and states, and the pairs that
-    /// never occurred.
+    /// Formats the summary as Markdown: the event counts, the faults by state, the election times,
+    /// and the (fault, state) pairs that never occurred.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(
             f,
@@ -179,16 +186,16 @@ impl fmt::Display for Summary {
         }
         writeln!(
             f,
-            "\nAfter the healing each group had a leader that commits:\n"
+            "\nTime from the end of the faults until each group had a leader that commits:\n"
         )?;
-        writeln!(f, "| of the runs | within ms |\n|--:|--:|")?;
+        writeln!(f, "| share of runs | within ms |\n|--:|--:|")?;
         for percent in [50, 90, 99, 100] {
             let within = self.leaders_within_ms(percent);
             writeln!(f, "| {percent} % | {within} |")?;
         }
         let missing = self.coverage.missing();
         if missing.is_empty() {
-            return writeln!(f, "\nEvery pair of fault and state came about.");
+            return writeln!(f, "\nEvery pair of fault and state occurred.");
         }
         write!(f, "\nNever hit:")?;
         for (kind, phase) in missing {
@@ -198,10 +205,11 @@ impl fmt::Display for Summary {
     }
 }
 
-/// A loss that no node can notice would break a promise, so only storage runs have these faults.
+/// A node cannot detect these faults, so they would violate the cluster's invariants. Only storage
+/// runs inject them.
 const IN_STORAGE_RUNS_ONLY: [&str; 2] = ["syncs_lied", "writes_lost"];
 
-/// `CrashAtWrite` as `crash at write`.
+/// Converts a name such as `CrashAtWrite` to `crash at write`.
 fn words(name: impl fmt::Debug) -> String {
     let mut words = String::new();
     for letter in alloc::format!("{name:?}").chars() {

@@ -1,7 +1,8 @@
-//! The end of a run: rest, service after healing, equal replicas, and the judgement of the history.
+//! The final checks of a run. The healed cluster must converge and serve reads, its replicas must
+//! be equal, and the client history must be linearizable.
 //!
-//! **Invariant: nothing is judged before it had time to recover**, and only the first broken
-//! promise is kept.
+//! **Invariant: the cluster gets time to recover before each check.** Only the first violation is
+//! kept.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -19,7 +20,7 @@ use crate::cluster::workload::Judged;
 use crate::cluster::{Simulation, Violation};
 
 impl Simulation {
-    /// Runs the plan until the cluster has come to rest, and judges what happened.
+    /// Runs the plan, waits until the cluster converges, and performs the final checks.
     pub fn run_to_the_end(&mut self) {
         self.trace.to_the_end = true;
         let end = Duration::from_millis(self.config.plan_end_ms());
@@ -38,7 +39,8 @@ impl Simulation {
         self.judge();
     }
 
-    /// Runs until every client is done and every replica of every group has applied the same.
+    /// Runs until every client is done and the replicas of each group have applied the same
+    /// entries.
     fn come_to_rest(&mut self) {
         let began = self.now;
         while self.violation.is_none() {
@@ -58,7 +60,7 @@ impl Simulation {
         }
     }
 
-    /// A healed cluster, or a healed majority, answers a linearizable read of every key.
+    /// Checks that the healed cluster or majority answers a linearizable read of every key.
     fn must_serve(&mut self) {
         let before = self.clients.counters;
         self.read_everything();
@@ -73,7 +75,7 @@ impl Simulation {
         }
     }
 
-    /// Every value that expires is gone once its time is over, whatever wall clocks did.
+    /// Checks that every value with a TTL expires, even if wall clocks jumped.
     fn must_have_ended(&mut self) {
         if !self.clients.has_lent() {
             return;
@@ -84,7 +86,7 @@ impl Simulation {
         self.come_to_rest();
     }
 
-    /// Why the cluster is not at rest.
+    /// Returns the reason why the cluster has not converged, or `None` if it has.
     fn restless(&self) -> Option<String> {
         let mut suspects = Vec::new();
         if !self.clients.is_idle() {
@@ -143,7 +145,7 @@ impl Simulation {
                 return Some(why);
             }
         }
-        // A follower names its leader for a while after the leader is gone.
+        // A follower still reports its old leader for a while after that leader is gone.
         let orphan = followed
             .iter()
             .find(|(group, leader)| led.get(group) != Some(leader));
@@ -160,7 +162,8 @@ impl Simulation {
         Some(format!("{by} takes {node} for {state:?}"))
     }
 
-    /// Why replicas are not where they belong, or the map does not know where a node is.
+    /// Describes a misplaced replica, or a node whose address or zone is outdated in the cluster
+    /// map.
     fn misplaced(&self) -> Option<String> {
         let map = self.newest_map()?;
         let is_there = |node| !self.is_retired(node);
@@ -181,12 +184,12 @@ impl Simulation {
         })
     }
 
-    /// At rest every replica of a group holds the same bytes under the same versions.
+    /// Checks that all replicas of a group hold the same keys, values and versions.
     fn compare_replicas(&mut self) {
         let mut contents = BTreeMap::<GroupId, (NodeId, Vec<Item>)>::new();
         let mut differ = None;
         for (nth, host) in self.hosts.iter().enumerate() {
-            // A node that stopped because of damage keeps the content that it had then.
+            // A node that stopped because of damage has stale content.
             if host.retired {
                 continue;
             }
@@ -247,7 +250,7 @@ impl Simulation {
         }
     }
 
-    /// Judges the history. It does so after another violation too; the first one is kept.
+    /// Checks the history for linearizability. An earlier violation, if any, takes precedence.
     pub(crate) fn judge(&mut self) {
         match self.clients.histories.judge() {
             Judged::Yes => {}
@@ -258,8 +261,8 @@ impl Simulation {
         }
     }
 
-    /// Why no order of the operations explains the answers, as an SVG document; `None` when one
-    /// does.
+    /// Draws the counterexample to linearizability as an SVG document. Returns `None` if the
+    /// checker found no counterexample.
     #[must_use]
     pub fn drawing(&self) -> Option<String> {
         match self.clients.histories.judge() {
@@ -276,8 +279,8 @@ fn held(node: &Node) -> Vec<GroupId> {
     held.map(|group| group.group).collect()
 }
 
-/// How long a healed cluster may take to come to rest.
+/// How long a healed cluster may take to converge.
 const REST_MAX: Duration = Duration::from_secs(30);
-/// Longer than the lifetime of any value that expires.
+/// Longer than any TTL that the workload uses.
 const TTL_MAX: Duration = Duration::from_secs(4);
 const REST_LOOK: Duration = Duration::from_millis(100);

@@ -1,4 +1,5 @@
-//! What a page draws: the state of the world, and what happened since the last view.
+//! The data that the demo page draws: the state of the simulation and the events since the last
+//! view.
 //!
 //! **Invariant: a view changes nothing.** A run with views has the same trace as one without.
 
@@ -16,10 +17,10 @@ use crate::cluster::client::ClientCounters;
 use crate::cluster::plan::FaultKind;
 use crate::cluster::{Simulation, frame};
 
-/// The world at one moment.
+/// The state of the simulation at one moment.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct View {
-    /// When, in nanoseconds.
+    /// The virtual time, in nanoseconds.
     pub at: Mono,
     /// Steps so far.
     pub steps: u64,
@@ -27,17 +28,17 @@ pub struct View {
     pub trace_hash: String,
     /// Every machine, in order of ids.
     pub nodes: Vec<NodeView>,
-    /// Every message on its way, in order of arrival.
+    /// Every message in flight, in order of arrival.
     pub messages: Vec<MessageView>,
     /// Directions of links that are cut.
     pub cuts: Vec<(NodeId, NodeId)>,
-    /// What clients did.
+    /// Client operations by outcome.
     pub clients: ClientCounters,
-    /// What happened since the last view, oldest first.
+    /// The events since the last view, oldest first.
     pub events: Vec<EventView>,
     /// Events that were dropped since the last view because there were too many.
     pub events_dropped: u64,
-    /// The promise that was broken, if one was.
+    /// The invariant violation, if any.
     pub violation: Option<String>,
 }
 
@@ -50,12 +51,11 @@ pub struct NodeView {
     pub alive: bool,
     /// Whether the process is paused.
     pub paused: bool,
-    /// Processes so far.
+    /// How often a process was started on this machine.
     pub starts: u64,
-    /// What the node reports about itself: roles, terms and indexes of its groups, members as SWIM
-    /// sees them.
+    /// The node's own status: the role, term and indexes of each group, and the SWIM member list.
     pub status: Option<NodeStatus>,
-    /// The end of the log of each group it holds.
+    /// The log tail of each of the node's groups.
     pub logs: Vec<LogColumn>,
     /// The disk of its log.
     pub log_disk: DiskView,
@@ -63,12 +63,12 @@ pub struct NodeView {
     pub data_disk: DiskView,
 }
 
-/// The end of a replica's log.
+/// The tail of a replica's log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct LogColumn {
     /// The group.
     pub group: GroupId,
-    /// Up to here it is durable.
+    /// The log is durable up to this index.
     pub durable_index: LogIndex,
     /// Its last entries.
     pub entries: Vec<LogCell>,
@@ -88,7 +88,7 @@ pub struct LogCell {
 pub struct DiskView {
     /// Objects on it.
     pub objects: u32,
-    /// Bytes taken.
+    /// Bytes in use.
     pub used: u64,
     /// Bytes ever appended.
     pub appended_bytes: u64,
@@ -96,11 +96,11 @@ pub struct DiskView {
     pub read_bytes: u64,
     /// Syncs so far.
     pub syncs: u64,
-    /// Unsynced units that crashes took or tore.
+    /// Unsynced disk units that were lost or torn in crashes.
     pub units_harmed: u64,
 }
 
-/// A message on its way.
+/// A message in flight.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct MessageView {
     /// Its number.
@@ -113,7 +113,7 @@ pub struct MessageView {
     pub lane: &'static str,
     /// The kind of its first item.
     pub kind: &'static str,
-    /// The group it is about, where it is about one.
+    /// The group that the message concerns, if any.
     pub group: Option<GroupId>,
     /// Its length.
     pub bytes: u32,
@@ -123,25 +123,25 @@ pub struct MessageView {
     pub arrives: Mono,
 }
 
-/// Something that happened.
+/// An event and its time.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct EventView {
-    /// When.
+    /// The virtual time.
     pub at: Mono,
-    /// What.
+    /// The event.
     pub what: Happened,
 }
 
-/// What can happen.
+/// The events that a view reports.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Happened {
-    /// Something inside a node.
+    /// A node emitted an event.
     Node {
         /// The node.
         node: NodeId,
-        /// What.
+        /// The event.
         event: Event,
     },
     /// A process started.
@@ -153,10 +153,10 @@ pub enum Happened {
     Stopped {
         /// The node.
         node: NodeId,
-        /// Whether it ended by a power cut, which also takes unsynced writes.
+        /// Whether a power cut stopped the process. A power cut also loses unsynced writes.
         power_cut: bool,
     },
-    /// Links were cut or mended.
+    /// Links were cut or restored.
     Links {
         /// The directions that are cut now.
         cuts: Vec<(NodeId, NodeId)>,
@@ -166,7 +166,7 @@ pub enum Happened {
         /// Its kind.
         kind: FaultKind,
     },
-    /// A visitor's call came back.
+    /// A call from a visitor of the demo page completed.
     Visitor {
         /// The call.
         request: RequestId,
@@ -207,7 +207,7 @@ impl EventLog {
 }
 
 impl Simulation {
-    /// The state of the world, with the events since the last view.
+    /// Returns the state of the simulation and the events since the last view.
     pub fn view(&mut self) -> View {
         let events = core::mem::take(&mut self.events.events).into();
         let events_dropped = core::mem::take(&mut self.events.dropped);

@@ -1,4 +1,4 @@
-//! What a run must never show.
+//! The invariant violations that a cluster run can detect.
 
 mod name;
 
@@ -6,7 +6,8 @@ use alloc::string::String;
 
 use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId, Term, Version, WallMs};
 
-/// A promise that was broken. A run ends at the first.
+/// A violated invariant. A run stops at the first violation. Most variants are documented with the
+/// rule that was violated.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, thiserror::Error)]
 #[non_exhaustive]
 pub enum Violation {
@@ -51,7 +52,7 @@ pub enum Violation {
         node: NodeId,
         /// The group.
         group: GroupId,
-        /// Where.
+        /// The log index.
         index: LogIndex,
     },
     /// Replicas are deterministic: the same entry has the same outcome everywhere.
@@ -61,7 +62,7 @@ pub enum Violation {
         node: NodeId,
         /// The group.
         group: GroupId,
-        /// Where.
+        /// The log index.
         index: LogIndex,
     },
     /// Leader completeness (Raft §5.4).
@@ -76,7 +77,7 @@ pub enum Violation {
         /// A committed entry that it does not have.
         missing: Version,
     },
-    /// What was called durable survives every crash.
+    /// Data that was reported as durable survives every crash.
     #[error("{node} came back without what was durable in {group}: had {had}, has {has}")]
     DurableLost {
         /// The node.
@@ -88,18 +89,18 @@ pub enum Violation {
         /// The end of its log now.
         has: Version,
     },
-    /// A node promises nothing before it is durable (Raft figure 2).
+    /// A node persists state before it sends a message that depends on it (Raft figure 2).
     #[error("{node} said {what} of {group} before it was durable")]
     SaidTooEarly {
         /// The node.
         node: NodeId,
         /// The group.
         group: GroupId,
-        /// What it said.
+        /// The state that was not durable yet.
         what: &'static str,
     },
-    /// A replica that lacks a part of its log neither votes, campaigns nor acknowledges (Alagappan
-    /// et al., *Protocol-Aware Recovery*, FAST '18).
+    /// A replica that has lost part of its log does not vote, campaign or acknowledge (Alagappan et
+    /// al., *Protocol-Aware Recovery*, FAST '18).
     #[error("{node} votes, campaigns or acknowledges in {group} though it lacks what it promised")]
     LacksWhatItPromised {
         /// The node.
@@ -107,7 +108,7 @@ pub enum Violation {
         /// The group.
         group: GroupId,
     },
-    /// A node reports that a peer or the host did what no correct one does.
+    /// A node reports that a peer or the host violated the protocol.
     #[error("{node} on {group}: misuse by {from}: {detail}")]
     Misuse {
         /// The node that reports it.
@@ -116,7 +117,7 @@ pub enum Violation {
         group: GroupId,
         /// The accused node.
         from: NodeId,
-        /// What.
+        /// A description of the misuse.
         detail: String,
     },
     /// A write is acknowledged only when a majority holds it durably.
@@ -132,24 +133,24 @@ pub enum Violation {
     AppliedTwice {
         /// The group.
         group: GroupId,
-        /// The first time.
+        /// The version of the first write.
         first: Version,
-        /// The second time.
+        /// The version of the second write.
         second: Version,
     },
-    /// A read covers every write that was acknowledged before it began (dissertation §6.4).
+    /// A read sees every write that was acknowledged before it began (Raft dissertation §6.4).
     #[error(
         "key {key}: a read returned {read}, though {acknowledged} was acknowledged before it began"
     )]
     StaleRead {
         /// The key's number.
         key: u32,
-        /// What was read.
+        /// The version that was read.
         read: Version,
-        /// What had been acknowledged.
+        /// The version that had been acknowledged.
         acknowledged: Version,
     },
-    /// A leader commits by counting only entries of its own term (Raft §5.4.2).
+    /// A leader commits by counting replicas only for entries of its own term (Raft §5.4.2).
     #[error("{node} leads {group} in term {term} and committed {committed} by counting")]
     CommittedOldTerm {
         /// The leader.
@@ -158,7 +159,7 @@ pub enum Violation {
         group: GroupId,
         /// Its term.
         term: Term,
-        /// The entry that its commit index moved onto.
+        /// The entry at its new commit index.
         committed: Version,
     },
     /// A leader only appends to its log (Raft §5.3, leader append-only).
@@ -170,20 +171,20 @@ pub enum Violation {
         group: GroupId,
         /// Its term.
         term: Term,
-        /// The first index that it wrote again.
+        /// The first index that it overwrote.
         from: LogIndex,
     },
-    /// While a lease holds, no other node leads (dissertation §6.4.1).
+    /// While a lease is valid, no other node leads (Raft dissertation §6.4.1).
     #[error("{holder} holds a lease on {group} of term {older} while another node leads it")]
     LeaseOverlaps {
         /// The group.
         group: GroupId,
         /// The node that holds the lease.
         holder: NodeId,
-        /// The term in which it was taken; another node leads in a later one.
+        /// The term of the lease. Another node leads in a later term.
         older: Term,
     },
-    /// A node votes once in a term, over all its lives (Raft §5.2).
+    /// A node votes at most once per term, even across restarts (Raft §5.2).
     #[error("{node} said its vote for {group} in term {term} to {first} and to {second}")]
     VotedTwice {
         /// The node.
@@ -197,19 +198,20 @@ pub enum Violation {
         /// The second candidate.
         second: NodeId,
     },
-    /// Majorities of successive configurations overlap, one change at a time.
+    /// Majorities of successive configurations overlap, and only one change is in progress at a
+    /// time.
     #[error("{node} stored an unsafe change of {group} at {index}: {why}")]
     UnsafeChange {
         /// The node.
         node: NodeId,
         /// The group.
         group: GroupId,
-        /// Where the configuration stands in the log.
+        /// The log index of the configuration.
         index: LogIndex,
-        /// What is wrong with it.
+        /// Why the change is unsafe.
         why: &'static str,
     },
-    /// A replica is destroyed only when a committed configuration is without it.
+    /// A replica is destroyed only after a configuration that excludes it is committed.
     #[error(
         "{node} gave up its replica of {group}, though no committed configuration is without it"
     )]
@@ -219,8 +221,8 @@ pub enum Violation {
         /// The group.
         group: GroupId,
     },
-    /// An empty replica begins only where there is none, and after the data of an earlier one is
-    /// erased.
+    /// An empty replica is created only if the node has no replica of the group and has erased the
+    /// data of any earlier one.
     #[error("{node} began a replica of {group} over what an earlier one left")]
     BegunOverPast {
         /// The node.
@@ -228,7 +230,7 @@ pub enum Violation {
         /// The group.
         group: GroupId,
     },
-    /// A node that was made with other settings takes no part in the cluster.
+    /// A node that was created with different cluster settings does not participate in the cluster.
     #[error("{node} stored something of {group}, though it was made for other nodes")]
     StoredByStranger {
         /// The node.
@@ -236,7 +238,8 @@ pub enum Violation {
         /// The group.
         group: GroupId,
     },
-    /// Nodes of different clusters, or of two foundings of one, exchange no entry.
+    /// Nodes of different clusters exchange no entries. Two separate bootstraps of a cluster count
+    /// as different clusters.
     #[error("{node} got entries from {from}, which belongs to another cluster")]
     PassedToStranger {
         /// The node that got them.
@@ -254,22 +257,23 @@ pub enum Violation {
         /// The term.
         term: Term,
     },
-    /// A leader commits what a majority of its configuration holds durably (Raft §5.3, §6).
+    /// A leader commits an entry only if it is durable on a majority of its configuration (Raft
+    /// §5.3, §6).
     #[error("{node} committed {committed} of {group}, which no majority holds durably")]
     CommittedByFew {
         /// The leader.
         node: NodeId,
         /// The group.
         group: GroupId,
-        /// The entry that its commit index moved onto.
+        /// The entry at its new commit index.
         committed: Version,
     },
-    /// Soon after the healing each group has a leader.
+    /// Each group has a leader soon after the faults are healed.
     #[error("{group} has no leader that commits {after_ms} ms after everything was healed")]
     NoLeader {
         /// The group.
         group: GroupId,
-        /// How long it had.
+        /// The time since the faults were healed.
         after_ms: u64,
     },
     /// The number of waiting tasks is bounded.
@@ -285,7 +289,7 @@ pub enum Violation {
     TooManyMessages {
         /// The sender.
         node: NodeId,
-        /// How many.
+        /// The number of messages in flight.
         in_flight: usize,
     },
     /// A read returned bytes that no client wrote under that key.
@@ -294,20 +298,20 @@ pub enum Violation {
         /// The key's number.
         key: u32,
     },
-    /// A node refused a good request permanently.
+    /// A node rejected a valid request with a permanent error.
     #[error("a good request failed with {kind}: {message}")]
     UnexpectedFailure {
         /// The kind.
         kind: ErrorKind,
-        /// What the node said.
+        /// The node's error message.
         message: String,
     },
-    /// A node did not start from the content of its own disk.
+    /// A node failed to start from the contents of its own disk.
     #[error("{node} does not open: {error}")]
     CannotOpen {
         /// The node.
         node: NodeId,
-        /// What it said.
+        /// The node's error message.
         error: String,
     },
     /// A node stopped though nothing was wrong with its disk.
@@ -315,25 +319,25 @@ pub enum Violation {
     Halted {
         /// The node.
         node: NodeId,
-        /// What it said.
+        /// The node's error message.
         error: String,
     },
-    /// After everything was healed the cluster did not come to rest.
+    /// The cluster did not converge after all faults were healed.
     #[error("not converged {after_ms} ms after everything was healed: {what}")]
     NotConverged {
-        /// How long it had.
+        /// How long the check waited.
         after_ms: u64,
-        /// What was still missing.
+        /// The reason why the cluster had not converged.
         what: String,
     },
-    /// At rest every replica of a group holds the same bytes.
+    /// Replicas of a group that have applied the same entries hold the same bytes.
     #[error("{first} and {second} hold different bytes in {group}")]
     ReplicasDiffer {
         /// The group.
         group: GroupId,
         /// One replica.
         first: NodeId,
-        /// Another.
+        /// The replica that differs from it.
         second: NodeId,
     },
     /// A watch reports every change once, in order.
@@ -343,26 +347,26 @@ pub enum Violation {
     WatchedWrong {
         /// The group.
         group: GroupId,
-        /// Where it is wrong.
+        /// The index of the wrong or missing change.
         index: LogIndex,
-        /// Where the cursor stood.
+        /// The cursor before the page.
         from: LogIndex,
-        /// Where it stands.
+        /// The cursor after the page.
         to: LogIndex,
     },
-    /// A scan shows the content of each group at the position that it states.
+    /// A scan returns the content of each group as of the log position that it reports.
     #[error(
         "a scan that read {group} at {at} showed something else than what stood there: {index}"
     )]
     ScannedWrong {
         /// The group.
         group: GroupId,
-        /// Where the scan says that it was read.
+        /// The log position that the scan reported.
         at: LogIndex,
-        /// Where the wrong item was written.
+        /// The index at which the wrong item was written.
         index: LogIndex,
     },
-    /// The replicated time never goes back, and advances as a clock does.
+    /// Replicated time never goes backwards, and advances at the rate of real time.
     #[error(
         "the time of {group} went from {} to {} at {index}, {passed_ms} ms after the last write",
         before.0,
@@ -371,27 +375,27 @@ pub enum Violation {
     TimeOff {
         /// The group.
         group: GroupId,
-        /// Where it shows.
+        /// The index of the entry with the wrong timestamp.
         index: LogIndex,
-        /// The stamp before.
+        /// The previous timestamp.
         before: WallMs,
-        /// The stamp there.
+        /// The timestamp of this entry.
         after: WallMs,
-        /// The true time between the two stamps.
+        /// The true time between the two timestamps.
         passed_ms: i64,
     },
-    /// A value that expires is gone some time after its expiry.
+    /// A value with a TTL disappears some time after it expires.
     #[error("key {key} for values that end still had one long after its end")]
     Outlived {
         /// The key's number.
         key: u32,
     },
-    /// Some order must explain every answer.
+    /// The client history is linearizable.
     #[error("not linearizable: {text}")]
     NotLinearizable {
         /// The key's number.
         key: u32,
-        /// The operations that matter, one a line.
+        /// The operations of the counterexample, one per line.
         text: String,
     },
 }

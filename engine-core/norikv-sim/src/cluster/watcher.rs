@@ -1,8 +1,8 @@
-//! Clients that watch: each follows the changes of keys with a prefix, page by page.
+//! Watch clients. Each one follows the changes under a key prefix, page by page.
 //!
-//! **Invariant: the next page begins at the cursor of the last one**, whatever was answered in
-//! between. A watcher begins anew only if its position was compacted. Every other watcher begins
-//! behind a scan, the rest at the current positions of the groups.
+//! **Invariant: each page starts at the cursor of the previous page**, even if calls failed in
+//! between. A watcher starts over only if its cursor was compacted. Even-numbered watchers start at
+//! the cursor of a scan, and the others at the current log positions of the groups.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -17,7 +17,7 @@ use crate::cluster::invariant::Scanned;
 use crate::cluster::simulation::Happening;
 use crate::cluster::workload::is_mortal;
 
-/// A client that watches.
+/// A watch client.
 #[derive(Debug)]
 pub(crate) struct Watcher {
     prefix: Bytes,
@@ -38,7 +38,7 @@ impl Watcher {
 }
 
 impl Simulation {
-    /// A watcher asks for its next page.
+    /// Requests a watcher's next page.
     pub(crate) fn watch_on(&mut self, nth: usize) {
         let Some(watcher) = self.clients.watchers.get(nth) else {
             return;
@@ -66,7 +66,7 @@ impl Simulation {
         self.clients.watchers[nth].waits_for = Some(request);
     }
 
-    /// A watcher gets the result of its call.
+    /// Handles the result of a watcher's call.
     pub(crate) fn watcher_hears(&mut self, nth: usize, request: RequestId, heard: Heard) {
         let watcher = &mut self.clients.watchers[nth];
         if watcher.waits_for != Some(request) {

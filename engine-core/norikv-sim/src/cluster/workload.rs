@@ -1,4 +1,5 @@
-//! The operations of clients and their answers, in the terms of the checker.
+//! Converts client operations to node calls, and records them with their answers for the
+//! linearizability checker.
 
 mod histories;
 
@@ -25,7 +26,7 @@ pub(crate) enum Op {
         key: u32,
         value: ValueId,
         expect: Expect,
-        /// Without an idempotency key: a repetition looks like another write.
+        /// Whether the write has no idempotency key. A retry would then count as another write.
         once: bool,
     },
     Delete {
@@ -36,7 +37,7 @@ pub(crate) enum Op {
         key: u32,
         consistency: Consistency,
     },
-    /// Every key.
+    /// Reads every key.
     Scan {
         consistency: Consistency,
     },
@@ -44,7 +45,7 @@ pub(crate) enum Op {
         key: u32,
         value: ValueId,
         ttl_ms: u64,
-        /// The expiry as a time of day, if the client gives it instead of a lifetime.
+        /// The absolute expiry time, if the client sends that instead of a TTL.
         until: Option<WallMs>,
         expect: Expect,
     },
@@ -71,7 +72,7 @@ pub(crate) enum Op {
     },
 }
 
-/// The keys of transactions: three for each tag, all in one group.
+/// The keys that transactions use. A tag is a set of three keys in the same group.
 #[derive(Debug)]
 pub(crate) struct Tags(Vec<[Bytes; 3]>);
 
@@ -96,22 +97,23 @@ impl Tags {
     }
 }
 
-/// The keys of which an operation sees the last version.
+/// The keys for which an operation must see the latest acknowledged version.
 pub(crate) enum Sees {
     Key(u32),
     Everything,
-    /// It may see older versions, or the check leaves it out.
+    /// The operation may see older versions, or is not checked for freshness.
     MaybeOld,
 }
 
-/// A value that was read but never written there.
+/// A read of `key` returned a value that was never written to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Unknown {
     pub(crate) key: u32,
 }
 
 impl Op {
-    /// The call that is sent; `tags` has the keys of transactions.
+    /// Builds the call to send. `name` is the idempotency key, and `tags` provides the keys of
+    /// transactions.
     pub(crate) fn call(&self, name: Bytes, value_bytes_max: u32, tags: &Tags) -> Call {
         let bytes = |value: ValueId| value.bytes(value_bytes_max);
         match *self {
@@ -234,12 +236,12 @@ impl Op {
         }
     }
 
-    /// Whether a repetition could take effect again.
+    /// Whether the operation must be sent only once, because a retry could take effect again.
     pub(crate) const fn is_once(&self) -> bool {
         matches!(self, Self::Put { once: true, .. })
     }
 
-    /// Which keys it is about.
+    /// The key space that the operation uses.
     pub(crate) const fn space(&self) -> Space {
         match self {
             Self::Put { .. } | Self::Delete { .. } | Self::Get { .. } | Self::Scan { .. } => {
@@ -251,7 +253,7 @@ impl Op {
         }
     }
 
-    /// The number of its key, which no key of another space has.
+    /// The number of the operation's key, which is unique across all key spaces.
     pub(crate) const fn key(&self) -> Option<u32> {
         let (Self::Put { key, .. }
         | Self::Delete { key, .. }
@@ -277,7 +279,7 @@ impl Op {
         }
     }
 
-    /// The keys of which it sees the last version.
+    /// The keys for which the operation must see the latest acknowledged version.
     pub(crate) const fn sees(&self) -> Sees {
         match (self.consistency(), self, self.key()) {
             (Consistency::StaleOk, ..) => Sees::MaybeOld,
@@ -287,12 +289,12 @@ impl Op {
         }
     }
 
-    /// Whether the history judges it: reads that may be stale are not.
+    /// Whether the operation is recorded in the history. Reads that allow stale data are not.
     const fn is_judged(&self) -> bool {
         !matches!(self.consistency(), Consistency::StaleOk)
     }
 
-    /// The transaction in the terms of the model.
+    /// The transaction as the checker's model represents it.
     fn transaction(&self) -> testkit::Transaction<u8, ValueId> {
         use testkit::Action::{Delete, Get, Put};
         use testkit::Comparison::{Absent, Equals, Present};
@@ -329,7 +331,7 @@ impl Op {
         }
     }
 
-    /// Writes its beginning into the history: one operation, or one for each key of a scan.
+    /// Records the invocation in the history. A scan is recorded as one read per key.
     pub(crate) fn invoke(
         &self,
         histories: &mut Histories,
@@ -394,7 +396,7 @@ impl Op {
         alloc::vec![begun]
     }
 
-    /// Writes its answer into the history.
+    /// Records the answer in the history.
     pub(crate) fn answered(
         &self,
         histories: &mut Histories,
@@ -416,7 +418,7 @@ impl Op {
                 Ok(VersionedOutput::Value(parse(key, value)?, *version))
             }
             Answer::Written { version } => Ok(VersionedOutput::Written(*version)),
-            // An answer to another kind of call is impossible, and is judged as such.
+            // An answer of the wrong kind is recorded as `Absent`, which no write can return.
             _ => Ok(VersionedOutput::Absent),
         };
         match *self {
@@ -458,7 +460,7 @@ impl Op {
         Ok(())
     }
 
-    /// Writes into the history that a condition did not hold.
+    /// Records in the history that the write's condition failed.
     pub(crate) fn conflicted(
         &self,
         histories: &mut Histories,
@@ -472,7 +474,7 @@ impl Op {
             match self.space() {
                 Space::Keys => histories.keys.returned(*id, output, at),
                 Space::Mortals => histories.mortals.returned(*id, output, at),
-                // Their operations have no condition that can fail.
+                // These operations have no condition that can fail.
                 Space::Numbers | Space::Tags => {}
             }
         }
@@ -497,7 +499,7 @@ impl Op {
     }
 }
 
-/// Writes a page of every key into the history.
+/// Records a scan page in the history as one read per key.
 fn scanned(
     histories: &mut Histories,
     operations: &[OperationId],
@@ -534,7 +536,7 @@ pub(crate) fn mortal_bytes(key: u32) -> Bytes {
     Bytes::from(format!("m/{key:05}"))
 }
 
-/// Whether it is a key whose values expire.
+/// Whether `key` is one of the keys whose values expire.
 pub(crate) fn is_mortal(key: &[u8]) -> bool {
     key.starts_with(b"m/")
 }
@@ -554,7 +556,7 @@ fn decimal(bytes: &[u8]) -> Option<i64> {
     (number.to_string().as_bytes() == bytes).then_some(number)
 }
 
-/// Whether a page would show the key if it were there.
+/// Whether `key` is within the key range that the page covers.
 fn covers(page: &Page, key: u32) -> bool {
     let last = page.items.last().and_then(|item| key_number(&item.key));
     !page.more || last.is_some_and(|last| key <= last)

@@ -1,7 +1,7 @@
 //! The runs whose figures are compared with those of other implementations (`docs/membership.md`).
 //!
-//! **Invariant: every run begins with members that know each other, and differs from the next only in
-//! its seed**, so that nothing of forming a cluster is measured.
+//! **Invariant: every run starts with members that already know each other**, so cluster formation
+//! is not measured. Runs of one benchmark differ only in their seed.
 
 use alloc::vec::Vec;
 
@@ -10,30 +10,30 @@ use super::{
     GossipTimings, run,
 };
 
-/// What memberlist does on a network without loss and without slow members, simulated with its rules
-/// and LAN settings. Times are means in milliseconds.
+/// Reference figures for memberlist, simulated with its rules and LAN settings on a network without
+/// loss or slow members. Times are means in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Memberlist {
     /// Members of the cluster.
     pub members: u32,
     /// From a death to the first suspicion.
     pub first_suspect_ms: u32,
-    /// To the first verdict.
+    /// From a death until the member is first declared faulty.
     pub first_faulty_ms: u32,
-    /// Until the others know.
+    /// From a death until the other members know about it.
     pub all_know_ms: u32,
-    /// From a broadcast until 99 of 100 have it.
+    /// From a broadcast until 99% of the members have it.
     pub broadcast_most_ms: u32,
-    /// Until all have it.
+    /// From a broadcast until all members have it.
     pub broadcast_all_ms: u32,
 }
 
-/// How soon one broadcast follows the other.
+/// The interval between broadcasts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Pace {
-    /// No member spreads the last one any more: gossip is idle.
+    /// Each broadcast starts after the previous one has stopped spreading.
     Idle,
-    /// About one a second: in large clusters gossip never rests.
+    /// About one broadcast per second. In large clusters, gossip is then never idle.
     Busy,
 }
 
@@ -46,8 +46,8 @@ impl Pace {
     }
 }
 
-/// Deaths on a quiet network: `each` in each of `runs` clusters. All members know of one death
-/// before the next.
+/// Measures failure detection on a quiet network, with `each` deaths in each of `runs` runs. All
+/// members learn of one death before the next occurs.
 #[must_use]
 pub fn deaths(members: u32, runs: u32, each: u32) -> Figures {
     let victims = (0..each).map(|nth| (DEATHS_EVERY_MS * nth, 1 + nth * members / each));
@@ -63,14 +63,14 @@ pub fn deaths(members: u32, runs: u32, each: u32) -> Figures {
     measure(&formed(members, faults), runs)
 }
 
-/// New metadata of one member after the other: `each` in each of `runs` clusters, while `loss_ppm`
-/// packets in a million are lost. Tables are compared only once an hour, so gossip alone has to
-/// reach all members.
+/// Measures how metadata changes spread, with `each` changes in each of `runs` runs. The members
+/// take turns, and packets are lost at `loss_ppm` parts per million. Full table syncs happen only
+/// once an hour, so gossip alone has to reach all members.
 #[must_use]
 pub fn broadcasts(members: u32, runs: u32, each: u32, pace: Pace, loss_ppm: u32) -> Figures {
     let faults: Vec<GossipFault> = (0..each)
         .map(|nth| GossipFault {
-            // Not in step with the members' periods.
+            // The interval is not a multiple of the protocol period.
             at_ms: u64::from(WARM_UP_MS + pace.every_ms() * nth),
             fault: GossipFaultKind::Announce {
                 member: 1 + nth % members,
@@ -78,14 +78,14 @@ pub fn broadcasts(members: u32, runs: u32, each: u32, pace: Pace, loss_ppm: u32)
         })
         .collect();
     let mut config = formed(members, faults);
-    // Until gossip is over.
+    // Let the last broadcast finish.
     config.until_ms += 5_000;
     config.network.loss_ppm = loss_ppm;
     config.timings.sync_interval_ms = 3_600_000;
     measure(&config, runs)
 }
 
-/// Datagrams and bytes that a member sends in a thousand seconds in which nothing happens.
+/// Measures the datagrams and bytes that an idle member sends per thousand seconds.
 #[must_use]
 pub fn at_rest(members: u32, seconds: u32) -> (u64, u64) {
     let until = |until_ms: u32| {
@@ -101,8 +101,9 @@ pub fn at_rest(members: u32, seconds: u32) -> (u64, u64) {
     )
 }
 
-/// Five minutes in which `stalled` members send and receive only a fifth of the time: each stalls
-/// for `stall_ms`, then runs for a quarter of that. With Lifeguard or without.
+/// Runs five minutes in which `stalled` members send and receive only a fifth of the time. Each of
+/// them repeatedly stalls for `stall_ms` and then runs for a quarter of that time. `lifeguard`
+/// enables the Lifeguard extensions.
 #[must_use]
 pub fn stalls(
     members: u32,
@@ -149,10 +150,10 @@ fn formed(members: u32, faults: Vec<GossipFault>) -> GossipConfig {
     }
 }
 
-/// The figures of `runs` seeds together.
+/// Runs `config` with `runs` seeds and combines the figures.
 ///
 /// # Panics
-/// If a run breaks a promise: its figures mean nothing.
+/// If a run violates an invariant, since its figures would be meaningless.
 fn measure(config: &GossipConfig, runs: u32) -> Figures {
     let seeds = 1..=u64::from(runs);
     seeds.fold(Figures::default(), |sum, seed| {
@@ -165,12 +166,12 @@ fn measure(config: &GossipConfig, runs: u32) -> Figures {
     })
 }
 
-/// Longer than ten thousand members need to agree on a death.
+/// Longer than it takes ten thousand members to agree on a death.
 const DEATHS_EVERY_MS: u32 = 30_000;
-/// Within it every member has begun to probe.
+/// Every member has started probing by this time.
 const WARM_UP_MS: u32 = 3_000;
 
-/// By number of members.
+/// The reference figures for each cluster size.
 pub const MEMBERLIST: [Memberlist; 4] = [
     row(10, [1_900, 5_930, 6_100, 330, 330]),
     row(100, [1_970, 9_970, 10_350, 550, 610]),

@@ -1,4 +1,4 @@
-//! What a run of the gossip world consists of.
+//! The configuration of a gossip run.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -10,20 +10,20 @@ use serde::{Deserialize, Serialize};
 
 use super::fault::{self, GossipFault, GossipFaultKind};
 
-/// The whole configuration of a run of the gossip world: the same configuration gives the same run.
-/// It is the content of a scenario file.
+/// The complete configuration of a gossip run, as stored in a scenario file. The same configuration
+/// always gives the same run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct GossipConfig {
     /// Seeds every random choice.
     pub seed: u64,
-    /// Members; their ids are 1 to `members`.
+    /// The number of members. Their ids are 1 to `members`.
     pub members: u32,
-    /// Within this time all members start, one after the other, in milliseconds.
+    /// Members start at random times within this many milliseconds.
     pub start_within_ms: u64,
-    /// All members run and know each other from the start on, instead of joining.
+    /// Whether all members are running and know each other from the start, instead of joining.
     pub formed: bool,
-    /// When every fault ends that does not end by itself, in milliseconds.
+    /// The time in milliseconds at which all remaining faults end.
     pub until_ms: u64,
     /// The settings of the members.
     pub timings: GossipTimings,
@@ -31,10 +31,10 @@ pub struct GossipConfig {
     pub network: GossipNetwork,
     /// The faults, in order of time.
     pub faults: Vec<GossipFault>,
-    /// Whether links go on losing packets after `until_ms`. Then only detection is judged: with a
-    /// quarter of all packets lost, some member is always suspected.
+    /// Whether links keep losing packets after `until_ms`. In that case only failure detection is
+    /// checked, because with a quarter of all packets lost some member is always suspected.
     pub lossy_to_the_end: bool,
-    /// A member that the checks take for dead, to test that they can fail.
+    /// A member that the checks wrongly treat as dead, to test that they can fail.
     pub misjudge: Option<u32>,
 }
 
@@ -48,13 +48,13 @@ pub struct GossipTimings {
     pub probe_timeout_ms: u64,
     /// Time between packets of gossip.
     pub gossip_interval_ms: u64,
-    /// Time between comparisons of whole tables.
+    /// Time between full syncs of the member table.
     pub sync_interval_ms: u64,
     /// Time between attempts to reach a faulty member.
     pub recover_interval_ms: u64,
-    /// Lifeguard: suspicions that confirmations shorten, and local health. Without it a suspicion
-    /// always takes the shortest time, and a member trusts its failed probes even if it is slow
-    /// itself.
+    /// Enables Lifeguard, which adds local health and lets confirmations shorten a suspicion.
+    /// Without Lifeguard, a suspicion always has the minimum timeout, and a member trusts its
+    /// failed probes even if it is slow itself.
     pub lifeguard: bool,
 }
 
@@ -62,26 +62,26 @@ pub struct GossipTimings {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct GossipNetwork {
-    /// Least delay.
+    /// The minimum delay.
     pub delay_min_us: u64,
-    /// Most delay outside the tail.
+    /// The maximum delay outside the tail.
     pub delay_max_us: u64,
-    /// Delays in a million that fall into the tail.
+    /// The share of packets with a tail delay, in parts per million.
     pub tail_ppm: u32,
-    /// Most delay in the tail.
+    /// The maximum tail delay.
     pub tail_max_ms: u64,
-    /// Packets in a million that are lost.
+    /// The share of packets that are lost, in parts per million.
     pub loss_ppm: u32,
-    /// Packets in a million that arrive twice.
+    /// The share of packets that arrive twice, in parts per million.
     pub duplicate_ppm: u32,
-    /// Packets in a million that arrive out of order.
+    /// The share of packets that arrive out of order, in parts per million.
     pub reorder_ppm: u32,
-    /// Packets in a million with which an old packet arrives again.
+    /// The share of packets that trigger the replay of an old packet, in parts per million.
     pub replay_ppm: u32,
 }
 
 impl GossipConfig {
-    /// The standard swarm: 3 to 50 members, and network and faults that the seed draws.
+    /// Generates the standard run for a seed: 3 to 50 members with a random network and faults.
     #[must_use]
     pub fn standard(seed: u64) -> Self {
         let prng = &mut Prng::new(seed ^ 0x474f_5353_4950_0001);
@@ -128,20 +128,21 @@ impl GossipConfig {
         Self { faults, ..config }
     }
 
-    /// A thousand members, ten of which die, one every other second; `loss_ppm` of the packets are
-    /// lost all the time.
+    /// A run with a thousand members, ten of which die at intervals of two seconds. Packets are
+    /// lost at `loss_ppm` throughout.
     #[must_use]
     pub fn thousand(seed: u64, loss_ppm: u32) -> Self {
         Self::failing(seed, 1_000, 10, loss_ppm)
     }
 
-    /// `members` of which `dead` die, one every other second, once all have met.
+    /// A run with `members` members. After the cluster has formed, `dead` of them die at intervals
+    /// of two seconds.
     #[must_use]
     pub fn failing(seed: u64, members: u32, dead: u32, loss_ppm: u32) -> Self {
         let formed_ms = 30_000;
         let deaths = (0..dead.min(members.saturating_sub(3))).map(|nth| GossipFault {
             at_ms: formed_ms + 2_000 * u64::from(nth),
-            // Not the first three, through which the others join; spread over the rest.
+            // Spread the deaths over all members except the first three, which are the seeds.
             fault: GossipFaultKind::Crash {
                 member: 4 + nth * (members - 3) / dead,
                 restart_after_ms: None,
@@ -191,7 +192,8 @@ impl GossipConfig {
 }
 
 impl GossipNetwork {
-    /// The same for the testkit's network; with `losing` off nothing is lost, doubled or late.
+    /// Converts the settings for the testkit's network. If `losing` is false, no packet is lost,
+    /// duplicated, reordered, replayed or given a tail delay.
     pub(super) fn faults(&self, losing: bool) -> LinkFaults {
         let min = Duration::from_micros(self.delay_min_us);
         let max = Duration::from_micros(self.delay_max_us.max(self.delay_min_us));
@@ -230,7 +232,7 @@ impl Default for GossipConfig {
 }
 
 impl Default for GossipTimings {
-    /// Those of [`nori_swim::Config::new`].
+    /// The defaults of [`nori_swim::Config::new`].
     fn default() -> Self {
         Self {
             probe_interval_ms: 1_000,
@@ -244,7 +246,7 @@ impl Default for GossipTimings {
 }
 
 impl Default for GossipNetwork {
-    /// Half a millisecond, and nothing is lost.
+    /// A lossless network with a delay of half a millisecond.
     fn default() -> Self {
         Self {
             delay_min_us: 500,

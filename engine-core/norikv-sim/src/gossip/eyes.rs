@@ -1,4 +1,4 @@
-//! How each member sees every other, by the events of the members.
+//! Tracks each member's view of every other member, based on the events that members emit.
 //!
 //! **Invariant: `wrong` counts the views of running members that differ from the truth.**
 
@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use nori_swim::{Incarnation, MemberState};
 
-/// The views of all members of all others.
+/// The matrix of views: the state in which each observer sees each subject.
 #[derive(Debug)]
 pub(super) struct Eyes {
     members: usize,
@@ -21,11 +21,12 @@ pub(super) struct Eyes {
 /// The true state of a member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Truth {
-    /// It runs: others should see it alive, and its views count.
+    /// The member is running. Others should see it as alive, and its own views are checked.
     Up,
-    /// It does not run, or left: others should not see it live, and it has no views.
+    /// The member has stopped or left. Others should not see it as live, and its own views are
+    /// ignored.
     Down,
-    /// It has not started yet: others need not know it.
+    /// The member has not started yet. Others need not know it.
     Unborn,
 }
 
@@ -40,7 +41,7 @@ impl Eyes {
         }
     }
 
-    /// All are up and see each other alive.
+    /// Marks all members as running and as seeing each other alive.
     pub(super) fn form(&mut self) {
         self.truth.fill(Truth::Up);
         self.told.fill(Some((Incarnation(0), MemberState::Alive)));
@@ -56,7 +57,7 @@ impl Eyes {
         self.told[observer * self.members + subject]
     }
 
-    /// `observer` reports a state of `subject`.
+    /// Records the state that `observer` reports for `subject`.
     pub(super) fn tell(
         &mut self,
         observer: usize,
@@ -90,19 +91,19 @@ impl Eyes {
         }
     }
 
-    /// Views that are wrong.
+    /// The number of wrong views.
     pub(super) const fn wrong(&self) -> u64 {
         self.wrong
     }
 
-    /// Views that count.
+    /// The number of views that are checked.
     pub(super) fn pairs(&self) -> u64 {
         let up = self.truth.iter().filter(|truth| **truth == Truth::Up);
         let up = up.count() as u64;
         up * (self.members as u64).saturating_sub(1)
     }
 
-    /// Some view that is wrong: the observer and the subject.
+    /// The observer and subject of the first wrong view.
     pub(super) fn first_wrong(&self) -> Option<(usize, usize)> {
         let all = (0..self.members).flat_map(|observer| {
             let subjects = 0..self.members;
@@ -112,7 +113,7 @@ impl Eyes {
             .find(|(observer, subject)| self.is_wrong(*observer, *subject))
     }
 
-    /// Members that are up and see `subject` as live.
+    /// The number of running members that see `subject` as live.
     pub(super) fn believers(&self, subject: usize) -> u32 {
         let live = |observer: &usize| {
             self.truth[*observer] == Truth::Up

@@ -1,4 +1,4 @@
-//! What goes wrong with members and links, and when.
+//! The faults of members and links in a gossip run.
 
 use alloc::vec::Vec;
 
@@ -12,9 +12,9 @@ use super::config::draw;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct GossipFault {
-    /// When, in milliseconds.
+    /// The time of the fault, in milliseconds.
     pub at_ms: u64,
-    /// What.
+    /// The fault.
     pub fault: GossipFaultKind,
 }
 
@@ -22,43 +22,43 @@ pub struct GossipFault {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum GossipFaultKind {
-    /// The process dies. A new one without its memory may start later.
+    /// The process dies. It may restart later with empty memory.
     Crash {
         /// The member.
         member: u32,
-        /// After how many milliseconds the new process starts; never, if absent.
+        /// The delay until the restart, in milliseconds. If absent, the member never restarts.
         #[serde(default)]
         restart_after_ms: Option<u64>,
     },
-    /// The process is paused, and goes on as if nothing had happened.
+    /// The process is paused and later resumes, unaware of the pause.
     Pause {
         /// The member.
         member: u32,
         /// How long.
         for_ms: u64,
     },
-    /// The member's clock goes on, but its packets are held back in both directions and released
-    /// together, as by a starved thread or a congested link.
+    /// The member's timers keep running, but its packets are held back in both directions and then
+    /// released together. This models a starved thread or a congested link.
     Stall {
         /// The member.
         member: u32,
         /// How long.
         for_ms: u64,
     },
-    /// The member takes long for each packet.
+    /// The member processes packets slowly.
     Slow {
         /// The member.
         member: u32,
-        /// How long for each.
+        /// The processing time of each packet.
         service_us: u64,
         /// For how long.
         for_ms: u64,
     },
     /// One direction of one link is cut.
     OneWay {
-        /// The sender that is not heard.
+        /// The sender whose packets are dropped.
         from: u32,
-        /// The receiver that does not hear it.
+        /// The receiver that does not get them.
         to: u32,
         /// How long.
         for_ms: u64,
@@ -70,26 +70,26 @@ pub enum GossipFaultKind {
         /// How long.
         for_ms: u64,
     },
-    /// The members up to this one and those above it do not hear each other.
+    /// The members with ids up to `up_to` are partitioned from the others.
     Partition {
-        /// The last of the lower side.
+        /// The highest id on the lower side.
         up_to: u32,
         /// How long.
         for_ms: u64,
     },
-    /// No fault: the member announces new metadata.
+    /// The member announces new metadata. This is not a real fault.
     Announce {
         /// The member.
         member: u32,
     },
-    /// The member announces that it leaves, and ends.
+    /// The member announces that it is leaving, then stops.
     Leave {
         /// The member.
         member: u32,
     },
 }
 
-/// A kind of fault, as it is counted.
+/// The kinds by which faults are counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[expect(
@@ -126,7 +126,7 @@ impl GossipKind {
     ];
 }
 
-/// The faults of a run. Half of the kinds are on.
+/// Generates the faults of a run. Each kind is enabled with a probability of one half.
 pub(super) fn draw_all(prng: &mut Prng, config: &GossipConfig) -> Vec<GossipFault> {
     let on: [bool; 9] = core::array::from_fn(|_| draw(prng, 2) == 0);
     let longest = 500 + draw(prng, 30_000);

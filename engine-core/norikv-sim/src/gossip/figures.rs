@@ -1,43 +1,41 @@
-//! How fast news travels, and how many members it misses.
+//! Measures how fast updates spread and how many members they miss.
 
 use alloc::vec::Vec;
 use core::fmt;
 use core::time::Duration;
 
-/// What runs measured: how long after its death a member was first suspected, first declared
-/// faulty, and seen as live by no other member any more; and how long after a change of a member's
-/// metadata the others knew it.
+/// The measurements of one or more runs. Each duration is measured from a member's death or from a
+/// change of its metadata.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Figures {
-    /// The first suspicion.
+    /// The time until a dead member was first suspected.
     pub first_suspect: Spread,
-    /// The first verdict.
+    /// The time until a dead member was first declared faulty.
     pub first_faulty: Spread,
-    /// When each other member knew of the death.
+    /// The time until a member learned of a death, with one sample per member.
     pub all_know: Spread,
-    /// When the last other member knew of the death.
+    /// The time until the last member learned of a death.
     pub last_knows: Spread,
-    /// When 99 of 100 others knew the new metadata, by gossip alone.
+    /// The time until gossip alone had delivered new metadata to 99% of the other members.
     pub broadcast_most: Spread,
-    /// When all others knew the new metadata, by gossip alone.
+    /// The time until gossip alone had delivered new metadata to all other members.
     pub broadcast_all: Spread,
     /// Broadcasts of new metadata.
     pub broadcasts: u64,
-    /// Members that should receive them, over all broadcasts.
+    /// The number of intended receivers, summed over all broadcasts.
     pub listeners: u64,
-    /// Members that gossip did not reach first: a comparison of tables did, or the run ended
-    /// before.
+    /// Receivers that gossip missed. Either a full table sync reached them first, or the run ended.
     pub missed: u64,
-    /// Those of them that did not know when the run ended.
+    /// Missed receivers that still lacked the metadata when the run ended.
     pub unaware: u64,
 }
 
-/// Some durations.
+/// A sample of durations.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Spread(Vec<Duration>);
 
 impl Figures {
-    /// Both together.
+    /// Combines two sets of figures.
     #[must_use]
     pub fn plus(mut self, other: &Self) -> Self {
         for (sum, more) in [
@@ -63,20 +61,20 @@ impl Spread {
         self.0.push(duration);
     }
 
-    /// How many there are.
+    /// The number of durations.
     #[must_use]
     pub const fn count(&self) -> usize {
         self.0.len()
     }
 
-    /// Their mean.
+    /// The mean.
     #[must_use]
     pub fn mean(&self) -> Duration {
         let count = u32::try_from(self.0.len().max(1)).unwrap_or(u32::MAX);
         self.0.iter().sum::<Duration>() / count
     }
 
-    /// The one that 99 of 100 do not exceed.
+    /// The 99th percentile.
     #[must_use]
     pub fn p99(&self) -> Duration {
         let mut sorted = self.0.clone();

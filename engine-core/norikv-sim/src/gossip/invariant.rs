@@ -1,4 +1,4 @@
-//! What is checked, a file each.
+//! The invariant checks of a gossip run, one per file.
 
 pub(super) mod bounds;
 pub(super) mod convergence;

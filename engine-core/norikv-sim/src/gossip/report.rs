@@ -1,4 +1,4 @@
-//! The result of a run of the gossip world.
+//! The result of a gossip run.
 
 use core::fmt;
 use core::time::Duration;
@@ -15,40 +15,40 @@ use crate::Tally;
 /// The result of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GossipReport {
-    /// Its seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// Its trace hash: the same on every host.
+    /// The trace hash, which is the same on every host.
     pub hash: u64,
-    /// Inputs that members took.
+    /// The number of inputs that members processed.
     pub steps: u64,
     /// Virtual time.
     pub at: Mono,
-    /// How long after the last fault all views were right.
+    /// The time from the end of the faults until all views were correct.
     pub settled_after: Duration,
-    /// What happened.
+    /// Event counts.
     pub counters: GossipCounters,
-    /// What the network did.
+    /// Network traffic and faults.
     pub network: NetworkCounters,
-    /// How fast news of deaths travelled.
+    /// How fast deaths and metadata changes spread.
     pub figures: Figures,
-    /// The promise that was broken, if one was.
+    /// The invariant violation, if any.
     pub violation: Option<GossipViolation>,
 }
 
-/// What happened in a run.
+/// The event counts of a run.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct GossipCounters {
-    /// Faults that struck.
+    /// Injected faults.
     pub faults: Tally<GossipKind>,
-    /// Packets handed out.
+    /// Packets sent.
     pub packets: u64,
-    /// Their bytes.
+    /// Bytes sent.
     pub bytes: u64,
     /// Suspicions reported, by all members together.
     pub suspicions: u64,
-    /// Verdicts about members that were running.
+    /// How often a running member was declared faulty.
     pub false_verdicts: u64,
-    /// Those of them about members that were never paused, stalled or slow.
+    /// False verdicts about members that were never paused, stalled or slow.
     pub false_positives: u64,
     /// Refutations.
     pub refutations: u64,
@@ -63,7 +63,7 @@ pub fn run(config: &GossipConfig) -> GossipReport {
 }
 
 impl GossipCounters {
-    /// Both together.
+    /// Adds the counts of another run.
     #[must_use]
     pub fn plus(mut self, other: &Self) -> Self {
         self.faults.add(&other.faults);

@@ -1,14 +1,15 @@
-//! What a run of the gossip world must never show.
+//! The invariant violations that a gossip run can detect.
 
 use norikv_types::NodeId;
 
 use nori_swim::{Incarnation, MemberState};
 
-/// A promise that was broken. A run ends at the first.
+/// A violated invariant. A run stops at the first violation. Most variants are documented with the
+/// rule that was violated.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum GossipViolation {
-    /// All running members see each other alive, and no others.
+    /// Every running member sees exactly the running members as alive.
     #[error(
         "{wrong} of {pairs} views are wrong {after_ms} ms after the last fault: {observer} holds {subject} for {seen:?}"
     )]
@@ -17,7 +18,7 @@ pub enum GossipViolation {
         wrong: u64,
         /// All views.
         pairs: u64,
-        /// How long they had.
+        /// The time since the faults ended.
         after_ms: u64,
         /// A member with a wrong view.
         observer: NodeId,
@@ -33,40 +34,40 @@ pub enum GossipViolation {
         subject: NodeId,
         /// How many others do not know.
         left: u32,
-        /// How long they had.
+        /// The time that they had to detect the death.
         after_ms: u64,
     },
-    /// What a member reports about another only moves up in (incarnation, state).
+    /// The (incarnation, state) pair that a member reports for another member never decreases.
     #[error("{observer} went back about {subject}: {before:?}, then {after:?}")]
     WentBack {
         /// The member that reports.
         observer: NodeId,
         /// The member that it reports about.
         subject: NodeId,
-        /// What it reported before.
+        /// The previous report.
         before: (Incarnation, MemberState),
-        /// What it reports now.
+        /// The new report.
         after: (Incarnation, MemberState),
     },
-    /// A member's own incarnation only grows within a life.
+    /// A member's own incarnation never decreases between restarts.
     #[error("{node} lowered its incarnation from {before} to {after}")]
     IncarnationFell {
         /// The member.
         node: NodeId,
-        /// Before.
+        /// The previous incarnation.
         before: Incarnation,
-        /// After.
+        /// The new incarnation.
         after: Incarnation,
     },
-    /// A member never doubts itself.
+    /// A member never sees itself as suspect or faulty.
     #[error("{node} holds itself for {state}")]
     DoubtsItself {
         /// The member.
         node: NodeId,
-        /// The state that it takes itself to be in.
+        /// The state in which the member sees itself.
         state: MemberState,
     },
-    /// Packets are small.
+    /// Every packet fits in a datagram.
     #[error("{node} sent a packet of {bytes} bytes, at most {max}")]
     PacketTooLarge {
         /// The member.
@@ -86,12 +87,12 @@ pub enum GossipViolation {
         /// How many there are.
         max: u64,
     },
-    /// One input makes a bounded number of packets.
+    /// One input produces a bounded number of packets.
     #[error("one input made {node} send {packets} packets, at most {max}")]
     TooManyPackets {
         /// The member.
         node: NodeId,
-        /// How many.
+        /// The number of packets.
         packets: u64,
         /// The bound.
         max: u64,
@@ -99,7 +100,7 @@ pub enum GossipViolation {
     /// A setting of the members is out of range.
     #[error("the settings are refused: {error}")]
     Settings {
-        /// Why.
+        /// The validation error.
         error: nori_swim::Error,
     },
 }

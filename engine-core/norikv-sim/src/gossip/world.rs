@@ -1,7 +1,7 @@
-//! The run: a heap of deadlines, the network, and the faults.
+//! The event loop of a gossip run, which drives the member timers, the network and the faults.
 //!
-//! **Invariant: what happens next is the earliest of the next fault, the next arrival and the next
-//! deadline**, in this order when they fall together.
+//! **Invariant: the next event is the earliest of the next fault, the next packet arrival and the
+//! next deadline.** Ties are broken in that order.
 
 mod disaster;
 mod news;
@@ -24,7 +24,7 @@ use super::invariant::{bounds, convergence, incarnations};
 use super::report::{GossipCounters, GossipReport};
 use super::{GossipConfig, GossipViolation};
 
-/// A run under way.
+/// A run in progress.
 pub(super) struct World<'a> {
     config: &'a GossipConfig,
     now: Mono,
@@ -39,7 +39,7 @@ pub(super) struct World<'a> {
     cuts_made: u64,
     eyes: Eyes,
     deaths: Vec<Death>,
-    /// New metadata that is still on its way.
+    /// Metadata changes that are still spreading.
     broadcasts: Vec<Broadcast>,
     prng: Prng,
     steps: u64,
@@ -54,15 +54,15 @@ struct Member {
     id: NodeId,
     swim: Option<Swim>,
     deadline: Option<Slot>,
-    /// Until when it is paused.
+    /// The end of the member's current pause.
     paused_until: Option<Mono>,
-    /// Its clock goes on, but nothing reaches it and nothing leaves it.
+    /// Whether the member's packets are held back in both directions while its timers keep running.
     stalled: bool,
-    /// What arrived meanwhile.
+    /// Packets that arrived while the member was paused or stalled.
     inbox: VecDeque<(NodeId, Bytes)>,
-    /// What it sent while it was stalled.
+    /// Packets that the member sent while it was stalled.
     outbox: VecDeque<(NodeId, Bytes)>,
-    /// It was paused, stalled or slow at some time, so others may rightly suspect it.
+    /// Whether the member was ever paused, stalled or slow. If so, others may rightly suspect it.
     hindered: bool,
     left: bool,
     incarnation: Incarnation,
@@ -111,7 +111,8 @@ impl<'a> World<'a> {
         world
     }
 
-    /// Runs through all faults, and then until all views are right or the time for that is over.
+    /// Runs through all faults, then continues until all views are correct or the time bound
+    /// expires.
     pub(super) fn run(&mut self) -> Checked {
         let until = Mono::ZERO + Duration::from_millis(self.config.until_ms);
         if self.config.formed {
@@ -196,7 +197,7 @@ impl<'a> World<'a> {
     fn arrive(&mut self, nth: usize, from: NodeId, bytes: Bytes) -> Checked {
         let member = &mut self.members[nth];
         if member.paused_until.is_some() || member.stalled {
-            // A socket holds only so many packets for a process that does not read.
+            // A socket buffers only a limited number of packets for a process that is not reading.
             if member.inbox.len() < INBOX_MAX {
                 member.inbox.push_back((from, bytes));
             }
@@ -208,7 +209,7 @@ impl<'a> World<'a> {
         self.input(nth, Input::Packet { from, bytes })
     }
 
-    /// Hands an input to a running member and carries out its outputs.
+    /// Passes an input to a running member and executes its outputs.
     fn input(&mut self, nth: usize, input: Input) -> Checked {
         let mut by_table = false;
         if let Input::Packet { bytes, .. } = &input {
@@ -218,8 +219,8 @@ impl<'a> World<'a> {
         self.call(nth, by_table, |swim, now| swim.handle_input(now, input))
     }
 
-    /// Calls a running member and carries out its outputs. `by_table`: it learns from a piece of a
-    /// table.
+    /// Calls a running member and executes its outputs. `by_table` is true if the input is part of
+    /// a full table sync.
     fn call(
         &mut self,
         nth: usize,
@@ -281,7 +282,7 @@ impl<'a> World<'a> {
         Ok(())
     }
 
-    /// `observer` reports a state of `subject`.
+    /// Checks and records the state that `observer` reports for `subject`.
     fn tell(
         &mut self,
         observer: usize,
@@ -348,7 +349,7 @@ impl<'a> World<'a> {
         }
     }
 
-    /// Checks that no member sees one that died for ever as live.
+    /// Checks that no member still sees a permanently dead member as live.
     fn all_noticed(&self, faults_until: Mono) -> Checked {
         for death in &self.deaths {
             let left = self.eyes.believers(death.subject);
@@ -378,7 +379,7 @@ fn index(node: NodeId) -> usize {
     usize::try_from(node.0.saturating_sub(1)).unwrap_or(usize::MAX)
 }
 
-/// Whether a packet is a piece of a table; the layout is in nori-swim's README.
+/// Whether a packet is part of a full table sync. nori-swim's README describes the layout.
 fn is_table(packet: &Bytes) -> bool {
     packet.get(3) == Some(&8)
 }

@@ -1,8 +1,10 @@
-//! A run of records, compressed.
+//! A chunk of a trace file: a compressed sequence of records.
 //!
-//! **Invariant: a chunk can be read without the others**: the time of its first record counts from
-//! 0. Layout: length of the records (u32, never 0), length compressed (u32), CRC-32 of the eight
-//! bytes before and of what follows (u32), records in one LZ4 block.
+//! **Invariant: each chunk can be decoded on its own.** The time of its first record is relative to
+//! zero.
+//!
+//! Layout: uncompressed length (u32, never 0), compressed length (u32), CRC-32 of both lengths and
+//! the block (u32), and the records as one LZ4 block.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -22,7 +24,8 @@ pub(super) fn write(records: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(&compressed);
 }
 
-/// The records of a chunk whose first field, `raw_len`, was read already.
+/// Reads a chunk and returns its uncompressed records. The caller has already read the first field,
+/// `raw_len`.
 pub(super) fn read(raw_len: u32, cursor: &mut Cursor<'_>) -> Result<Vec<u8>, RecordingError> {
     let at = cursor.at();
     let damaged = |what| RecordingError::Damaged { at, what };
@@ -33,7 +36,7 @@ pub(super) fn read(raw_len: u32, cursor: &mut Cursor<'_>) -> Result<Vec<u8>, Rec
     if checksum(&[lengths.as_flattened(), compressed]) != expected {
         return Err(damaged("the checksum of a chunk"));
     }
-    // LZ4 cannot expand the bytes further, so the size of the file bounds the allocation.
+    // Reject lengths that LZ4 cannot produce, so that the file size bounds the allocation.
     if u64::from(raw_len) > u64::from(compressed_len) * EXPANSION_MAX {
         return Err(damaged("a chunk claims more than it can hold"));
     }

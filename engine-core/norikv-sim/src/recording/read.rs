@@ -1,7 +1,7 @@
 //! Reads a trace.
 //!
-//! **Invariant: any bytes at all give a recording or an error**, and their number bounds the memory
-//! that is allocated.
+//! **Invariant: every input yields either a recording or an error.** The length of the input bounds
+//! the memory that is allocated.
 
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -20,7 +20,7 @@ pub struct Records<'a> {
     last: Mono,
 }
 
-/// What is left of a file.
+/// The unread part of a file.
 #[derive(Debug)]
 pub(super) struct Cursor<'a> {
     rest: &'a [u8],
@@ -99,7 +99,7 @@ fn scenario<'a>(cursor: &mut Cursor<'a>) -> Result<&'a str, RecordingError> {
     core::str::from_utf8(text).map_err(|_utf8| damaged("the scenario is no UTF-8"))
 }
 
-/// The end of the file. It follows a zero in the place of another chunk's length.
+/// Reads the footer. The footer follows a zero where the next chunk's length would be.
 fn end(cursor: &mut Cursor<'_>) -> Result<End, RecordingError> {
     let at = cursor.at;
     let bytes = cursor.rest;
@@ -119,7 +119,7 @@ fn end(cursor: &mut Cursor<'_>) -> Result<End, RecordingError> {
 }
 
 impl<'a> Records<'a> {
-    /// The records of chunks that were verified before.
+    /// Iterates over the records of chunks that have already been verified.
     pub(super) fn new(chunks: &'a [u8]) -> Self {
         Self {
             chunks: Cursor::new(chunks, 0),
@@ -149,7 +149,7 @@ impl<'a> Cursor<'a> {
         Self { rest, at }
     }
 
-    /// How many bytes of the file were read before.
+    /// The current offset in the file.
     pub(super) const fn at(&self) -> u64 {
         self.at
     }
@@ -180,5 +180,5 @@ impl<'a> Cursor<'a> {
     }
 }
 
-/// The end without its zero and its checksum.
+/// The length of the footer without its leading zero and its checksum.
 const END_BYTES: usize = 28;

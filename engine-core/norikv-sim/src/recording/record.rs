@@ -1,23 +1,23 @@
-//! One thing that happened at a node.
+//! The records of a trace. Each record is one event at one node.
 //!
-//! **Invariant: a record's time is not earlier than that of the record before**; it is stored as
-//! the difference.
+//! **Invariant: record times never decrease.** Each time is stored as the difference from the
+//! previous record.
 
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_types::{Mono, NodeId};
 
-/// What went into a node or came out of it.
+/// One event of a trace, such as a node's input or output.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record<Body = Bytes> {
-    /// What it is.
+    /// The kind of record.
     pub kind: RecordKind,
     /// Virtual time.
     pub at: Mono,
-    /// Where.
+    /// The node at which the event happened.
     pub node: NodeId,
-    /// In postcard; its type depends on the kind.
+    /// The postcard-encoded body. Its type depends on `kind`.
     pub body: Body,
 }
 
@@ -30,8 +30,8 @@ pub enum RecordKind {
     Input = 1,
     /// A `norikv_node::Output`.
     Output = 2,
-    /// xxh3-64 of a node's state, of its log's disk or of its tables' disk, in this order, every
-    /// 1,000 steps.
+    /// An xxh3-64 digest. Every 1,000 steps each node gets three of these records: for its state,
+    /// its log disk and its table disk, in that order.
     Digest = 3,
     /// A process started; no body.
     Started = 4,
@@ -40,8 +40,8 @@ pub enum RecordKind {
 }
 
 impl Record<&[u8]> {
-    /// kind (1 byte), nanoseconds since `before` (varint), node (varint), length of the body
-    /// (varint), body.
+    /// Appends the record to `out`. Layout: kind (1 byte), nanoseconds since `before` (varint),
+    /// node (varint), body length (varint), body.
     pub(super) fn write(&self, before: Mono, mut out: Vec<u8>) -> Vec<u8> {
         assert!(self.at >= before, "time does not run backwards");
         let since = self.at.as_nanos() - before.as_nanos();
@@ -56,7 +56,7 @@ impl Record<&[u8]> {
 }
 
 impl Record {
-    /// Takes the record at the beginning of `bytes`.
+    /// Decodes the record at the start of `bytes` and advances past it.
     pub(super) fn read(before: Mono, bytes: &mut Bytes) -> Option<Self> {
         let head = postcard::take_from_bytes::<(u8, u64, u64, u64)>(bytes);
         let ((kind, since, node, len), rest) = head.ok()?;

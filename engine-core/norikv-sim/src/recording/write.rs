@@ -1,4 +1,4 @@
-//! Writes a trace while a run goes on.
+//! Writes a trace during a run.
 //!
 //! **Invariant: the records in memory are compressed**, except for one open chunk.
 
@@ -14,7 +14,7 @@ pub(crate) struct Recorder {
     recording: Recording,
     /// Records that are not in a chunk yet.
     open: Vec<u8>,
-    /// The time of the last of them; 0 when there is none.
+    /// The time of the last record in `open`, or 0 if `open` is empty.
     last: Mono,
 }
 

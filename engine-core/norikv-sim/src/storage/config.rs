@@ -1,4 +1,4 @@
-//! What a run of the storage world consists of.
+//! The configuration of a storage run.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -13,64 +13,64 @@ use serde::{Deserialize, Serialize};
 use super::fault::{self, StorageFault};
 use super::write::Append;
 
-/// The whole configuration of a run of the storage world: the same configuration gives the same
-/// run. It is the content of a scenario file.
+/// The complete configuration of a storage run, as stored in a scenario file. The same
+/// configuration always gives the same run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct StorageConfig {
     /// Seeds every random choice.
     pub seed: u64,
-    /// Operations of the workload.
+    /// The number of operations in the workload.
     pub operations: u32,
-    /// Operations that are left out: half-open ranges of their numbers. The others stay as they are.
+    /// Half-open ranges of operation numbers to skip. The other operations do not change.
     pub omitted: Vec<(u32, u32)>,
     /// How many keys there are; at most 65,536.
     pub keys: u32,
     /// Longest value in bytes.
     pub value_bytes_max: u32,
-    /// Writes of one batch at most.
+    /// The maximum number of writes in a batch.
     pub batch_max: u32,
     /// Longest pause between two operations, in microseconds.
     pub pause_max_us: u64,
     /// How likely each kind of operation is.
     pub weights: OperationWeights,
-    /// What is written besides puts and deletes.
+    /// The kinds of writes that are used in addition to puts and deletes.
     pub kinds: WriteKinds,
-    /// What a write waits for.
+    /// The sync policy.
     pub sync: SyncKind,
-    /// How the engine is opened.
+    /// The engine's size options.
     pub engine: EngineSizes,
     /// How the disk behaves when nothing is wrong.
     pub disk: DiskShape,
     /// The faults, in order.
     pub faults: Vec<StorageFault>,
-    /// A batch whose first write the model remembers wrongly, to test that the checks can fail.
+    /// A batch whose first write the model records wrongly, to test that the checks can fail.
     pub misremember: Option<u64>,
 }
 
-/// How likely each kind of operation is, relative to the others. One with weight 0 never happens.
+/// The relative probability of each kind of operation. A weight of 0 disables the kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct OperationWeights {
     /// A batch of puts and deletes.
     pub write: u32,
-    /// A read of one key, now or in a snapshot.
+    /// A read of one key, from the current state or from a snapshot.
     pub get: u32,
-    /// A range from one end or both, now or in a snapshot.
+    /// A range scan from one or both ends, from the current state or from a snapshot.
     pub scan: u32,
     /// A snapshot is taken, or an old one dropped.
     pub snapshot: u32,
-    /// An iterator that stays open moves on.
+    /// A long-lived iterator is opened or advanced.
     pub iterate: u32,
     /// The memtable is rotated.
     pub rotate: u32,
     /// Everything is flushed.
     pub flush: u32,
-    /// A job is taken, stepped or given up.
+    /// A background job is started, stepped or dropped.
     pub job: u32,
-    /// Background work is done until there is none, and the objects on the disk are counted.
+    /// All background work is completed, and the objects on the disk are counted.
     pub settle: u32,
-    /// The store is opened again, after it was closed or without that.
+    /// The store is reopened, with or without a clean close.
     pub reopen: u32,
     /// A compare-and-set.
     pub compare: u32,
@@ -80,11 +80,11 @@ pub struct OperationWeights {
     pub copy: u32,
 }
 
-/// What is written besides puts and deletes.
+/// The kinds of writes that are used in addition to puts and deletes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct WriteKinds {
-    /// Deleted ranges.
+    /// Range deletions.
     pub ranges: bool,
     /// Merge operands, which are appended to the value.
     pub operands: bool,
@@ -92,16 +92,16 @@ pub struct WriteKinds {
     pub ending: bool,
 }
 
-/// What a write waits for.
+/// The sync policy, which determines how long a write waits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SyncKind {
-    /// A sync of its own.
+    /// Each write waits for its own sync.
     Always,
-    /// A sync, which it may share with other writes.
+    /// Each write waits for a sync, which it may share with other writes.
     Group,
-    /// Nothing; a sync comes this many milliseconds later.
+    /// Writes do not wait. A sync follows after this many milliseconds.
     Interval(u32),
-    /// Nothing.
+    /// Writes never wait for a sync.
     Never,
 }
 
@@ -116,33 +116,33 @@ impl SyncKind {
     }
 }
 
-/// How the engine is opened. The sizes are small, so that little data goes through every part.
+/// The engine's size options. They are small so that a little data exercises every component.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct EngineSizes {
-    /// Bytes at which a memtable is rotated.
+    /// The size at which a memtable is rotated.
     pub memtable_bytes: u64,
-    /// Rotated memtables at which writes stall.
+    /// The number of rotated memtables at which writes stall.
     pub memtables_waiting_max: u32,
-    /// Runs of level 0 at which they are compacted.
+    /// The number of level 0 runs that triggers a compaction.
     pub fresh_runs_min: u32,
-    /// Runs of level 0 at which writes stall.
+    /// The number of level 0 runs at which writes stall.
     pub fresh_runs_max: u32,
-    /// Bytes of level 1 at which it is compacted.
+    /// The size of level 1 that triggers a compaction.
     pub level_base_bytes: u64,
-    /// How many times larger each further level may be.
+    /// The size ratio between adjacent levels.
     pub level_ratio: u32,
-    /// Bytes at which compaction cuts a table.
+    /// The size at which compaction starts a new table.
     pub table_bytes: u64,
-    /// Bytes of a block of a table.
+    /// The size of a table block.
     pub block_bytes: u32,
-    /// Bytes of the block cache.
+    /// The size of the block cache.
     pub cache_bytes: u64,
-    /// Bytes at which the manifest is written anew.
+    /// The size at which the manifest is rewritten.
     pub manifest_bytes: u64,
-    /// Bytes from which on values lie in value files.
+    /// Values of at least this size are stored in value files.
     pub value_separation: Option<u32>,
-    /// Bytes of a segment of the log.
+    /// The size of a log segment.
     pub log_segment_bytes: u64,
     /// How long a failed job waits until it is tried again, in milliseconds.
     pub retry_ms: u64,
@@ -152,17 +152,17 @@ pub struct EngineSizes {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct DiskShape {
-    /// Tearing unit in bytes, a power of two.
+    /// The granularity of torn writes in bytes. It must be a power of two.
     pub unit: u32,
-    /// Whether a write harms only bytes in its range.
+    /// Whether a torn write can damage only the bytes in its own range.
     pub power_safe_overwrite: bool,
     /// Whether objects can be recycled.
     pub recycle: bool,
 }
 
 impl StorageConfig {
-    /// The standard swarm: shapes and faults that the seed draws, some kinds on and some off in
-    /// each run, since faults hide each other when all are always on.
+    /// Generates the standard run for a seed, with random sizes and faults. Each run enables only
+    /// some fault kinds, because faults mask each other when all are enabled.
     #[must_use]
     pub fn standard(seed: u64) -> Self {
         let prng = &mut Prng::new(seed ^ 0x5354_4f52_4147_4501);
@@ -275,7 +275,7 @@ impl StorageConfig {
         2 * (self.batch_max + 1) * (self.value_bytes_max + 64) + 64
     }
 
-    /// Whether operation `number` is carried out.
+    /// Whether operation `number` is executed.
     pub(super) fn includes(&self, number: u32) -> bool {
         let mut omitted = self.omitted.iter();
         !omitted.any(|(from, to)| (*from..*to).contains(&number))
@@ -300,7 +300,7 @@ impl OperationWeights {
         }
     }
 
-    /// In every other run 0, else at most `max`.
+    /// Returns 0 half of the time, and otherwise a random number up to `max`.
     fn rare(prng: &mut Prng, max: u32) -> u32 {
         match draw(prng, 2) {
             0 => 0,
@@ -308,7 +308,7 @@ impl OperationWeights {
         }
     }
 
-    /// Nothing happens.
+    /// All weights are 0.
     const NONE: Self = Self {
         write: 0,
         get: 0,
@@ -367,7 +367,7 @@ impl EngineSizes {
 }
 
 impl Default for StorageConfig {
-    /// A thousand operations of seed 0 on a disk that does nothing wrong.
+    /// A thousand operations with seed 0 and no faults.
     fn default() -> Self {
         Self {
             seed: 0,
@@ -389,7 +389,7 @@ impl Default for StorageConfig {
 }
 
 impl Default for WriteKinds {
-    /// All.
+    /// Enables all kinds.
     fn default() -> Self {
         Self {
             ranges: true,
@@ -421,7 +421,7 @@ impl Default for OperationWeights {
 }
 
 impl Default for EngineSizes {
-    /// A memtable of 2 KiB, and the rest to match.
+    /// A memtable of 2 KiB, with the other sizes scaled to match.
     fn default() -> Self {
         Self {
             memtable_bytes: 2 << 10,

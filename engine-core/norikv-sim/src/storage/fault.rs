@@ -1,4 +1,4 @@
-//! What goes wrong with the disk, and before which operation.
+//! The disk faults of a storage run.
 
 use alloc::vec::Vec;
 
@@ -12,92 +12,93 @@ use super::config::{draw, pick};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StorageFault {
-    /// The number of the operation before which it is armed.
+    /// The number of the operation before which the fault is armed.
     pub before: u32,
-    /// What it is.
+    /// The fault.
     pub fault: StorageFaultKind,
 }
 
-/// The kinds of faults. If several wait for an operation of the disk, only the last one counts.
+/// The kinds of faults. Some faults stay armed until a disk operation triggers them. Arming such a
+/// fault replaces the previous one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum StorageFaultKind {
-    /// The power goes in the middle of a change of the disk: unsynced writes are lost or torn.
+    /// The power fails during a disk mutation. Unsynced writes are lost or torn.
     PowerCut {
-        /// Changes of the disk that still succeed.
+        /// The number of disk mutations that succeed first.
         after: u32,
-        /// The same for each of the next openings, which are cut off too.
+        /// Also interrupts the following recovery attempts, each after this many disk mutations.
         #[serde(default)]
         recovery: Vec<u32>,
     },
-    /// The process dies in the middle of a change of the disk. Unsynced writes stay readable, and
-    /// may still be lost later.
+    /// The process dies during a disk mutation. Unsynced writes stay readable, but may still be
+    /// lost later.
     ProcessDeath {
-        /// Changes of the disk that still succeed.
+        /// The number of disk mutations that succeed first.
         after: u32,
-        /// The same for each of the next openings, which are cut off too.
+        /// Also interrupts the following recovery attempts, each after this many disk mutations.
         #[serde(default)]
         recovery: Vec<u32>,
     },
     /// A sync fails.
     SyncFails {
-        /// Syncs that still succeed.
+        /// The number of syncs that succeed first.
         after: u32,
     },
     /// An append fails half way.
     AppendFails {
-        /// Appends that still succeed.
+        /// The number of appends that succeed first.
         after: u32,
     },
-    /// Appends are interrupted before anything happened.
+    /// Appends are interrupted before they write anything.
     Interrupted {
-        /// Appends that still succeed.
+        /// The number of appends that succeed first.
         after: u32,
         /// How many are interrupted.
         times: u32,
     },
     /// There is no room for appends.
     FullForAppends {
-        /// Appends that still succeed.
+        /// The number of appends that succeed first.
         after: u32,
         /// How many are refused.
         times: u32,
     },
     /// There is no room for new objects.
     FullForObjects {
-        /// Creations that still succeed.
+        /// The number of creations that succeed first.
         after: u32,
         /// How many are refused.
         times: u32,
     },
     /// The device cannot read for a while.
     ReadFails {
-        /// Reads that still succeed.
+        /// The number of reads that succeed first.
         after: u32,
         /// How many fail.
         times: u32,
     },
-    /// From now on the device cannot read one unit.
+    /// One disk unit becomes permanently unreadable.
     BadSector(ObjectPick),
     /// A bit flips.
     BitRot(ObjectPick),
     /// The disk is replaced by an empty one while the store is closed.
     Wipe,
-    /// Syncs report success and make nothing durable; what they covered may be lost in a power cut.
+    /// Syncs report success but make nothing durable. A power cut may lose the affected writes.
     LyingSync {
-        /// Syncs that are still honest.
+        /// The number of syncs that work correctly first.
         after: u32,
-        /// How many lie.
+        /// The number of syncs that falsely report success.
         times: u32,
     },
     /// An append reports success and is never written.
     LostWrite {
-        /// Appends that are still written.
+        /// The number of appends that work correctly first.
         after: u32,
     },
     /// An append reports success and overwrites another place.
     MisdirectedWrite {
-        /// Appends that still land where they should.
+        /// The number of appends that work correctly first.
         after: u32,
     },
     /// The disk has little room for a while.
@@ -109,19 +110,19 @@ pub enum StorageFaultKind {
     },
 }
 
-/// A place on the disk, relative to what is there when the fault strikes.
+/// Selects a position on the disk among the objects that exist when the fault is injected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ObjectPick {
-    /// What kind of object.
+    /// The kind of object.
     pub object: PickedKind,
-    /// Which of them, counted from the newest; higher numbers wrap around.
+    /// The index of the object, counted from the newest. Higher numbers wrap around.
     pub nth: u32,
-    /// Where in it, in millionths of its length.
+    /// The offset in the object, in millionths of its length.
     pub at_ppm: u32,
 }
 
-/// A kind of object that can be harmed.
+/// A kind of object that can be damaged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[expect(missing_docs, reason = "each is the `ObjectKind` of the same name")]
@@ -132,7 +133,7 @@ pub enum PickedKind {
     Values,
 }
 
-/// A kind of fault, as it is counted.
+/// The kinds by which faults are counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[expect(
@@ -142,7 +143,7 @@ pub enum PickedKind {
 pub enum FaultKind {
     PowerCut,
     ProcessDeath,
-    /// An opening was cut off.
+    /// A crash interrupted the recovery of the store.
     RecoveryCut,
     SyncFails,
     AppendFails,
@@ -182,7 +183,7 @@ impl FaultKind {
 }
 
 impl StorageFaultKind {
-    /// How it is counted.
+    /// The kind under which this fault is counted.
     #[must_use]
     pub const fn kind(&self) -> FaultKind {
         match self {
@@ -216,8 +217,8 @@ impl PickedKind {
     }
 }
 
-/// The faults of a run of `operations`. Faults that damage bytes permanently come only in some
-/// runs, since less is judged after them.
+/// Generates the faults for a run of `operations` operations. Only some runs get faults that damage
+/// data permanently, because the checks are weaker after such a fault.
 pub(super) fn draw_all(prng: &mut Prng, operations: u32) -> Vec<StorageFault> {
     let harmful = draw(prng, 3) == 0;
     let mut weights = [0; KINDS];
@@ -251,7 +252,7 @@ pub(super) fn draw_all(prng: &mut Prng, operations: u32) -> Vec<StorageFault> {
 }
 
 fn draw_one(prng: &mut Prng, kind: usize) -> StorageFaultKind {
-    // Low numbers hit the beginning of an operation, high ones hit what is rare.
+    // A low count hits the start of an operation, and a high count reaches rarer code paths.
     let after = |prng: &mut Prng| {
         let bound = pick(prng, [1, 4, 30, 300]);
         draw(prng, bound)
@@ -304,7 +305,7 @@ fn draw_one(prng: &mut Prng, kind: usize) -> StorageFaultKind {
     }
 }
 
-/// Moves half of the faults in tables to value files.
+/// Redirects half of the faults that target tables to value files.
 pub(super) fn strike_values(faults: &mut [StorageFault]) {
     for fault in faults {
         if let StorageFaultKind::BadSector(pick) | StorageFaultKind::BitRot(pick) = &mut fault.fault
@@ -330,5 +331,5 @@ impl ObjectPick {
 }
 
 const KINDS: usize = 15;
-/// The number of kinds that take no durable data away.
+/// The number of fault kinds that destroy no durable data. They come first in `draw_one`.
 const HARMLESS: usize = 9;

@@ -1,4 +1,4 @@
-//! What is checked, a file each.
+//! The invariant checks of a storage run, one per file.
 
 pub(super) mod files;
 pub(super) mod memory;

@@ -1,4 +1,4 @@
-//! One life of the store: from an opening to a crash, a clean end, or the end of the run.
+//! The state of the store from one open until a crash, a clean close or the end of the run.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
@@ -6,28 +6,28 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_lsm::{Iter, Job, Lsm, Snapshot};
 
-/// An open store and everything that holds on to it.
+/// An open store and all handles that refer to it.
 #[derive(Debug)]
 pub(super) struct Life {
-    /// Dropped first: jobs, iterators and snapshots before the store.
+    /// Field order matters: jobs, iterators and snapshots are dropped before the store.
     pub(super) jobs: Vec<Job>,
     pub(super) iterators: Vec<HeldIterator>,
     pub(super) snapshots: Vec<HeldSnapshot>,
     pub(super) lsm: Lsm,
-    /// Whether operations of the disk failed in this life.
+    /// Whether a disk operation has failed since the store was opened.
     pub(super) troubled: bool,
-    /// Whether one of them failed in a way after which nothing more becomes durable.
+    /// Whether a sync or append failed in a way that stops the store from making writes durable.
     pub(super) wounded: bool,
 }
 
-/// A snapshot and what it should show.
+/// A snapshot and its expected content.
 #[derive(Debug)]
 pub(super) struct HeldSnapshot {
     pub(super) snapshot: Snapshot,
     pub(super) content: BTreeMap<Bytes, Bytes>,
 }
 
-/// An iterator and what it should still give.
+/// An iterator and the pairs that it should still return.
 #[derive(Debug)]
 pub(super) struct HeldIterator {
     pub(super) iter: Iter,

@@ -1,8 +1,7 @@
-//! What the store should hold.
+//! The reference model of the store's content.
 //!
-//! **Invariant: undoing the applied batches from the last to the first gives every state that the
-//! store was ever in.** So the checks can tell a store that lost its newest writes from one that
-//! has a hole.
+//! **Invariant: undoing the applied batches in reverse order yields every earlier state of the
+//! store.** The checks can therefore distinguish the loss of the newest writes from a gap.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
@@ -13,14 +12,14 @@ use norikv_types::WallMs;
 
 use super::write::{SLOT, Write};
 
-/// The expected content, and how it came about.
+/// The expected content and the history of batches that produced it.
 #[derive(Debug, Default)]
 pub(super) struct Model {
-    /// What readers see, and what has expired.
+    /// All keys that were not deleted, including expired ones.
     content: BTreeMap<Bytes, Entry>,
     /// The seqno of the last write that readers see.
     pub(super) seqno: u64,
-    /// Batches whose write failed: each may or may not be written, and in this order.
+    /// Batches whose write failed, in write order. Each may or may not have been written.
     pub(super) uncertain: VecDeque<Batch>,
     applied: Vec<Applied>,
 }
@@ -30,22 +29,22 @@ pub(super) struct Model {
 pub(super) struct Entry {
     /// A value, and when it expires.
     base: Option<(Bytes, Option<WallMs>)>,
-    /// The oldest first.
+    /// The merge operands, oldest first.
     operands: Vec<Bytes>,
-    /// The number of the last write.
+    /// The seqno of the last write to the key.
     version: u64,
 }
 
-/// Writes that belong together.
+/// An atomic batch of writes.
 #[derive(Debug, Clone)]
 pub(super) struct Batch {
-    /// Counts every batch that was ever tried.
+    /// The sequence number of the batch among all attempted batches.
     pub(super) attempt: u64,
-    /// The last is the slot.
+    /// The writes. The last one writes the batch's slot key (see `Batch::new`).
     pub(super) writes: Vec<Write>,
 }
 
-/// A batch that is visible, and what it replaced.
+/// A visible batch and the entries that it replaced.
 #[derive(Debug)]
 struct Applied {
     attempt: u64,
@@ -54,15 +53,15 @@ struct Applied {
 }
 
 impl Batch {
-    /// A batch that also writes its own number into one of a few slots, which tells later whether
-    /// it was written.
+    /// Creates a batch that also writes its number to one of a few reserved keys, called slots.
+    /// Reading the slot later shows whether the batch was written.
     pub(super) fn new(attempt: u64, mut writes: Vec<Write>) -> Self {
         let number = Bytes::copy_from_slice(&attempt.to_be_bytes());
         writes.push(Write::Put(slot_key(attempt), number));
         Self { attempt, writes }
     }
 
-    /// Remembers the first write wrongly, with another value.
+    /// Replaces the first write with a wrong value, to test that the checks can fail.
     pub(super) fn forget_first(&mut self) {
         if let [first, _, ..] = &mut self.writes[..]
             && let Write::Put(key, _) | Write::Delete(key) | Write::Expiring(key, ..) = first
@@ -79,7 +78,7 @@ impl Batch {
         batch
     }
 
-    /// The key that shows whether the batch was written, and the value there if it was.
+    /// The batch's slot key, and the value that the slot has if the batch was written.
     pub(super) fn slot(&self) -> (&Bytes, &Bytes) {
         match self.writes.last() {
             Some(Write::Put(key, value)) => (key, value),
@@ -107,7 +106,7 @@ impl Entry {
 }
 
 impl Model {
-    /// `batch` became visible.
+    /// Applies a batch that has become visible.
     pub(super) fn apply(&mut self, batch: Batch) {
         let seqno_before = self.seqno;
         self.seqno += batch.writes.len() as u64;
@@ -154,7 +153,7 @@ impl Model {
         self.content.get(key)?.read(now)
     }
 
-    /// The version of `key`, if it is there.
+    /// The version of `key`, if the key is visible.
     pub(super) fn version(&self, key: &[u8], now: WallMs) -> Option<u64> {
         let entry = self.content.get(key)?;
         entry.read(now).map(|_| entry.version)
@@ -172,13 +171,13 @@ impl Model {
         later.visible(now)
     }
 
-    /// Begins anew, as if nothing was ever written.
+    /// Resets the model to an empty store.
     pub(super) fn clear(&mut self) {
         *self = Self::default();
     }
 }
 
-/// Carries out `write`, and records what it replaced.
+/// Applies `write` and records the entries that it replaced.
 fn change(
     content: &mut BTreeMap<Bytes, Entry>,
     version: u64,
@@ -231,6 +230,6 @@ pub(super) fn slot_key(attempt: u64) -> Bytes {
     Bytes::from(key)
 }
 
-/// More uncertain batches than this are never kept.
+/// The maximum number of batches with an unknown outcome.
 pub(super) const UNCERTAIN_MAX: usize = 8;
 const SLOTS: u64 = 16;

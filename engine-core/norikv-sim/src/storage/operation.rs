@@ -1,4 +1,4 @@
-//! The workload: each operation drawn from the seed and its own number.
+//! The storage workload. Each operation is generated from the seed and its own number.
 
 use alloc::vec::Vec;
 use core::ops::{Bound, RangeBounds};
@@ -13,27 +13,28 @@ use super::write::Write;
 /// One operation.
 #[derive(Debug, Clone)]
 pub(super) enum Operation {
-    /// A batch; with `stalling` it waits for background work.
+    /// A batch write. With `stalling`, it waits for background work instead of failing.
     Write {
         writes: Vec<Drawn>,
         stalling: bool,
     },
-    /// A write on condition of the current version (`right`), or of a wrong one.
+    /// A compare-and-set with the current version if `right` is set, and otherwise with a wrong
+    /// one.
     CompareAndSet {
         right: bool,
     },
-    /// Reads, writes and, perhaps, writes of another writer in between.
+    /// A transaction. `other` is an optional concurrent batch that is written before the commit.
     Transact {
         keys: Vec<Bytes>,
         range: Option<KeyRange>,
         writes: Vec<Drawn>,
         other: Option<Vec<Drawn>>,
     },
-    /// A copy of the store, or a backup that is restored.
+    /// A checkpoint of the store, or a backup followed by a restore.
     Copy {
         backup: bool,
     },
-    /// A read of one key; in a snapshot if one is drawn and there is one.
+    /// A read of one key. It uses a snapshot if `snapshot` is set and a snapshot exists.
     Get {
         key: Bytes,
         snapshot: Option<u32>,
@@ -69,7 +70,7 @@ pub(super) enum Operation {
     },
 }
 
-/// A write as it is drawn. Its expiry, if it has one, is given in milliseconds from now.
+/// A generated write. Its expiry time, if any, is still relative, in milliseconds.
 #[derive(Debug, Clone)]
 pub(super) enum Drawn {
     Now(Write),
@@ -77,7 +78,7 @@ pub(super) enum Drawn {
 }
 
 impl Drawn {
-    /// The write at `now`.
+    /// Converts the write by making its expiry time absolute.
     pub(super) fn at(self, now: WallMs) -> Write {
         match self {
             Self::Now(write) => write,
@@ -97,7 +98,8 @@ pub(super) enum Ends {
 }
 
 impl Operation {
-    /// Operation `number` of a run, and the generator for later choices in it.
+    /// Generates operation `number` of a run. Also returns the generator for the operation's later
+    /// random choices.
     pub(super) fn draw(config: &StorageConfig, number: u32) -> (Self, Prng) {
         let mixed = (u64::from(number) + 1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         let mut own = Prng::new(config.seed ^ mixed);
@@ -172,7 +174,7 @@ impl Operation {
 
 fn draw_writes(config: &StorageConfig, number: u32, prng: &mut Prng) -> Vec<Drawn> {
     let count = 1 + draw(prng, config.batch_max.max(1));
-    // A generator of its own, so that the other writes stay the same when a kind is left out.
+    // Use a separate generator so that disabling one kind of write does not change the others.
     let kinds = &mut Prng::new(config.seed ^ u64::from(number) << 32 ^ 0x4b49_4e44);
     let one = |nth| {
         let key = draw_key(config, prng);
@@ -198,7 +200,7 @@ fn draw_writes(config: &StorageConfig, number: u32, prng: &mut Prng) -> Vec<Draw
     (0..count).flat_map(one).collect()
 }
 
-/// A value that no other write has, if it is long enough.
+/// Generates a value that is unique to this write, unless it is too short to hold the write's id.
 fn draw_value(config: &StorageConfig, number: u32, nth: u32, prng: &mut Prng) -> Bytes {
     let max = config.value_bytes_max + 1;
     let bound = pick(prng, [max.min(17), max]);
@@ -221,7 +223,8 @@ fn draw_key(config: &StorageConfig, prng: &mut Prng) -> Bytes {
     key(draw(prng, config.keys.clamp(1, 1 << 16)))
 }
 
-/// Keys of different lengths, some of them prefixes of others, some with bytes at the edges.
+/// Maps a number to a key. Keys vary in length, some are prefixes of others, and some contain the
+/// boundary bytes 0x00 and 0xff.
 fn key(number: u32) -> Bytes {
     let [low, high, ..] = number.to_le_bytes();
     let mut key = Vec::with_capacity(16);

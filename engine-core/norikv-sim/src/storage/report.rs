@@ -1,4 +1,4 @@
-//! The result of a run of the storage world.
+//! The result of a storage run.
 
 use core::fmt;
 
@@ -13,40 +13,40 @@ use crate::Tally;
 /// The result of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StorageReport {
-    /// Its seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// Its trace hash: the same on every host.
+    /// The trace hash, which is the same on every host.
     pub hash: u64,
-    /// Operations carried out.
+    /// The number of executed operations.
     pub steps: u64,
     /// Virtual time.
     pub at: Mono,
-    /// What happened.
+    /// Event counts.
     pub counters: StorageCounters,
-    /// What the disk did and suffered.
+    /// Disk operations and faults.
     pub disk: DiskCounters,
-    /// The promise that was broken, if one was.
+    /// The invariant violation, if any.
     pub violation: Option<StorageViolation>,
 }
 
-/// What happened in a run.
+/// The event counts of a run.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StorageCounters {
-    /// Faults that struck.
+    /// Injected faults.
     pub faults: Tally<FaultKind>,
     /// Batches acknowledged.
     pub writes: u64,
     /// Batches whose write failed.
     pub writes_failed: u64,
-    /// Such batches that were there afterwards.
+    /// Failed batches that turned out to be written after all.
     pub writes_surfaced: u64,
     /// Values compared with the model.
     pub reads: u64,
-    /// Openings.
+    /// How often the store was opened.
     pub opens: u64,
-    /// Openings refused because of damage that was there.
+    /// Opens that failed because of injected damage.
     pub refusals: u64,
-    /// Reads refused because of damage that was there.
+    /// Reads that failed because of an injected fault.
     pub read_errors: u64,
     /// Acknowledged batches that were lost by damage to the disk.
     pub lost: u64,
@@ -54,13 +54,13 @@ pub struct StorageCounters {
     pub flushes: u64,
     /// Compactions.
     pub compactions: u64,
-    /// Conflicts, each with another write.
+    /// Transactions and compare-and-sets that failed with a conflict.
     pub conflicts: u64,
     /// Transactions that were committed.
     pub transactions: u64,
     /// Checkpoints and backups that were read.
     pub copies: u64,
-    /// Times that everything was settled and counted.
+    /// How often all background work was completed and the objects were counted.
     pub settled: u64,
 }
 
@@ -73,7 +73,7 @@ pub fn run(config: &StorageConfig) -> StorageReport {
 }
 
 impl StorageCounters {
-    /// Both together.
+    /// Adds the counts of another run.
     #[must_use]
     pub fn plus(mut self, other: &Self) -> Self {
         self.faults.add(&other.faults);

@@ -1,27 +1,27 @@
-//! What a run of the storage world must never show.
+//! The invariant violations that a storage run can detect.
 
 use alloc::string::String;
 
-/// A promise that was broken. A run ends at the first.
+/// A violated invariant. A run stops at the first violation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum StorageViolation {
-    /// A read gave another value than the model, or a key too many or too few.
+    /// A read returned a different value than the model, an extra key, or too few keys.
     #[error("{what}: {key} is {got}, expected {expected}")]
     WrongValue {
-        /// Which read.
+        /// The kind of read.
         what: &'static str,
         /// The key, escaped.
         key: String,
-        /// What the store says.
+        /// The store's result.
         got: String,
-        /// What the model says.
+        /// The model's result.
         expected: String,
     },
-    /// What was recovered lacks something acknowledged.
+    /// An acknowledged batch is missing after recovery.
     #[error("recovered up to batch {recovered}, batch {acknowledged} was acknowledged")]
     AcknowledgedLost {
-        /// The last batch that is there.
+        /// The last recovered batch.
         recovered: u64,
         /// The last batch that was acknowledged.
         acknowledged: u64,
@@ -31,15 +31,15 @@ pub enum StorageViolation {
     MoreLostThanDamaged {
         /// Batches that are gone.
         lost: u32,
-        /// How many the damage can have taken unnoticed.
+        /// The number of batches whose silent loss the damage can explain.
         explained: u32,
     },
-    /// The sequence number is not that of the batches that are visible.
+    /// The store's sequence number does not match the visible batches.
     #[error("the last visible seqno is {got}, expected {expected}")]
     WrongSeqno {
-        /// What the store says.
+        /// The store's sequence number.
         got: u64,
-        /// What the model says.
+        /// The model's sequence number.
         expected: u64,
     },
     /// A batch that was acknowledged cannot be seen.
@@ -48,32 +48,32 @@ pub enum StorageViolation {
         /// Its number.
         attempt: u64,
     },
-    /// The store does not open, although nothing that was durable is damaged.
+    /// The store fails to open, although no durable data is damaged.
     #[error("the store does not open: {error}")]
     Refused {
-        /// What it says.
+        /// The error message.
         error: String,
     },
     /// An operation failed, although nothing is wrong with the disk.
     #[error("{what} failed for nothing: {error}")]
     FailedForNothing {
-        /// Which operation.
+        /// The operation.
         what: &'static str,
-        /// What it says.
+        /// The error message.
         error: String,
     },
-    /// Damage is reported without saying where.
+    /// An error reports damage but does not identify its location.
     #[error("{what} failed and does not say what is damaged: {error}")]
     Untyped {
-        /// Which operation.
+        /// The operation.
         what: &'static str,
-        /// What it says.
+        /// The error message.
         error: String,
     },
-    /// After the background work there are objects that are not needed, or too few.
+    /// After background work has finished, the disk has too many or too few objects.
     #[error("{what}: {got} objects, expected {expected}")]
     Objects {
-        /// Which objects.
+        /// The kind of object.
         what: &'static str,
         /// How many there are.
         got: u64,
@@ -83,23 +83,23 @@ pub enum StorageViolation {
     /// Memory is not bounded.
     #[error("{what}: {got}, at most {max}")]
     Memory {
-        /// Which bound.
+        /// The quantity that exceeded its bound.
         what: &'static str,
-        /// The figure.
+        /// The measured value.
         got: u64,
         /// The bound.
         max: u64,
     },
-    /// Something that was read has changed, and no conflict was reported.
+    /// The data that an operation read has changed, but no conflict was reported.
     #[error("{what} did not notice that what it read has changed")]
     NoConflict {
-        /// The operation that read it.
+        /// The operation.
         what: &'static str,
     },
-    /// No write touched what was read, and yet there is a conflict.
+    /// A conflict was reported, although no write touched the data that the operation read.
     #[error("{what} has a conflict with nobody")]
     ConflictForNothing {
-        /// The operation that read it.
+        /// The operation.
         what: &'static str,
     },
     /// Background work never ends.

@@ -1,7 +1,7 @@
-//! The run: faults armed, operations carried out, crashes survived, everything checked.
+//! The main loop of a storage run. It arms faults, executes operations, recovers from crashes and
+//! checks the results.
 //!
-//! **Invariant: a failure is excused only by a fault that struck**, and only as far as that fault
-//! explains it.
+//! **Invariant: a failure is accepted only if an injected fault explains it.**
 
 mod copy;
 mod disaster;
@@ -31,7 +31,7 @@ use super::operation::Operation;
 use super::report::{StorageCounters, StorageReport};
 use super::{StorageConfig, StorageViolation};
 
-/// A run under way.
+/// A run in progress.
 pub(super) struct World<'a> {
     config: &'a StorageConfig,
     disk: SimDisk,
@@ -42,9 +42,9 @@ pub(super) struct World<'a> {
     life: Option<Life>,
     model: Model,
     harm: Harm,
-    /// The fault that waits for an operation of the disk.
+    /// The fault that a later disk operation will trigger.
     armed: Option<Armed>,
-    /// The store must be opened anew before it is read again.
+    /// Whether the store must be reopened before it is read again.
     must_reopen: bool,
     attempts: u64,
     /// The disk's counters at the last check.
@@ -52,11 +52,11 @@ pub(super) struct World<'a> {
     /// Writes above this seqno may be lost: they were acknowledged without a sync, and then the
     /// power failed or the log was damaged.
     durable: Option<u64>,
-    /// Where backups are taken.
+    /// The repository for backups.
     backups: Backups,
     /// The number of the operation before which the disk has room again.
     small_until: Option<u32>,
-    /// No write was refused since the disk became small.
+    /// Whether no write has been refused since the disk's capacity was reduced.
     small_unnoticed: bool,
     next_fault: usize,
     steps: u64,
@@ -64,26 +64,26 @@ pub(super) struct World<'a> {
     trace: Xxh3,
 }
 
-/// Damage to the disk that its contract does not cover.
+/// Injected damage that goes beyond the disk's contract.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Harm {
-    /// Durable bytes are damaged, so typed errors are right.
+    /// Durable bytes are damaged, so typed errors are acceptable.
     damaged: bool,
-    /// Single bits flipped in the log since it was opened.
+    /// The number of bits flipped in the log since the store was opened.
     log_flips: u32,
-    /// So much may be damaged that only the prefix is judged.
+    /// Any amount of data may be lost, so the checks only require a prefix of the writes.
     any_loss: bool,
 }
 
-/// A fault that waits.
+/// A fault that a later disk operation will trigger.
 #[derive(Debug, Clone)]
 pub(super) struct Armed {
     kind: FaultKind,
     /// Seeds the random choices of the fault.
     seed: u64,
-    /// Openings that are cut off afterwards.
+    /// Interrupts the following recovery attempts, each after this many disk mutations.
     recovery: Vec<u32>,
-    /// It struck at least once.
+    /// Whether the fault has been triggered at least once.
     struck: bool,
 }
 
@@ -121,7 +121,7 @@ impl<'a> World<'a> {
         }
     }
 
-    /// Runs every operation, then checks the store at rest.
+    /// Runs every operation, then checks the idle store.
     pub(super) fn run(&mut self) -> Checked {
         self.open(&[], self.config.seed, false)?;
         for number in 0..self.config.operations {
@@ -160,7 +160,8 @@ impl<'a> World<'a> {
         } else if self.must_reopen || self.model.uncertain.len() >= UNCERTAIN_MAX {
             self.restart(false)?;
         } else if self.life().wounded && draw(&mut prng, 12) == 0 {
-            // Sooner or later the host restarts such a store, or the power fails before it does.
+            // The host eventually restarts a store that can no longer sync, unless the power fails
+            // first.
             match draw(&mut prng, 2) {
                 0 => self.restart(false)?,
                 _ => self.fall(true)?,
@@ -171,8 +172,8 @@ impl<'a> World<'a> {
         memory::check(self.config, &stats)
     }
 
-    /// Ends the faults of the disk, checks and reads the store at rest, then opens it once more and
-    /// reads it again.
+    /// Clears all disk faults and checks the idle store. Then reopens the store and checks it
+    /// again.
     fn finish(&mut self) -> Checked {
         self.settle()?;
         self.restart(true)?;
@@ -197,7 +198,7 @@ impl<'a> World<'a> {
         )
     }
 
-    /// Runs `act` on the open store, and also returns what the disk did meanwhile.
+    /// Runs `act` on the open store, and also returns whether a disk fault occurred meanwhile.
     fn watched<T>(&mut self, act: impl FnOnce(&mut Self) -> T) -> (T, Struck) {
         let before = self.disk.counters();
         let result = act(self);
@@ -229,7 +230,7 @@ impl<'a> World<'a> {
         (result, struck)
     }
 
-    /// Checks that `error` is explained by what the disk did.
+    /// Checks that an injected fault explains `error`.
     fn excuse(&mut self, what: &'static str, struck: Struck, error: &Error) -> Checked {
         self.trace.update(error.to_string().as_bytes());
         let life = self.life.as_ref();
@@ -251,7 +252,8 @@ impl<'a> World<'a> {
         })
     }
 
-    /// Steps jobs until there is none, then counts what is on the disk and reads it all.
+    /// Runs background jobs until none is left, then counts the objects on the disk and reads all
+    /// data.
     fn settle(&mut self) -> Checked {
         self.disk.clear_failures();
         self.disk.tell_truth();
@@ -290,7 +292,8 @@ impl<'a> World<'a> {
         Err(StorageViolation::NeverSettles)
     }
 
-    /// Moves the clock past the wait after a failed job; true if there is a job then.
+    /// Advances the clock past the retry delay of a failed job. Returns whether a job is then
+    /// ready.
     fn clock_can_help(&self, lsm: &Lsm) -> bool {
         let retry = Duration::from_millis(self.config.engine.retry_ms);
         self.clock.advance(retry * 64);
@@ -333,7 +336,8 @@ impl<'a> World<'a> {
         }
     }
 
-    /// Gives up damaged data, which would stay damaged: the run goes on with an empty disk.
+    /// Continues after a failure. A damaged disk would stay damaged, so it is replaced by an empty
+    /// one. Otherwise the store is restarted.
     fn give_up(&mut self) -> Checked {
         if self.harm.damaged {
             self.counters.refusals += 1;
@@ -346,8 +350,8 @@ impl<'a> World<'a> {
     const fn loss_allowed(&self) -> LossAllowed {
         match (self.harm, self.durable) {
             (Harm { any_loss: true, .. }, _) => LossAllowed::Any,
-            // If bits flipped in the log too, they may have hit groups that no write waited for.
-            // Then any number of batches may be gone.
+            // If bits also flipped in the log, they may have hit commit groups that no write waited
+            // for. Any number of batches may then be lost.
             (Harm { log_flips: 0, .. }, Some(durable)) => LossAllowed::Above(durable),
             (_, Some(_)) => LossAllowed::Any,
             (Harm { log_flips: 0, .. }, None) => LossAllowed::None,
@@ -356,7 +360,7 @@ impl<'a> World<'a> {
     }
 }
 
-/// What the disk did while something ran.
+/// Whether a disk fault occurred during an operation.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Struck {
     any: bool,

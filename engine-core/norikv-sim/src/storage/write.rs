@@ -1,7 +1,7 @@
-//! What one write does, to the store and to the model.
+//! The kinds of writes that are applied to both the store and the model.
 //!
-//! **Invariant: a write means the same in a batch and in a transaction.** No range has a slot in
-//! it, since slots show which batches are there.
+//! **Invariant: a write has the same meaning in a batch and in a transaction.** Range deletions
+//! never cover the slot keys, which record the batches that were written.
 
 use alloc::vec::Vec;
 
@@ -16,7 +16,7 @@ use super::operation::{KeyRange, contains};
 pub(super) enum Write {
     Put(Bytes, Bytes),
     Delete(Bytes),
-    /// From the first on and before the second; never empty.
+    /// Deletes the half-open range from the first key to the second. The range is never empty.
     Range(Bytes, Bytes),
     Merge(Bytes, Bytes),
     Expiring(Bytes, Bytes, WallMs),
@@ -43,7 +43,7 @@ impl Write {
         };
     }
 
-    /// The ranges that delete what lies between the two keys, except slots.
+    /// Builds range deletions that cover all keys between `a` and `b` except the slot keys.
     pub(super) fn ranges(a: Bytes, b: Bytes) -> Vec<Self> {
         let (from, to) = if a < b { (a, b) } else { (b, a) };
         let before = (from.clone(), to.clone().min(Bytes::from_static(SLOT)));
@@ -52,7 +52,7 @@ impl Write {
         both.map(|(from, to)| Self::Range(from, to)).collect()
     }
 
-    /// Whether it may write a key of `range`, whichever keys there are.
+    /// Whether the write can affect a key in `range`, regardless of which keys exist.
     pub(super) fn may_write_in(&self, range: &KeyRange) -> bool {
         match self {
             Self::Put(key, _)
@@ -63,7 +63,7 @@ impl Write {
         }
     }
 
-    /// Whether it writes `key`.
+    /// Whether the write affects `key`.
     pub(super) fn writes(&self, key: &[u8]) -> bool {
         match self {
             Self::Put(own, _)

@@ -1,6 +1,7 @@
 //! How a client handles the results of its calls.
 //!
-//! **Invariant: an operation ends once**: answered, refused for sure, or of unknown outcome for ever.
+//! **Invariant: an operation completes exactly once.** It is answered, or definitely refused, or
+//! its outcome stays unknown forever.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -44,7 +45,7 @@ impl Simulation {
             });
             return;
         };
-        // The result of an attempt that was given up does not count.
+        // Ignore the result of an abandoned attempt.
         match &mut self.clients.clients[client].active {
             Some(active) if active.waits_for == Some(request) => active.waits_for = None,
             _ => return,
@@ -158,7 +159,7 @@ impl Simulation {
                 self.clients.counters.expired += 1;
                 self.give_up(client);
             }
-            // A node may report damage that no restart repairs.
+            // A node may report corruption if a fault has permanently damaged a disk.
             ErrorKind::Corrupt if self.any_harm() => self.try_again(client),
             kind if kind.remedy() == Remedy::Fix || kind == ErrorKind::Corrupt => {
                 self.break_off(Violation::UnexpectedFailure {
@@ -176,7 +177,7 @@ impl Simulation {
         }
     }
 
-    /// Repeats the operation after a while, or gives it up.
+    /// Schedules a retry, or abandons the operation if no attempts are left.
     fn try_again(&mut self, client: usize) {
         let Some(active) = &mut self.clients.clients[client].active else {
             return;

@@ -1,5 +1,5 @@
-//! A write is acknowledged only when a majority of a configuration in force holds it durably: a
-//! majority of both halves if the configuration is joint.
+//! A write is acknowledged only when it is durable on a majority of an active configuration. A
+//! joint configuration needs a majority of both halves.
 
 use nori_raft::Configuration;
 use norikv_types::{GroupId, NodeId, Version};

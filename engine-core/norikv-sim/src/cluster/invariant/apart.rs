@@ -1,4 +1,5 @@
-//! No entry ever passes between nodes of different clusters, or of two foundings of one.
+//! No entry ever passes between nodes of different clusters. Two separate bootstraps of a cluster
+//! count as different clusters.
 
 use nori_raft::Body;
 use norikv_node::Lane;
@@ -6,7 +7,8 @@ use norikv_node::Lane;
 use crate::cluster::frame::raft_messages;
 use crate::cluster::host::Host;
 
-/// Whether two nodes belong to different clusters, by their configurations and by their disks.
+/// Whether two nodes belong to different clusters, according to their configurations or their
+/// disks.
 pub(crate) fn are_strangers(one: &Host, other: &Host) -> bool {
     let [ours, theirs] = [one, other].map(|host| &host.directory.founders);
     let founded_apart = !ours.is_empty() && !theirs.is_empty() && ours != theirs;

@@ -1,6 +1,11 @@
-//! If a node has applied an entry at an index, no other applies a different one there (Raft §5.4.3,
-//! state-machine safety), each decides it the same way, and every later leader has it (Raft §5.4,
-//! leader completeness). So replicas at the same applied index hold the same bytes.
+//! Checks three properties of applied entries:
+//!
+//! - If a node has applied an entry at an index, no node applies a different entry at that index
+//!   (Raft §5.4.3, state-machine safety).
+//! - Every node computes the same outcome for the entry.
+//! - Every later leader has the entry (Raft §5.4, leader completeness).
+//!
+//! It follows that replicas at the same applied index hold the same bytes.
 
 use alloc::vec::Vec;
 
@@ -13,11 +18,11 @@ use super::log_matching::fingerprint;
 use super::term_log::TermLog;
 use crate::cluster::Violation;
 
-/// What was applied first at each index, from index 1 on.
+/// The first entry that any node applied at each index, starting at index 1.
 #[derive(Debug, Default)]
 pub(super) struct AppliedHistory {
     entries: Vec<(Term, u64)>,
-    /// Fingerprints of the outcomes; 0 where no node has decided yet.
+    /// Fingerprints of the outcomes. The value is 0 if no node has computed the outcome yet.
     outcomes: Vec<u64>,
 }
 
@@ -55,7 +60,7 @@ impl AppliedHistory {
         known.is_some_and(|(term, _)| *term == version.term)
     }
 
-    /// Checks what a node decided; returns the first index that no node had decided before.
+    /// Checks a node's outcomes. Returns the first index for which no outcome was known before.
     pub(super) fn check_outcomes(
         &mut self,
         node: NodeId,
@@ -88,7 +93,8 @@ impl AppliedHistory {
         Ok(fresh)
     }
 
-    /// A new leader must have the last entry that any node applied; log matching covers the others.
+    /// Checks that a new leader has the last entry that any node applied. Log matching covers the
+    /// earlier entries.
     pub(super) fn check_leader(
         &self,
         node: NodeId,

@@ -20,7 +20,7 @@ pub(crate) fn check_network(node: NodeId, in_flight: usize) -> Result<(), Violat
     Err(Violation::TooManyMessages { node, in_flight })
 }
 
-/// Messages of all nodes that may be in flight at once.
+/// The maximum number of messages in flight, summed over all nodes.
 const IN_FLIGHT_MAX: usize = 20_000;
-/// Tasks that may wait for the workers of a node.
+/// The maximum number of tasks waiting for the workers of one node.
 const WAITING_MAX: usize = 4_096;

@@ -1,8 +1,11 @@
-//! Every majority of a configuration overlaps every majority of the next one in the log
-//! (dissertation §4.1, §4.3). A leader changes the configuration only when the change before, and
-//! an entry of its own term, are committed. An election or a commitment needs a majority of the
-//! last configuration in the log of the candidate or leader: a majority of both halves if it is
-//! joint.
+//! Checks the rules for membership changes:
+//!
+//! - Every majority of a configuration overlaps every majority of the next configuration in the log
+//!   (Raft dissertation §4.1, §4.3).
+//! - A leader changes the configuration only after it has committed the previous change and an
+//!   entry of its own term.
+//! - An election or a commit needs a majority of the last configuration in the log of the candidate
+//!   or leader. A joint configuration needs a majority of both halves.
 
 use alloc::collections::BTreeMap;
 
@@ -14,7 +17,7 @@ use crate::cluster::Violation;
 /// The configurations of one log.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Configurations {
-    /// By index; at 0 the one that the group began with.
+    /// The configurations by log index. Index 0 holds the group's initial configuration.
     known: BTreeMap<LogIndex, Configuration>,
 }
 
@@ -25,8 +28,8 @@ impl Configurations {
         }
     }
 
-    /// A snapshot up to `at` is installed. It brings a `configuration` if the group ever changed
-    /// its first one.
+    /// Records the installation of a snapshot up to `at`. The snapshot carries a `configuration`
+    /// only if the group has changed its initial one.
     pub(super) fn install(&mut self, at: LogIndex, configuration: Option<Configuration>) {
         let mut behind = self.known.split_off(&at);
         behind.remove(&at);
@@ -35,18 +38,18 @@ impl Configurations {
         self.known.append(&mut behind);
     }
 
-    /// The configuration in force: the last one, committed or not.
+    /// The active configuration: the last one in the log, whether or not it is committed.
     pub(super) fn current(&self) -> Option<&Configuration> {
         self.known.last_key_value().map(|(_, own)| own)
     }
 
-    /// The index of the configuration in force.
+    /// The index of the active configuration.
     pub(super) fn index(&self) -> LogIndex {
         let last = self.known.last_key_value();
         last.map_or(LogIndex(0), |(index, _)| *index)
     }
 
-    /// Adds the configurations of `entries`, after cutting everything at and above the first entry.
+    /// Truncates the log at the first of `entries`, then adds the configurations in `entries`.
     pub(super) fn append(
         &mut self,
         node: NodeId,
@@ -74,7 +77,8 @@ impl Configurations {
         Ok(())
     }
 
-    /// Adds recovered entries, which may lie between others or behind lost ones.
+    /// Adds the configurations in repaired entries. These entries may fill gaps in the log or
+    /// follow entries that are still lost.
     pub(super) fn came_back(&mut self, entries: &[Entry]) {
         for entry in entries {
             if let Payload::Configuration(own) = &entry.payload {
@@ -83,8 +87,8 @@ impl Configurations {
         }
     }
 
-    /// Checks what a leader appends, before it is added. `committed` is what it has committed;
-    /// `commits` says whether that includes an entry of its term.
+    /// Checks the entries that a leader is about to append. `committed` is the leader's commit
+    /// index, and `commits` is true if it has committed an entry of its own term.
     pub(super) fn check_leader(
         &self,
         node: NodeId,
@@ -98,7 +102,7 @@ impl Configurations {
             let Payload::Configuration(next) = &entry.payload else {
                 continue;
             };
-            // To repeat the configuration in force changes nothing.
+            // Repeating the active configuration is not a change.
             if Some(&**next) == self.current() {
                 continue;
             }
@@ -116,8 +120,8 @@ impl Configurations {
     }
 }
 
-/// Whether the nodes that agree are a majority, of both halves if the configuration is joint. This
-/// count does not use the code by which nodes count.
+/// Whether the nodes that agree form a majority, of both halves if the configuration is joint. This
+/// deliberately does not reuse the quorum code of the nodes.
 pub(super) fn decides(configuration: &Configuration, agrees: impl Fn(NodeId) -> bool) -> bool {
     let majority = |voters: &[NodeId]| {
         let agreed = voters.iter().filter(|voter| agrees(**voter)).count();

@@ -1,5 +1,5 @@
-//! Replicas that have applied the same entries hold the same bytes: data, sessions and whatever
-//! else a snapshot of the group carries.
+//! Replicas that have applied the same entries hold the same bytes. This covers data, sessions and
+//! everything else in a snapshot of the group.
 
 use alloc::collections::BTreeMap;
 
@@ -9,13 +9,13 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::cluster::Violation;
 
-/// Whether the content of a replica is checked after this index. A check after each one would cost
-/// more and find no more: replicas that differ once stay different.
+/// Whether a replica's content is checked after this index. Checking after every index would cost
+/// more and find nothing new, because replicas that diverge stay different.
 pub(crate) const fn is_due(index: LogIndex) -> bool {
     index.0.is_multiple_of(LOOK_EVERY)
 }
 
-/// What a replica holds, and the (term, index) up to which it has applied.
+/// Returns the (term, index) that a replica has applied up to, and a digest of its content.
 pub(crate) fn digest(storage: &dyn Storage, group: GroupId) -> Result<(Version, u64), PortError> {
     let mut export = storage.export(group)?;
     let mut digest = 0;
@@ -28,7 +28,7 @@ pub(crate) fn digest(storage: &dyn Storage, group: GroupId) -> Result<(Version, 
     }
 }
 
-/// The content of the first replica that was checked, by what it had applied.
+/// For each applied position, the first replica that was checked there and its digest.
 #[derive(Debug, Default)]
 pub(super) struct Contents(BTreeMap<Version, (NodeId, u64)>);
 

@@ -1,5 +1,5 @@
-//! Once everything needed is healed each group soon has a leader that commits: within 1.2 s in 99
-//! of 100 runs, and within 6 s in all, with elections after 300 to 600 ms.
+//! After the faults are healed, each group soon has a leader that commits. With election timeouts
+//! of 300 to 600 ms, this takes at most 1.2 s in 99% of the runs and at most 6 s in every run.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -8,23 +8,23 @@ use norikv_types::{GroupId, Mono};
 
 use crate::cluster::Violation;
 
-/// The groups that wait for a leader since the last healing.
+/// Tracks the groups that have had no leader since the faults were last healed.
 #[derive(Debug, Default)]
 pub(crate) struct Convergence {
     since: Mono,
     leaderless: BTreeSet<GroupId>,
-    /// For each healing so far, how many milliseconds the last group was without a leader.
+    /// For each time that faults were healed, the milliseconds until every group had a leader.
     pub(crate) after_ms: Vec<u64>,
 }
 
 impl Convergence {
-    /// Everything needed is healed.
+    /// Starts the timer. Call this once enough is healed for every group to elect a leader.
     pub(crate) fn begin(&mut self, now: Mono, groups: impl Iterator<Item = GroupId>) {
         self.since = now;
         self.leaderless = groups.collect();
     }
 
-    /// Whether some group still waits.
+    /// Whether some group still has no leader.
     pub(crate) fn waits(&self) -> bool {
         !self.leaderless.is_empty()
     }

@@ -1,5 +1,6 @@
-//! What an operation sees covers every write that was acknowledged before it began (dissertation
-//! §6.4): what it reads, what a scan lists, and what its condition met.
+//! An operation sees every write that was acknowledged before the operation started (Raft
+//! dissertation §6.4). This applies to reads, to scan results and to the version that a write
+//! condition is compared with.
 
 use alloc::collections::BTreeMap;
 
@@ -7,7 +8,7 @@ use norikv_types::Version;
 
 use crate::cluster::Violation;
 
-/// Checks the version that was seen of a key against what had been acknowledged, key by key.
+/// Checks that the version `seen` is not older than the acknowledged version of `key`.
 pub(crate) fn check(
     key: u32,
     seen: Version,

@@ -1,4 +1,4 @@
-//! A node's term never goes back, and in a term it votes for one candidate only (Raft §5.2).
+//! A node's term never decreases, and it votes for at most one candidate per term (Raft §5.2).
 
 use nori_raft::HardState;
 use norikv_types::{GroupId, NodeId};

@@ -1,5 +1,5 @@
-//! A leader never overwrites or deletes entries of its log (Raft §5.3, leader append-only), and what
-//! it commits by counting copies is an entry of its own term (Raft §5.4.2).
+//! A leader never overwrites or deletes entries of its log (Raft §5.3, leader append-only). It
+//! commits by counting replicas only for entries of its own term (Raft §5.4.2).
 
 use nori_raft::{Configuration, Payload, Persist};
 use norikv_types::{GroupId, LogIndex, NodeId, Version};
@@ -7,7 +7,7 @@ use norikv_types::{GroupId, LogIndex, NodeId, Version};
 use super::recovered::Replica;
 use crate::cluster::Violation;
 
-/// Checks what a leader wants to have stored, before it is added.
+/// Checks that a leader's write only appends. Call this before the write is recorded.
 pub(super) fn only_appends(
     node: NodeId,
     group: GroupId,
@@ -72,7 +72,7 @@ pub(super) fn appended<'a>(
     })
 }
 
-/// Checks the changes of members that a leader appends, before they are added.
+/// Checks the membership changes that a leader appends. Call this before they are recorded.
 pub(super) fn changes_one_thing(
     node: NodeId,
     group: GroupId,
@@ -90,7 +90,7 @@ pub(super) fn changes_one_thing(
     configurations.check_leader(node, group, &persist.entries, committed, commits)
 }
 
-/// The entry that a leader commits with `commit_index`, by counting the nodes that hold it.
+/// The entry at `commit_index` if the replica is a leader, which commits it by counting replicas.
 pub(super) fn committed_by_counting(replica: &Replica, commit_index: LogIndex) -> Option<Version> {
     reign(replica)?;
     let term = replica.issued.term_at(commit_index)?;
@@ -100,7 +100,7 @@ pub(super) fn committed_by_counting(replica: &Replica, commit_index: LogIndex) -
     })
 }
 
-/// The term in which the replica leads, unless it knows of a later one.
+/// The term in which the replica leads. `None` if it is not a leader or has seen a later term.
 fn reign(replica: &Replica) -> Option<norikv_types::Term> {
     replica
         .leads

@@ -1,5 +1,5 @@
-//! While a lease holds, no other node leads, whatever clocks do within their bound (dissertation
-//! §6.4.1).
+//! While a lease is valid, no other node leads the group, provided that clock drift stays within
+//! its bound (Raft dissertation §6.4.1).
 
 use core::time::Duration;
 
@@ -7,17 +7,17 @@ use norikv_types::{GroupId, NodeId, Term};
 
 use crate::cluster::Violation;
 
-/// A leader's lease, as its own clock sees it.
+/// A leader's lease, measured by the leader's own clock.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Lease {
     pub(crate) holder: NodeId,
-    /// The term in which it was taken.
+    /// The term in which the lease was acquired.
     pub(crate) term: Term,
-    /// How long it still holds.
+    /// The remaining time of the lease.
     pub(crate) left: Duration,
 }
 
-/// Checks the leases on a group that are older than its newest leader.
+/// Checks that all leases from terms before that of the group's newest leader have expired.
 pub(crate) fn check(
     group: GroupId,
     mut older: impl Iterator<Item = Lease>,

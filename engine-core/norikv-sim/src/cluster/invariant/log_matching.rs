@@ -1,5 +1,5 @@
-//! Two entries with the same index and term are the same and follow the same entry, so the logs are
-//! the same up to there (Raft §5.3, log matching).
+//! Two entries with the same index and term are identical and have the same predecessor. The two
+//! logs are therefore identical up to that index (Raft §5.3, log matching).
 
 use alloc::collections::BTreeMap;
 

@@ -1,6 +1,9 @@
-//! No change of replicas takes a group below its quorum: a node votes only once it has the log up
-//! to the configuration before, and no voter goes while fewer would be left than the group is to
-//! have. A node that lost its replica does not count, and may become a learner.
+//! No replica change takes a group below its quorum:
+//!
+//! - A node becomes a voter only once it has the log up to the previous configuration.
+//! - No voter is removed if that leaves fewer voters than the replication factor.
+//!
+//! A node that lost its replica is exempt, and may be demoted to a learner.
 
 use nori_raft::{Configuration, Persist};
 use norikv_types::{GroupId, LogIndex, NodeId};
@@ -10,7 +13,7 @@ use super::leader::appended;
 use crate::cluster::Violation;
 
 impl Invariants {
-    /// Checks the configurations that a leader appends, before they are taken in.
+    /// Checks the configurations that a leader appends. Call this before they are recorded.
     pub(super) fn check_moves(
         &self,
         node: NodeId,
@@ -37,7 +40,7 @@ impl Invariants {
         Ok(())
     }
 
-    /// Whether a replica has its disks and lacks something up to `index`.
+    /// Whether a replica is intact but does not yet have a durable log up to `index`.
     fn lags(&self, node: NodeId, group: GroupId, index: LogIndex) -> bool {
         let replica = self.replicas.get(&(node, group));
         replica.is_some_and(|own| {
@@ -46,7 +49,8 @@ impl Invariants {
     }
 }
 
-/// Why one configuration may not follow the other in a group that is to have `replication` voters.
+/// Returns the reason why `next` may not follow `before`, if there is one. `replication` is the
+/// target number of voters.
 fn why_not(
     before: &Configuration,
     next: &Configuration,

@@ -9,7 +9,7 @@ use norikv_types::{GroupId, Version};
 
 use crate::cluster::Violation;
 
-/// The version that each idempotency key made.
+/// The version that was written with each idempotency key.
 #[derive(Debug, Default)]
 pub(super) struct Names(BTreeMap<Bytes, Version>);
 

@@ -1,5 +1,5 @@
-//! Full replication is restored soon after the last fault: each group has its voters on exactly the
-//! nodes that the cluster's map gives it, and each of them has its replica.
+//! Full replication is restored soon after the last fault. The voters of each group are exactly the
+//! nodes that the cluster map assigns to it, and each of those nodes has a replica.
 
 use alloc::format;
 use alloc::string::String;
@@ -9,7 +9,8 @@ use nori_raft::Configuration;
 use norikv_placement::ClusterMap;
 use norikv_types::{GroupId, NodeId};
 
-/// Why a group is not where it belongs, by its newest committed configuration.
+/// Compares a group's newest committed configuration with the map. Returns a description of the
+/// difference, if there is one.
 pub(crate) fn misplaced(
     map: &ClusterMap,
     group: GroupId,

@@ -1,7 +1,8 @@
-//! A node sends nothing that is not durable yet: the term of every message, a vote, its own
-//! candidacy, and the entries that an acknowledgement covers (Raft figure 2). A replica that lacks
-//! a part of its log neither votes nor campaigns, and one that may have forgotten its vote answers
-//! no leader.
+//! A node persists state before it sends a message that depends on it (Raft figure 2). This covers
+//! the term of every message, a vote, its own candidacy and the entries that it acknowledges.
+//!
+//! A replica that has lost part of its log neither votes nor campaigns. A replica that may have
+//! forgotten its vote neither accepts nor rejects appends.
 
 use nori_raft::{AppendOutcome, AppendReply, Body, HardState, Message};
 use norikv_types::{GroupId, NodeId};
@@ -9,7 +10,7 @@ use norikv_types::{GroupId, NodeId};
 use super::recovered::Replica;
 use crate::cluster::Violation;
 
-/// A message of a replica that was removed, or that never existed.
+/// The violation for a message from a replica that was removed or never existed.
 pub(super) const fn without_a_replica(node: NodeId, group: GroupId) -> Violation {
     Violation::SaidTooEarly {
         node,

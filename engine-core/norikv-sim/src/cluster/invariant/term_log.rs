@@ -1,22 +1,22 @@
-//! The terms of a log: all that the checks need to know of it.
+//! A model of a Raft log that stores only the term of each entry. The checks need nothing else.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
 use norikv_types::{LogIndex, Term, Version};
 
-/// Entries after `base`, each by its term.
+/// The terms of the entries after `base`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct TermLog {
     base: Version,
     terms: VecDeque<Term>,
-    /// Entries that were here and cannot be read, by index with the term that they had.
+    /// The index and former term of each entry that can no longer be read.
     lost: BTreeMap<LogIndex, Term>,
 }
 
 impl TermLog {
-    /// A log after `base`. Where `entries` skip an index, the entry was lost; `had` is what is
-    /// known of it.
+    /// Builds a log that starts after `base`. An index that `entries` skips is a lost entry, whose
+    /// term is looked up in the earlier log `had`.
     pub(crate) fn new(
         base: Version,
         entries: impl IntoIterator<Item = Version>,
@@ -49,7 +49,7 @@ impl TermLog {
         })
     }
 
-    /// The term at `index`; `None` before the base, behind the end, and where the entry is lost.
+    /// The term at `index`. `None` if the index is before the base, past the end or lost.
     pub(crate) fn term_at(&self, index: LogIndex) -> Option<Term> {
         if index == self.base.index {
             return Some(self.base.term);
@@ -59,7 +59,7 @@ impl TermLog {
         term.filter(|_| !self.lost.contains_key(&index))
     }
 
-    /// The first entry behind `applied` that is lost.
+    /// The first lost entry after `applied`.
     pub(crate) fn first_lost_behind(&self, applied: LogIndex) -> Option<LogIndex> {
         let mut lost = self.lost.range(applied.next()..);
         lost.next().map(|(index, _)| *index)
@@ -70,7 +70,7 @@ impl TermLog {
         self.lost.get(&index).copied()
     }
 
-    /// Cuts everything at and above the first of `entries` and appends them.
+    /// Truncates the log at the first of `entries`, then appends them.
     pub(crate) fn append(&mut self, entries: impl IntoIterator<Item = Version>) {
         for (nth, entry) in entries.into_iter().enumerate() {
             if nth == 0 {
@@ -82,7 +82,7 @@ impl TermLog {
         }
     }
 
-    /// Puts an entry back in its place.
+    /// Restores a repaired entry at its index.
     pub(crate) fn rewrite(&mut self, entry: Version) {
         let nth = entry.index.0.checked_sub(self.base.index.0 + 1);
         let nth = nth.and_then(|nth| usize::try_from(nth).ok());
@@ -92,7 +92,7 @@ impl TermLog {
         }
     }
 
-    /// Begins anew behind `base`.
+    /// Empties the log and restarts it after `base`.
     pub(crate) fn reset(&mut self, base: Version) {
         self.base = base;
         self.terms.clear();

@@ -1,5 +1,6 @@
-//! The replicated time of a group never goes back, and advances as a clock does, whatever the wall
-//! clocks of its leaders do: a value with a lifetime of three seconds expires after three seconds.
+//! The replicated time of a group never goes backwards. It advances at the rate of real time even
+//! if the wall clocks of its leaders jump, so a value with a TTL of three seconds expires after
+//! three seconds.
 
 use alloc::collections::BTreeMap;
 
@@ -10,27 +11,28 @@ use norikv_types::{GroupId, Mono, Version, WallMs};
 use crate::cluster::Violation;
 use crate::cluster::host::WALL_AT_START;
 
-/// The stamps in a group's log, and when they were given.
+/// Tracks the timestamps in a group's log against true time.
 #[derive(Debug, Default)]
 pub(super) struct Time {
     /// When leaders appended the entries that no node has applied yet.
     proposed: BTreeMap<Version, Mono>,
     newest: WallMs,
     newest_at: Mono,
-    /// The most that it was ahead of the true time, in milliseconds; it may have been behind.
+    /// The largest lead of the replicated time over true time so far, in milliseconds. It is
+    /// negative if the replicated time has always lagged.
     ahead_ms: Option<i64>,
-    /// How long no write arrived: a cluster that is down or without a leader does not count that
-    /// time.
+    /// The total length of the long gaps between writes. Replicated time may stall during them,
+    /// because the cluster may be down or have no leader.
     idle_ms: i64,
 }
 
 impl Time {
-    /// A leader appends an entry to its log.
+    /// Records when a leader appended an entry.
     pub(super) fn proposed(&mut self, at: Version, now: Mono) {
         self.proposed.insert(at, now);
     }
 
-    /// An entry is applied, the first time; wall clocks have jumped ahead by `jumped_ms` in all.
+    /// Checks an entry when it is first applied. `jumped_ms` is the sum of all forward clock jumps.
     pub(super) fn check(
         &mut self,
         group: GroupId,
@@ -66,7 +68,7 @@ impl Time {
     }
 }
 
-/// The stamp of a command; `None` if the command writes a value that had expired already.
+/// The timestamp of a command. `None` if the command writes a value that has already expired.
 fn stamp_of(bytes: &[u8]) -> Option<WallMs> {
     let command = Command::decode(bytes).ok()?;
     let ended = matches!(
@@ -87,7 +89,8 @@ fn signed(millis: u64) -> i64 {
     i64::try_from(millis).unwrap_or(i64::MAX)
 }
 
-/// A longer pause between the writes to a group in use means that it could not be written to.
+/// A longer gap between writes to a busy group means that the group was unavailable.
 const IDLE_MS: i64 = 200;
-/// The most that drift and the delay of entries to the next leader add up to in a run.
+/// An upper bound on the error that accumulates in a run from clock drift and from the delay until
+/// entries reach the next leader.
 const SLACK_MS: i64 = 3_000;

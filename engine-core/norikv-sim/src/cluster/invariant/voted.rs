@@ -1,5 +1,6 @@
-//! A node sends its vote to one candidate in a term, over all its restarts (Raft §5.2). This check
-//! finds a vote that a restart forgot, or that the disk stored differently from what was sent.
+//! A node sends its vote to at most one candidate per term, even across restarts (Raft §5.2). This
+//! check finds a vote that was lost in a restart, and a stored vote that differs from the vote
+//! sent.
 
 use alloc::collections::BTreeMap;
 

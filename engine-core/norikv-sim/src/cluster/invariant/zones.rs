@@ -8,7 +8,8 @@ use alloc::string::String;
 use norikv_placement::{ClusterMap, NodeEntry, NodeRole};
 use norikv_types::{GroupId, NodeId};
 
-/// Why a group is in fewer zones than possible. Replicas that an operator placed by hand stay.
+/// Returns a description if a group spans fewer zones than it could. Groups that an operator pinned
+/// are exempt.
 pub(crate) fn shared(
     map: &ClusterMap,
     group: GroupId,

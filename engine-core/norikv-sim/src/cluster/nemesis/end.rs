@@ -1,7 +1,7 @@
-//! The end of the faults.
+//! Heals the cluster when the fault phase of a run ends.
 //!
-//! **Invariant: everything that a restart can heal is healed.** If the plan says so, a majority is
-//! healed first, and must serve while the rest stays broken.
+//! **Invariant: every fault that a restart can heal is healed.** With `heal_majority_first`, a
+//! majority is healed first and must serve requests while the other nodes stay broken.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -11,7 +11,7 @@ use norikv_types::{GroupId, Mono, NodeId};
 use crate::cluster::Simulation;
 
 impl Simulation {
-    /// The last fault is over. If the plan says so, a majority is healed first.
+    /// Ends the fault phase. With `heal_majority_first`, a minority of the nodes stays broken.
     pub(super) fn end_faults(&mut self) {
         if self.config.heal_majority_first {
             let mut ids: Vec<NodeId> = self.hosts.iter().map(|host| host.id).collect();
@@ -55,20 +55,20 @@ impl Simulation {
         })
     }
 
-    /// Heals what was left broken while the majority had to serve.
+    /// Heals the nodes that `end_faults` left broken.
     pub(crate) fn heal_rest(&mut self) {
         self.nemesis.left_broken.clear();
         self.heal_all();
         self.expect_leaders();
     }
 
-    /// From now on each group has what it needs to elect a leader.
+    /// Starts the convergence check. From now on every group must be able to elect a leader.
     fn expect_leaders(&mut self) {
         let groups = (0..self.config.groups).map(GroupId);
         self.convergence.begin(self.now, groups);
     }
 
-    /// Heals everything but what is left broken.
+    /// Heals everything except the nodes in `left_broken`.
     fn heal_all(&mut self) {
         self.heal_links();
         for host in 0..self.hosts.len() {
@@ -86,7 +86,7 @@ impl Simulation {
         }
     }
 
-    /// Starts a process. One that still runs because its disk failed is ended first.
+    /// Restarts a node. If its process is still running on a failed disk, it is stopped first.
     pub(super) fn start_again(&mut self, host: usize) {
         let machine = &self.hosts[host];
         if self.nemesis.left_broken.contains(&machine.id)

@@ -1,7 +1,7 @@
 //! Faults of the links between nodes.
 //!
-//! **Invariant: a link is cut while any fault says so, and whole again when the last one has ended**,
-//! however they overlap.
+//! **Invariant: a link stays cut while any active fault cuts it.** It is restored when the last of
+//! the overlapping faults ends.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -13,7 +13,7 @@ use crate::cluster::Simulation;
 use crate::cluster::plan::Action;
 
 impl Simulation {
-    /// Mends every cut, and has the network behave as it does without faults.
+    /// Restores every link and ends all network faults.
     pub(crate) fn heal_links(&mut self) {
         self.nemesis.cuts.clear();
         self.nemesis.flaps.clear();
@@ -21,7 +21,7 @@ impl Simulation {
         self.links_expire();
     }
 
-    /// Cuts directions of links until `until`.
+    /// Cuts the given link directions until `until`.
     pub(crate) fn cut_until(
         &mut self,
         until: Mono,
@@ -32,7 +32,7 @@ impl Simulation {
         self.links_expire();
     }
 
-    /// Applies a fault of links; `false` when it hits no link.
+    /// Applies a link fault. Returns `false` if the fault affects no link.
     pub(super) fn strike_links(&mut self, action: &Action) -> bool {
         let all: Vec<u32> = (1..=self.config.nodes).collect();
         let (cuts, for_ms) = match action {
@@ -101,7 +101,7 @@ impl Simulation {
         took_hold
     }
 
-    /// Brings the network in line with the faults that are still on.
+    /// Drops the expired faults and reconfigures the network for the remaining ones.
     pub(super) fn links_expire(&mut self) {
         let now = self.now;
         self.nemesis.cuts.retain(|(until, ..)| *until > now);

@@ -1,10 +1,12 @@
-//! Damage in the log of a replica, which its peers repair.
+//! Injects damage into a node's log, which the node then repairs from its peers.
 //!
-//! **Invariant: damage strikes only what the log itself proves to have been synced**: bytes of
-//! closed segments, and of the active one as far as a later commit group proves them. (Rot of the
-//! very last group looks like a torn tail; that is a stated limit of the log.) **It strikes the
-//! next node only once the last one is repaired**: nothing damaged is left in its log, and no
-//! replica on it lacks anything.
+//! **Invariant: damage only hits bytes that the log itself proves were synced.** These are the
+//! closed segments, and the part of the active segment that a later commit group vouches for.
+//! Corruption in the very last commit group looks like a torn tail, which is a documented limit of
+//! the log.
+//!
+//! **Another node is damaged only after the previous one is repaired.** A node is repaired when its
+//! log contains no damage and none of its replicas is missing entries.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -21,16 +23,16 @@ use crate::cluster::Simulation;
 use crate::cluster::host::Host;
 use crate::cluster::plan::Action;
 
-/// How damage in logs was found and repaired.
+/// Counts of detected and repaired log damage.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Salvaged {
-    /// Starts with a log that has corrupt bytes.
+    /// Process starts with corrupt bytes in the log.
     pub starts: u64,
-    /// Times that a replica found entries that it cannot read, at a start or while it ran.
+    /// How often a replica found unreadable entries, at startup or while running.
     pub found: u64,
-    /// Times that a replica had its whole log again.
+    /// How often a replica completed the repair of its log.
     pub repaired: u64,
-    /// Groups that at a start may have forgotten their vote.
+    /// Replicas that may have forgotten their vote, counted at each process start.
     pub doubted: u64,
 }
 
@@ -44,7 +46,7 @@ impl Salvaged {
 }
 
 impl Simulation {
-    /// Damages the log of a node; whether there was something to damage.
+    /// Damages the log of a node. Returns `false` if there was nothing to damage.
     pub(super) fn damage_log(&mut self, host: usize, action: &Action) -> bool {
         let prng = &mut self.nemesis.prng;
         let machine = &self.hosts[host];
@@ -68,7 +70,7 @@ impl Simulation {
         hit
     }
 
-    /// Finds the nodes whose logs are whole again and whose replicas all vote.
+    /// Removes a node from `rotten` once its log is intact and all its replicas can vote.
     pub(super) fn look_for_mended(&mut self) {
         let mut rotten = core::mem::take(&mut self.nemesis.rotten);
         rotten.retain(|node| {
@@ -87,18 +89,19 @@ impl Simulation {
         machine.process.is_some() && !machine.log_is_damaged() && lacking.next().is_none()
     }
 
-    /// Whether the replica lacks a part of its log, by its own report or by the checks.
+    /// Whether the replica is missing part of its log, according to its own report or to the
+    /// invariant checks.
     pub(crate) fn is_lacking(&self, node: NodeId, group: GroupId) -> bool {
         self.nemesis.in_repair.contains(&(node, group)) || self.invariants.is_lacking(node, group)
     }
 
-    /// A process started with what could be read of its log.
+    /// Records that a process started with the readable part of its log.
     pub(crate) fn salvaged(&mut self, node: NodeId, report: &LogReport) {
         self.nemesis.salvaged.starts += u64::from(report.corrupt_bytes > 0);
         self.nemesis.in_repair.retain(|(own, _)| *own != node);
     }
 
-    /// A replica reports the state of its log.
+    /// Records a replica's report of damaged or repaired entries.
     pub(crate) fn log_changed(&mut self, node: NodeId, group: GroupId, event: &raft::Event) {
         let nemesis = &mut self.nemesis;
         match event {
@@ -116,7 +119,7 @@ impl Simulation {
 }
 
 impl Host {
-    /// Whether something in the log does not read as it was written.
+    /// Whether any object of the log still contains injected damage.
     pub(crate) fn log_is_damaged(&self) -> bool {
         let damage = self.log_disk.damage();
         let objects: BTreeSet<ObjectId> = match self.log_disk.list() {
@@ -126,7 +129,7 @@ impl Host {
         damage.iter().any(|damage| objects.contains(&damage.object))
     }
 
-    /// A segment of the log that is closed.
+    /// Picks a random closed segment of the log.
     fn closed_segment(&self, prng: &mut Prng) -> Option<Scope> {
         let closed = match &self.process {
             Some(process) => process.closed_segments(),
@@ -138,8 +141,8 @@ impl Host {
             .map(|number| Scope::Object(ObjectId::log(*number)))
     }
 
-    /// A byte of the active segment that a later commit group proves to be synced; with `sector`,
-    /// its whole sector is proven.
+    /// Picks a byte of the active segment that a later commit group proves was synced. With
+    /// `sector`, the proof must cover the byte's whole sector.
     fn proven_byte(&self, sector: bool, prng: &mut Prng) -> Option<(ObjectId, u64)> {
         let (number, proven) = self.process.as_ref()?.proven()?;
         let object = ObjectId::log(number);
@@ -163,5 +166,6 @@ impl Host {
     }
 }
 
-/// One fault in this many hits the active segment. Behind it there may be no table of the groups.
+/// One in this many faults targets the active segment. Damage there is a special case, because the
+/// log may have no table of group states after it.
 const ACTIVE_IN: u64 = 3;

@@ -1,4 +1,4 @@
-//! The names of broken promises, for command lines and tables.
+//! The names of violations, for command lines and tables.
 //!
 //! **Invariant: every violation has a name, and no two share one.**
 
@@ -10,7 +10,7 @@ macro_rules! names {
             /// Every [name](Self::name).
             pub const NAMES: &'static [&'static str] = &[$($name),*];
 
-            /// What was broken, in a word.
+            /// The short name of this kind of violation.
             #[must_use]
             pub const fn name(&self) -> &'static str {
                 match self {

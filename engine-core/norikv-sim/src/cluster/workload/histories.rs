@@ -1,7 +1,7 @@
-//! All answers that clients got, by kind of key.
+//! The operation histories for the linearizability checker, one per kind of key.
 //!
-//! **Invariant: keys of one kind have one model, and each key is judged by itself**, the keys of one
-//! tag together.
+//! **Invariant: each kind of key has one model, and each key is checked independently.** The
+//! exception is a tag, a set of keys that transactions share: its keys are checked together.
 
 use alloc::format;
 use alloc::string::String;
@@ -17,13 +17,13 @@ use norikv_types::Version;
 /// The kinds of keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Space {
-    /// Plain ones.
+    /// Plain keys.
     Keys,
-    /// Those whose values expire.
+    /// Keys whose values expire.
     Mortals,
-    /// Those that hold numbers.
+    /// Keys that hold counters.
     Numbers,
-    /// Those of transactions.
+    /// Keys that transactions use.
     Tags,
 }
 
@@ -42,16 +42,16 @@ pub(crate) struct Histories {
 /// The verdict on the histories.
 pub(crate) enum Judged {
     Yes,
-    /// The checker reached its limit at this key.
+    /// The checker hit its search limit for this key.
     Unknown {
         key: u32,
     },
-    /// No order of the operations explains the answers.
+    /// The history of this key is not linearizable.
     No {
         key: u32,
-        /// The operations that matter, one a line.
+        /// The operations of the counterexample, one per line.
         text: String,
-        /// The same as a drawing.
+        /// The counterexample as an SVG drawing.
         svg: String,
     },
 }
@@ -66,7 +66,7 @@ impl Histories {
         }
     }
 
-    /// An operation had no effect, for sure.
+    /// Records that an operation certainly had no effect.
     pub(crate) fn refused(&mut self, space: Space, id: OperationId) {
         match space {
             Space::Keys => self.keys.refused(id),
@@ -76,7 +76,7 @@ impl Histories {
         }
     }
 
-    /// Judges all histories, up to the first that no order explains.
+    /// Checks the histories, and stops at the first one that is not linearizable.
     pub(crate) fn judge(&self) -> Judged {
         let keys = judge(&self.keys, &VersionedKey::new(), "key");
         let ends = || judge(&self.mortals, &MortalKey::new(), "key for values that end");
@@ -87,7 +87,7 @@ impl Histories {
 }
 
 impl Judged {
-    /// The worse of the two verdicts; the other is only computed if it can matter.
+    /// Returns the worse of two verdicts. `other` is evaluated only if it can change the result.
     fn or(self, other: impl FnOnce() -> Self) -> Self {
         match self {
             Self::Yes => other(),
@@ -101,7 +101,7 @@ impl Judged {
 }
 
 impl Space {
-    /// The first number for keys of this kind, so that no two kinds share one.
+    /// The first key number of this kind. The number ranges of different kinds do not overlap.
     pub(crate) const fn first_key(self) -> u32 {
         (self as u32) << 24
     }

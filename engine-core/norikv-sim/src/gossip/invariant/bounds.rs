@@ -1,5 +1,9 @@
-//! **Packets keep to the limit of a datagram, one input makes a bounded number of them, a table
-//! holds no more than all members, and no member doubts itself.**
+//! Checks these bounds:
+//!
+//! - Every packet fits in a datagram.
+//! - One input produces a bounded number of packets.
+//! - A member table has no more entries than the cluster has members.
+//! - No member sees itself as suspect or faulty.
 
 use nori_swim::{MemberState, Swim};
 use norikv_types::NodeId;
@@ -19,14 +23,14 @@ pub(in crate::gossip) const fn packet(node: NodeId, bytes: usize) -> Result<(), 
     })
 }
 
-/// Checks the number of packets that one input made, in a cluster of `members`.
+/// Checks the number of packets that one input produced in a cluster of `members` members.
 pub(in crate::gossip) fn burst(
     node: NodeId,
     packets: u64,
     members: u32,
 ) -> Result<(), GossipViolation> {
-    // The whole table once for each member that asks, and a few packets that every tick sends. A
-    // record takes at least ten bytes; a join asks every seed.
+    // Allow for sending the whole table in reply to a request, for the few packets of every tick,
+    // and for a join, which contacts every seed. A record takes at least ten bytes.
     let pieces = u64::from(members) / 16 + 1;
     let max = 2 * pieces + 64;
     match packets <= max {
@@ -61,5 +65,5 @@ pub(in crate::gossip) fn member(
     }
 }
 
-/// What fits into a datagram everywhere.
+/// The largest payload that fits in a datagram on any network.
 const PACKET_BYTES_MAX: u64 = 1_100;

@@ -1,20 +1,22 @@
-//! **Once faults have ended, all running members see each other alive within a bound; and within
-//! the bound of detection, no member sees a dead one as live any more.**
+//! **Once the faults have ended, all running members see each other as alive within a time bound.
+//! No member sees a dead member as live for longer than the detection bound.**
 
 use core::time::Duration;
 
 use crate::gossip::GossipConfig;
 
-/// How long it takes at most until all members know that a member died, with no other fault:
+/// An upper bound on the time until all members know of a death, if there is no other fault. It is
+/// the sum of four terms:
 ///
-/// - until a member probes it: a member probes every other at least once in 2n − 1 periods (SWIM
-///   §4.3); the chance that no member begins with it for 40 periods is below e⁻⁴⁰ (SWIM §3.2: the
-///   chance that no member picks it in a period tends to e⁻¹);
-/// - periods that a poor local health stretches: a point for each period until it recovers, at most
-///   8 (Lifeguard §III, LHA-Probe), so 1 + 2 + … + 9 periods;
-/// - the longest suspicion: factor · multiplier · log₁₀ n periods (Lifeguard §III, LHA-Suspicion);
-/// - until all heard of it: λ⌈log₂(n + 1)⌉ rounds of gossip (SWIM §4.1), twice, since the suspicion
-///   may have to spread first.
+/// - The time until some member probes the dead member. Each member probes every other at least
+///   once in 2n − 1 periods (SWIM §4.3). The term is capped at 40 periods: the probability of no
+///   probe in one period tends to e⁻¹ (SWIM §3.2), so for 40 periods it is below e⁻⁴⁰.
+/// - The periods that poor local health stretches. The health score is at most 8 and recovers by
+///   one point per period (Lifeguard §III, LHA-Probe), which gives 1 + 2 + … + 9 periods.
+/// - The longest suspicion timeout, which is factor · multiplier · log₁₀ n periods (Lifeguard §III,
+///   LHA-Suspicion).
+/// - The dissemination time of λ⌈log₂(n + 1)⌉ gossip rounds (SWIM §4.1). It counts twice, because
+///   the suspicion may have to spread first.
 pub(in crate::gossip) fn detection(config: &GossipConfig) -> Duration {
     let swim = config.swim(1, 0);
     let n = config.members;
@@ -28,9 +30,9 @@ pub(in crate::gossip) fn detection(config: &GossipConfig) -> Duration {
     until_probed + stretched + suspicion + swim.gossip_interval * 2 * rounds
 }
 
-/// How long it takes at most until all views are right, once faults have ended: detection, then
-/// comparisons of whole tables, which bring what gossip missed. Meanwhile every member tries to
-/// reach those that it takes for faulty, one at a time.
+/// An upper bound on the time from the end of the faults until all views are correct. It allows for
+/// detection, for full table syncs that deliver the updates that gossip missed, and for each
+/// member's attempts to contact the members that it considers faulty, one at a time.
 pub(in crate::gossip) fn settling(config: &GossipConfig) -> Duration {
     let swim = config.swim(1, 0);
     detection(config) + swim.sync_interval * 8 + swim.recover_interval * 16

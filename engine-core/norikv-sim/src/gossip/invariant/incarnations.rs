@@ -1,14 +1,15 @@
-//! **Incarnations only grow: a member's own between its restarts, and what an observer reports
-//! about another member never moves down in (incarnation, state) between the observer's restarts**
-//! (SWIM §4.2). It may stay the same if a member reported different states of itself at one
-//! incarnation, before and after a restart.
+//! **Incarnations never decrease** (SWIM §4.2).
+//!
+//! Between its restarts, a member never lowers its own incarnation. Likewise, the (incarnation,
+//! state) pair that it reports for another member never decreases. The pair may repeat if that
+//! other member announced different states at the same incarnation before and after a restart.
 
 use nori_swim::{Incarnation, MemberState};
 use norikv_types::NodeId;
 
 use crate::gossip::GossipViolation;
 
-/// Checks what `observer` reports about `subject`, after it reported `before`.
+/// Checks that the new report of `observer` about `subject` is not older than `before`.
 pub(in crate::gossip) fn told(
     observer: NodeId,
     subject: NodeId,

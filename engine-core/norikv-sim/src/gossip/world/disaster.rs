@@ -1,4 +1,4 @@
-//! Starts, deaths, pauses, and links that are cut.
+//! Starts members and injects faults such as crashes, pauses and cut links.
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -12,25 +12,25 @@ use crate::gossip::GossipViolation;
 use crate::gossip::eyes::Truth;
 use crate::gossip::fault::{GossipFaultKind, GossipKind};
 
-/// Something that is to happen.
+/// A scheduled event.
 #[derive(Debug, Clone)]
 pub(super) enum Due {
     /// A member starts.
     Start(usize),
-    /// A fault strikes.
+    /// A fault is injected.
     Fault(GossipFaultKind),
-    /// A paused member goes on.
+    /// A paused member resumes.
     Resume(usize),
-    /// The held-back packets of a stalled member move on, in both directions.
+    /// A stalled member's packets are released in both directions.
     Flow(usize),
-    /// A slow member is as fast as before.
+    /// A slow member returns to normal speed.
     Quick(usize),
-    /// A cut is mended.
+    /// The cut with this number ends.
     Mend(u64),
 }
 
 impl World<'_> {
-    /// Puts starts and faults into the schedule.
+    /// Schedules the member starts and the faults.
     pub(super) fn plan(&mut self) {
         let all = 0..self.members.len();
         for nth in all.filter(|_| !self.config.formed) {
@@ -173,7 +173,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Ends the process. Packets on their way to and from it are lost.
+    /// Stops the process. Packets in flight to and from it are lost.
     fn stop(&mut self, nth: usize) {
         let member = &mut self.members[nth];
         member.swim = None;
@@ -186,8 +186,7 @@ impl World<'_> {
         self.eyes.set_truth(nth, Truth::Down);
     }
 
-    /// Ends a pause: the member's timers are late, and everything that arrived meanwhile is there
-    /// at once.
+    /// Ends a pause. The member's timers are overdue, and it receives all queued packets at once.
     fn resume(&mut self, nth: usize) -> Checked {
         let member = &mut self.members[nth];
         if member.paused_until.is_none_or(|until| until > self.now) {
@@ -211,7 +210,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// A stalled member's packets go on: those that it sent, and those that wait for it.
+    /// Ends a stall by releasing the member's outgoing and incoming packets.
     fn flow(&mut self, nth: usize) -> Checked {
         let member = &mut self.members[nth];
         if !core::mem::take(&mut member.stalled) {
@@ -231,7 +230,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// All members run and know each other, as after a long time without faults.
+    /// Starts all members with complete tables, as after a long time without faults.
     pub(super) fn form(&mut self) -> Checked {
         let everybody = |id| newborn(NodeId(u64::from(id)));
         for nth in 0..self.members.len() {
@@ -247,7 +246,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Ends every fault that does not end by itself.
+    /// Ends all remaining faults.
     pub(super) fn heal(&mut self) -> Checked {
         self.cuts.clear();
         self.cut_again();
@@ -279,7 +278,7 @@ impl World<'_> {
         self.due.push(until, Due::Mend(number));
     }
 
-    /// Cuts exactly the links of the shapes that are still in force.
+    /// Reconfigures the network so that exactly the active cuts apply.
     fn cut_again(&mut self) {
         self.network.heal();
         let all: Vec<NodeId> = self.members.iter().map(|member| member.id).collect();
@@ -302,7 +301,7 @@ impl World<'_> {
     }
 }
 
-/// A member as it is at the start.
+/// The initial record of a member.
 fn newborn(node: NodeId) -> Member {
     Member {
         node,
@@ -326,5 +325,5 @@ enum Shape {
     Partition(u32),
 }
 
-/// The members through which all others join.
+/// The number of seed members, through which all others join.
 const SEEDS: u64 = 3;

@@ -1,4 +1,4 @@
-//! News on its way: deaths and changes of metadata, and how many members know of them.
+//! Tracks how many members have learned of each death and each metadata change.
 
 use norikv_types::Mono;
 
@@ -6,40 +6,41 @@ use super::World;
 use crate::gossip::eyes::Truth;
 use nori_swim::{Incarnation, MemberState};
 
-/// A member that died for ever, and how many members know it.
+/// A member's permanent death, and how far the news has spread.
 #[derive(Debug)]
 pub(super) struct Death {
     pub(super) subject: usize,
     pub(super) at: Mono,
     suspected: bool,
     convicted: bool,
-    /// Others that were up and saw it as live when it died, and that do not know yet.
+    /// The number of running members that saw the member as live and have not learned of its death
+    /// yet.
     pub(super) unaware: u32,
 }
 
-/// New metadata of a member, and how many members know it.
+/// A member's metadata change, and how far it has spread.
 #[derive(Debug)]
 pub(super) struct Broadcast {
     subject: usize,
-    /// The incarnation that brings it.
+    /// The incarnation that carries the new metadata.
     incarnation: Incarnation,
     at: Mono,
-    /// Others that were up.
+    /// The number of running members that should receive the change.
     listeners: u32,
-    /// Those of them that know it by gossip.
+    /// The number of listeners that received it by gossip.
     reached: u32,
-    /// Those of them that learnt it from a comparison of tables.
+    /// The number of listeners that received it by a full table sync.
     rescued: u32,
 }
 
-/// Something that one member reported about another.
+/// A state change that one member reported for another.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Told {
     pub(super) observer: usize,
     pub(super) subject: usize,
     pub(super) before: Option<(Incarnation, MemberState)>,
     pub(super) said: (Incarnation, MemberState),
-    /// The observer learnt it from a piece of another member's table, not by gossip.
+    /// Whether the observer learned of the change by a full table sync rather than by gossip.
     pub(super) by_table: bool,
 }
 
@@ -134,7 +135,7 @@ impl World<'_> {
         });
     }
 
-    /// The run is over: gossip missed the members that do not know by now.
+    /// At the end of the run, counts every listener that gossip has not reached as missed.
     pub(super) fn end_broadcasts(&mut self) {
         for news in self.broadcasts.drain(..) {
             let missed = news.listeners.saturating_sub(news.reached);

@@ -1,14 +1,17 @@
-//! **Manifest and files agree: once background work is done and no reader is left, every table and
-//! value file on the disk is live and every live one is on the disk, one manifest is left, and the
-//! log holds a few segments, however much went through it.**
+//! **The manifest and the files on the disk agree.** Once background work is done and no reader is
+//! left:
+//!
+//! - The disk holds exactly the live tables and value files.
+//! - There is one manifest.
+//! - The log has only a few segments, regardless of how much was written.
 
 use nori_env::{ObjectId, ObjectKind};
 use nori_lsm::Stats;
 
 use crate::storage::StorageViolation;
 
-/// Counts the objects of a store at rest. If something failed since the store was opened, the log
-/// may be longer: the next flush releases what could not be released.
+/// Counts the objects of an idle store. `calm` is false if a disk operation failed since the store
+/// was opened. The log may then be longer, until the next flush releases the leftover segments.
 pub(in crate::storage) fn check(
     objects: &[ObjectId],
     stats: &Stats,
@@ -46,6 +49,6 @@ fn same(what: &'static str, got: u64, expected: u64) -> Result<(), StorageViolat
     }
 }
 
-/// The segment of the last flushed batch, the bridge behind it where that batch was recovered, the
-/// active one, and two spares.
+/// The maximum number of log segments: the segment of the last flushed batch, the bridge segment
+/// that recovery writes after it, the active segment, and two spares.
 const LOGS_MAX: u64 = 5;

@@ -1,6 +1,6 @@
-//! **A read gives the value that the model has for its moment or snapshot, during flushes and
-//! compactions and after every crash. Only where there is damage it may give a typed error, which
-//! names object and range.**
+//! **A read returns the model's value for the current state or for the read's snapshot.** This
+//! holds during flushes and compactions and after every crash. A read may fail only if the disk is
+//! damaged, and then with a typed error that names the object and the range.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -28,7 +28,7 @@ pub(in crate::storage) fn check_value(
     })
 }
 
-/// Compares what an iterator gave with what the model has next.
+/// Compares an iterator's next pair with the model's next pair.
 pub(in crate::storage) fn check_pair(
     what: &'static str,
     got: Option<&(Bytes, Bytes)>,
@@ -50,7 +50,7 @@ pub(in crate::storage) fn check_pair(
     })
 }
 
-/// Whether `error` says which bytes of which object are damaged.
+/// Whether `error` identifies the damaged object or bytes.
 pub(in crate::storage) const fn names_damage(error: &Error) -> bool {
     match error {
         Error::Corrupt { .. } | Error::Unsupported { .. } => true,

@@ -1,6 +1,6 @@
-//! **What is recovered is a prefix of what was written, without a hole, that holds everything
-//! acknowledged as durable.** After damage that the store cannot notice (rot in the last group of a
-//! log, a sync that lied, a replaced disk), the prefix may be shorter, but it is still a prefix.
+//! **Recovery yields a gapless prefix of the writes that includes every write acknowledged as
+//! durable.** The prefix may be shorter after damage that the store cannot detect: corruption in
+//! the log's last commit group, a sync that falsely reported success, or a replaced disk.
 
 use alloc::vec::Vec;
 
@@ -11,29 +11,30 @@ use super::reads::check_pair;
 use crate::storage::StorageViolation;
 use crate::storage::model::{Model, newest_slot};
 
-/// How much may be gone.
+/// The acknowledged writes that recovery may lose.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::storage) enum LossAllowed {
-    /// Nothing that was acknowledged.
+    /// No acknowledged write may be lost.
     None,
-    /// What was written above this seqno, since those writes did not wait for a sync.
+    /// Writes above this seqno may be lost, because they did not wait for a sync.
     Above(u64),
-    /// So many of the newest batches.
+    /// Up to this many of the newest batches may be lost.
     Newest(u32),
-    /// Any number of the newest batches.
+    /// Any number of the newest batches may be lost.
     Any,
 }
 
-/// What the check found.
+/// The result of the check.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(in crate::storage) struct Recovered {
-    /// Acknowledged batches that are gone.
+    /// Acknowledged batches that were lost.
     pub lost: u32,
-    /// Batches that are there although their write failed.
+    /// Batches that were recovered although their write returned an error.
     pub surfaced: u32,
 }
 
-/// Finds out which batches are in `content`, moves the model there, and compares.
+/// Determines which batches the recovered `content` includes, updates the model to match, and
+/// compares the two.
 pub(in crate::storage) fn check(
     model: &mut Model,
     content: &[(Bytes, Bytes)],
@@ -95,7 +96,7 @@ pub(in crate::storage) fn check(
         }
     }
     if seqno != model.seqno {
-        // A manifest may have seqnos whose batches were lost with damaged log.
+        // The manifest may record seqnos whose batches were lost in a damaged log.
         if allowed == LossAllowed::None || seqno < model.seqno {
             return Err(StorageViolation::WrongSeqno {
                 got: seqno,

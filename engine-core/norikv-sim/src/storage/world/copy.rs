@@ -1,7 +1,7 @@
-//! Checkpoints and backups, opened and read.
+//! Creates checkpoints and backups, then opens and verifies them.
 //!
-//! **Invariant: a copy holds what the store held when it was made.** The disk on which the copy is
-//! made has no faults: the tests of nori-lsm enumerate those.
+//! **Invariant: a copy has the content that the store had when the copy was made.** The target disk
+//! has no faults here, because the tests of nori-lsm enumerate those.
 
 use alloc::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Faults, crashes and openings.
+//! Injects disk faults and crashes, and reopens the store afterwards.
 
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -121,13 +121,14 @@ impl World<'_> {
         Ok(())
     }
 
-    /// The disk has room again.
+    /// Removes the disk's capacity limit.
     pub(super) fn make_room(&mut self) {
         self.small_until = None;
         self.disk.set_capacity(None);
     }
 
-    /// Counts the silent faults of the disk, and remembers that it is damaged.
+    /// Counts the disk's silent faults since the last call, and records the damage that they
+    /// caused.
     pub(super) fn notice(&mut self) {
         let now = self.disk.counters();
         let harms = [
@@ -165,7 +166,7 @@ impl World<'_> {
         (len > 0).then_some((id, len))
     }
 
-    /// Flips a bit at `offset`, or nearer to the front if nothing was written there yet.
+    /// Flips a bit at `offset`, or at a lower offset if nothing has been written there yet.
     fn flip(&self, id: ObjectId, mut offset: u64, seed: u64) -> bool {
         loop {
             if self.disk.flip_bit(id, offset * 8 + seed % 8) {
@@ -178,7 +179,7 @@ impl World<'_> {
         }
     }
 
-    /// Carries out a power cut or the death of the process in the middle of an operation.
+    /// Simulates a power cut or a process crash in the middle of an operation.
     pub(super) fn fall(&mut self, by_power: bool) -> Checked {
         let armed = self.armed.take();
         let durable = self.unsynced();
@@ -195,7 +196,8 @@ impl World<'_> {
             _ => (self.config.seed ^ self.steps, Vec::new(), by_power),
         };
         let prng = &mut prng_of(seed);
-        // A flipped bit ends the log if nothing proves the bytes there, even without a power cut.
+        // Even without a power cut, a flipped bit truncates the log if no later record proves that
+        // those bytes were synced.
         if by_power || self.harm.log_flips > 0 {
             self.durable = durable;
         }
@@ -203,14 +205,14 @@ impl World<'_> {
         self.open(&recovery, seed, by_power)
     }
 
-    /// The last durable write, if writes are acknowledged before they are durable.
+    /// The last durable seqno, if the sync policy acknowledges writes before they are durable.
     fn unsynced(&self) -> Option<u64> {
         let waits = self.config.sync.policy().is_durable();
         let life = self.life.as_ref().filter(|_| !waits);
         life.map(|life| life.lsm.durable_seqno().0)
     }
 
-    /// Ends the process and begins another; with `close` the store is closed first.
+    /// Restarts the process. With `close`, the store is closed first.
     pub(super) fn restart(&mut self, close: bool) -> Checked {
         if close {
             let lsm = self.lsm();
@@ -231,7 +233,7 @@ impl World<'_> {
         self.open(&[], self.config.seed ^ self.steps, false)
     }
 
-    /// The disk is replaced by an empty one.
+    /// Replaces the disk with an empty one.
     pub(super) fn replace_disk(&mut self) -> Checked {
         self.life = None;
         self.armed = None;
@@ -246,7 +248,8 @@ impl World<'_> {
         self.open(&[], self.config.seed ^ self.steps, false)
     }
 
-    /// Opens the store; each number in `cuts` ends an attempt after so many changes of the disk.
+    /// Opens the store. For each number in `cuts`, an earlier attempt first crashes after that many
+    /// disk mutations.
     pub(super) fn open(&mut self, cuts: &[u32], seed: u64, by_power: bool) -> Checked {
         let prng = &mut prng_of(seed ^ 0x4f50_454e);
         for cut in cuts {
@@ -282,7 +285,7 @@ impl World<'_> {
         }
     }
 
-    /// Whether `error` says that the disk is full, and it is.
+    /// Whether `error` reports a full disk while the disk's capacity really is limited.
     fn is_full(&self, error: &Error) -> bool {
         let kind = match error {
             Error::Io(error)
@@ -301,7 +304,7 @@ impl World<'_> {
         }
     }
 
-    /// Checks a refusal to open: there must be damage, and the error must say where.
+    /// Checks a failed open. The disk must be damaged, and the error must identify the damage.
     fn refusal(&mut self, error: &Error) -> Checked {
         self.trace.update(error.to_string().as_bytes());
         if self.harm.damaged && reads::names_damage(error) {
@@ -312,7 +315,7 @@ impl World<'_> {
         })
     }
 
-    /// Judges what was recovered.
+    /// Checks the recovered content against the model.
     fn begin_life(&mut self, lsm: Lsm) -> Checked {
         let content = content_of(&lsm);
         let seqno = lsm.visible_seqno().0;

@@ -1,7 +1,8 @@
-//! Writes that depend on what was read: compare-and-set and transactions.
+//! Checks conditional writes: compare-and-set and transactions.
 //!
-//! **Invariant: a writer has a conflict if something that it read has changed, and only if
-//! something that it read was written.** If a write left the same value, both results are right.
+//! **Invariant: a writer must get a conflict if data that it read has changed. It must not get a
+//! conflict unless that data was written.** If a write left the value unchanged, either result is
+//! correct.
 
 use alloc::vec::Vec;
 
@@ -17,7 +18,8 @@ use crate::storage::operation::{KeyRange, contains};
 use crate::storage::write::Write;
 
 impl World<'_> {
-    /// Writes a slot on condition of its current version (`right`), or of a wrong one.
+    /// Runs a compare-and-set on the batch's slot key. It expects the current version if `right` is
+    /// set, and otherwise a wrong one.
     pub(super) fn compare_and_set(&mut self, right: bool) -> Checked {
         self.attempts += 1;
         let batch = Batch::new(self.attempts, Vec::new());
@@ -53,7 +55,8 @@ impl World<'_> {
         }
     }
 
-    /// Reads `keys` and `range`, writes `writes`, and commits; `other` is written before that.
+    /// Runs a transaction that reads `keys` and `range` and writes `writes`. The concurrent batch
+    /// `other` is written before the commit.
     pub(super) fn transact(
         &mut self,
         keys: &[Bytes],
@@ -129,7 +132,7 @@ impl World<'_> {
             Ok(_) if must => Err(StorageViolation::NoConflict {
                 what: "a transaction",
             }),
-            // A read failed before the batch was tried, so its number is free.
+            // A read failed before the batch was written, so the batch's number can be reused.
             Err(error) if !matches!(error, Error::Log(_)) => {
                 self.attempts -= 1;
                 self.excuse("a transaction", struck, &error)?;
@@ -142,7 +145,7 @@ impl World<'_> {
         }
     }
 
-    /// The versions of all that was read, as they are now.
+    /// The current version of every key that the transaction read.
     fn reads_of(&self, keys: &[Bytes], range: Option<&KeyRange>) -> Vec<(Bytes, Option<u64>)> {
         let now = self.clock.wall();
         let version = |key: &Bytes| (key.clone(), self.model.version(key, now));

@@ -1,4 +1,4 @@
-//! The operations of the workload, each with its check.
+//! Executes each operation of the workload and checks its result.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -146,8 +146,8 @@ impl World<'_> {
                 if matches!(error, Error::Log(_)) {
                     self.model.uncertain.push_back(batch);
                 } else {
-                    // Nothing was written. Free its slot, or later batches would reuse the slots of
-                    // uncertain ones.
+                    // Nothing was written, so reuse the batch number. Otherwise later batches would
+                    // wrap around to the slot keys of batches whose outcome is still unknown.
                     self.attempts -= 1;
                 }
                 self.excuse("write", struck, &error)?;
@@ -156,7 +156,7 @@ impl World<'_> {
         }
     }
 
-    /// Finds out which uncertain batches became visible.
+    /// Determines which of the batches with an unknown outcome have become visible.
     pub(super) fn resolve(&mut self) -> Checked {
         let lsm = self.lsm();
         let visible = lsm.visible_seqno().0;
@@ -170,7 +170,7 @@ impl World<'_> {
                 Ok(got) if got.as_ref() == Some(value) => seen.push(nth),
                 Ok(_) => {}
                 Err(_) => {
-                    // The next opening reads everything and finds out.
+                    // The next open reads all data and resolves the batches.
                     self.must_reopen = true;
                     return Ok(());
                 }
@@ -293,7 +293,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// Makes one move, and compares the result with the model.
+    /// Advances the iterator by one pair, and compares the result with the model.
     fn advance(
         &mut self,
         held: &mut HeldIterator,
@@ -347,14 +347,14 @@ impl World<'_> {
                 }
                 Ok(())
             }
-            // It may have failed earlier, when a stalled writer stepped it.
+            // The job may have failed earlier, when a stalled writer stepped it.
             Err(_) if self.life().troubled => Ok(()),
             Err(error) => self.excuse("a job", struck, &error),
         }
     }
 }
 
-/// The result of a move.
+/// The result of advancing an iterator.
 enum Moved {
     On,
     End,
