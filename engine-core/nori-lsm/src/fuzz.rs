@@ -1,9 +1,8 @@
 //! Bodies for a fuzzer: bytes from outside in every place where the engine reads any.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::format;
 use alloc::sync::Arc;
-use alloc::vec;
+use alloc::{format, vec};
 
 use bytes::Bytes;
 use nori_env::fuzzing::{Body, Drawn, Image, Tape};
@@ -11,16 +10,16 @@ use nori_env::{BlockStore, Clock, Entropy, Geometry, MemStore, ObjectKind, Owner
 use nori_wal::Wal;
 use norikv_types::{Mono, WallMs};
 
+use crate::memory::batch;
 use crate::{
-    Error, JobState, Log, Lsm, OpenMode, Options, SeqNo, WriteBatch, batch, inspect_manifest,
-    verify_store,
+    Error, JobState, Log, Lsm, OpenMode, Options, SeqNo, WriteBatch, inspect_manifest, verify_store,
 };
 
 /// The bodies, by name.
 pub const BODIES: &[Body] = &[
     ("store", store),
     ("batch", batch),
-    ("manifest", crate::manifest::fuzz::manifest),
+    ("manifest", crate::tree::manifest::fuzz::manifest),
 ];
 
 /// What was ever written.

@@ -1,0 +1,121 @@
+//! The rules of a keyspace: how its operands merge, what compactions drop, when values expire.
+
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::base::compaction_filter::CompactionFilter;
+use crate::base::merge_operator::MergeOperator;
+use crate::store::keyspace::DEFAULT;
+use crate::tree::version_edit::LiveSet;
+use crate::{DEFAULT_KEYSPACE, Error, MergeRefused};
+
+/// How one keyspace is treated. The default has no merge operator, no filter and no ttl.
+#[derive(Debug, Clone, Default)]
+pub struct KeyspaceOptions {
+    /// Merges operands; without one, reads of a key that has operands fail.
+    pub merge_operator: Option<Arc<dyn MergeOperator>>,
+    /// Called by compactions for each value.
+    pub compaction_filter: Option<Arc<dyn CompactionFilter>>,
+    /// How long values last that are put without an expiry time; applies to what is written from
+    /// now on.
+    pub ttl: Option<Duration>,
+}
+
+/// The keyspaces as reads, flushes and compactions see them. A change makes a copy, which shares
+/// all pages but one.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Rules {
+    /// By the high byte of a keyspace's number, then by the low one. Missing rules are the default.
+    pages: Vec<Arc<Vec<Rule>>>,
+}
+
+#[derive(Debug, Clone, Default)]
+struct Rule {
+    state: State,
+    options: Option<Arc<KeyspaceOptions>>,
+}
+
+/// Whether a keyspace is in use.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum State {
+    #[default]
+    Open,
+    /// It takes no writes any more.
+    Closing,
+    /// It is gone, with all that was in it.
+    Dropped,
+}
+
+impl Rules {
+    /// The rules for the keyspaces of `live`.
+    pub(crate) fn new(live: &LiveSet, options: &BTreeMap<String, KeyspaceOptions>) -> Self {
+        let mut rules = Self::default();
+        for (name, options) in options {
+            let default = (name == DEFAULT_KEYSPACE).then_some(DEFAULT);
+            if let Some(id) = default.or_else(|| live.numbers.get(&**name).copied()) {
+                rules.set_options(id, options.clone());
+            }
+        }
+        for id in &live.dropped_keyspaces {
+            rules.set_state(*id, State::Dropped);
+        }
+        rules
+    }
+
+    pub(crate) fn set_options(&mut self, keyspace: u16, options: KeyspaceOptions) {
+        self.rule_mut(keyspace).options = Some(Arc::new(options));
+    }
+
+    pub(crate) fn set_state(&mut self, keyspace: u16, state: State) {
+        let rule = self.rule_mut(keyspace);
+        rule.state = state;
+        rule.options.take_if(|_| state == State::Dropped);
+    }
+
+    pub(crate) fn of(&self, keyspace: u16) -> Option<&KeyspaceOptions> {
+        self.rule(keyspace)?.options.as_deref()
+    }
+
+    pub(crate) fn state(&self, keyspace: u16) -> State {
+        self.rule(keyspace).map_or(State::Open, |rule| rule.state)
+    }
+
+    /// Merges `operands`, the newest first, onto `base`.
+    ///
+    /// # Errors
+    /// `NoMergeOperator`, `Merge`.
+    pub(crate) fn fold<'a>(
+        &self,
+        keyspace: u16,
+        key: &[u8],
+        base: Option<&[u8]>,
+        operands: impl DoubleEndedIterator<Item = &'a [u8]>,
+    ) -> Result<Vec<u8>, Error> {
+        let operator = self
+            .of(keyspace)
+            .and_then(|rules| rules.merge_operator.as_deref());
+        let Some(operator) = operator else {
+            return Err(Error::NoMergeOperator { keyspace });
+        };
+        let newer: Vec<&[u8]> = operands.rev().collect();
+        let merged = operator.merge_all(key, base, &newer);
+        merged.map_err(|MergeRefused(code)| Error::Merge { keyspace, code })
+    }
+
+    fn rule(&self, keyspace: u16) -> Option<&Rule> {
+        let [page, place] = keyspace.to_be_bytes().map(usize::from);
+        self.pages.get(page)?.get(place)
+    }
+
+    fn rule_mut(&mut self, keyspace: u16) -> &mut Rule {
+        let [page, place] = keyspace.to_be_bytes().map(usize::from);
+        let pages = &mut self.pages;
+        pages.resize_with(pages.len().max(page + 1), Arc::default);
+        let page = Arc::make_mut(&mut pages[page]);
+        page.resize_with(page.len().max(place + 1), Rule::default);
+        &mut page[place]
+    }
+}

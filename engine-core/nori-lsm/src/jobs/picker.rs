@@ -1,0 +1,542 @@
+//! Which compaction is due.
+//!
+//! **Invariant: no two compactions under way touch the same keys of the same level, and in the
+//! range of a compaction no table lies between the level that it reads and the one that it
+//! writes.** Runs that are added to level 0 meanwhile are not part of it.
+//!
+//! The unit is a slot of the level below and the tables above it. If tables cross its borders, the
+//! neighbouring slots are included.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use nori_env::sync::{AtomicBool, Ordering};
+use nori_sstable::SeqNo;
+use norikv_types::{Mutant, WallMs, breaks};
+
+use crate::LEVEL_MAX;
+use crate::base::options::{Compaction as Style, Options};
+use crate::jobs::compaction::Compaction;
+use crate::jobs::fifo;
+use crate::jobs::shape::{self, Cell, Shape};
+use crate::tree::guards::{KeyRange, Slots};
+use crate::tree::levels::{Levels, Run};
+use crate::tree::table_file::TableFile;
+use crate::tree::value_usage;
+
+/// What compactions under way have reserved, and what callers want compacted.
+#[derive(Debug, Default)]
+pub(crate) struct Picking {
+    busy: Vec<Busy>,
+    next_id: u64,
+    wanted: Vec<Arc<Wanted>>,
+    /// A caller waits for the store to settle: compactions then save space, not rewriting.
+    settling: bool,
+    /// The state of the levels in which nothing was due: while it lasts, nothing is searched.
+    calm: Option<(u64, u64)>,
+}
+
+/// Keys that a caller wants in the last level.
+#[derive(Debug)]
+pub(crate) struct Wanted {
+    range: KeyRange,
+    /// Only what was written up to this seqno.
+    at: SeqNo,
+    was_done: AtomicBool,
+}
+
+/// What one compaction has reserved.
+#[derive(Debug)]
+struct Busy {
+    id: u64,
+    level: u8,
+    output: u8,
+    range: KeyRange,
+}
+
+/// A compaction that is due.
+#[derive(Debug)]
+struct Candidate {
+    /// How urgent it is, [`DUE`] at least.
+    score: u64,
+    /// Bytes it moves down for each 1,024 it reads.
+    gain: u64,
+    level: u8,
+    range: KeyRange,
+    /// Merges the lanes of its level instead of moving anything down.
+    folds: bool,
+    /// Moves values out of files with much garbage: its tables are rewritten in any case.
+    rewrites: bool,
+}
+
+/// A compaction as it will run.
+#[derive(Debug)]
+pub(crate) struct Plan {
+    pub(crate) id: u64,
+    pub(crate) output: u8,
+    pub(crate) range: KeyRange,
+    /// With their levels.
+    pub(crate) inputs: Vec<(u8, Arc<TableFile>)>,
+    pub(crate) how: How,
+}
+
+/// What a compaction does with its inputs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum How {
+    /// They become new tables.
+    Rewrites,
+    /// They stay as they are and only change their level or their run.
+    Moves,
+    /// They are dropped, with all that is in them.
+    Drops,
+}
+
+impl Wanted {
+    pub(crate) const fn new(range: KeyRange, at: SeqNo) -> Self {
+        let was_done = AtomicBool::new(false);
+        Self {
+            range,
+            at,
+            was_done,
+        }
+    }
+
+    /// Whether nothing of it was left, now or at an earlier call. An ingestion may bring an old
+    /// seqno back to level 0, after the picker has forgotten the request.
+    pub(crate) fn is_done(&self, levels: &Levels) -> bool {
+        if self.left(levels).next().is_none() {
+            self.was_done.store(true, Ordering::Release);
+        }
+        self.was_done.load(Ordering::Acquire)
+    }
+
+    /// The tables above the last level that hold some of it, the uppermost first, each with its
+    /// level.
+    fn left<'a>(&'a self, levels: &'a Levels) -> impl Iterator<Item = (u8, &'a Arc<TableFile>)> {
+        (0..LEVEL_MAX).flat_map(|level| {
+            let tables = levels.touching(level, &self.range);
+            let tables = tables.filter(|table| table.meta().seqno_min <= self.at);
+            tables.map(move |table| (level, table))
+        })
+    }
+}
+
+impl Candidate {
+    fn includes(&self, other: &Self) -> bool {
+        (self.level, self.folds) == (other.level, other.folds) && self.range.overlaps(&other.range)
+    }
+}
+
+impl Plan {
+    /// Bytes of the inputs.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.inputs.iter().map(|(_, table)| table.meta().size).sum()
+    }
+}
+
+impl Picking {
+    /// The most urgent compaction that can run now, with its keys reserved.
+    pub(crate) fn pick(
+        &mut self,
+        levels: &Arc<Levels>,
+        options: &Options,
+        now: WallMs,
+    ) -> Option<Compaction> {
+        if matches!(options.compaction, Style::Fifo { .. }) {
+            return self.pick_fifo(levels, options, now);
+        }
+        let state = (levels.generation, levels.heat.epoch());
+        if self.calm == Some(state) {
+            return None;
+        }
+        let settled = (self.settling && options.compaction == Style::Adaptive).then(|| Options {
+            compaction: Style::Leveled,
+            ..options.clone()
+        });
+        let options = settled.as_ref().unwrap_or(options);
+        let shape = Shape::of(levels, options);
+        self.wanted.retain(|wanted| !wanted.is_done(levels));
+        if let Some((level, plan)) = self.pick_wanted(levels, options, &shape) {
+            return Some(self.reserve(levels, options, level, plan));
+        }
+        let mut due = Vec::new();
+        fresh_due(levels, options, &shape, &mut due);
+        (1..=LEVEL_MAX).for_each(|level| level_due(levels, options, &shape, level, &mut due));
+        self.garbage_due(levels, &shape, &mut due);
+        if due.is_empty() && self.wanted.is_empty() {
+            self.calm = Some(state);
+            return None;
+        }
+        // The most urgent first; of equals the one that gains most, then the upper level.
+        due.sort_by_key(|due| (core::cmp::Reverse((due.score, due.gain)), due.level));
+        // Thousands of slots may widen to one range that is busy: widen only the first of them.
+        let mut blocked: Vec<Candidate> = Vec::new();
+        for candidate in due {
+            if blocked.iter().any(|wide| wide.includes(&candidate)) {
+                continue;
+            }
+            match self.plan(levels, options, &shape, &candidate) {
+                Ok(plan) => return Some(self.reserve(levels, options, candidate.level, plan)),
+                Err(range) => blocked.push(Candidate { range, ..candidate }),
+            }
+        }
+        None
+    }
+
+    /// The compaction that is due with [`Style::Fifo`]; one at a time.
+    fn pick_fifo(
+        &mut self,
+        levels: &Arc<Levels>,
+        options: &Options,
+        now: WallMs,
+    ) -> Option<Compaction> {
+        if !self.busy.is_empty() {
+            return None;
+        }
+        let (level, how, tables) = fifo::due(levels, options, now)?;
+        let plan = Plan {
+            id: self.next_id,
+            output: level,
+            range: KeyRange {
+                from: Bytes::new(),
+                to: None,
+            },
+            inputs: tables.into_iter().map(|table| (level, table)).collect(),
+            how,
+        };
+        Some(self.reserve(levels, options, level, plan))
+    }
+
+    /// Starts or stops merging as leveled compaction would.
+    pub(crate) const fn settle(&mut self, settling: bool) {
+        self.settling = settling;
+        self.calm = None;
+    }
+
+    /// Asks for `wanted` to be compacted before anything else.
+    pub(crate) fn want(&mut self, wanted: Arc<Wanted>) {
+        self.wanted.push(wanted);
+        self.calm = None;
+    }
+
+    /// Plans to move what is wanted further down, from the uppermost level that holds some of it.
+    fn pick_wanted(&self, levels: &Levels, options: &Options, shape: &Shape) -> Option<(u8, Plan)> {
+        self.wanted.iter().find_map(|wanted| {
+            let (level, table) = wanted.left(levels).next()?;
+            let slots = levels.slots(below(shape, level));
+            let candidate = Candidate {
+                score: DUE,
+                gain: 0,
+                level,
+                range: slots.range(slots.of_table(table.meta())),
+                folds: false,
+                rewrites: false,
+            };
+            Some((level, self.plan(levels, options, shape, &candidate).ok()?))
+        })
+    }
+
+    /// Gives back what `compaction` reserved.
+    pub(crate) fn release(&mut self, compaction: &Compaction) {
+        self.busy.retain(|busy| busy.id != compaction.id());
+        self.calm = None;
+    }
+
+    /// The plan for `candidate`, or the range that it needs if another compaction works there.
+    fn plan(
+        &self,
+        levels: &Levels,
+        options: &Options,
+        shape: &Shape,
+        candidate: &Candidate,
+    ) -> Result<Plan, KeyRange> {
+        let level = candidate.level;
+        let mut range = candidate.range.clone();
+        let output = loop {
+            let output = match candidate.folds {
+                true => level,
+                // Never past a level that holds older versions.
+                false => (level + 1..below(shape, level))
+                    .find(|level| levels.touching(*level, &range).next().is_some())
+                    .unwrap_or_else(|| below(shape, level)),
+            };
+            let wider = closure(levels, level, levels.slots(output), &range);
+            if wider == range {
+                break output;
+            }
+            range = wider;
+        };
+        if self.is_busy(level, output, &range) {
+            return Err(range);
+        }
+        let newest_only = |tables: &mut Vec<Arc<TableFile>>| {
+            let newest = levels
+                .fresh
+                .iter()
+                .find(|run| !run.touching(&range).is_empty());
+            if let Some(newest) = newest
+                && level == 0
+                && breaks(Mutant::NewestRunCompactedAlone)
+            {
+                *tables = newest.touching(&range).to_vec();
+            }
+        };
+        let mut above: Vec<_> = levels.touching(level, &range).cloned().collect();
+        newest_only(&mut above);
+        let mut merged = Vec::new();
+        if !candidate.folds {
+            let slots = levels.slots(output);
+            for slot in slots.of_range(&range) {
+                let slot = slots.range(slot..slot + 1);
+                let bytes = |lane: &Arc<Run>| -> u64 {
+                    lane.touching(&slot)
+                        .iter()
+                        .map(|table| table.meta().size)
+                        .sum()
+                };
+                let comes = levels.lanes(level).iter().map(bytes).sum();
+                let lanes: Vec<_> = levels.lanes(output).iter().map(bytes).collect();
+                let filled = lanes.iter().filter(|bytes| **bytes > 0).count() as u64;
+                let there = lanes.into_iter().sum();
+                let most = shape::lanes_max(levels, options, output, &slot, comes, there);
+                if comes > 0 && filled >= most {
+                    merged.extend(levels.touching(output, &slot).cloned());
+                }
+            }
+        }
+        let moves = !candidate.folds
+            && !candidate.rewrites
+            && merged.is_empty()
+            && is_movable(levels, &above, output, levels.slots(output));
+        let with = |level| move |table| (level, table);
+        let inputs: Vec<_> = above.into_iter().map(with(level)).collect();
+        let merged = merged.into_iter().map(with(output));
+        Ok(Plan {
+            id: self.next_id,
+            output,
+            range,
+            inputs: inputs.into_iter().chain(merged).collect(),
+            how: match moves {
+                true => How::Moves,
+                false => How::Rewrites,
+            },
+        })
+    }
+
+    fn is_busy(&self, level: u8, output: u8, range: &KeyRange) -> bool {
+        self.busy
+            .iter()
+            .any(|busy| level <= busy.output && busy.level <= output && range.overlaps(&busy.range))
+    }
+
+    fn reserve(
+        &mut self,
+        levels: &Arc<Levels>,
+        options: &Options,
+        level: u8,
+        plan: Plan,
+    ) -> Compaction {
+        self.next_id += 1;
+        self.busy.push(Busy {
+            id: plan.id,
+            level,
+            output: plan.output,
+            range: plan.range.clone(),
+        });
+        let given_back = levels.values.due(self.garbage_one_in());
+        Compaction::new(plan, Arc::clone(levels), options, given_back)
+    }
+
+    /// The slot that points to most of the values in files with much garbage, once there is enough
+    /// garbage.
+    fn garbage_due(&self, levels: &Levels, shape: &Shape, due: &mut Vec<Candidate>) {
+        let one_in = self.garbage_one_in();
+        let percent = levels.values.garbage_percent(one_in);
+        if percent == 0 || (percent < GARBAGE_PERCENT && !self.settling) {
+            return;
+        }
+        let files = levels.values.due(one_in);
+        let tables =
+            (0..=LEVEL_MAX).flat_map(|level| levels.tables(level).map(move |t| (level, t)));
+        let tables =
+            tables.map(|(level, table)| (value_usage::due_bytes(table, &files), level, table));
+        // Of equals the lowest level, where values lie longest.
+        let most = tables.max_by_key(|(bytes, level, _)| (*bytes, *level));
+        if let Some((bytes, level, table)) = most
+            && bytes > 0
+        {
+            let folds = level > 0;
+            let slots = levels.slots(if folds { level } else { shape.base });
+            due.push(Candidate {
+                score: DUE,
+                gain: 0,
+                level,
+                range: slots.range(slots.of_table(table.meta())),
+                folds,
+                rewrites: true,
+            });
+        }
+    }
+
+    /// A value file is given back once one byte in this many is garbage.
+    const fn garbage_one_in(&self) -> u64 {
+        match self.settling {
+            true => GARBAGE_ONE_IN_SETTLED,
+            false => GARBAGE_ONE_IN,
+        }
+    }
+}
+
+/// The level that `level` is compacted into, if nothing lies in between.
+fn below(shape: &Shape, level: u8) -> u8 {
+    shape.base.max(level + 1)
+}
+
+/// `range`, widened to slots of `slots` until no table of `level` crosses its borders.
+fn closure(levels: &Levels, level: u8, slots: &Slots, range: &KeyRange) -> KeyRange {
+    let mut touched = slots.of_range(range);
+    loop {
+        let range = slots.range(touched.clone());
+        // Only the outer tables of a run can reach beyond the range.
+        let lanes = levels.lanes(level).iter().map(|lane| lane.touching(&range));
+        let tables = lanes.flat_map(|tables| tables.first().into_iter().chain(tables.last()));
+        let wider = tables.fold(touched.clone(), |wider, table| {
+            let of = slots.of_table(table.meta());
+            wider.start.min(of.start)..wider.end.max(of.end)
+        });
+        if wider == touched {
+            return range;
+        }
+        touched = wider;
+    }
+}
+
+/// Whether the inputs may just change their level: they do not overlap each other, cross no guard,
+/// and have no tombstone that would stay for ever because nothing lies below it.
+fn is_movable(levels: &Levels, above: &[Arc<TableFile>], output: u8, slots: &Slots) -> bool {
+    let mut metas: Vec<_> = above.iter().map(|table| table.meta()).collect();
+    metas.sort_by(|a, b| a.smallest.cmp(&b.smallest));
+    let disjoint = metas
+        .windows(2)
+        .all(|pair| pair[0].ends_before(&pair[1].smallest));
+    let fits = metas.iter().all(|meta| !slots.cuts(meta));
+    let tombstones_stay = metas.iter().all(|meta| {
+        let lanes = (output..=LEVEL_MAX).flat_map(|level| levels.lanes(level));
+        meta.tombstones + meta.range_tombstones == 0
+            || lanes.into_iter().any(|lane| lane.overlaps(meta))
+    });
+    disjoint && fits && tombstones_stay
+}
+
+/// What is due in level 0.
+fn fresh_due(levels: &Levels, options: &Options, shape: &Shape, due: &mut Vec<Candidate>) {
+    let slots = levels.slots(shape.base);
+    let fresh = shape::cells(levels, 0, slots);
+    let below = shape::cells(levels, shape.base, slots);
+    for (slot, (cell, below)) in fresh.into_iter().zip(below).enumerate() {
+        let range = slots.range(slot..slot + 1);
+        let most = shape::fresh_max(levels, options, &range, cell, below.bytes);
+        if cell.runs >= most {
+            due.push(Candidate {
+                score: cell.runs * DUE / most,
+                gain: gain(cell, below),
+                level: 0,
+                range,
+                folds: false,
+                rewrites: false,
+            });
+        }
+    }
+    // Many runs that share no keys make no slot due, so the oldest run is compacted.
+    if let Some(oldest) = levels.fresh.last()
+        && levels.fresh.len() as u64 >= u64::from(options.fresh_runs_max)
+        && let Some(table) = oldest.tables.first()
+    {
+        due.push(Candidate {
+            score: levels.fresh.len() as u64 * DUE / u64::from(options.fresh_runs_max),
+            gain: 0,
+            level: 0,
+            range: slots.range(slots.of_table(table.meta())),
+            folds: false,
+            rewrites: false,
+        });
+    }
+}
+
+/// What is due in `level`, which is not level 0.
+fn level_due(
+    levels: &Levels,
+    options: &Options,
+    shape: &Shape,
+    level: u8,
+    due: &mut Vec<Candidate>,
+) {
+    if levels.lanes(level).is_empty() {
+        return;
+    }
+    let is_last = level == LEVEL_MAX;
+    let slots = levels.slots(if is_last { level } else { below(shape, level) });
+    let above = shape::cells(levels, level, slots);
+    let below = match is_last {
+        true => alloc::vec![Cell::default(); slots.len()],
+        false => shape::cells(levels, below(shape, level), slots),
+    };
+    let candidate = |slot: usize, score: u64, folds: bool| Candidate {
+        score,
+        gain: gain(above[slot], below[slot]),
+        level,
+        range: slots.range(slot..slot + 1),
+        folds,
+        rewrites: false,
+    };
+    for (slot, cell) in above.iter().enumerate().filter(|(_, cell)| cell.runs > 1) {
+        let range = slots.range(slot..slot + 1);
+        let most = shape::lanes_max(levels, options, level, &range, 0, 0);
+        match options.compaction {
+            Style::Tiered { .. } if cell.runs >= most => {
+                due.push(candidate(slot, DUE + cell.runs, is_last));
+            }
+            Style::Adaptive if !is_last && !shape::is_worth_folding(levels, &range, *cell) => {}
+            Style::Tiered { .. } => {}
+            _ => due.push(candidate(slot, DUE, true)),
+        }
+    }
+    if is_last {
+        return;
+    }
+    let tombs = levels.tables(level).filter(|table| {
+        let meta = table.meta();
+        meta.tombstones.saturating_mul(TOMBSTONES_ONE_IN) >= meta.entries
+    });
+    for table in tombs {
+        let slot = slots.of_table(table.meta()).start;
+        due.push(candidate(slot, DUE, false));
+    }
+    let (bytes, budget) = (levels.bytes(level), shape.budget(level));
+    if bytes > budget {
+        // A level above the base is emptied, but with the lowest urgency.
+        let score = if level < shape.base {
+            DUE
+        } else {
+            bytes.saturating_mul(DUE) / budget.max(1)
+        };
+        let filled = (0..slots.len()).filter(|slot| above[*slot].bytes > 0);
+        due.extend(filled.map(|slot| candidate(slot, score, false)));
+    }
+}
+
+/// Bytes moved down for each 1,024 read.
+fn gain(above: Cell, below: Cell) -> u64 {
+    (above.bytes << 10) / (above.bytes + below.bytes).max(1)
+}
+
+const DUE: u64 = 1_000;
+/// A value file is given back once half of it is garbage; while the store settles, an eighth.
+const GARBAGE_ONE_IN: u64 = 2;
+const GARBAGE_ONE_IN_SETTLED: u64 = 8;
+/// Tables are rewritten to move their values once such files hold this much garbage for each
+/// hundred bytes of values.
+const GARBAGE_PERCENT: u64 = 30;
+/// A table of which half are tombstones is due.
+const TOMBSTONES_ONE_IN: u64 = 2;

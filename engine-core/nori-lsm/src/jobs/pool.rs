@@ -1,0 +1,108 @@
+//! The threads that do the background work of a store that starts its own.
+//!
+//! **Invariant: a free thread begins every job that the store has; once the pool has ended, no
+//! thread works on the store and its log is closed.** A thread falls asleep only when the store had
+//! no job after the last wake, and no longer than until the store's next deadline.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::fmt;
+use std::path::PathBuf;
+use std::thread::{self, JoinHandle};
+
+use nori_env::sync::{AtomicBool, Ordering};
+use nori_env::{IoError, IoErrorKind, IoOp};
+
+use crate::Error;
+use crate::jobs::queue::{self, Job, JobKind, JobState};
+use crate::store::engine::Engine;
+
+/// A few threads that step the jobs of one store.
+pub(crate) struct Pool {
+    engine: Arc<Engine>,
+    /// The directory of the store, if it is in one.
+    pub(crate) path: Option<PathBuf>,
+    ended: Arc<AtomicBool>,
+    threads: Vec<JoinHandle<()>>,
+}
+
+impl Pool {
+    /// # Errors
+    /// `Io` when a thread cannot be started; none is left running.
+    pub(crate) fn start(
+        engine: &Arc<Engine>,
+        path: Option<PathBuf>,
+        threads: u32,
+    ) -> Result<Self, Error> {
+        let mut pool = Self {
+            engine: Arc::clone(engine),
+            path,
+            ended: Arc::default(),
+            threads: Vec::new(),
+        };
+        for _ in 0..threads {
+            let (engine, ended) = (Arc::clone(&pool.engine), Arc::clone(&pool.ended));
+            let thread = thread::Builder::new().name("nori-jobs".into());
+            let started = thread.spawn(move || run(&engine, &ended));
+            let failed = |_why| IoError::store(IoErrorKind::Other, IoOp::Open);
+            pool.threads.push(started.map_err(failed)?);
+        }
+        Ok(pool)
+    }
+}
+
+fn run(engine: &Arc<Engine>, ended: &AtomicBool) {
+    // A compaction that is put off: its next step is not due yet, or a flush waits.
+    let mut held: Option<Job> = None;
+    while !ended.load(Ordering::Acquire) {
+        let ticket = engine.work.ticket();
+        let take_held = |held: &mut Option<Job>| held.take_if(|job| job.due().is_none());
+        let next = match queue::is_flush_waiting(engine) {
+            true => queue::next_job(engine).or_else(|| take_held(&mut held)),
+            false => take_held(&mut held).or_else(|| queue::next_job(engine)),
+        };
+        if let Some(mut job) = next {
+            // A failed job is counted, and its work is handed out again after a pause.
+            while !ended.load(Ordering::Acquire)
+                && matches!(job.step(STEP_BYTES), Ok(JobState::More))
+            {
+                let put_off = job.due().is_some()
+                    || job.kind() == JobKind::Compaction && queue::is_flush_waiting(engine);
+                if put_off && held.is_none() {
+                    held = Some(job);
+                    break;
+                }
+            }
+        } else if !ended.load(Ordering::Acquire) {
+            let pause = queue::next_due(engine).map(|due| due.since(engine.clock.now()));
+            engine.work.wait(ticket, pause, &mut || false);
+        }
+    }
+}
+
+impl Drop for Pool {
+    /// Jobs under way are given up, which loses nothing, and the log is closed.
+    fn drop(&mut self) {
+        self.ended.store(true, Ordering::Release);
+        self.engine.work.wake();
+        for thread in self.threads.drain(..) {
+            // A panic was reported when it happened.
+            drop(thread.join());
+        }
+        if let Some(wal) = &self.engine.wal {
+            // Without the mark of a clean end the next open reads the log more carefully.
+            drop(wal.close());
+        }
+    }
+}
+
+impl fmt::Debug for Pool {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Pool")
+            .field("threads", &self.threads.len())
+            .finish_non_exhaustive()
+    }
+}
+
+/// Bytes of a step; between steps a thread checks whether the pool ends.
+const STEP_BYTES: u64 = 1 << 20;

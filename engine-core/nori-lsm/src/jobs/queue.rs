@@ -1,0 +1,415 @@
+//! Background work, handed out in pieces.
+//!
+//! **Invariant: a job alone works on what it has reserved, from when it is handed out until it is
+//! installed, fails or is dropped.** Its state lies in a slot that the store can reach too. A
+//! stalled writer steps a job whose holder does not, so a job that is held blocks no other thread.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use nori_env::sync::{Mutex, Ordering};
+use norikv_types::Mono;
+
+use crate::Error;
+use crate::base::event::Event;
+use crate::jobs::collect::Collect;
+use crate::jobs::compaction::Compaction;
+use crate::jobs::fifo;
+use crate::jobs::flush::Flush;
+use crate::jobs::picker::{Picking, Wanted};
+use crate::jobs::spill::Spill;
+use crate::store::engine::Engine;
+
+/// A piece of background work: a flush, a compaction or the deletion of tables. Step it until
+/// it is done. Dropping it gives it up; the store will hand it out again.
+#[derive(Debug)]
+pub struct Job {
+    engine: Arc<Engine>,
+    slot: Arc<Slot>,
+}
+
+/// Whether a job goes on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum JobState {
+    /// There is more to do.
+    More,
+    /// It is done and installed.
+    Done,
+}
+
+/// What a job does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum JobKind {
+    /// Writes a memtable to level 0, or to a table for the snapshots that hold it.
+    Flush,
+    /// Merges tables into the level below.
+    Compaction,
+    /// Deletes tables and value files that are no longer needed.
+    Collect,
+    /// Syncs the log, as the timer of [`SyncPolicy::Interval`](crate::SyncPolicy::Interval), or
+    /// prepares its next segment.
+    Sync,
+    /// Reads a piece of a table or value file to find damage.
+    Scrub,
+}
+
+/// Jobs under way and what they have reserved.
+#[derive(Debug, Default)]
+pub(crate) struct Jobs {
+    running: BTreeMap<u64, Arc<Slot>>,
+    next_id: u64,
+    flushing: bool,
+    spilling: bool,
+    /// A memtable was flushed since the last spill failed or none was due.
+    may_spill: bool,
+    collecting: bool,
+    syncing: bool,
+    scrubbing: bool,
+    /// A job failed. What it left behind is deleted before the next attempt; otherwise repeated
+    /// failures would fill the disk, and a full disk would stay full.
+    collect_first: bool,
+    picking: Picking,
+    /// Jobs that failed in a row.
+    failures: u32,
+    /// No job is handed out before this time.
+    retry_at: Mono,
+}
+
+/// The state of one job.
+#[derive(Debug)]
+pub(crate) struct Slot {
+    id: u64,
+    kind: JobKind,
+    state: Mutex<SlotState>,
+}
+
+#[derive(Debug)]
+enum SlotState {
+    Working(Box<Work>),
+    Ended(Result<(), Error>),
+}
+
+#[derive(Debug)]
+enum Work {
+    Flush(Box<Flush>),
+    Spill(Box<Spill>),
+    Compaction(Compaction),
+    Collect(Collect),
+    Sync,
+    Scrub,
+}
+
+/// The result of looking for work.
+pub(crate) enum Reserved {
+    /// This is the most urgent.
+    Work(Arc<Slot>),
+    /// Other threads hold all that can be done now.
+    ByOthers,
+    /// There is nothing to do, and no job is running.
+    Nothing,
+}
+
+/// The result of stepping a job of another thread.
+pub(crate) enum Helped {
+    /// One was stepped.
+    Stepped(Result<(), Error>),
+    /// All are being stepped right now, or have ended.
+    Busy,
+    /// There is none.
+    Nothing,
+}
+
+impl Job {
+    /// What it does.
+    #[must_use]
+    pub fn kind(&self) -> JobKind {
+        self.slot.kind
+    }
+
+    /// When its next step is due, if
+    /// [`compaction_bytes_per_second`](crate::Options::compaction_bytes_per_second) holds it back;
+    /// `None`: now. An earlier step is done all the same, and delays the next one.
+    #[must_use]
+    pub fn due(&self) -> Option<Mono> {
+        let is_held_back = self.slot.kind == JobKind::Compaction;
+        let due = || self.engine.rate.due(self.engine.clock.now());
+        is_held_back.then(due).flatten()
+    }
+
+    /// Does a piece of about `budget_bytes` (at least one entry). The last piece syncs the new
+    /// tables and installs them.
+    ///
+    /// # Errors
+    /// Whatever failed. The job has ended and changed nothing; the store hands the same work
+    /// out again, after a pause. Data stays where it was.
+    pub fn step(&mut self, budget_bytes: u64) -> Result<JobState, Error> {
+        self.slot.step(&self.engine, budget_bytes)
+    }
+}
+
+impl Drop for Job {
+    fn drop(&mut self) {
+        let mut state = self.slot.state.lock();
+        if let SlotState::Working(work) = &*state {
+            work.give_up(&self.engine);
+            self.slot.end(&self.engine, work, true);
+            *state = SlotState::Ended(Ok(()));
+        }
+        drop(state);
+        self.engine.park.wake();
+    }
+}
+
+impl Slot {
+    pub(crate) fn step(&self, engine: &Engine, budget: u64) -> Result<JobState, Error> {
+        let stepped = self.step_locked(engine, &mut self.state.lock(), budget);
+        if engine.waiting.load(Ordering::SeqCst) > 0 {
+            engine.park.wake();
+        }
+        stepped
+    }
+
+    fn step_locked(
+        &self,
+        engine: &Engine,
+        state: &mut SlotState,
+        budget: u64,
+    ) -> Result<JobState, Error> {
+        let work = match state {
+            SlotState::Working(work) => work,
+            SlotState::Ended(result) => return result.clone().map(|()| JobState::Done),
+        };
+        // At least one entry, or a caller without a budget would never get anywhere.
+        let budget = budget.max(1);
+        let stepped = match &mut **work {
+            Work::Flush(flush) => flush.step(engine, budget),
+            Work::Spill(spill) => spill.step(engine, budget),
+            Work::Compaction(compaction) => compaction.step(engine, budget),
+            Work::Collect(collect) => collect.step(engine),
+            Work::Sync => engine.do_log_work().map(|()| true),
+            Work::Scrub => engine.scrub_piece().map(|()| true),
+        };
+        match stepped {
+            Ok(false) => Ok(JobState::More),
+            Ok(true) => {
+                self.end(engine, work, true);
+                *state = SlotState::Ended(Ok(()));
+                Ok(JobState::Done)
+            }
+            Err(error) => {
+                work.give_up(engine);
+                engine.events.push(Event::Failed {
+                    kind: self.kind,
+                    error: error.clone(),
+                });
+                self.end(engine, work, false);
+                *state = SlotState::Ended(Err(error.clone()));
+                Err(error)
+            }
+        }
+    }
+
+    /// Gives back what the job reserved.
+    fn end(&self, engine: &Engine, work: &Work, well: bool) {
+        let mut jobs = engine.jobs.lock();
+        jobs.running.remove(&self.id);
+        // The end of a job may make more work necessary, or possible.
+        engine.work.wake();
+        match work {
+            Work::Flush(_) => (jobs.flushing, jobs.may_spill) = (false, true),
+            // A failure leaves the memtable in memory and holds back no other job.
+            Work::Spill(_) => {
+                (jobs.spilling, jobs.may_spill) = (false, well);
+                return;
+            }
+            Work::Compaction(compaction) => jobs.picking.release(compaction),
+            Work::Collect(_) => jobs.collecting = false,
+            // The log handles a failed sync itself.
+            Work::Sync => {
+                jobs.syncing = false;
+                return;
+            }
+            // Even after an error, the next scrub goes on with the next piece.
+            Work::Scrub => {
+                jobs.scrubbing = false;
+                return;
+            }
+        }
+        if well {
+            // A successful deletion says nothing about the job that failed.
+            if !matches!(work, Work::Collect(_)) {
+                jobs.failures = 0;
+                jobs.retry_at = Mono::ZERO;
+            }
+        } else {
+            jobs.collect_first = !matches!(work, Work::Collect(_));
+            engine.counters.failures.fetch_add(1, Ordering::Relaxed);
+            let pause = engine.options.retry * (1 << jobs.failures.min(6));
+            jobs.failures = jobs.failures.saturating_add(1);
+            jobs.retry_at = engine.clock.now() + pause;
+        }
+    }
+}
+
+impl Jobs {
+    fn slot(&mut self, kind: JobKind, work: Work) -> Arc<Slot> {
+        let id = self.next_id;
+        self.next_id += 1;
+        let slot = Arc::new(Slot {
+            id,
+            kind,
+            state: Mutex::new(SlotState::Working(Box::new(work))),
+        });
+        self.running.insert(id, Arc::clone(&slot));
+        slot
+    }
+
+    fn spill(&mut self, engine: &Engine) -> Option<Spill> {
+        if self.spilling || !self.may_spill {
+            return None;
+        }
+        let spill = Spill::due(engine);
+        (self.spilling, self.may_spill) = (spill.is_some(), false);
+        spill
+    }
+
+    fn collect(&mut self, engine: &Engine) -> (JobKind, Work) {
+        self.collecting = true;
+        self.collect_first = false;
+        let objects = engine.garbage.take();
+        (JobKind::Collect, Work::Collect(Collect::new(objects)))
+    }
+}
+
+impl Work {
+    /// Hands the objects written so far to the garbage. After a failed sync of the manifest they
+    /// may be live; then the next open decides.
+    fn give_up(&self, engine: &Engine) {
+        let objects = match self {
+            Self::Flush(flush) => flush.outputs(),
+            Self::Spill(spill) => spill.outputs(),
+            Self::Compaction(compaction) => compaction.outputs(),
+            Self::Collect(collect) => collect.rest(),
+            Self::Sync | Self::Scrub => return,
+        };
+        if !engine.is_failed() {
+            engine.garbage.add(&objects);
+        }
+    }
+}
+
+/// See [`Lsm::next_due`](crate::Lsm::next_due).
+pub(crate) fn next_due(engine: &Engine) -> Option<Mono> {
+    let jobs = engine.jobs.lock();
+    let retry = (jobs.failures > 0 && !engine.is_failed()).then_some(jobs.retry_at);
+    let scrub = engine.next_scrub().filter(|_| !jobs.scrubbing);
+    let due = retry.into_iter().chain(engine.next_log_work());
+    let rate = engine.rate.due(engine.clock.now());
+    let due = due.chain(fifo::next_due(engine));
+    due.chain(scrub).chain(rate).min()
+}
+
+/// The next job, as a handle for the caller.
+pub(crate) fn next_job(engine: &Arc<Engine>) -> Option<Job> {
+    let Reserved::Work(slot) = reserve(engine, false) else {
+        return None;
+    };
+    Some(Job {
+        engine: Arc::clone(engine),
+        slot,
+    })
+}
+
+/// Reserves the most urgent work that no thread has taken. Without `urgent`, nothing during the
+/// pause after a failure.
+pub(crate) fn reserve(engine: &Engine, urgent: bool) -> Reserved {
+    let mut jobs = engine.jobs.lock();
+    if !jobs.syncing && engine.is_log_work_due() {
+        jobs.syncing = true;
+        return Reserved::Work(jobs.slot(JobKind::Sync, Work::Sync));
+    }
+    if engine.is_failed() {
+        return Reserved::Nothing;
+    }
+    if !urgent && jobs.failures > 0 && engine.clock.now() < jobs.retry_at {
+        return Reserved::Nothing;
+    }
+    let view = engine.view();
+    let can_collect = !jobs.collecting && !engine.garbage.is_empty();
+    let (kind, work) = match view.waiting.last() {
+        _ if jobs.collect_first && can_collect => jobs.collect(engine),
+        Some(oldest) if !jobs.flushing => {
+            jobs.flushing = true;
+            let flush = Flush::new(Arc::clone(oldest), &view.levels, &engine.options);
+            (JobKind::Flush, Work::Flush(Box::new(flush)))
+        }
+        // Callers that wait need flushes and compactions, and no error of a spill.
+        _ if !urgent && let Some(spill) = jobs.spill(engine) => {
+            (JobKind::Flush, Work::Spill(Box::new(spill)))
+        }
+        _ => match may_compact(engine, urgent)
+            .then(|| {
+                jobs.picking
+                    .pick(&view.levels, &engine.options, engine.clock.wall())
+            })
+            .flatten()
+        {
+            Some(compaction) => (JobKind::Compaction, Work::Compaction(compaction)),
+            None if can_collect => jobs.collect(engine),
+            None if !urgent && !jobs.scrubbing && is_due(engine.next_scrub(), engine) => {
+                jobs.scrubbing = true;
+                (JobKind::Scrub, Work::Scrub)
+            }
+            None if jobs.running.is_empty() => return Reserved::Nothing,
+            None => return Reserved::ByOthers,
+        },
+    };
+    Reserved::Work(jobs.slot(kind, work))
+}
+
+/// Whether a memtable waits for its flush, and no flush is under way.
+#[cfg(any(unix, windows))]
+pub(crate) fn is_flush_waiting(engine: &Engine) -> bool {
+    !engine.view().waiting.is_empty() && !engine.jobs.lock().flushing
+}
+
+/// The rate does not hold back a compaction that a caller waits for.
+fn may_compact(engine: &Engine, urgent: bool) -> bool {
+    urgent || engine.rate.due(engine.clock.now()).is_none()
+}
+
+fn is_due(at: Option<Mono>, engine: &Engine) -> bool {
+    at.is_some_and(|at| at <= engine.clock.now())
+}
+
+/// Starts or stops picking compactions that save space.
+pub(crate) fn settle(engine: &Engine, settling: bool) {
+    engine.jobs.lock().picking.settle(settling);
+    engine.work.wake();
+}
+
+/// Asks for `wanted` to be compacted.
+pub(crate) fn want(engine: &Engine, wanted: Arc<Wanted>) {
+    engine.jobs.lock().picking.want(wanted);
+    engine.work.wake();
+}
+
+/// Steps the oldest job that its holder is not stepping.
+pub(crate) fn step_any(engine: &Engine, budget: u64) -> Helped {
+    let slots: Vec<_> = engine.jobs.lock().running.values().cloned().collect();
+    let is_empty = slots.is_empty();
+    for slot in slots {
+        if let Some(mut state) = slot.state.try_lock() {
+            let stepped = slot.step_locked(engine, &mut state, budget);
+            drop(state);
+            engine.park.wake();
+            return Helped::Stepped(stepped.map(|_| ()));
+        }
+    }
+    match is_empty {
+        true => Helped::Nothing,
+        false => Helped::Busy,
+    }
+}

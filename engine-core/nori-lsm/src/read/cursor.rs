@@ -1,0 +1,399 @@
+//! A position among the keys of a snapshot.
+//!
+//! **Invariant: a cursor stands on a key that exists, with its value as of the snapshot, or
+//! nowhere.** The cursor turns the versions of a key into one value: later versions are not seen,
+//! older ones are shadowed, deleted and expired ones are skipped, operands are merged.
+//!
+//! Going forward, the merge under a cursor stands on the entry that holds the value, and only the
+//! key is copied. Going backward, the versions of a key come from the oldest to the newest, so the
+//! merge has passed all of them when the value is known.
+
+mod find;
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::fmt;
+
+use bytes::Bytes;
+use nori_sstable::{IterOptions, SeqNo};
+use norikv_types::WallMs;
+
+use crate::Error;
+use crate::read::cover::Cover;
+use crate::read::merging_iter::Merge;
+use crate::read::resolve::Raw;
+use crate::read::snapshot::Snapshot;
+use crate::read::source::Within;
+use crate::read::view::View;
+use crate::store::keyspace::{self, ID_BYTES};
+use crate::tree::gaps::Gap;
+use crate::tree::value_file::{Stored, ValueReaders};
+
+/// Moves through a range of a keyspace in a snapshot, in both directions. It stands nowhere until
+/// it is positioned, and again once it has left the range at either end.
+///
+/// After an error it stands nowhere until it is positioned anew.
+pub struct Cursor {
+    view: Arc<View>,
+    at: SeqNo,
+    /// The last of the transaction's own writes that it sees.
+    own: SeqNo,
+    now: WallMs,
+    /// The bounds as keys of the tree: `lower` is included, `upper` is not.
+    lower: Bytes,
+    upper: Bytes,
+    /// Set when the range holds exactly the keys with a prefix.
+    within: Option<Within>,
+    merge: Option<Merge>,
+    /// The range tombstones of each source that has any, with the source's place; ascending.
+    covers: Vec<(usize, Cover)>,
+    direction: Direction,
+    /// The key that it stands on, as the tree has it, or the last that it passed.
+    key: Vec<u8>,
+    version: SeqNo,
+    value: Value,
+    values: ValueReaders,
+    /// Steps in a row that met a covered entry.
+    covered_steps: u32,
+    /// The versions of the key that is being read backward, the oldest first.
+    versions: Vec<Raw>,
+    /// The stretch without keys that the current move is crossing, once it is long.
+    gap: Option<Gap>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Direction {
+    Forward,
+    Backward,
+}
+
+#[derive(Debug)]
+enum Value {
+    /// It stands nowhere.
+    None,
+    /// In the entry under the merge, from this byte on.
+    Current(usize),
+    /// In a value file; the pointer stands in the entry under the merge, from this byte on.
+    Pointed(usize),
+    Held(Stored),
+}
+
+impl Cursor {
+    /// Over the keys of the tree from `lower` (included) to `upper` (excluded), of one keyspace.
+    pub(crate) fn new(snapshot: &Snapshot, (lower, upper): (Bytes, Bytes)) -> Self {
+        Self {
+            view: snapshot.pin.view(),
+            at: snapshot.seqno,
+            own: snapshot.own,
+            now: snapshot.now,
+            lower,
+            upper,
+            within: None,
+            merge: None,
+            covers: Vec::new(),
+            direction: Direction::Forward,
+            key: Vec::new(),
+            version: SeqNo(0),
+            value: Value::None,
+            values: ValueReaders::new(IterOptions::default()),
+            covered_steps: 0,
+            versions: Vec::new(),
+            gap: None,
+        }
+    }
+
+    /// As [`new`](Self::new), over a range that holds exactly the keys with the prefix `range.0`.
+    pub(crate) fn of_prefix(snapshot: &Snapshot, range: (Bytes, Bytes)) -> Self {
+        let (prefix, end) = range.clone();
+        Self {
+            within: Some(Within { prefix, end }),
+            ..Self::new(snapshot, range)
+        }
+    }
+
+    /// Moves to the first key; returns whether there is one.
+    ///
+    /// # Errors
+    /// `Table` when a block cannot be read; `Merge`, `NoMergeOperator`.
+    pub fn first(&mut self) -> Result<bool, Error> {
+        let lower = self.lower.clone();
+        self.forward_from(&lower)
+    }
+
+    /// Moves to the last key; returns whether there is one.
+    ///
+    /// # Errors
+    /// As [`first`](Self::first).
+    pub fn last(&mut self) -> Result<bool, Error> {
+        let upper = self.upper.clone();
+        self.backward_from(&upper)
+    }
+
+    /// Moves to the first key at or behind `key`; returns whether there is one.
+    ///
+    /// # Errors
+    /// As [`first`](Self::first).
+    pub fn seek(&mut self, key: &[u8]) -> Result<bool, Error> {
+        let from = keyspace::tree_key(keyspace::id_of(&self.lower), key);
+        self.forward_from(&from.max(self.lower.clone()))
+    }
+
+    /// Moves to the last key at or before `key`; returns whether there is one.
+    ///
+    /// # Errors
+    /// As [`first`](Self::first).
+    pub fn seek_back(&mut self, key: &[u8]) -> Result<bool, Error> {
+        let id = keyspace::id_of(&self.lower).to_be_bytes();
+        let behind = Bytes::from([&id, key, &[0]].concat());
+        self.backward_from(&behind.min(self.upper.clone()))
+    }
+
+    /// Moves to the next key; returns whether there is one. A cursor that stands nowhere stays
+    /// there.
+    ///
+    /// # Errors
+    /// As [`first`](Self::first).
+    #[expect(
+        clippy::should_implement_trait,
+        reason = "moves both ways and can fail; it gives places, not items"
+    )]
+    pub fn next(&mut self) -> Result<bool, Error> {
+        if !self.is_valid() {
+            return Ok(false);
+        }
+        if self.direction == Direction::Forward {
+            return self.settle(Self::find_next);
+        }
+        let key = core::mem::take(&mut self.key);
+        self.turn(Direction::Forward, &key)?;
+        self.key = key;
+        self.settle(Self::find_next)
+    }
+
+    /// Moves to the key before; returns whether there is one. A cursor that stands nowhere stays
+    /// there.
+    ///
+    /// # Errors
+    /// As [`first`](Self::first).
+    pub fn prev(&mut self) -> Result<bool, Error> {
+        if !self.is_valid() {
+            return Ok(false);
+        }
+        if self.direction == Direction::Forward {
+            let key = core::mem::take(&mut self.key);
+            self.turn(Direction::Backward, &key)?;
+        }
+        self.settle(Self::find_prev)
+    }
+
+    /// Whether it stands on a key.
+    #[must_use]
+    pub const fn is_valid(&self) -> bool {
+        !matches!(self.value, Value::None)
+    }
+
+    /// The key that it stands on.
+    ///
+    /// # Panics
+    /// When it stands nowhere.
+    #[must_use]
+    pub fn key(&self) -> &[u8] {
+        keyspace::user_key(self.tree_key())
+    }
+
+    /// The value of the key. A value that lies in a value file is read only now.
+    ///
+    /// # Errors
+    /// `Table` when it cannot be read; the cursor stays where it is.
+    ///
+    /// # Panics
+    /// When it stands nowhere.
+    pub fn value(&mut self) -> Result<&[u8], Error> {
+        Ok(self.entry()?.1)
+    }
+
+    /// The key and its value at once, without a copy.
+    ///
+    /// # Errors
+    /// As [`value`](Self::value).
+    ///
+    /// # Panics
+    /// When it stands nowhere.
+    pub fn entry(&mut self) -> Result<(&[u8], &[u8]), Error> {
+        self.fetch()?;
+        let value = match (&self.value, &self.merge) {
+            (Value::Held(Stored::Here(value)), _) => value,
+            (Value::Current(from), Some(merge)) => {
+                let stored = merge.current().map_or(&[][..], |source| source.value_ref());
+                stored.get(*from..).unwrap_or(&[])
+            }
+            _ => panic!("the cursor stands nowhere"),
+        };
+        Ok((self.key(), value))
+    }
+
+    /// The value of the key as owned bytes, which share memory where that is worth it.
+    ///
+    /// # Errors
+    /// As [`value`](Self::value).
+    ///
+    /// # Panics
+    /// When it stands nowhere.
+    pub fn value_bytes(&mut self) -> Result<Bytes, Error> {
+        self.fetch()?;
+        match (&self.value, &self.merge) {
+            (Value::Held(Stored::Here(value)), _) => Ok(value.clone()),
+            (Value::Current(from), Some(merge)) => {
+                let stored = merge
+                    .current()
+                    .map_or(Bytes::new(), |source| source.value());
+                Ok(match from {
+                    0 => stored,
+                    from => stored.slice((*from).min(stored.len())..),
+                })
+            }
+            _ => panic!("the cursor stands nowhere"),
+        }
+    }
+
+    /// Reads the value if it lies in a value file.
+    #[inline]
+    fn fetch(&mut self) -> Result<(), Error> {
+        let value = match (&self.value, &self.merge) {
+            (Value::Held(Stored::There(values, pointer)), _) => {
+                self.values.read(values, pointer)?
+            }
+            (Value::Pointed(from), Some(merge)) => {
+                let source = merge.current().expect("the cursor stands on an entry");
+                let stored = source.value_ref();
+                let values = source.file_of(source.key().kind, stored)?;
+                let values = values.expect("a pointer leads into a file");
+                let pointer = stored.get(*from..).unwrap_or(&[]);
+                self.values.read(&values, pointer)?
+            }
+            _ => return Ok(()),
+        };
+        self.value = Value::Held(Stored::Here(value));
+        Ok(())
+    }
+
+    /// The write that made the value, or the last that was merged onto it.
+    ///
+    /// # Panics
+    /// When it stands nowhere.
+    #[must_use]
+    pub fn version(&self) -> SeqNo {
+        assert!(self.is_valid(), "the cursor stands nowhere");
+        self.version
+    }
+
+    /// The key of the tree that it stands on.
+    pub(crate) fn tree_key(&self) -> &[u8] {
+        assert!(self.is_valid(), "the cursor stands nowhere");
+        &self.key
+    }
+
+    /// A key behind the range; the keyspace has no record between the range and this key. It is the
+    /// lowest key with a record, or for a prefix the first key behind the prefix. `None` until the
+    /// cursor has gone forward over the end of the range.
+    pub(crate) fn behind(&self) -> Option<Bytes> {
+        if self.is_valid() || self.direction == Direction::Backward {
+            return None;
+        }
+        if self.within.is_some() {
+            // Tables behind the prefix may have been skipped, so this gives the lowest possible
+            // key.
+            let is_same = keyspace::id_of(&self.upper) == keyspace::id_of(&self.lower);
+            return is_same.then(|| Bytes::copy_from_slice(keyspace::user_key(&self.upper)));
+        }
+        let source = self.merge.as_ref()?.current()?;
+        let key = source.key().user;
+        let is_behind = *key >= *self.upper && keyspace::id_of(key) == keyspace::id_of(&self.lower);
+        is_behind.then(|| Bytes::copy_from_slice(keyspace::user_key(key)))
+    }
+
+    fn forward_from(&mut self, from: &[u8]) -> Result<bool, Error> {
+        self.key.clear();
+        self.turn(Direction::Forward, from)?;
+        self.settle(Self::find_next)
+    }
+
+    fn backward_from(&mut self, to: &[u8]) -> Result<bool, Error> {
+        self.turn(Direction::Backward, to)?;
+        self.settle(Self::find_prev)
+    }
+
+    /// Positions the merge: forward at or behind `key`, backward before it.
+    fn turn(&mut self, direction: Direction, key: &[u8]) -> Result<(), Error> {
+        self.value = Value::None;
+        self.direction = direction;
+        self.covered_steps = 0;
+        let merge = match &mut self.merge {
+            Some(merge) => merge,
+            None => {
+                self.view.levels.heat.note_scan(key);
+                let mut sources = self.view.sources(self.within.as_ref());
+                let mut covering = Vec::new();
+                for (index, source) in sources.iter_mut().enumerate() {
+                    let at = match self.view.own.is_some() && index == 0 {
+                        true => self.own,
+                        false => self.at,
+                    };
+                    source.pass_by(&covering);
+                    let sets = source.range_tombstones(at);
+                    if !sets.is_empty() {
+                        covering.extend(sets.iter().map(|set| (set.clone(), at)));
+                        self.covers.push((index, Cover::new(sets, at)));
+                    }
+                }
+                self.merge.insert(Merge::new(sources))
+            }
+        };
+        match direction {
+            Direction::Forward => merge.seek(Some(key)),
+            Direction::Backward => merge.seek_before(Some(key)),
+        }
+    }
+
+    fn settle(
+        &mut self,
+        find: impl FnOnce(&mut Self) -> Result<Option<Value>, Error>,
+    ) -> Result<bool, Error> {
+        self.value = Value::None;
+        self.gap = None;
+        if let Some(value) = find(self)? {
+            self.value = value;
+        }
+        if self.gap.is_some() {
+            self.remember_gap();
+        }
+        Ok(self.is_valid())
+    }
+
+    fn merge(&self) -> &Merge {
+        self.merge.as_ref().expect("the cursor was positioned")
+    }
+
+    fn merge_mut(&mut self) -> &mut Merge {
+        self.merge.as_mut().expect("the cursor was positioned")
+    }
+}
+
+impl fmt::Debug for Cursor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Cursor")
+            .field("lower", &self.lower)
+            .field("upper", &self.upper)
+            .field("at", &self.at)
+            .field("is_valid", &self.is_valid())
+            .finish_non_exhaustive()
+    }
+}
+
+const _: () = assert!(
+    ID_BYTES == 2,
+    "bounds are put together from the two bytes of a number"
+);
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,338 @@
+//! How a cursor gets from one key that exists to the next.
+//!
+//! **Invariant: an entry is skipped only if it cannot decide the value of a key.** The cursor steps
+//! over a few such entries. Where there are many, it searches for their end: the versions of one
+//! key, the keys under a range tombstone, a [gap](crate::tree::gaps).
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use nori_sstable::{InternalKeyRef, SeqNo, ValueKind};
+use norikv_types::{Mutant, breaks};
+
+use super::{Cursor, Direction, Value};
+use crate::Error;
+use crate::base::expiry;
+use crate::read::cover::Cover;
+use crate::read::resolve::{Base, Raw, Resolve};
+use crate::read::source::Source;
+use crate::read::view::OWN_SEQNO_MIN;
+use crate::store::keyspace;
+use crate::tree::gaps::{GAP_ENTRIES_MIN, Gap};
+use crate::tree::value_file::Stored;
+
+impl Cursor {
+    /// Goes forward to the next key that exists; versions of `key` are skipped.
+    pub(super) fn find_next(&mut self) -> Result<Option<Value>, Error> {
+        let (mut passed, mut unseen, mut entries) = (0, 0, 0);
+        while let Some(source) = self.merge().current() {
+            let key = source.key();
+            let (seqno, kind) = (key.seqno, key.kind);
+            if *key.user == *self.key {
+                passed += 1;
+                self.pass_version(passed > PASSED_STEPS_MAX)?;
+                continue;
+            }
+            if *key.user >= *self.upper {
+                return Ok(None);
+            }
+            entries += 1;
+            if entries % GAP_ENTRIES_MIN == 0 && self.cross_gap()? {
+                continue;
+            }
+            if !self.sees(seqno) {
+                unseen += 1;
+                self.pass_unseen(unseen % PASSED_STEPS_MAX == 0)?;
+                continue;
+            }
+            if !self.covers.is_empty() && self.pass_covered()? {
+                continue;
+            }
+            let merge = self.merge.as_ref().expect("the cursor was positioned");
+            let source = merge.current().expect("it did not move");
+            self.key.clear();
+            self.key.extend_from_slice(source.key().user);
+            self.version = seqno;
+            match kind {
+                ValueKind::Put => return Ok(Some(Value::Current(0))),
+                ValueKind::Pointer => return Ok(Some(Value::Pointed(0))),
+                ValueKind::Expiring | ValueKind::ExpiringPointer
+                    if !expiry::is_expired(source.value_ref(), self.now) =>
+                {
+                    return Ok(Some(match kind {
+                        ValueKind::Expiring => Value::Current(expiry::TIME_BYTES),
+                        _ => Value::Pointed(expiry::TIME_BYTES),
+                    }));
+                }
+                ValueKind::Tombstone if breaks(Mutant::IterGivesDeleted) => {
+                    return Ok(Some(Value::Current(0)));
+                }
+                ValueKind::Tombstone | ValueKind::Expiring | ValueKind::ExpiringPointer => {
+                    self.merge_mut().next()?;
+                }
+                ValueKind::Merge => {
+                    if let Some(value) = self.fold_forward()? {
+                        return Ok(Some(Value::Held(value)));
+                    }
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    /// Skips one version of `key`, or with `all` every version that its source has: a key that is
+    /// written often has thousands in a memtable.
+    fn pass_version(&mut self, all: bool) -> Result<(), Error> {
+        let merge = self.merge.as_mut().expect("the cursor was positioned");
+        if !all {
+            return merge.next();
+        }
+        // No key lies between this one and itself with a zero behind it.
+        self.key.push(0);
+        let passed = merge.jump(&self.key);
+        self.key.pop();
+        passed
+    }
+
+    /// Skips a version that was written after the snapshot, or with `all` every such version of its
+    /// key in its source.
+    fn pass_unseen(&mut self, all: bool) -> Result<(), Error> {
+        let merge = self.merge.as_mut().expect("the cursor was positioned");
+        if !all {
+            return merge.next();
+        }
+        let key = merge.current().expect("it did not move").key();
+        let seen = match key.seqno >= OWN_SEQNO_MIN {
+            true => self.own,
+            false => self.at,
+        };
+        let user = Vec::from(key.user);
+        merge.jump_to_version(&user, seen)
+    }
+
+    /// Reads `key`. The merge stands on its newest visible version, which is an operand.
+    fn fold_forward(&mut self) -> Result<Option<Stored>, Error> {
+        let mut resolve = Resolve::default();
+        let mut base = None;
+        while let Some(source) = self.merge().current()
+            && *source.key().user == *self.key
+        {
+            let (seqno, now) = (source.key().seqno, self.now);
+            if self.sees(seqno) {
+                let raw = raw(source)?;
+                resolve.cover(self.covering());
+                base = resolve.offer(raw, || now);
+                if base.is_some() {
+                    break;
+                }
+            }
+            self.merge_mut().next()?;
+        }
+        let base = base.unwrap_or(Base::Nothing);
+        let read = resolve.finish(&self.view.rules, &self.key, base)?;
+        Ok(read.map(|(_, value)| value))
+    }
+
+    /// Goes backward to the next key that exists.
+    pub(super) fn find_prev(&mut self) -> Result<Option<Value>, Error> {
+        let mut entries = 0;
+        while let Some(source) = self.merge().current() {
+            let InternalKeyRef { user, seqno, .. } = source.key();
+            if *user < *self.lower {
+                return Ok(None);
+            }
+            entries += 1;
+            if entries % GAP_ENTRIES_MIN == 0 && self.cross_gap()? {
+                continue;
+            }
+            // Before any version is read: a jump must not skip only some versions of a key.
+            if !self.covers.is_empty() && self.sees(seqno) && self.pass_covered()? {
+                continue;
+            }
+            let merge = self.merge.as_ref().expect("the cursor was positioned");
+            let source = merge.current().expect("it did not move");
+            self.key.clear();
+            self.key.extend_from_slice(source.key().user);
+            let read = match self.gather_versions()? {
+                true => self.fold_backward()?,
+                false => self.search_backward()?,
+            };
+            if let Some((version, value)) = read {
+                self.version = version;
+                return Ok(Some(Value::Held(value)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Goes backward over the versions of `key` and gathers those that matter; false when there are
+    /// too many to visit.
+    fn gather_versions(&mut self) -> Result<bool, Error> {
+        self.versions.clear();
+        let mut passed = 0;
+        while let Some(source) = self.merge().current()
+            && *source.key().user == *self.key
+        {
+            passed += 1;
+            if passed > 2 * PASSED_STEPS_MAX {
+                return Ok(false);
+            }
+            let (seqno, kind) = (source.key().seqno, source.key().kind);
+            if self.sees(seqno) && !self.is_covered(seqno) {
+                if kind != ValueKind::Merge {
+                    // It shadows the older ones.
+                    self.versions.clear();
+                }
+                let raw = raw(self.merge().current().expect("it did not move"))?;
+                self.versions.push(raw);
+            }
+            self.merge_mut().prev()?;
+        }
+        Ok(true)
+    }
+
+    /// Reads `key` by a look-up, which begins with its newest version, and moves the merge before
+    /// it.
+    fn search_backward(&mut self) -> Result<Option<(SeqNo, Stored)>, Error> {
+        let merge = self.merge.as_mut().expect("the cursor was positioned");
+        while merge
+            .current()
+            .is_some_and(|source| *source.key().user == *self.key)
+        {
+            merge.jump(&self.key)?;
+        }
+        self.view.find(&self.key, self.at, self.own, || self.now)
+    }
+
+    /// Reads `key`, whose visible versions were gathered.
+    fn fold_backward(&mut self) -> Result<Option<(SeqNo, Stored)>, Error> {
+        let mut resolve = Resolve::default();
+        let mut base = Base::Nothing;
+        let now = self.now;
+        while let Some(raw) = self.versions.pop() {
+            if let Some(found) = resolve.offer(raw, || now) {
+                base = found;
+                break;
+            }
+        }
+        resolve.finish(&self.view.rules, &self.key, base)
+    }
+
+    /// Whether a range tombstone covers the entry under the merge. If so, the merge has moved on:
+    /// by one entry, or, if the tombstone is of a newer source, over all that it covers in the
+    /// entry's source.
+    fn pass_covered(&mut self) -> Result<bool, Error> {
+        let merge = self.merge.as_mut().expect("the cursor was positioned");
+        let (Some(source), Some(index)) = (merge.current(), merge.current_index()) else {
+            return Ok(false);
+        };
+        let key = source.key();
+        let covering = self.covers.iter_mut().find_map(|(over, cover)| {
+            let newest = cover.newest(key.user)?;
+            (key.seqno < newest).then_some((*over, cover))
+        });
+        let Some((over, cover)) = covering else {
+            self.covered_steps = 0;
+            return Ok(false);
+        };
+        self.covered_steps += 1;
+        // Everything of an older source is older than a tombstone over it.
+        let bounds = match over < index && self.covered_steps > COVERED_STEPS_MAX {
+            true => cover.bounds(),
+            false => None,
+        };
+        match (bounds, self.direction) {
+            (Some((_, end)), Direction::Forward) => merge.jump(&end)?,
+            (Some((start, _)), Direction::Backward) => merge.jump(&start)?,
+            (None, Direction::Forward) => merge.next()?,
+            (None, Direction::Backward) => merge.prev()?,
+        }
+        Ok(true)
+    }
+
+    /// Jumps over a known gap around the entry under the merge; returns whether there is one.
+    #[cold]
+    fn cross_gap(&mut self) -> Result<bool, Error> {
+        // Gaps know nothing of a transaction's own writes.
+        if self.own > OWN_SEQNO_MIN {
+            return Ok(false);
+        }
+        let merge = self.merge.as_mut().expect("the cursor was positioned");
+        let key = merge.current().expect("it did not move").key().user;
+        let crossing = self.gap.get_or_insert_with(|| {
+            let edge = match self.direction {
+                Direction::Forward => Bytes::copy_from_slice(key),
+                Direction::Backward => keyspace::successor(key),
+            };
+            Gap {
+                start: edge.clone(),
+                end: edge,
+                at: self.at,
+                now: self.now,
+                entries: 0,
+            }
+        });
+        crossing.entries += GAP_ENTRIES_MIN;
+        let gaps = &self.view.levels.gaps;
+        let Some(known) = gaps.around(&self.view, key, self.at, self.now) else {
+            return Ok(false);
+        };
+        crossing.join(&known.start, &known.end);
+        crossing.entries = crossing.entries.saturating_add(known.entries);
+        match self.direction {
+            Direction::Forward => merge.seek(Some(&known.end.min(self.upper.clone())))?,
+            Direction::Backward => merge.seek_before(Some(&known.start.max(self.lower.clone())))?,
+        }
+        Ok(true)
+    }
+
+    /// Tells later cursors about the gap that ends where this one stands now.
+    #[cold]
+    pub(super) fn remember_gap(&mut self) {
+        let Some(mut gap) = self.gap.take() else {
+            return;
+        };
+        let edge = match (self.direction, self.is_valid()) {
+            (Direction::Forward, true) => Bytes::copy_from_slice(&self.key),
+            (Direction::Forward, false) => self.upper.clone(),
+            (Direction::Backward, true) => keyspace::successor(&self.key),
+            (Direction::Backward, false) => self.lower.clone(),
+        };
+        gap.join(&edge, &edge);
+        // A short gap would only displace a long one.
+        if gap.entries > GAP_ENTRIES_MIN {
+            self.view.levels.gaps.remember(&self.view, gap);
+        }
+    }
+
+    /// The newest range tombstone over `key`.
+    fn covering(&mut self) -> Option<SeqNo> {
+        let key = &self.key;
+        let newest = |(_, cover): &mut (usize, Cover)| cover.newest(key);
+        self.covers.iter_mut().filter_map(newest).max()
+    }
+
+    fn is_covered(&mut self, seqno: SeqNo) -> bool {
+        self.covering().is_some_and(|covering| seqno < covering)
+    }
+
+    fn sees(&self, seqno: SeqNo) -> bool {
+        seqno <= self.at || (OWN_SEQNO_MIN <= seqno && seqno <= self.own)
+    }
+}
+
+/// The version that `source` stands on.
+fn raw(source: &Source) -> Result<Raw, Error> {
+    let (InternalKeyRef { seqno, kind, .. }, value) = (source.key(), source.value());
+    Ok(Raw {
+        seqno,
+        kind,
+        values: source.file_of(kind, &value)?,
+        value,
+    })
+}
+
+/// Versions to skip one by one before a search is worth it.
+const PASSED_STEPS_MAX: u32 = 8;
+/// Covered entries to skip one by one before a search for the tombstone's end is worth it.
+const COVERED_STEPS_MAX: u32 = 4;

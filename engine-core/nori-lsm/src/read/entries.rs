@@ -1,0 +1,57 @@
+//! The keys of a range as an [`Iterator`].
+
+use core::iter::FusedIterator;
+
+use bytes::Bytes;
+
+use crate::Error;
+use crate::read::iter::Iter;
+
+/// The keys and values of a range in a snapshot, in order; `rev` gives them backward. An error is
+/// the last item.
+#[derive(Debug)]
+pub struct Entries(Option<Iter>);
+
+type Entry = (Bytes, Bytes);
+
+impl Entries {
+    fn advance(
+        &mut self,
+        by: impl FnOnce(&mut Iter) -> Result<Option<Entry>, Error>,
+    ) -> Option<Result<Entry, Error>> {
+        let entry = by(self.0.as_mut()?).transpose();
+        if !matches!(entry, Some(Ok(_))) {
+            self.0 = None;
+        }
+        entry
+    }
+}
+
+impl Iterator for Entries {
+    type Item = Result<Entry, Error>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        self.advance(Iter::next)
+    }
+
+    fn last(mut self) -> Option<Self::Item> {
+        self.next_back()
+    }
+}
+
+impl DoubleEndedIterator for Entries {
+    fn next_back(&mut self) -> Option<Self::Item> {
+        self.advance(Iter::prev)
+    }
+}
+
+impl FusedIterator for Entries {}
+
+impl IntoIterator for Iter {
+    type Item = Result<Entry, Error>;
+    type IntoIter = Entries;
+
+    fn into_iter(self) -> Entries {
+        Entries(Some(self))
+    }
+}

@@ -1,0 +1,43 @@
+//! Snapshots: the store as it was at one moment.
+
+use alloc::sync::Arc;
+
+use nori_sstable::SeqNo;
+use norikv_types::WallMs;
+
+use crate::read::pins::Pin;
+use crate::{Error, Versioned};
+
+/// The store as it was at one moment, in all keyspaces. Values that had not expired then do not
+/// expire in it. A snapshot holds its tables: their space is freed only after it is dropped.
+/// Snapshots together hold about two flushed memtables at most; older ones move to the disk.
+#[derive(Debug, Clone)]
+pub struct Snapshot {
+    pub(crate) pin: Arc<Pin>,
+    pub(crate) seqno: SeqNo,
+    /// The last of a transaction's own writes that it shows.
+    pub(crate) own: SeqNo,
+    pub(crate) now: WallMs,
+}
+
+impl Snapshot {
+    /// The value of `key`, a key of the tree.
+    pub(crate) fn get(&self, key: &[u8]) -> Result<Option<Versioned>, Error> {
+        self.pin.view().get(key, self.seqno, || self.now)
+    }
+
+    /// The version of `key`, a key of the tree, if the key exists.
+    pub(crate) fn version(&self, key: &[u8]) -> Result<Option<SeqNo>, Error> {
+        let found = self
+            .pin
+            .view()
+            .find(key, self.seqno, self.own, || self.now)?;
+        Ok(found.map(|(version, _)| version))
+    }
+
+    /// The last write that it shows.
+    #[must_use]
+    pub const fn seqno(&self) -> SeqNo {
+        self.seqno
+    }
+}

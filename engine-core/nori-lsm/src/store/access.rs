@@ -1,0 +1,127 @@
+//! Reads and writes of the default keyspace, and access to the other keyspaces.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::ops::RangeBounds;
+use core::time::Duration;
+
+use bytes::Bytes;
+use nori_env::sync::Ordering;
+use nori_sstable::SeqNo;
+use norikv_types::WallMs;
+
+use crate::base::bounds::{self, KeyBounds};
+use crate::base::expiry::{self, Expiry};
+use crate::read::cursor::Cursor;
+use crate::read::entries::Entries;
+use crate::read::iter::Iter;
+use crate::read::snapshot::Snapshot;
+use crate::store::keyspace::{self, Keyspace};
+use crate::store::keyspace_methods::keyspace_methods;
+use crate::store::keyspace_ref::Space;
+use crate::store::lsm::Lsm;
+use crate::store::transaction::Transaction;
+use crate::{Error, KeyspaceOptions, Versioned};
+
+impl Lsm {
+    const fn space(&self) -> Space<'_> {
+        Space::new(self, keyspace::DEFAULT)
+    }
+
+    keyspace_methods!();
+
+    /// Whether [`get`](Self::get) of `key` needs no disk now. An event loop can read such keys
+    /// itself and pass the others to a thread. The answer is a hint: a block may be evicted at any
+    /// time. It is false for a key with merge operands, and for a value in a value file.
+    #[must_use]
+    pub fn is_cached(&self, key: &[u8]) -> bool {
+        let key = keyspace::tree_key(keyspace::DEFAULT, key);
+        self.engine.view().is_cached(&key)
+    }
+
+    /// A snapshot of all keyspaces as they are now.
+    #[must_use]
+    pub fn snapshot(&self) -> Snapshot {
+        self.engine.snapshot()
+    }
+
+    /// Begins a transaction, which may read and write all keyspaces.
+    #[must_use]
+    pub fn transaction(&self) -> Transaction {
+        Transaction::new(self.clone())
+    }
+
+    /// Runs `body` in a transaction and commits it; begins again for as long as others change what
+    /// it read. So `body` may run several times, and should have no other effect.
+    ///
+    /// # Errors
+    /// That of `body`, which ends the transaction without a write, or that of
+    /// [`Transaction::commit`] except for `Conflict`.
+    pub fn update<T, E: From<Error>>(
+        &self,
+        mut body: impl FnMut(&mut Transaction) -> Result<T, E>,
+    ) -> Result<T, E> {
+        loop {
+            let mut transaction = self.transaction();
+            let result = body(&mut transaction)?;
+            match transaction.commit() {
+                Err(Error::Conflict) => {}
+                committed => return Ok(committed.map(|_| result)?),
+            }
+        }
+    }
+
+    /// The keyspace `name`; makes it if there is none.
+    ///
+    /// # Errors
+    /// `KeyspaceName` when the name is empty or longer than 255 bytes, `KeyspacesFull` when
+    /// 65,534 exist, or a failed write: no keyspace was made. A dropped keyspace counts until its
+    /// handles and the snapshots that show it are gone.
+    pub fn keyspace(&self, name: &str) -> Result<Keyspace, Error> {
+        let lease = self.engine.keyspace(name, None)?;
+        Ok(Keyspace::new(self.clone(), lease, name.into()))
+    }
+
+    /// As [`keyspace`](Self::keyspace), and gives it `options` until the store is closed, in place
+    /// of those in [`Options::keyspaces`](crate::Options::keyspaces). Earlier snapshots keep the
+    /// earlier options.
+    ///
+    /// # Errors
+    /// As there.
+    pub fn keyspace_with(&self, name: &str, options: KeyspaceOptions) -> Result<Keyspace, Error> {
+        let lease = self.engine.keyspace(name, Some(options))?;
+        Ok(Keyspace::new(self.clone(), lease, name.into()))
+    }
+
+    /// The names of all keyspaces, in the order of their numbers.
+    #[must_use]
+    pub fn keyspaces(&self) -> Vec<Arc<str>> {
+        self.engine.keyspaces()
+    }
+
+    /// Removes the keyspace `name` and all that is in it; returns whether it existed. Existing
+    /// handles read it as empty and refuse writes. A keyspace made later under the same name is a
+    /// new one.
+    ///
+    /// # Errors
+    /// `KeyspaceName` for the default keyspace. After a failed write the keyspace still exists, but
+    /// may be empty.
+    pub fn drop_keyspace(&self, name: &str) -> Result<bool, Error> {
+        self.engine.drop_keyspace(name)
+    }
+
+    /// Sets the time by which values expire, with [`Expiry::Stamp`]. A time before the last one
+    /// changes nothing.
+    ///
+    /// # Panics
+    /// With [`Expiry::Wall`].
+    pub fn advance_expiry(&self, now: WallMs) {
+        let engine = &self.engine;
+        assert_eq!(
+            engine.options.expiry,
+            Expiry::Stamp,
+            "the time is the host's"
+        );
+        engine.stamp.fetch_max(now.0, Ordering::AcqRel);
+    }
+}

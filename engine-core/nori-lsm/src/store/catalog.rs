@@ -1,0 +1,233 @@
+//! Making, listing and dropping keyspaces.
+//!
+//! **Invariant: a keyspace is made and dropped by an edit of the manifest, and its number is given
+//! again only when nothing can reach the old keys through it.** A range tombstone covers the content
+//! of a dropped keyspace, so reads need no further check. Flushes and compactions leave its keys
+//! out. Dropped numbers are taken back only once all others are used up.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::sync::{Arc, Weak};
+use alloc::vec::Vec;
+
+use nori_env::sync::Ordering;
+use norikv_types::WallMs;
+
+use crate::base::rules::{KeyspaceOptions, Rules, State};
+use crate::memory::batch::WriteBatch;
+use crate::read::cursor::Cursor;
+use crate::read::snapshot::Snapshot;
+use crate::read::view::View;
+use crate::store::engine::Engine;
+use crate::store::keyspace::{self, DEFAULT, ID_MAX};
+use crate::tree::guards::KeyRange;
+use crate::tree::manifest::Manifest;
+use crate::tree::version_edit::VersionEdit;
+use crate::{DEFAULT_KEYSPACE, Error};
+
+/// The number of a keyspace, held by each handle, batch and ingestion that may write to it.
+pub(crate) type Lease = Arc<u16>;
+
+/// The numbers of keyspaces. Its lock is held while a keyspace is made or dropped.
+#[derive(Debug, Default)]
+pub(crate) struct Numbers {
+    /// No number up to this one is free.
+    taken: u16,
+    leases: BTreeMap<u16, Weak<u16>>,
+}
+
+impl Numbers {
+    fn lease(&mut self, id: u16) -> Lease {
+        let known = self.leases.entry(id).or_default();
+        let lease = known.upgrade().unwrap_or_else(|| Arc::new(id));
+        *known = Arc::downgrade(&lease);
+        lease
+    }
+
+    fn is_leased(&self, id: u16) -> bool {
+        self.leases.get(&id).is_some_and(|it| it.strong_count() > 0)
+    }
+}
+
+impl Engine {
+    /// The number of the keyspace `name`, which is made if there is none. `options` replace those
+    /// that it has.
+    pub(crate) fn keyspace(
+        self: &Arc<Self>,
+        name: &str,
+        options: Option<KeyspaceOptions>,
+    ) -> Result<Lease, Error> {
+        if name.is_empty() || name.len() > NAME_BYTES_MAX {
+            return Err(bad_name(name));
+        }
+        let mut numbers = self.keyspace_numbers.lock();
+        let (id, options) = match self.number_of(name) {
+            Some(id) => (id, options),
+            None => {
+                let given = || self.options.keyspaces.get(name).cloned();
+                (
+                    self.make_keyspace(&mut numbers, name)?,
+                    options.or_else(given),
+                )
+            }
+        };
+        if let Some(options) = options {
+            self.has_ttl
+                .fetch_or(options.ttl.is_some(), Ordering::AcqRel);
+            self.change_rules(|rules| rules.set_options(id, options));
+        }
+        Ok(numbers.lease(id))
+    }
+
+    pub(crate) fn keyspaces(&self) -> Vec<Arc<str>> {
+        let manifest = self.manifest.lock();
+        let made = manifest.live().keyspaces.values().cloned();
+        core::iter::once(DEFAULT_KEYSPACE.into())
+            .chain(made)
+            .collect()
+    }
+
+    pub(crate) fn drop_keyspace(self: &Arc<Self>, name: &str) -> Result<bool, Error> {
+        let _numbers = self.keyspace_numbers.lock();
+        let id = match self.number_of(name) {
+            None => return Ok(false),
+            Some(DEFAULT) => return Err(bad_name(name)),
+            Some(id) => id,
+        };
+        self.check_writable()?;
+        {
+            // Under this lock, so that no batch numbered after the range tombstone writes to the
+            // keyspace.
+            let _staging = self.staging.lock();
+            self.change_rules(|rules| rules.set_state(id, State::Closing));
+        }
+        let dropped = self.clear_keyspace(id).and_then(|()| {
+            self.edit_manifest(|manifest| {
+                manifest.commit(&VersionEdit {
+                    dropped_keyspaces: [id].into(),
+                    ..manifest.live().no_change()
+                })
+            })
+        });
+        let state = dropped.as_ref().map_or(State::Open, |()| State::Dropped);
+        self.change_rules(|rules| rules.set_state(id, state));
+        dropped.map(|()| true)
+    }
+
+    fn number_of(&self, name: &str) -> Option<u16> {
+        match name {
+            DEFAULT_KEYSPACE => Some(DEFAULT),
+            _ => self.manifest.lock().live().numbers.get(name).copied(),
+        }
+    }
+
+    fn make_keyspace(self: &Arc<Self>, numbers: &mut Numbers, name: &str) -> Result<u16, Error> {
+        self.check_writable()?;
+        if self.free_number(numbers).is_none() {
+            self.take_numbers_back(numbers)?;
+        }
+        let id = self.free_number(numbers).ok_or(Error::KeyspacesFull)?;
+        self.edit_manifest(|manifest| {
+            manifest.commit(&VersionEdit {
+                keyspaces: [(id, name.into())].into(),
+                ..manifest.live().no_change()
+            })
+        })?;
+        Ok(id)
+    }
+
+    /// The lowest number that is neither in use nor dropped.
+    fn free_number(&self, numbers: &mut Numbers) -> Option<u16> {
+        let manifest = self.manifest.lock();
+        let live = manifest.live();
+        let is_free =
+            |id: &u16| !live.keyspaces.contains_key(id) && !live.dropped_keyspaces.contains(id);
+        let free = (numbers.taken + 1..=ID_MAX).find(is_free);
+        numbers.taken = free.map_or(ID_MAX, |id| id - 1);
+        free
+    }
+
+    /// Frees the dropped numbers that no handle and no snapshot can use for the old keys.
+    fn take_numbers_back(self: &Arc<Self>, numbers: &mut Numbers) -> Result<(), Error> {
+        let dropped = self.manifest.lock().live().dropped_keyspaces.clone();
+        let mut unused = BTreeSet::new();
+        let now = self.snapshot();
+        for id in dropped.iter().copied() {
+            // A power cut may have taken the range tombstone, and left the edit.
+            if shows_keys(&now, id)? {
+                self.clear_keyspace(id)?;
+            }
+        }
+        drop(now);
+        let snapshots = self.pins.oldest_snapshots();
+        'numbers: for id in dropped.into_iter().filter(|id| !numbers.is_leased(*id)) {
+            for snapshot in &snapshots {
+                let is_older = snapshot.pin.view().rules.state(id) != State::Dropped;
+                if is_older || shows_keys(snapshot, id)? {
+                    continue 'numbers;
+                }
+            }
+            unused.insert(id);
+        }
+        if unused.is_empty() {
+            return Ok(());
+        }
+        // This takes the old keys out of the log and the tables. Where the style of compaction
+        // leaves some, the range tombstone over them is in a table now.
+        let ids: Vec<u16> = unused.iter().copied().collect();
+        for run in ids.chunk_by(|id, next| id + 1 == *next) {
+            let from = keyspace::tree_key(run[0], &[]);
+            let to = Some(keyspace::end_of(run[run.len() - 1]));
+            self.compact(KeyRange { from, to })?;
+        }
+        self.edit_manifest(|manifest| manifest.forget_dropped(&unused))?;
+        self.change_rules(|rules| ids.iter().for_each(|id| rules.set_state(*id, State::Open)));
+        numbers.leases.retain(|id, _| !unused.contains(id));
+        numbers.taken = DEFAULT;
+        Ok(())
+    }
+
+    fn clear_keyspace(self: &Arc<Self>, id: u16) -> Result<(), Error> {
+        let mut batch = WriteBatch::new();
+        batch.delete_keyspace(id);
+        self.make_room(0)?;
+        self.write(batch).map(drop)
+    }
+
+    fn edit_manifest(
+        &self,
+        edit: impl FnOnce(&mut Manifest) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let mut manifest = self.manifest.lock();
+        let edited = edit(&mut manifest);
+        self.failed.store(manifest.is_failed(), Ordering::Release);
+        edited
+    }
+
+    fn change_rules(&self, change: impl FnOnce(&mut Rules)) {
+        let mut view = self.view.write();
+        let mut next = View::clone(&view);
+        change(Arc::make_mut(&mut next.rules));
+        *view = Arc::new(next);
+    }
+}
+
+/// Whether `snapshot` has a key in keyspace `id`, expired or not.
+fn shows_keys(snapshot: &Snapshot, id: u16) -> Result<bool, Error> {
+    let snapshot = Snapshot {
+        now: WallMs(0),
+        ..snapshot.clone()
+    };
+    match Cursor::new(&snapshot, keyspace::tree_range(id, &(..))).first() {
+        // A dropped keyspace has no merge operator.
+        Err(Error::NoMergeOperator { .. }) => Ok(true),
+        found => found,
+    }
+}
+
+fn bad_name(name: &str) -> Error {
+    let bytes = name.len() as u64;
+    Error::KeyspaceName { bytes }
+}
+
+/// Longest name of a keyspace in bytes.
+pub(crate) const NAME_BYTES_MAX: usize = 255;

@@ -1,0 +1,162 @@
+//! Keyspaces: separate groups of keys in one store.
+//!
+//! **Invariant: a keyspace is a prefix.** A key of the tree is the keyspace's number (u16,
+//! big-endian) and then the key as its writer named it. So all keyspaces share one order of
+//! writes, one log and one manifest, and a batch across them is one batch.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::fmt;
+use core::ops::{Bound, RangeBounds};
+use core::time::Duration;
+
+use bytes::Bytes;
+use nori_sstable::SeqNo;
+use norikv_types::WallMs;
+
+use crate::base::bounds::{self, KeyBounds};
+use crate::base::expiry;
+use crate::read::cursor::Cursor;
+use crate::read::entries::Entries;
+use crate::read::iter::Iter;
+use crate::read::snapshot::Snapshot;
+use crate::store::catalog::Lease;
+use crate::store::keyspace_methods::keyspace_methods;
+use crate::store::keyspace_ref::Space;
+use crate::store::lsm::Lsm;
+use crate::{Error, Versioned};
+
+/// A handle on a keyspace. Clones are handles on the same one; any thread may use any. A keyspace
+/// that was dropped reads as empty and refuses writes.
+#[derive(Clone)]
+pub struct Keyspace {
+    lsm: Lsm,
+    id: u16,
+    lease: Lease,
+    name: Arc<str>,
+}
+
+impl Keyspace {
+    pub(crate) fn new(lsm: Lsm, lease: Lease, name: Arc<str>) -> Self {
+        let id = *lease;
+        Self {
+            lsm,
+            id,
+            lease,
+            name,
+        }
+    }
+
+    pub(crate) const fn lease(&self) -> &Lease {
+        &self.lease
+    }
+
+    /// Its name.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Its number, which no other keyspace of the store has while this handle exists.
+    #[must_use]
+    pub const fn id(&self) -> u16 {
+        self.id
+    }
+
+    pub(crate) const fn space(&self) -> Space<'_> {
+        Space::new(&self.lsm, self.id)
+    }
+
+    keyspace_methods!();
+}
+
+impl fmt::Debug for Keyspace {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Keyspace")
+            .field("name", &self.name)
+            .field("id", &self.id)
+            .finish_non_exhaustive()
+    }
+}
+
+/// The keyspace of a key of the tree.
+pub(crate) fn id_of(key: &[u8]) -> u16 {
+    key.first_chunk::<ID_BYTES>()
+        .map_or(0, |id| u16::from_be_bytes(*id))
+}
+
+/// The key without the prefix of its keyspace.
+pub(crate) fn user_key(key: &[u8]) -> &[u8] {
+    key.get(ID_BYTES..).unwrap_or(&[])
+}
+
+/// The key with the prefix of its keyspace, as the tree stores it.
+pub(crate) fn tree_key(id: u16, key: &[u8]) -> Bytes {
+    [&id.to_be_bytes(), key].concat().into()
+}
+
+/// The lowest key above `key`.
+pub(crate) fn successor(key: &[u8]) -> Bytes {
+    [key, &[0]].concat().into()
+}
+
+/// The first key of the tree behind a keyspace.
+pub(crate) fn end_of(id: u16) -> Bytes {
+    tree_key(id.saturating_add(1), &[])
+}
+
+/// Calls `with` with the key as the tree stores it; short keys, as most are, cost no allocation.
+pub(crate) fn with_tree_key<R>(id: u16, key: &[u8], with: impl FnOnce(&[u8]) -> R) -> R {
+    let mut short = [0; SHORT_BYTES];
+    match short.get_mut(..ID_BYTES + key.len()) {
+        Some(tree) => {
+            let (prefix, rest) = tree.split_at_mut(ID_BYTES);
+            prefix.copy_from_slice(&id.to_be_bytes());
+            rest.copy_from_slice(key);
+            with(tree)
+        }
+        None => with(&tree_key(id, key)),
+    }
+}
+
+/// The range of the tree for a range of a keyspace: the first key, and the end (excluded).
+pub(crate) fn tree_range(id: u16, range: &impl KeyBounds) -> (Bytes, Bytes) {
+    let (start, end) = range.bounds();
+    let behind = |key: &[u8]| Bytes::from([&id.to_be_bytes(), key, &[0]].concat());
+    let from = match start {
+        Bound::Included(from) => tree_key(id, from),
+        Bound::Excluded(from) => behind(from),
+        Bound::Unbounded => tree_key(id, &[]),
+    };
+    let to = match end {
+        Bound::Included(to) => behind(to),
+        Bound::Excluded(to) => tree_key(id, to),
+        Bound::Unbounded => tree_key(id + 1, &[]),
+    };
+    (from, to)
+}
+
+/// As [`tree_range`], of the keys that begin with `prefix`.
+pub(crate) fn tree_range_of_prefix(id: u16, prefix: &[u8]) -> (Bytes, Bytes) {
+    let from = tree_key(id, prefix);
+    let mut to: Vec<u8> = from.to_vec();
+    // The number of a keyspace is below `u16::MAX`, so the loop stops in the prefix at the latest.
+    while to.pop_if(|last| *last == u8::MAX).is_some() {}
+    if let Some(last) = to.last_mut() {
+        *last += 1;
+    }
+    (from, to.into())
+}
+
+/// The keyspace that the methods of [`Lsm`] use.
+pub(crate) const DEFAULT: u16 = 0;
+/// The highest number that a keyspace may have. The number above it serves only as a bound.
+pub(crate) const ID_MAX: u16 = u16::MAX - 1;
+/// Bytes of the prefix.
+pub(crate) const ID_BYTES: usize = ID_LENGTH as usize;
+pub(crate) const ID_LENGTH: u16 = 2;
+/// Keys of the tree up to this length are put together on the stack.
+const SHORT_BYTES: usize = 128;
+
+#[cfg(test)]
+mod tests;

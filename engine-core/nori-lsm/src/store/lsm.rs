@@ -1,0 +1,326 @@
+//! The public handle of a store.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::ops::Range;
+#[cfg(any(unix, windows))]
+use std::path::PathBuf;
+
+use bytes::Bytes;
+use nori_env::sync::{AtomicU64, Ordering};
+use nori_env::{BlockStore, Clock, Entropy};
+#[cfg(any(unix, windows))]
+use nori_env::{DirStore, OsEntropy, SystemClock};
+use nori_sstable::SeqNo;
+use norikv_types::Mono;
+
+use crate::base::event::Event;
+#[cfg(any(unix, windows))]
+use crate::base::options::OpenMode;
+use crate::base::options::Options;
+use crate::base::stats::{LevelStats, Stats, ValueStats};
+#[cfg(any(unix, windows))]
+use crate::jobs::pool::Pool;
+use crate::jobs::pressure::{Pressure, PressureLevel};
+use crate::jobs::queue::{self, Job};
+use crate::memory::batch::WriteBatch;
+use crate::memory::memtable::Memtable;
+use crate::store::engine::Engine;
+use crate::store::open;
+use crate::write::commit::count;
+use crate::{Error, LEVEL_MAX};
+
+/// An ordered key-value store. Clones are handles on the same store; any thread may use any.
+#[derive(Debug, Clone)]
+pub struct Lsm {
+    pub(crate) engine: Arc<Engine>,
+    /// Ends with the last handle.
+    #[cfg(any(unix, windows))]
+    pub(crate) pool: Option<Arc<Pool>>,
+}
+
+impl Lsm {
+    /// Opens the store in the directory `path`, or makes a new one if that is empty, and starts
+    /// [`Options::threads`] threads for its background work. Dropping the last handle ends them and
+    /// closes the store.
+    ///
+    /// # Errors
+    /// As [`open_in`](Self::open_in).
+    ///
+    /// # Panics
+    /// As [`open_in`](Self::open_in).
+    #[cfg(any(unix, windows))]
+    pub fn open(path: impl AsRef<std::path::Path>, options: Options) -> Result<Self, Error> {
+        let mut store = match options.mode {
+            OpenMode::ReadWrite => DirStore::open(path)?,
+            OpenMode::ReadOnly => DirStore::open_read_only(path)?,
+        };
+        if let Some(max) = options.open_files_max {
+            store = store.with_open_files_max(max);
+        }
+        let path = store.path().to_path_buf();
+        Self::start(Arc::new(store), Some(path), options)
+    }
+
+    /// As [`open`](Self::open), in `store` instead of a directory: on a raw device, for example.
+    ///
+    /// # Errors
+    /// As [`open_in`](Self::open_in).
+    ///
+    /// # Panics
+    /// As [`open_in`](Self::open_in).
+    #[cfg(any(unix, windows))]
+    pub fn open_on(store: Arc<dyn BlockStore>, options: Options) -> Result<Self, Error> {
+        Self::start(store, None, options)
+    }
+
+    #[cfg(any(unix, windows))]
+    fn start(
+        store: Arc<dyn BlockStore>,
+        path: Option<PathBuf>,
+        options: Options,
+    ) -> Result<Self, Error> {
+        let (mode, threads) = (options.mode, options.threads);
+        let mut lsm = Self::open_in(store, Arc::new(SystemClock), Arc::new(OsEntropy), options)?;
+        if mode == OpenMode::ReadWrite {
+            lsm.pool = Some(Arc::new(Pool::start(&lsm.engine, path, threads)?));
+        }
+        Ok(lsm)
+    }
+
+    /// Opens the store in `store`, or makes a new one if that is empty. Everything that was
+    /// acknowledged before is there afterwards.
+    ///
+    /// # Errors
+    /// `Io` with `Fenced` when another owner has the store open; `NoStore` when there is nothing to
+    /// be opened read-only. `Corrupt`, `Log` or `Table` when anything that was durable is damaged
+    /// or missing; nothing that was stored is changed.
+    ///
+    /// # Panics
+    /// When a figure of `options` is outside its documented range.
+    pub fn open_in(
+        store: Arc<dyn BlockStore>,
+        clock: Arc<dyn Clock>,
+        entropy: Arc<dyn Entropy>,
+        options: Options,
+    ) -> Result<Self, Error> {
+        let engine = open::open(store, clock, entropy, options)?;
+        Ok(Self {
+            engine,
+            #[cfg(any(unix, windows))]
+            pool: None,
+        })
+    }
+
+    /// Writes `batch`, whole or not at all, and returns the seqno of its last write. Readers see
+    /// the batch when this returns; with a log of the store's own it is as durable as
+    /// [`Options::sync`] says. Threads that write at the same time share syncs.
+    ///
+    /// While the store is behind with its background work, this call does some of it, or waits for
+    /// the threads that do.
+    ///
+    /// # Errors
+    /// `KeyTooLarge`, `ValueTooLarge`, `BatchTooLarge`, `KeyspaceDropped`: nothing was written.
+    /// `Log`: the batch may or may not be written; after `NoSpace` the store goes on once there is
+    /// room. Any other: background work that had to come first failed, and nothing was written.
+    pub fn write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
+        self.engine.make_room(batch.bytes())?;
+        self.engine.write(batch)
+    }
+
+    /// As [`write`](Self::write), and durable when it returns, with all writes before it, whatever
+    /// [`Options::sync`] says. To choose for each write, open the store with `Interval` or `Never`.
+    /// Without a log of the store's own this flushes.
+    ///
+    /// # Errors
+    /// Also those of [`sync`](Self::sync): the batch is visible, and may or may not be durable.
+    pub fn write_synced(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
+        let last = self.write(batch)?;
+        if self.sync()? < last {
+            self.flush()?;
+        }
+        Ok(last)
+    }
+
+    /// As [`write`](Self::write), but never does background work nor waits for it.
+    ///
+    /// # Errors
+    /// Also `Stalled`, where `write` would wait; nothing was written.
+    pub fn try_write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
+        self.engine.check_writable()?;
+        if self.pressure().level == PressureLevel::Stalled {
+            return Err(Error::Stalled);
+        }
+        self.engine.write(batch)
+    }
+
+    /// The most urgent job that no thread has taken; `None` when there is none, or during the pause
+    /// after a failure.
+    #[must_use]
+    pub fn next_job(&self) -> Option<Job> {
+        queue::next_job(&self.engine)
+    }
+
+    /// When [`next_job`](Self::next_job) may next return a job without any other call before: at
+    /// the end of a pause, or at a deadline. `None` when only other calls can create work.
+    #[must_use]
+    pub fn next_due(&self) -> Option<Mono> {
+        queue::next_due(&self.engine)
+    }
+
+    /// Does background work, or waits for the threads that do, until none is left.
+    ///
+    /// # Errors
+    /// That of a job that was stepped here; the store is as it was before the job. `Failed` when
+    /// jobs cannot be installed any more.
+    pub fn settle(&self) -> Result<(), Error> {
+        self.engine.settle()
+    }
+
+    /// Makes the active memtable wait for its flush, if anything is in it: a flush job follows.
+    pub fn rotate(&self) {
+        let writer = self.engine.writer.lock();
+        if !self.engine.view().active.is_empty() && self.engine.check_writable().is_ok() {
+            self.engine.rotate(&writer);
+        }
+    }
+
+    /// Flushes everything written before the call: does the work, or waits for the threads that do.
+    ///
+    /// # Errors
+    /// Whatever failed; what is not flushed stays in memory and in the log.
+    pub fn flush(&self) -> Result<(), Error> {
+        self.engine.flush_all()
+    }
+
+    /// Every write at or below this seqno is in tables and survives a crash without any log.
+    #[must_use]
+    pub fn flushed_seqno(&self) -> SeqNo {
+        self.engine.flushed_seqno()
+    }
+
+    /// Every write at or below this seqno survives any crash. It is below
+    /// [`visible_seqno`](Self::visible_seqno) only without a log of the store's own, or where
+    /// [`Options::sync`] does not wait for syncs.
+    #[must_use]
+    pub fn durable_seqno(&self) -> SeqNo {
+        self.engine.durable_seqno()
+    }
+
+    /// Syncs the log, so that every visible write is durable, whatever [`Options::sync`] says;
+    /// returns [`durable_seqno`](Self::durable_seqno). Without a log of the store's own this does
+    /// nothing: [`flush`](Self::flush) makes writes durable.
+    ///
+    /// # Errors
+    /// `Log`: writes that were not durable before may or may not be lost, and the log accepts no
+    /// more.
+    pub fn sync(&self) -> Result<SeqNo, Error> {
+        self.engine.sync_all()
+    }
+
+    /// The last write that readers see.
+    #[must_use]
+    pub fn visible_seqno(&self) -> SeqNo {
+        self.engine.visible()
+    }
+
+    /// Replaces the content of `ranges`: afterwards they hold exactly `entries`, which ascend and
+    /// lie in the ranges. The change is atomic for readers and after a crash. Flushes earlier
+    /// writes first. The new content is durable when this returns, although
+    /// [`flushed_seqno`](Self::flushed_seqno) may be below the returned seqno.
+    ///
+    /// The caller makes sure that nothing else writes in the ranges meanwhile; other keys may be
+    /// written.
+    ///
+    /// # Errors
+    /// `BadEntry`, an error of `entries`, or whatever failed: nothing was replaced, unless the kind
+    /// is `SyncFailed`; then the next open shows whether it was.
+    ///
+    /// # Panics
+    /// When the ranges are empty, overlap or do not ascend.
+    pub fn replace_ranges(
+        &self,
+        ranges: &[Range<Bytes>],
+        entries: &mut dyn FnMut() -> Result<Option<(Bytes, Bytes)>, Error>,
+    ) -> Result<SeqNo, Error> {
+        self.engine.replace_ranges(ranges, entries)
+    }
+
+    /// How far the store is behind with its background work.
+    #[must_use]
+    pub fn pressure(&self) -> Pressure {
+        self.engine.pressure_of(&self.engine.view())
+    }
+
+    /// What happened since the last call, oldest first; see [`Event`].
+    #[must_use]
+    pub fn drain_events(&self) -> Vec<Event> {
+        self.engine.events.drain()
+    }
+
+    /// Figures about the store.
+    #[must_use]
+    pub fn stats(&self) -> Stats {
+        let flushed_seqno = self.flushed_seqno();
+        let bytes = |memtable: &Arc<Memtable>| memtable.bytes();
+        // Before the view is taken, so that no memtable counts twice.
+        let memtable_held_bytes = self.engine.pins.flushed().iter().map(bytes).sum();
+        let view = self.engine.view();
+        let counters = &self.engine.counters;
+        let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        let levels = (0..=LEVEL_MAX).map(|level| LevelStats {
+            runs: count(view.levels.lanes(level).len()),
+            tables: count(view.levels.tables(level).count()),
+            bytes: view.levels.bytes(level),
+            slots: match level {
+                0 => 1,
+                _ => count(view.levels.slots(level).len()),
+            },
+            written_bytes: load(&counters.written_bytes[usize::from(level)]),
+            read_bytes: load(&counters.read_bytes[usize::from(level)]),
+        });
+        let (sampled_gets, sampled_runs) = view.levels.heat.sampled();
+        Stats {
+            levels: levels.collect(),
+            memtable_bytes: view.memtables().map(bytes).sum::<u64>() + memtable_held_bytes,
+            memtable_held_bytes,
+            cache_bytes: {
+                let cache = self.engine.cache.stats();
+                cache.bytes + cache.pinned
+            },
+            memtables_waiting: count(view.waiting.len()),
+            visible_seqno: self.engine.visible(),
+            flushed_seqno,
+            flushes: load(&counters.flushes),
+            compactions: load(&counters.compactions),
+            moves: load(&counters.moves),
+            user_bytes: load(&counters.user_bytes),
+            flush_bytes: load(&counters.flush_bytes),
+            compaction_bytes: load(&counters.compaction_bytes),
+            values: ValueStats {
+                written_bytes: load(&counters.value_bytes),
+                relocated_bytes: load(&counters.relocated_bytes),
+                ..view.levels.values.stats()
+            },
+            sampled_gets,
+            sampled_runs,
+            failures: load(&counters.failures),
+            stalls: load(&counters.stalls),
+            delays: load(&counters.delays),
+        }
+    }
+
+    /// Marks the log as cleanly closed. Reads go on; writes fail. Without a log nothing happens.
+    ///
+    /// # Errors
+    /// `Log`; nothing acknowledged is lost.
+    pub fn close(&self) -> Result<(), Error> {
+        match &self.engine.wal {
+            Some(wal) => Ok(wal.close()?),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Another name of [`Lsm`].
+pub type LsmEngine = Lsm;

@@ -1,0 +1,262 @@
+//! Transactions: reads and writes that take effect as one.
+//!
+//! **Invariant: a transaction that commits could have run alone, at the moment of its commit.** It
+//! reads a snapshot and records what it reads. Its writes lie in a memtable of its own above the
+//! snapshot, so that it reads them too. The commit fails if anything that it read has been written
+//! since.
+
+use alloc::sync::Arc;
+use core::fmt;
+use core::ops::{Bound, RangeBounds};
+
+use bytes::Bytes;
+use nori_sstable::{SeqNo, ValueKind};
+use nori_wal::Lsn;
+use norikv_types::WallMs;
+
+use crate::Error;
+use crate::base::bounds::{self, KeyBounds};
+use crate::base::expiry;
+use crate::memory::batch::WriteBatch;
+use crate::memory::memtable::Memtable;
+use crate::read::cursor::Cursor;
+use crate::read::entries::Entries;
+use crate::read::iter::Iter;
+use crate::read::pins::Pin;
+use crate::read::snapshot::Snapshot;
+use crate::read::view::{OWN_SEQNO_MIN, View};
+use crate::store::keyspace::{self, DEFAULT, Keyspace};
+use crate::store::lsm::Lsm;
+use crate::store::writing_methods::writing_methods;
+use crate::write::read_set::ReadSet;
+
+/// An optimistic transaction: it blocks no other thread, and [`commit`](Self::commit) fails with
+/// [`Error::Conflict`] when something that it read was written meanwhile. Then nothing was written;
+/// try again with a new transaction. Dropping a transaction discards it.
+///
+/// Only what was read can conflict. Blind writes and operands are therefore always accepted.
+pub struct Transaction {
+    lsm: Lsm,
+    /// The snapshot that it began with.
+    base: Snapshot,
+    /// The view of `base` with the transaction's own writes.
+    pin: Arc<Pin>,
+    own: Arc<Memtable>,
+    /// The number of its last write.
+    last: SeqNo,
+    batch: WriteBatch,
+    reads: ReadSet,
+}
+
+impl Transaction {
+    pub(crate) fn new(lsm: Lsm) -> Self {
+        let base = lsm.snapshot();
+        let own = Arc::new(Memtable::new(u64::MAX, lsm.engine.seed));
+        let view = View {
+            own: Some(Arc::clone(&own)),
+            ..View::clone(&base.pin.view())
+        };
+        Self {
+            lsm,
+            base,
+            pin: Pin::new(Arc::new(view)),
+            own,
+            last: OWN_SEQNO_MIN,
+            batch: WriteBatch::new(),
+            reads: ReadSet::default(),
+        }
+    }
+
+    /// The store as it was when the transaction began, without its own writes. Reads there are not
+    /// recorded and cannot conflict.
+    #[must_use]
+    pub const fn snapshot(&self) -> &Snapshot {
+        &self.base
+    }
+
+    /// The value of `key`, with the transaction's own writes.
+    ///
+    /// # Errors
+    /// As [`Lsm::get`].
+    pub fn get(&mut self, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        self.read(DEFAULT, key)
+    }
+
+    /// As [`get`](Self::get), in a keyspace.
+    ///
+    /// # Errors
+    /// As there.
+    pub fn get_in(&mut self, keyspace: &Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        self.read(keyspace.id(), key)
+    }
+
+    /// The keys of `range`, in order, with the transaction's own writes so far. All of the range
+    /// counts as read, however far the iterator goes.
+    #[must_use]
+    pub fn iter(&mut self, range: impl RangeBounds<Bytes>) -> Iter {
+        self.read_range(keyspace::tree_range(DEFAULT, &bounds::of(&range)))
+    }
+
+    /// As [`iter`](Self::iter), in a keyspace.
+    #[must_use]
+    pub fn iter_in(&mut self, keyspace: &Keyspace, range: impl RangeBounds<Bytes>) -> Iter {
+        self.read_range(keyspace::tree_range(keyspace.id(), &bounds::of(&range)))
+    }
+
+    /// As [`iter`](Self::iter), with keys of any type and as an [`Iterator`].
+    #[must_use]
+    pub fn range(&mut self, range: impl KeyBounds) -> Entries {
+        self.read_range(keyspace::tree_range(DEFAULT, &range))
+            .into_iter()
+    }
+
+    /// As [`range`](Self::range), in a keyspace.
+    #[must_use]
+    pub fn range_in(&mut self, keyspace: &Keyspace, range: impl KeyBounds) -> Entries {
+        self.read_range(keyspace::tree_range(keyspace.id(), &range))
+            .into_iter()
+    }
+
+    /// The first key of `range` and its value. Only the keys up to it count as read, so writes
+    /// behind it do not conflict.
+    ///
+    /// # Errors
+    /// As [`Iter::next`].
+    pub fn first(&mut self, range: impl KeyBounds) -> Result<Option<(Bytes, Bytes)>, Error> {
+        self.read_first(DEFAULT, &range)
+    }
+
+    /// As [`first`](Self::first), in a keyspace.
+    ///
+    /// # Errors
+    /// As there.
+    pub fn first_in(
+        &mut self,
+        keyspace: &Keyspace,
+        range: impl KeyBounds,
+    ) -> Result<Option<(Bytes, Bytes)>, Error> {
+        self.read_first(keyspace.id(), &range)
+    }
+
+    /// A cursor over `range` with the transaction's own writes so far. All of the range counts as
+    /// read.
+    #[must_use]
+    pub fn cursor(&mut self, range: impl RangeBounds<Bytes>) -> Cursor {
+        let range = keyspace::tree_range(DEFAULT, &bounds::of(&range));
+        self.reads.add_range(range.0.clone(), range.1.clone());
+        Cursor::new(&self.now(), range)
+    }
+
+    writing_methods!();
+
+    /// Why its commit will fail, once its writes are over a limit; see [`WriteBatch::refusal`].
+    #[must_use]
+    pub const fn refusal(&self) -> Option<&Error> {
+        self.batch.refusal()
+    }
+
+    /// Writes everything at once, if nothing that was read has changed; returns the number of the
+    /// last write.
+    ///
+    /// # Errors
+    /// `Conflict`: nothing was written; begin again. Otherwise as [`Lsm::write`].
+    pub fn commit(self) -> Result<SeqNo, Error> {
+        match self.reads.is_empty() {
+            true => self.lsm.write(self.batch),
+            false => self.lsm.write_if(self.batch, &self.base, self.reads),
+        }
+    }
+
+    fn hold(&mut self, keyspace: &Keyspace) -> u16 {
+        self.batch.hold(keyspace)
+    }
+
+    fn version(
+        &mut self,
+        keyspace: u16,
+        kind: ValueKind,
+        key: &[u8],
+        value: &[&[u8]],
+    ) -> &mut Self {
+        let mut one = WriteBatch::new();
+        one.version(keyspace, kind, key, value);
+        self.add(one)
+    }
+
+    fn tombstone(&mut self, keyspace: u16, bounds: (Bound<&[u8]>, Bound<&[u8]>)) -> &mut Self {
+        let mut one = WriteBatch::new();
+        one.tombstone(keyspace, bounds);
+        self.add(one)
+    }
+
+    fn add(&mut self, one: WriteBatch) -> &mut Self {
+        if self.refusal().is_some() {
+            return self;
+        }
+        self.batch.append(&one);
+        if !one.is_empty() {
+            self.last = SeqNo(self.last.0 + 1);
+            self.own.add(&one.seal(self.last), Lsn(0));
+        }
+        self
+    }
+
+    fn read(&mut self, keyspace: u16, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        let key = keyspace::tree_key(keyspace, key);
+        if !self.has_set(&key) {
+            self.reads.add_key(key.clone());
+        }
+        Ok(self.now().get(&key)?.map(|found| found.value))
+    }
+
+    /// Whether the value of `key` depends on the transaction's own writes alone.
+    fn has_set(&self, key: &[u8]) -> bool {
+        let covering = self.own.ranges().covering(key, SeqNo::MAX);
+        let mut at = SeqNo::MAX;
+        while let Some(found) = self.own.get(key, at) {
+            let is_covered = covering.is_some_and(|covering| found.seqno < covering);
+            if is_covered || found.kind != ValueKind::Merge {
+                return true;
+            }
+            at = SeqNo(found.seqno.0 - 1);
+        }
+        covering.is_some()
+    }
+
+    fn read_first(
+        &mut self,
+        keyspace: u16,
+        range: &impl KeyBounds,
+    ) -> Result<Option<(Bytes, Bytes)>, Error> {
+        let (start, mut end) = keyspace::tree_range(keyspace, range);
+        let first = Iter::new(&self.now(), (start.clone(), end.clone())).next()?;
+        if let Some((key, _)) = &first {
+            end = keyspace::successor(&keyspace::tree_key(keyspace, key));
+        }
+        self.reads.add_range(start, end);
+        Ok(first)
+    }
+
+    fn read_range(&mut self, range: (Bytes, Bytes)) -> Iter {
+        self.reads.add_range(range.0.clone(), range.1.clone());
+        Iter::new(&self.now(), range)
+    }
+
+    /// The store as the transaction sees it now.
+    fn now(&self) -> Snapshot {
+        Snapshot {
+            pin: Arc::clone(&self.pin),
+            own: self.last,
+            ..self.base
+        }
+    }
+}
+
+impl fmt::Debug for Transaction {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Transaction")
+            .field("base", &self.base.seqno)
+            .field("writes", &self.batch.len())
+            .finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,150 @@
+//! Conflict checks: whether what was read is unchanged when a write depends on it.
+//!
+//! **Invariant: each write between a snapshot and the batch that depends on it is compared with
+//! what was read, and nothing is read from the tree while writers wait.** A [`Watch`] divides the
+//! work. Writers compare their own batches with it from the moment that it is set. Its owner checks
+//! the earlier writes without a lock. Under the staging lock only a flag is left to test.
+//!
+//! Tables that are installed directly are not batches. Their ranges are announced under that lock,
+//! and until they are installed, a check of reads in these ranges fails. A write that was checked
+//! before the announcement counts as older than the tables.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use nori_env::sync::{AtomicBool, Ordering};
+use nori_sstable::SeqNo;
+
+use crate::Error;
+use crate::base::rules::State;
+use crate::memory::batch::WriteBatch;
+use crate::read::snapshot::Snapshot;
+use crate::store::engine::Engine;
+use crate::store::lsm::Lsm;
+use crate::write::commit::Staging;
+use crate::write::read_set::ReadSet;
+
+/// Reads that a batch depends on, while that batch is being checked.
+#[derive(Debug)]
+pub(crate) struct Watch {
+    reads: ReadSet,
+    /// Something that was read has changed. The staging lock orders all accesses that decide.
+    is_hit: AtomicBool,
+}
+
+impl Watch {
+    pub(crate) fn is_hit(&self) -> bool {
+        self.is_hit.load(Ordering::Relaxed)
+    }
+
+    fn hit_if(&self, changes: impl FnOnce(&ReadSet) -> bool) {
+        if !self.is_hit() && changes(&self.reads) {
+            self.is_hit.store(true, Ordering::Relaxed);
+        }
+    }
+}
+
+impl Staging {
+    /// Compares a change that takes its place among the writes with all watches.
+    pub(crate) fn tell_watches(&mut self, changes: impl Fn(&ReadSet) -> bool) {
+        self.watches.retain(|watch| {
+            let watch = watch.upgrade();
+            watch.inspect(|watch| watch.hit_if(&changes)).is_some()
+        });
+    }
+}
+
+impl Lsm {
+    /// Writes `batch` if nothing of `reads` has changed since `snapshot`.
+    pub(crate) fn write_if(
+        &self,
+        batch: WriteBatch,
+        snapshot: &Snapshot,
+        reads: ReadSet,
+    ) -> Result<SeqNo, Error> {
+        if batch.is_empty() || batch.refusal().is_some() {
+            return self.write(batch);
+        }
+        let engine = &self.engine;
+        engine.make_room(batch.bytes())?;
+        let watch = engine.watch(reads);
+        let now = Snapshot {
+            now: snapshot.now,
+            ..self.snapshot()
+        };
+        if watch.reads.differs(snapshot, &now)? {
+            return Err(Error::Conflict);
+        }
+        engine.write_checked(batch, Some(&watch))
+    }
+}
+
+impl Engine {
+    /// Watches `reads` for all changes that a snapshot taken after this call may lack.
+    fn watch(&self, reads: ReadSet) -> Arc<Watch> {
+        let is_hit = AtomicBool::new(false);
+        let watch = Arc::new(Watch { reads, is_hit });
+        let mut staging = self.staging.lock();
+        for ranges in &staging.announced {
+            watch.hit_if(|reads| reads.meets_any(ranges));
+        }
+        // A batch is visible before it leaves the staged ones.
+        for staged in self.staged.lock().iter() {
+            watch.hit_if(|reads| reads.is_written_by(&staged.sealed));
+        }
+        staging.watches.retain(|watch| watch.strong_count() > 0);
+        staging.watches.push(Arc::downgrade(&watch));
+        watch
+    }
+
+    /// Announces that tables with the seqno `seqno`, which are in no batch, are about to change
+    /// `ranges`. Drop the result once they are installed. `None`: take a later seqno, since a write
+    /// was checked after `seqno` without seeing the tables, and the ranges were written after
+    /// `seqno`.
+    ///
+    /// # Errors
+    /// `KeyspaceDropped`
+    pub(crate) fn announce(
+        &self,
+        keyspace: u16,
+        ranges: ReadSet,
+        seqno: SeqNo,
+    ) -> Result<Option<Announced<'_>>, Error> {
+        let ranges = Arc::new(ranges);
+        let mut staging = self.staging.lock();
+        // A later seqno would stand above the range tombstone of the dropped keyspace.
+        if self.view().rules.state(keyspace) != State::Open {
+            return Err(Error::KeyspaceDropped { keyspace });
+        }
+        if staging.last_checked > seqno {
+            let mut staged = Vec::new();
+            staged.extend(self.staged.lock().iter().map(|it| it.sealed.clone()));
+            let is_written = staged.iter().any(|sealed| ranges.is_written_by(sealed))
+                || ranges.is_written_in(&self.view(), seqno);
+            if is_written {
+                return Ok(None);
+            }
+        }
+        staging.tell_watches(|reads| reads.meets_any(&ranges));
+        staging.announced.push(Arc::clone(&ranges));
+        drop(staging);
+        Ok(Some(Announced {
+            engine: self,
+            ranges,
+        }))
+    }
+}
+
+/// A change that is announced.
+pub(crate) struct Announced<'a> {
+    engine: &'a Engine,
+    ranges: Arc<ReadSet>,
+}
+
+impl Drop for Announced<'_> {
+    fn drop(&mut self) {
+        let mut staging = self.engine.staging.lock();
+        let announced = &mut staging.announced;
+        announced.retain(|ranges| !Arc::ptr_eq(ranges, &self.ranges));
+    }
+}

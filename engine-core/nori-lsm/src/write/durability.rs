@@ -1,0 +1,129 @@
+//! Durability: which writes a power cut would leave.
+//!
+//! **Invariant: every write at or below [`Engine::durable_seqno`] survives any crash, and this
+//! seqno grows even when nothing more is written.** A sync that is due is a job like any other. So
+//! the threads that run jobs are the timer, and a writer that makes a sync due wakes them.
+
+use nori_env::sync::{AtomicU64, Ordering};
+use nori_sstable::SeqNo;
+use nori_wal::{Lsn, SyncPolicy, Wal};
+use norikv_types::Mono;
+
+use crate::Error;
+use crate::store::engine::Engine;
+
+/// What is known about syncs of the log.
+#[derive(Debug)]
+pub(crate) struct Durability {
+    /// Every write at or below this seqno is in the synced part of the log.
+    synced: AtomicU64,
+    /// A writer that reaches this position in the log wakes the threads that run jobs.
+    wake_at: AtomicU64,
+}
+
+impl Durability {
+    /// The state of a store whose log holds everything up to `last` durably.
+    pub(crate) const fn new(last: SeqNo) -> Self {
+        Self {
+            synced: AtomicU64::new(last.0),
+            wake_at: AtomicU64::new(0),
+        }
+    }
+}
+
+impl Engine {
+    /// Every write at or below this seqno survives any crash.
+    pub(crate) fn durable_seqno(&self) -> SeqNo {
+        match &self.wal {
+            None => self.flushed_seqno(),
+            Some(_) if self.options.sync.is_durable() => self.visible(),
+            Some(wal) => {
+                self.note_durable(wal, self.newest_logged());
+                let synced = SeqNo(self.durability.synced.load(Ordering::Acquire));
+                synced.max(self.flushed_seqno())
+            }
+        }
+    }
+
+    /// When the log next needs a job; `None`: not before a writer wakes the threads that run jobs.
+    pub(crate) fn next_log_work(&self) -> Option<Mono> {
+        let wal = self.wal.as_ref()?;
+        let timed = matches!(self.options.sync, SyncPolicy::Interval(_));
+        loop {
+            let deadline = wal.next_sync();
+            let first_write = deadline.is_none() && timed;
+            let wake_at = match wal.wants_segment_at() {
+                Some(at) => at.0,
+                None if first_write => 0,
+                None => wal.durable_lsn().0 + Wal::UNSYNCED_BYTES_MAX,
+            };
+            self.durability.wake_at.store(wake_at, Ordering::SeqCst);
+            // Look again only now: a writer either sees the new `wake_at`, or its write is seen
+            // here.
+            if wal.wants_segment() {
+                return Some(Mono::ZERO);
+            }
+            let again = wal.next_sync();
+            if again.is_some() || first_write || !timed {
+                return again;
+            }
+        }
+    }
+
+    /// Whether the log has something for a job to do.
+    pub(crate) fn is_log_work_due(&self) -> bool {
+        let Some(wal) = &self.wal else { return false };
+        let next = wal.next_sync();
+        next.is_some_and(|at| at <= self.clock.now()) || wal.wants_segment()
+    }
+
+    /// Prepares the next segment of the log, and syncs the log if that is due; writers go on
+    /// meanwhile.
+    pub(crate) fn do_log_work(&self) -> Result<(), Error> {
+        let Some(wal) = &self.wal else { return Ok(()) };
+        wal.prepare()?;
+        let newest = self.newest_logged();
+        wal.sync_due(self.clock.now())?;
+        self.note_durable(wal, newest);
+        Ok(())
+    }
+
+    /// Makes everything visible durable.
+    pub(crate) fn sync_all(&self) -> Result<SeqNo, Error> {
+        if let Some(wal) = &self.wal {
+            let newest = self.newest_logged();
+            wal.sync()?;
+            self.note_durable(wal, newest);
+            // A thread that looked during the sync saw no deadline.
+            self.work.wake();
+        }
+        Ok(self.durable_seqno())
+    }
+
+    /// Tells the timer that the log holds everything up to `committed`: wakes the threads that run
+    /// jobs if the log needs one.
+    pub(crate) fn arm_timer(&self, committed: Lsn) {
+        let wake_at = &self.durability.wake_at;
+        if committed.0 >= wake_at.load(Ordering::SeqCst) {
+            // The woken thread sets it again before it sleeps.
+            wake_at.store(u64::MAX, Ordering::SeqCst);
+            self.work.wake();
+        }
+    }
+
+    /// The last logged write that is visible, and where it ends in the log.
+    fn newest_logged(&self) -> (SeqNo, Lsn) {
+        let _writer = self.writer.lock();
+        let view = self.view();
+        let newest = view.memtables().find(|memtable| !memtable.is_empty());
+        newest.map_or((SeqNo(0), Lsn(0)), |memtable| {
+            (memtable.last(), memtable.log_end())
+        })
+    }
+
+    fn note_durable(&self, wal: &Wal, (seqno, end): (SeqNo, Lsn)) {
+        if wal.durable_lsn() >= end {
+            self.durability.synced.fetch_max(seqno.0, Ordering::AcqRel);
+        }
+    }
+}
