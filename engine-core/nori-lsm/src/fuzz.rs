@@ -1,5 +1,7 @@
 //! Bodies for a fuzzer: bytes from outside in every place where the engine reads any.
 
+mod manifest;
+
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::{format, vec};
@@ -19,7 +21,7 @@ use crate::{
 pub const BODIES: &[Body] = &[
     ("store", store),
     ("batch", batch),
-    ("manifest", crate::tree::manifest::fuzz::manifest),
+    ("manifest", manifest::manifest),
 ];
 
 /// What was ever written.
@@ -189,7 +191,7 @@ fn read(lsm: &Lsm, written: &Written) {
 }
 
 /// All background work; a store of a few entries has little.
-pub(crate) fn work(lsm: &Lsm) -> Result<(), Error> {
+fn work(lsm: &Lsm) -> Result<(), Error> {
     let mut steps = 0;
     while let Some(mut job) = lsm.next_job() {
         while job.step(64)? == JobState::More {
@@ -202,16 +204,12 @@ pub(crate) fn work(lsm: &Lsm) -> Result<(), Error> {
 }
 
 /// Give all calls of a run the same `uids`, so that no two objects of a store have the same uid.
-pub(crate) fn open(
-    store: &Arc<dyn BlockStore>,
-    options: Options,
-    uids: &Arc<Drawn>,
-) -> Result<Lsm, Error> {
+fn open(store: &Arc<dyn BlockStore>, options: Options, uids: &Arc<Drawn>) -> Result<Lsm, Error> {
     let uids = Arc::clone(uids) as Arc<dyn Entropy>;
     Lsm::open_in(Arc::clone(store), Arc::new(Still), uids, options)
 }
 
-pub(crate) fn options() -> Options {
+fn options() -> Options {
     Options {
         log: Log::Inside,
         memtable_bytes: 300,

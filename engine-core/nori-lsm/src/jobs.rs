@@ -2,6 +2,7 @@
 
 pub(crate) mod collect;
 pub(crate) mod compaction;
+pub(crate) mod counters;
 pub(crate) mod fifo;
 pub(crate) mod flush;
 pub(crate) mod picker;

@@ -25,15 +25,16 @@ mod write;
 pub use base::bounds::KeyBounds;
 pub use base::compaction_filter::{CompactionFilter, FilterDecision};
 pub use base::error::{Damage, Error};
-pub use base::event::Event;
+pub use base::event::{Event, JobKind};
 pub use base::expiry::Expiry;
+pub use base::finding::Finding;
 pub use base::merge_operator::{MergeOperator, MergeRefused};
 pub use base::options::{Compaction, Log, OpenMode, Options};
 pub use base::rules::KeyspaceOptions;
 pub use base::stats::{LevelStats, Stats, ValueStats};
 pub use bytes::Bytes;
 pub use jobs::pressure::{Pressure, PressureLevel};
-pub use jobs::queue::{Job, JobKind, JobState};
+pub use jobs::queue::{Job, JobState};
 pub use jobs::scrub::Scrubbed;
 pub use memory::batch::WriteBatch;
 pub use nori_env::{BlockStore, Clock, Entropy, IoError, IoErrorKind, ObjectId, Owner};
@@ -53,7 +54,7 @@ pub use store::keyspace::Keyspace;
 pub use store::lsm::{Lsm, LsmEngine};
 pub use store::transaction::Transaction;
 pub use store::transfer::Progress;
-pub use store::verify::{Finding, Verified, verify_log, verify_store};
+pub use store::verify::{Verified, verify_log, verify_store};
 pub use tree::manifest::{EditInfo, ManifestContent, ManifestPart, TableInfo, inspect_manifest};
 
 /// Longest batch in bytes: its keys and values and a few bytes for each (256 MiB).

@@ -3,6 +3,7 @@
 pub(crate) mod cover;
 pub(crate) mod cursor;
 pub(crate) mod entries;
+pub(crate) mod gaps;
 pub(crate) mod iter;
 pub(crate) mod merging_iter;
 pub(crate) mod pins;

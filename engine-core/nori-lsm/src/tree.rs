@@ -1,5 +1,6 @@
 //! What is on disk.
 
+pub(crate) mod cells;
 pub(crate) mod gaps;
 pub(crate) mod guards;
 pub(crate) mod heat;

@@ -11,7 +11,6 @@ use nori_env::ObjectId;
 use nori_env::sync::Mutex;
 
 use crate::Error;
-use crate::jobs::queue::JobKind;
 
 /// Something that happened to a store; returned by [`Lsm::drain_events`](crate::Lsm::drain_events).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,6 +54,22 @@ pub enum Event {
     Resumed,
     /// This many events before the next one were dropped, because they were not drained in time.
     Forgotten(u64),
+}
+
+/// What a job does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum JobKind {
+    /// Writes a memtable to level 0, or to a table for the snapshots that hold it.
+    Flush,
+    /// Merges tables into the level below.
+    Compaction,
+    /// Deletes tables and value files that are no longer needed.
+    Collect,
+    /// Syncs the log, as the timer of [`SyncPolicy::Interval`](crate::SyncPolicy::Interval), or
+    /// prepares its next segment.
+    Sync,
+    /// Reads a piece of a table or value file to find damage.
+    Scrub,
 }
 
 /// The last events.

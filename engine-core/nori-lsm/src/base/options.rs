@@ -163,6 +163,14 @@ impl Options {
     /// The least that [`with_memory`](Self::with_memory) accepts.
     pub const MEMORY_BYTES_MIN: u64 = 64 << 10;
 
+    /// The age at which FIFO compaction drops tables, if there is one.
+    pub(crate) const fn fifo_ttl(&self) -> Option<Duration> {
+        match self.compaction {
+            Compaction::Fifo { ttl, .. } => ttl,
+            _ => None,
+        }
+    }
+
     /// # Panics
     /// When a figure is outside its documented range.
     pub(crate) fn check(&self) {

@@ -1,15 +1,14 @@
 //! The rules of a keyspace: how its operands merge, what compactions drop, when values expire.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::base::compaction_filter::CompactionFilter;
+use crate::base::keys::DEFAULT;
 use crate::base::merge_operator::MergeOperator;
-use crate::store::keyspace::DEFAULT;
-use crate::tree::version_edit::LiveSet;
 use crate::{DEFAULT_KEYSPACE, Error, MergeRefused};
 
 /// How one keyspace is treated. The default has no merge operator, no filter and no ttl.
@@ -50,16 +49,20 @@ pub(crate) enum State {
 }
 
 impl Rules {
-    /// The rules for the keyspaces of `live`.
-    pub(crate) fn new(live: &LiveSet, options: &BTreeMap<String, KeyspaceOptions>) -> Self {
+    /// The rules for the keyspaces that a manifest lists: `numbers` by name, and `dropped`.
+    pub(crate) fn new(
+        numbers: &BTreeMap<Arc<str>, u16>,
+        dropped: &BTreeSet<u16>,
+        options: &BTreeMap<String, KeyspaceOptions>,
+    ) -> Self {
         let mut rules = Self::default();
         for (name, options) in options {
             let default = (name == DEFAULT_KEYSPACE).then_some(DEFAULT);
-            if let Some(id) = default.or_else(|| live.numbers.get(&**name).copied()) {
+            if let Some(id) = default.or_else(|| numbers.get(&**name).copied()) {
                 rules.set_options(id, options.clone());
             }
         }
-        for id in &live.dropped_keyspaces {
+        for id in dropped {
             rules.set_state(*id, State::Dropped);
         }
         rules

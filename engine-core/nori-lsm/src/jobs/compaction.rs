@@ -189,7 +189,7 @@ impl Compaction {
                 first
             });
             if reconcile.key() != key.user {
-                out.add_kept(engine, &reconcile.end(is_below)?)?;
+                out.add_versions(engine, reconcile.end(is_below)?.iter())?;
                 reconcile.begin(key.user, ranges.covering(key.user, SeqNo::MAX));
                 if spent + out.values().relocated_bytes() - moved_before >= budget {
                     engine.rate.charge(engine.clock.now(), spent);
@@ -203,7 +203,7 @@ impl Compaction {
             merge.next()?;
         }
         if let Some(reconcile) = reconcile {
-            out.add_kept(engine, &reconcile.end(is_below)?)?;
+            out.add_versions(engine, reconcile.end(is_below)?.iter())?;
         }
         engine.rate.charge(engine.clock.now(), spent);
         out.finish(engine).map(Some)

@@ -121,7 +121,7 @@ pub(crate) fn due(
 
 /// When the next table is old enough to go.
 pub(crate) fn next_due(engine: &Engine) -> Option<Mono> {
-    let ttl = ttl(&engine.options)?;
+    let ttl = engine.options.fifo_ttl()?;
     let view = engine.view();
     let units = oldest(&view.levels).1;
     let ends = units.iter().filter_map(|unit| unit.ends(&view.levels, ttl));
@@ -130,17 +130,9 @@ pub(crate) fn next_due(engine: &Engine) -> Option<Mono> {
     Some(engine.clock.now() + Duration::from_millis(left).clamp(LOOK_AT_MOST, LOOK_AT_LEAST))
 }
 
-/// The age at which tables are dropped, if there is one.
-pub(crate) const fn ttl(options: &Options) -> Option<Duration> {
-    match options.compaction {
-        Compaction::Fifo { ttl, .. } => ttl,
-        _ => None,
-    }
-}
-
 /// Tables whose age is not recorded count as new.
 pub(crate) fn stamp(live: &mut LiveSet, options: &Options, now: WallMs) {
-    if ttl(options).is_some() {
+    if options.fifo_ttl().is_some() {
         for table in live.tables.values_mut() {
             table.born.get_or_insert(now);
         }

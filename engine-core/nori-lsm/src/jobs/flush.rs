@@ -14,6 +14,7 @@ use nori_sstable::{RangeTombstones, SeqNo};
 use crate::Error;
 use crate::base::event::Event;
 use crate::base::options::Options;
+use crate::base::stats::count;
 use crate::jobs::compaction::filter_bits;
 use crate::jobs::reconcile::{By, Reconcile};
 use crate::jobs::shape::Shape;
@@ -21,7 +22,6 @@ use crate::memory::memtable::Memtable;
 use crate::store::engine::{Engine, Install};
 use crate::tree::levels::Levels;
 use crate::tree::run_writer::RunWriter;
-use crate::write::commit::count;
 
 /// A flush under way.
 #[derive(Debug)]
@@ -78,7 +78,8 @@ impl Flush {
                 }
                 self.next = list.next(at);
             }
-            self.out.add_kept(engine, &reconcile.end(|_| true)?)?;
+            self.out
+                .add_versions(engine, reconcile.end(|_| true)?.iter())?;
         }
         let tables = self.out.finish(engine)?;
         let bytes = self.out.bytes();

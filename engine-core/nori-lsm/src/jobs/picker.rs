@@ -19,7 +19,8 @@ use crate::LEVEL_MAX;
 use crate::base::options::{Compaction as Style, Options};
 use crate::jobs::compaction::Compaction;
 use crate::jobs::fifo;
-use crate::jobs::shape::{self, Cell, Shape};
+use crate::jobs::shape::{self, Shape};
+use crate::tree::cells::{Cell, cells};
 use crate::tree::guards::{KeyRange, Slots};
 use crate::tree::levels::{Levels, Run};
 use crate::tree::table_file::TableFile;
@@ -432,8 +433,8 @@ fn is_movable(levels: &Levels, above: &[Arc<TableFile>], output: u8, slots: &Slo
 /// What is due in level 0.
 fn fresh_due(levels: &Levels, options: &Options, shape: &Shape, due: &mut Vec<Candidate>) {
     let slots = levels.slots(shape.base);
-    let fresh = shape::cells(levels, 0, slots);
-    let below = shape::cells(levels, shape.base, slots);
+    let fresh = cells(levels, 0, slots);
+    let below = cells(levels, shape.base, slots);
     for (slot, (cell, below)) in fresh.into_iter().zip(below).enumerate() {
         let range = slots.range(slot..slot + 1);
         let most = shape::fresh_max(levels, options, &range, cell, below.bytes);
@@ -477,10 +478,10 @@ fn level_due(
     }
     let is_last = level == LEVEL_MAX;
     let slots = levels.slots(if is_last { level } else { below(shape, level) });
-    let above = shape::cells(levels, level, slots);
+    let above = cells(levels, level, slots);
     let below = match is_last {
         true => alloc::vec![Cell::default(); slots.len()],
-        false => shape::cells(levels, below(shape, level), slots),
+        false => cells(levels, below(shape, level), slots),
     };
     let candidate = |slot: usize, score: u64, folds: bool| Candidate {
         score,

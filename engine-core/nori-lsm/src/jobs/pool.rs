@@ -14,7 +14,8 @@ use nori_env::sync::{AtomicBool, Ordering};
 use nori_env::{IoError, IoErrorKind, IoOp};
 
 use crate::Error;
-use crate::jobs::queue::{self, Job, JobKind, JobState};
+use crate::base::event::JobKind;
+use crate::jobs::queue::{self, Job, JobState};
 use crate::store::engine::Engine;
 
 /// A few threads that step the jobs of one store.

@@ -12,10 +12,11 @@ use nori_env::sync::Ordering;
 
 use crate::Error;
 use crate::base::event::Event;
+use crate::base::stats::count;
 use crate::jobs::queue::{self, Helped};
 use crate::read::view::View;
 use crate::store::engine::Engine;
-use crate::write::commit::{Waiting, count};
+use crate::write::commit::Waiting;
 
 /// How far the store is behind with its background work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

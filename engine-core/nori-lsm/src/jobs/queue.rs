@@ -13,7 +13,7 @@ use nori_env::sync::{Mutex, Ordering};
 use norikv_types::Mono;
 
 use crate::Error;
-use crate::base::event::Event;
+use crate::base::event::{Event, JobKind};
 use crate::jobs::collect::Collect;
 use crate::jobs::compaction::Compaction;
 use crate::jobs::fifo;
@@ -37,22 +37,6 @@ pub enum JobState {
     More,
     /// It is done and installed.
     Done,
-}
-
-/// What a job does.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum JobKind {
-    /// Writes a memtable to level 0, or to a table for the snapshots that hold it.
-    Flush,
-    /// Merges tables into the level below.
-    Compaction,
-    /// Deletes tables and value files that are no longer needed.
-    Collect,
-    /// Syncs the log, as the timer of [`SyncPolicy::Interval`](crate::SyncPolicy::Interval), or
-    /// prepares its next segment.
-    Sync,
-    /// Reads a piece of a table or value file to find damage.
-    Scrub,
 }
 
 /// Jobs under way and what they have reserved.

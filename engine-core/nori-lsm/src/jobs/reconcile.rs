@@ -25,8 +25,8 @@ use norikv_types::WallMs;
 use crate::Error;
 use crate::base::compaction_filter::FilterDecision;
 use crate::base::expiry;
+use crate::base::keys;
 use crate::base::rules::{Rules, State};
-use crate::store::keyspace;
 use crate::tree::value_file::{ValueFiles, time_bytes};
 
 /// One version of the key.
@@ -74,10 +74,6 @@ pub(crate) enum By {
 }
 
 impl<'a> Kept<'a> {
-    pub(crate) const fn is_empty(&self) -> bool {
-        self.versions.is_empty()
-    }
-
     /// Versions and their values.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (InternalKeyRef<'a>, &'a [u8])> {
         let (key, values) = (self.key, self.values);
@@ -118,7 +114,7 @@ impl Reconcile {
         self.covering = covering;
         self.versions.clear();
         self.values.clear();
-        self.settled = self.rules.state(keyspace::id_of(key)) == State::Dropped;
+        self.settled = self.rules.state(keys::id_of(key)) == State::Dropped;
     }
 
     /// The key that is being decided.
@@ -237,8 +233,8 @@ impl Reconcile {
             }
             _ => None,
         };
-        let keyspace = keyspace::id_of(&self.key);
-        let user = keyspace::user_key(&self.key);
+        let keyspace = keys::id_of(&self.key);
+        let user = keys::user_key(&self.key);
         let mut values = operands.iter().map(stored);
         // A value may lie below, so the operands are merged only with each other.
         let onto = match kind {
@@ -270,7 +266,7 @@ impl Reconcile {
     /// Asks the keyspace's filter about the newest version and changes it if told to; true when it
     /// is to be removed.
     fn is_filtered(&mut self) -> Result<bool, Error> {
-        let rules = self.rules.of(keyspace::id_of(&self.key));
+        let rules = self.rules.of(keys::id_of(&self.key));
         let Some(filter) = rules.and_then(|rules| rules.compaction_filter.as_deref()) else {
             return Ok(false);
         };
@@ -285,7 +281,7 @@ impl Reconcile {
             }
             false => value,
         };
-        let decision = guarded(|| filter.filter(keyspace::user_key(&self.key), value));
+        let decision = guarded(|| filter.filter(keys::user_key(&self.key), value));
         match decision.unwrap_or(FilterDecision::Keep) {
             FilterDecision::Change(value) if fits(time.len() + value.len()) => {
                 let changed = [time, &value].concat();
@@ -305,7 +301,7 @@ impl Reconcile {
         self.by == By::Compaction
             && self
                 .rules
-                .of(keyspace::id_of(&self.key))
+                .of(keys::id_of(&self.key))
                 .is_some_and(|rules| rules.compaction_filter.is_some())
     }
 }

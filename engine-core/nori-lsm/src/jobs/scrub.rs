@@ -15,8 +15,8 @@ use nori_env::{ObjectId, ObjectKind};
 use nori_sstable::{ValueFileVerifier, Verifier};
 use norikv_types::Mono;
 
+use crate::base::finding::Finding;
 use crate::store::engine::Engine;
-use crate::store::verify::Finding;
 use crate::{Error, Lsm};
 
 /// What the background scrub has done since the store was opened.

@@ -12,10 +12,9 @@
 //! look-up: its filter, and in one of a hundred cases a block. SCAN is what it costs to find a
 //! first block; most of these are in the cache.
 
-use alloc::vec::Vec;
-
 use crate::base::options::{Compaction, Options};
-use crate::tree::guards::{KeyRange, Slots};
+use crate::tree::cells::{Cell, cells};
+use crate::tree::guards::KeyRange;
 use crate::tree::heat::Heat;
 use crate::tree::levels::Levels;
 use crate::{LANES_MAX, LEVEL_COUNT, LEVEL_MAX};
@@ -28,13 +27,6 @@ pub(crate) struct Shape {
     /// Bytes at which a level is compacted into the next; of the levels from `base` to the last
     /// but one.
     budgets: [u64; LEVEL_COUNT],
-}
-
-/// What lies in one slot.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Cell {
-    pub(crate) bytes: u64,
-    pub(crate) runs: u64,
 }
 
 impl Shape {
@@ -158,25 +150,6 @@ fn reading(heat: &Heat) -> u64 {
 
 fn heat(levels: &Levels, range: &KeyRange) -> Heat {
     levels.heat.of(levels.heat.slots().of_range(range))
-}
-
-/// The bytes and runs of `level` in each of `slots`. A table over several slots counts in each for
-/// its share.
-pub(crate) fn cells(levels: &Levels, level: u8, slots: &Slots) -> Vec<Cell> {
-    let mut cells = alloc::vec![Cell::default(); slots.len()];
-    let mut seen = alloc::vec![0_usize; slots.len()];
-    for (run, lane) in (1..).zip(levels.lanes(level)) {
-        for table in &lane.tables {
-            let touched = slots.of_table(table.meta());
-            let share = table.meta().size / touched.len() as u64;
-            for slot in touched {
-                cells[slot].bytes += share;
-                cells[slot].runs += u64::from(seen[slot] != run);
-                seen[slot] = run;
-            }
-        }
-    }
-    cells
 }
 
 /// Bytes that may lie above the last level, for a hundred in it, to save rewriting.

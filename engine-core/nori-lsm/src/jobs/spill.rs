@@ -16,10 +16,7 @@ use nori_sstable::{RangeTombstones, TableBuilder};
 
 use crate::Error;
 use crate::memory::memtable::{Memtable, RANGES_MAX};
-use crate::read::view::View;
 use crate::store::engine::Engine;
-use crate::tree::levels::{Levels, Run};
-use crate::tree::table_file::TableFile;
 
 /// A spill under way.
 pub(crate) struct Spill {
@@ -93,26 +90,6 @@ impl Spill {
 
     pub(crate) fn outputs(&self) -> Vec<ObjectId> {
         [ObjectId::table(self.number)].into()
-    }
-}
-
-impl View {
-    /// Whether `memtable` is its oldest: the tables come next in the order of sources.
-    fn ends_with(&self, memtable: &Arc<Memtable>) -> bool {
-        Arc::ptr_eq(self.waiting.last().unwrap_or(&self.active), memtable)
-    }
-
-    /// The same view with `table` in place of its oldest memtable.
-    fn with_spilled(&self, table: &Arc<TableFile>) -> Self {
-        let mut view = self.clone();
-        if view.waiting.pop().is_none() {
-            view.active = Arc::new(Memtable::new(self.active.id, 0));
-        }
-        let mut levels = Levels::clone(&self.levels);
-        let run = Run::new(u64::MAX, [Arc::clone(table)].into());
-        levels.fresh.insert(0, Arc::new(run));
-        view.levels = Arc::new(levels);
-        view
     }
 }
 

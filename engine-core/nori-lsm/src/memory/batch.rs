@@ -13,9 +13,10 @@ use norikv_types::WallMs;
 
 use crate::base::bounds::KeyBounds;
 use crate::base::expiry;
+use crate::base::keys::{self, DEFAULT, ID_BYTES};
 use crate::base::rules::{Rules, State};
 use crate::store::catalog::Lease;
-use crate::store::keyspace::{self, DEFAULT, ID_BYTES, Keyspace};
+use crate::store::keyspace::Keyspace;
 use crate::store::writing_methods::writing_methods;
 use crate::varint::{self, Reader};
 use crate::{BATCH_BYTES_MAX, Error, KEY_BYTES_MAX};
@@ -151,10 +152,10 @@ impl WriteBatch {
         keyspace: u16,
         bounds: (Bound<&[u8]>, Bound<&[u8]>),
     ) -> &mut Self {
-        let (start, end) = keyspace::tree_range(keyspace, &bounds);
+        let (start, end) = keys::tree_range(keyspace, &bounds);
         if end.len() as u64 > TREE_KEY_BYTES_MAX {
-            self.refuse_key(keyspace::user_key(&end));
-        } else if start < end && self.start(keyspace, RANGE_DELETE, keyspace::user_key(&start)) {
+            self.refuse_key(keys::user_key(&end));
+        } else if start < end && self.start(keyspace, RANGE_DELETE, keys::user_key(&start)) {
             varint::put_slice(&mut self.encoded, &end);
         }
         self.refuse_if_too_long()
@@ -257,12 +258,12 @@ impl WriteBatch {
             let from = reader.at();
             let record = record(&mut reader).expect("it was written here");
             let key = &self.encoded[record.key];
-            let ttl = rules.of(keyspace::id_of(key)).and_then(|rules| rules.ttl);
+            let ttl = rules.of(keys::id_of(key)).and_then(|rules| rules.ttl);
             match ttl {
                 Some(ttl) if record.kind == WriteKind::Version(ValueKind::Put) => {
                     let time = expiry::time(expiry::after(now, ttl));
                     let value = [&time, &self.encoded[record.value]];
-                    let (id, key) = (keyspace::id_of(key), keyspace::user_key(key));
+                    let (id, key) = (keys::id_of(key), keys::user_key(key));
                     ended.version(id, ValueKind::Expiring, key, &value);
                 }
                 _ => {

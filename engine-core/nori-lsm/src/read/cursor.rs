@@ -19,13 +19,13 @@ use nori_sstable::{IterOptions, SeqNo};
 use norikv_types::WallMs;
 
 use crate::Error;
+use crate::base::keys::{self, ID_BYTES};
 use crate::read::cover::Cover;
 use crate::read::merging_iter::Merge;
 use crate::read::resolve::Raw;
 use crate::read::snapshot::Snapshot;
 use crate::read::source::Within;
 use crate::read::view::View;
-use crate::store::keyspace::{self, ID_BYTES};
 use crate::tree::gaps::Gap;
 use crate::tree::value_file::{Stored, ValueReaders};
 
@@ -134,7 +134,7 @@ impl Cursor {
     /// # Errors
     /// As [`first`](Self::first).
     pub fn seek(&mut self, key: &[u8]) -> Result<bool, Error> {
-        let from = keyspace::tree_key(keyspace::id_of(&self.lower), key);
+        let from = keys::tree_key(keys::id_of(&self.lower), key);
         self.forward_from(&from.max(self.lower.clone()))
     }
 
@@ -143,7 +143,7 @@ impl Cursor {
     /// # Errors
     /// As [`first`](Self::first).
     pub fn seek_back(&mut self, key: &[u8]) -> Result<bool, Error> {
-        let id = keyspace::id_of(&self.lower).to_be_bytes();
+        let id = keys::id_of(&self.lower).to_be_bytes();
         let behind = Bytes::from([&id, key, &[0]].concat());
         self.backward_from(&behind.min(self.upper.clone()))
     }
@@ -198,7 +198,7 @@ impl Cursor {
     /// When it stands nowhere.
     #[must_use]
     pub fn key(&self) -> &[u8] {
-        keyspace::user_key(self.tree_key())
+        keys::user_key(self.tree_key())
     }
 
     /// The value of the key. A value that lies in a value file is read only now.
@@ -303,13 +303,13 @@ impl Cursor {
         if self.within.is_some() {
             // Tables behind the prefix may have been skipped, so this gives the lowest possible
             // key.
-            let is_same = keyspace::id_of(&self.upper) == keyspace::id_of(&self.lower);
-            return is_same.then(|| Bytes::copy_from_slice(keyspace::user_key(&self.upper)));
+            let is_same = keys::id_of(&self.upper) == keys::id_of(&self.lower);
+            return is_same.then(|| Bytes::copy_from_slice(keys::user_key(&self.upper)));
         }
         let source = self.merge.as_ref()?.current()?;
         let key = source.key().user;
-        let is_behind = *key >= *self.upper && keyspace::id_of(key) == keyspace::id_of(&self.lower);
-        is_behind.then(|| Bytes::copy_from_slice(keyspace::user_key(key)))
+        let is_behind = *key >= *self.upper && keys::id_of(key) == keys::id_of(&self.lower);
+        is_behind.then(|| Bytes::copy_from_slice(keys::user_key(key)))
     }
 
     fn forward_from(&mut self, from: &[u8]) -> Result<bool, Error> {

@@ -13,8 +13,8 @@ use norikv_types::WallMs;
 
 use crate::Error;
 use crate::base::expiry;
+use crate::base::keys;
 use crate::base::rules::Rules;
-use crate::store::keyspace;
 use crate::tree::value_file::{Stored, Values, time_bytes};
 
 /// A value and its version.
@@ -106,7 +106,7 @@ impl Resolve {
             (Base::Nothing, false) => None,
             (Base::Value(_, value), false) => Some(value.read()?),
         };
-        let (id, user) = (keyspace::id_of(key), keyspace::user_key(key));
+        let (id, user) = (keys::id_of(key), keys::user_key(key));
         let operands = self.operands.iter().map(|operand| &operand[..]);
         let value = rules.fold(id, user, onto.as_deref(), operands)?;
         Ok(Some((self.newest, Stored::Here(value.into()))))

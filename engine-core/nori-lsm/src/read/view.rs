@@ -16,7 +16,8 @@ use crate::base::rules::Rules;
 use crate::memory::memtable::Memtable;
 use crate::read::resolve::{Base, Raw, Resolve, Versioned};
 use crate::read::source::{Source, Within};
-use crate::tree::levels::Levels;
+use crate::tree::levels::{Levels, Run};
+use crate::tree::table_file::TableFile;
 use crate::tree::value_file::{Stored, Values};
 
 /// The memtables and tables at one moment.
@@ -137,6 +138,24 @@ impl View {
     /// All memtables, the newest first.
     pub(crate) fn memtables(&self) -> impl Iterator<Item = &Arc<Memtable>> {
         core::iter::once(&self.active).chain(&self.waiting)
+    }
+
+    /// Whether `memtable` is its oldest: the tables come next in the order of sources.
+    pub(crate) fn ends_with(&self, memtable: &Arc<Memtable>) -> bool {
+        Arc::ptr_eq(self.waiting.last().unwrap_or(&self.active), memtable)
+    }
+
+    /// The same view with `table` in place of its oldest memtable.
+    pub(crate) fn with_spilled(&self, table: &Arc<TableFile>) -> Self {
+        let mut view = self.clone();
+        if view.waiting.pop().is_none() {
+            view.active = Arc::new(Memtable::new(self.active.id, 0));
+        }
+        let mut levels = Levels::clone(&self.levels);
+        let run = Run::new(u64::MAX, [Arc::clone(table)].into());
+        levels.fresh.insert(0, Arc::new(run));
+        view.levels = Arc::new(levels);
+        view
     }
 }
 

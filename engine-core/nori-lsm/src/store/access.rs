@@ -12,11 +12,12 @@ use norikv_types::WallMs;
 
 use crate::base::bounds::{self, KeyBounds};
 use crate::base::expiry::{self, Expiry};
+use crate::base::keys;
 use crate::read::cursor::Cursor;
 use crate::read::entries::Entries;
 use crate::read::iter::Iter;
 use crate::read::snapshot::Snapshot;
-use crate::store::keyspace::{self, Keyspace};
+use crate::store::keyspace::Keyspace;
 use crate::store::keyspace_methods::keyspace_methods;
 use crate::store::keyspace_ref::Space;
 use crate::store::lsm::Lsm;
@@ -25,7 +26,7 @@ use crate::{Error, KeyspaceOptions, Versioned};
 
 impl Lsm {
     const fn space(&self) -> Space<'_> {
-        Space::new(self, keyspace::DEFAULT)
+        Space::new(self, keys::DEFAULT)
     }
 
     keyspace_methods!();
@@ -35,7 +36,7 @@ impl Lsm {
     /// time. It is false for a key with merge operands, and for a value in a value file.
     #[must_use]
     pub fn is_cached(&self, key: &[u8]) -> bool {
-        let key = keyspace::tree_key(keyspace::DEFAULT, key);
+        let key = keys::tree_key(keys::DEFAULT, key);
         self.engine.view().is_cached(&key)
     }
 

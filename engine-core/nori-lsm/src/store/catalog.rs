@@ -12,13 +12,13 @@ use alloc::vec::Vec;
 use nori_env::sync::Ordering;
 use norikv_types::WallMs;
 
+use crate::base::keys::{self, DEFAULT, ID_MAX, NAME_BYTES_MAX};
 use crate::base::rules::{KeyspaceOptions, Rules, State};
 use crate::memory::batch::WriteBatch;
 use crate::read::cursor::Cursor;
 use crate::read::snapshot::Snapshot;
 use crate::read::view::View;
 use crate::store::engine::Engine;
-use crate::store::keyspace::{self, DEFAULT, ID_MAX};
 use crate::tree::guards::KeyRange;
 use crate::tree::manifest::Manifest;
 use crate::tree::version_edit::VersionEdit;
@@ -175,8 +175,8 @@ impl Engine {
         // leaves some, the range tombstone over them is in a table now.
         let ids: Vec<u16> = unused.iter().copied().collect();
         for run in ids.chunk_by(|id, next| id + 1 == *next) {
-            let from = keyspace::tree_key(run[0], &[]);
-            let to = Some(keyspace::end_of(run[run.len() - 1]));
+            let from = keys::tree_key(run[0], &[]);
+            let to = Some(keys::end_of(run[run.len() - 1]));
             self.compact(KeyRange { from, to })?;
         }
         self.edit_manifest(|manifest| manifest.forget_dropped(&unused))?;
@@ -217,7 +217,7 @@ fn shows_keys(snapshot: &Snapshot, id: u16) -> Result<bool, Error> {
         now: WallMs(0),
         ..snapshot.clone()
     };
-    match Cursor::new(&snapshot, keyspace::tree_range(id, &(..))).first() {
+    match Cursor::new(&snapshot, keys::tree_range(id, &(..))).first() {
         // A dropped keyspace has no merge operator.
         Err(Error::NoMergeOperator { .. }) => Ok(true),
         found => found,
@@ -228,6 +228,3 @@ fn bad_name(name: &str) -> Error {
     let bytes = name.len() as u64;
     Error::KeyspaceName { bytes }
 }
-
-/// Longest name of a keyspace in bytes.
-pub(crate) const NAME_BYTES_MAX: usize = 255;

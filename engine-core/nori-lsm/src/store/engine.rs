@@ -16,9 +16,9 @@ use norikv_types::{Mutant, WallMs, breaks};
 use crate::Error;
 use crate::base::event::{Event, Events};
 use crate::base::expiry::Expiry;
+use crate::base::keys;
 use crate::base::options::{OpenMode, Options};
-use crate::base::stats::Counters;
-use crate::jobs::fifo;
+use crate::jobs::counters::Counters;
 use crate::jobs::queue::Jobs;
 use crate::jobs::rate::Rate;
 use crate::jobs::reconcile::{By, Reconcile};
@@ -28,7 +28,6 @@ use crate::read::pins::Pins;
 use crate::read::snapshot::Snapshot;
 use crate::read::view::View;
 use crate::store::catalog::Numbers;
-use crate::store::keyspace;
 use crate::tree::guards::{self, KeyRange};
 use crate::tree::levels::Levels;
 use crate::tree::manifest::Manifest;
@@ -183,7 +182,7 @@ impl Engine {
         let mut table = self.options.table.clone();
         table.bits_per_key = filter_bits.unwrap_or(table.bits_per_key);
         let extractor = table.prefix_extractor;
-        table.prefix_extractor = extractor.map(|it| it.behind(keyspace::ID_LENGTH));
+        table.prefix_extractor = extractor.map(|it| it.behind(keys::ID_LENGTH));
         Ok(TableBuilder::new(object, self.entropy.draw(), table))
     }
 
@@ -261,7 +260,7 @@ impl Engine {
             .iter()
             .map(|(_, table)| table.number)
             .collect();
-        let now = fifo::ttl(&self.options).map(|_| self.clock.wall());
+        let now = self.options.fifo_ttl().map(|_| self.clock.wall());
         let newest = removed.iter().filter_map(|number| levels.born(*number));
         let newest = newest.max().or(now);
         // A table that only moves keeps its age.

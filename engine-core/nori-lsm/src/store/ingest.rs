@@ -11,9 +11,9 @@ use alloc::vec::Vec;
 
 use nori_sstable::{InternalKeyRef, IterOptions, SeqNo, VALUE_BYTES_MAX, ValueKind};
 
+use crate::base::keys;
 use crate::store::catalog::Lease;
 use crate::store::engine::{Engine, Install};
-use crate::store::keyspace;
 use crate::store::keyspace_ref::Space;
 use crate::tree::levels::Levels;
 use crate::tree::run_writer::RunWriter;
@@ -52,7 +52,7 @@ impl Lsm {
     /// # Errors
     /// `Log`, `ReadOnly`; nothing happened.
     pub fn ingest(&self) -> Result<Ingestion, Error> {
-        Space::new(self, keyspace::DEFAULT).ingest(None)
+        Space::new(self, keys::DEFAULT).ingest(None)
     }
 }
 
@@ -104,7 +104,7 @@ impl Ingestion {
         if self.last.as_ref().is_some_and(|last| **last >= *key) {
             return Err(Error::BadEntry { index: self.count });
         }
-        let tree_key = keyspace::tree_key(self.keyspace, key);
+        let tree_key = keys::tree_key(self.keyspace, key);
         let entry = InternalKeyRef::new(&tree_key, self.place.seqno, kind);
         self.out.add(&self.lsm.engine, &entry, value)?;
         let last = self.last.get_or_insert_default();
@@ -217,7 +217,7 @@ fn reach(tables: &[Arc<TableFile>]) -> ReadSet {
     let mut reach = ReadSet::default();
     for table in tables {
         let meta = table.meta();
-        reach.add_range(meta.smallest.clone(), keyspace::successor(&meta.largest));
+        reach.add_range(meta.smallest.clone(), keys::successor(&meta.largest));
     }
     reach
 }

@@ -9,11 +9,11 @@ use norikv_types::WallMs;
 
 use crate::base::bounds::KeyBounds;
 use crate::base::expiry;
+use crate::base::keys;
 use crate::memory::batch::WriteBatch;
 use crate::read::cursor::Cursor;
 use crate::read::iter::Iter;
 use crate::read::snapshot::Snapshot;
-use crate::store::keyspace;
 use crate::store::lsm::Lsm;
 use crate::tree::guards::KeyRange;
 use crate::write::read_set::ReadSet;
@@ -64,7 +64,7 @@ impl<'a> Space<'a> {
         let engine = &self.lsm.engine;
         let (view, at) = (engine.view(), engine.visible());
         let find = |key: &[u8]| view.find(key, at, SeqNo(0), || engine.now());
-        Ok(keyspace::with_tree_key(self.id, key, find)?.is_some())
+        Ok(keys::with_tree_key(self.id, key, find)?.is_some())
     }
 
     pub(crate) fn get(self, key: &[u8]) -> Result<Option<Bytes>, Error> {
@@ -75,11 +75,11 @@ impl<'a> Space<'a> {
         let engine = &self.lsm.engine;
         let view = engine.view();
         let at = engine.visible();
-        keyspace::with_tree_key(self.id, key, |key| view.get(key, at, || engine.now()))
+        keys::with_tree_key(self.id, key, |key| view.get(key, at, || engine.now()))
     }
 
     pub(crate) fn get_at(self, key: &[u8], snapshot: &Snapshot) -> Result<Option<Bytes>, Error> {
-        let found = keyspace::with_tree_key(self.id, key, |key| snapshot.get(key))?;
+        let found = keys::with_tree_key(self.id, key, |key| snapshot.get(key))?;
         Ok(found.map(|found| found.value))
     }
 
@@ -89,7 +89,7 @@ impl<'a> Space<'a> {
         expected: Option<SeqNo>,
         value: Option<&[u8]>,
     ) -> Result<SeqNo, Error> {
-        let tree_key = keyspace::tree_key(self.id, key);
+        let tree_key = keys::tree_key(self.id, key);
         let snapshot = self.lsm.snapshot();
         if snapshot.version(&tree_key)? != expected {
             return Err(Error::Conflict);
@@ -105,20 +105,20 @@ impl<'a> Space<'a> {
     }
 
     pub(crate) fn iter(self, range: &impl KeyBounds, snapshot: &Snapshot) -> Iter {
-        Iter::new(snapshot, keyspace::tree_range(self.id, range))
+        Iter::new(snapshot, keys::tree_range(self.id, range))
     }
 
     pub(crate) fn iter_prefix(self, prefix: &[u8], snapshot: &Snapshot) -> Iter {
-        Iter::of_prefix(snapshot, keyspace::tree_range_of_prefix(self.id, prefix))
+        Iter::of_prefix(snapshot, keys::tree_range_of_prefix(self.id, prefix))
     }
 
     pub(crate) fn compact_range(self, from: &[u8], to: Option<&[u8]>) -> Result<(), Error> {
         let to = to.map_or(Bound::Unbounded, Bound::Excluded);
-        let (from, to) = keyspace::tree_range(self.id, &(Bound::Included(from), to));
+        let (from, to) = keys::tree_range(self.id, &(Bound::Included(from), to));
         self.lsm.engine.compact(KeyRange { from, to: Some(to) })
     }
 
     pub(crate) fn cursor(self, snapshot: &Snapshot) -> Cursor {
-        Cursor::new(snapshot, keyspace::tree_range(self.id, &(..)))
+        Cursor::new(snapshot, keys::tree_range(self.id, &(..)))
     }
 }

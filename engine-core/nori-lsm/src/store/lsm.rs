@@ -18,7 +18,7 @@ use crate::base::event::Event;
 #[cfg(any(unix, windows))]
 use crate::base::options::OpenMode;
 use crate::base::options::Options;
-use crate::base::stats::{LevelStats, Stats, ValueStats};
+use crate::base::stats::{LevelStats, Stats, ValueStats, count};
 #[cfg(any(unix, windows))]
 use crate::jobs::pool::Pool;
 use crate::jobs::pressure::{Pressure, PressureLevel};
@@ -27,7 +27,6 @@ use crate::memory::batch::WriteBatch;
 use crate::memory::memtable::Memtable;
 use crate::store::engine::Engine;
 use crate::store::open;
-use crate::write::commit::count;
 use crate::{Error, LEVEL_MAX};
 
 /// An ordered key-value store. Clones are handles on the same store; any thread may use any.

@@ -16,7 +16,7 @@ use norikv_types::{Mutant, breaks};
 use crate::base::event::Events;
 use crate::base::options::{Log, OpenMode, Options};
 use crate::base::rules::Rules;
-use crate::base::stats::Counters;
+use crate::jobs::counters::Counters;
 use crate::jobs::fifo;
 use crate::jobs::queue::Jobs;
 use crate::jobs::rate::Rate;
@@ -85,7 +85,7 @@ pub(crate) fn open(
     let log_from = live.log_from;
     let orphans: Vec<ObjectId> = stored.into_iter().filter(|id| !live.names(*id)).collect();
 
-    let rules = Rules::new(live, &options.keyspaces);
+    let rules = Rules::new(&live.numbers, &live.dropped_keyspaces, &options.keyspaces);
     let seed = entropy.draw();
     let mut replay = Replay {
         flushed,

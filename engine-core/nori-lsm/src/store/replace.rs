@@ -12,8 +12,8 @@ use nori_sstable::{InternalKeyRef, RangeTombstone, SeqNo, ValueKind};
 use norikv_types::{Mutant, breaks};
 
 use crate::Error;
+use crate::base::keys;
 use crate::store::engine::{Engine, Install};
-use crate::store::keyspace;
 use crate::tree::run_writer::RunWriter;
 use crate::write::read_set::ReadSet;
 
@@ -37,8 +37,8 @@ impl Engine {
         self.flush_all()?;
         let seqno = self.reserve_seqno()?;
         let gone = ranges.iter().map(|range| RangeTombstone {
-            start: keyspace::tree_key(keyspace::DEFAULT, &range.start),
-            end: keyspace::tree_key(keyspace::DEFAULT, &range.end),
+            start: keys::tree_key(keys::DEFAULT, &range.start),
+            end: keys::tree_key(keys::DEFAULT, &range.end),
             seqno,
         });
         let gone = gone.filter(|_| !breaks(Mutant::ReplacedRangeKeepsKeys));
@@ -51,10 +51,10 @@ impl Engine {
                 false => {
                     let mut reach = ReadSet::default();
                     for range in ranges {
-                        let tree = |key| keyspace::tree_key(keyspace::DEFAULT, key);
+                        let tree = |key| keys::tree_key(keys::DEFAULT, key);
                         reach.add_range(tree(&range.start), tree(&range.end));
                     }
-                    let _announced = self.announce(keyspace::DEFAULT, reach, SeqNo::MAX)?;
+                    let _announced = self.announce(keys::DEFAULT, reach, SeqNo::MAX)?;
                     self.install(Install {
                         removed: [].into(),
                         added: tables.into_iter().map(|table| (0, table)).collect(),
@@ -86,7 +86,7 @@ impl Engine {
             if !is_inside || last.is_some_and(|last| key <= last) {
                 return Err(Error::BadEntry { index });
             }
-            let tree_key = keyspace::tree_key(keyspace::DEFAULT, &key);
+            let tree_key = keys::tree_key(keys::DEFAULT, &key);
             let internal = InternalKeyRef::new(&tree_key, seqno, ValueKind::Put);
             out.add(self, &internal, &value)?;
             last = Some(key);

@@ -5,7 +5,7 @@ use core::ops::RangeBounds;
 use bytes::Bytes;
 
 use crate::base::bounds;
-use crate::store::keyspace;
+use crate::base::keys;
 use crate::store::keyspace_ref::Space;
 use crate::tree::table_file::TableFile;
 use crate::{Error, Keyspace, Lsm};
@@ -18,7 +18,7 @@ impl Lsm {
     /// # Errors
     /// `Table`
     pub fn approximate_size(&self, range: impl RangeBounds<Bytes>) -> Result<u64, Error> {
-        Space::new(self, keyspace::DEFAULT).approximate_size(&range)
+        Space::new(self, keys::DEFAULT).approximate_size(&range)
     }
 }
 
@@ -34,7 +34,7 @@ impl Keyspace {
 
 impl Space<'_> {
     fn approximate_size(self, range: &impl RangeBounds<Bytes>) -> Result<u64, Error> {
-        let (start, end) = keyspace::tree_range(self.id, &bounds::of(range));
+        let (start, end) = keys::tree_range(self.id, &bounds::of(range));
         let levels = &self.lsm.engine.view().levels;
         let mut bytes = 0;
         for table in levels.runs().flat_map(|run| &run.tables) {

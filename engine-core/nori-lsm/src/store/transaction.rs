@@ -17,6 +17,7 @@ use norikv_types::WallMs;
 use crate::Error;
 use crate::base::bounds::{self, KeyBounds};
 use crate::base::expiry;
+use crate::base::keys::{self, DEFAULT};
 use crate::memory::batch::WriteBatch;
 use crate::memory::memtable::Memtable;
 use crate::read::cursor::Cursor;
@@ -25,7 +26,7 @@ use crate::read::iter::Iter;
 use crate::read::pins::Pin;
 use crate::read::snapshot::Snapshot;
 use crate::read::view::{OWN_SEQNO_MIN, View};
-use crate::store::keyspace::{self, DEFAULT, Keyspace};
+use crate::store::keyspace::Keyspace;
 use crate::store::lsm::Lsm;
 use crate::store::writing_methods::writing_methods;
 use crate::write::read_set::ReadSet;
@@ -94,26 +95,26 @@ impl Transaction {
     /// counts as read, however far the iterator goes.
     #[must_use]
     pub fn iter(&mut self, range: impl RangeBounds<Bytes>) -> Iter {
-        self.read_range(keyspace::tree_range(DEFAULT, &bounds::of(&range)))
+        self.read_range(keys::tree_range(DEFAULT, &bounds::of(&range)))
     }
 
     /// As [`iter`](Self::iter), in a keyspace.
     #[must_use]
     pub fn iter_in(&mut self, keyspace: &Keyspace, range: impl RangeBounds<Bytes>) -> Iter {
-        self.read_range(keyspace::tree_range(keyspace.id(), &bounds::of(&range)))
+        self.read_range(keys::tree_range(keyspace.id(), &bounds::of(&range)))
     }
 
     /// As [`iter`](Self::iter), with keys of any type and as an [`Iterator`].
     #[must_use]
     pub fn range(&mut self, range: impl KeyBounds) -> Entries {
-        self.read_range(keyspace::tree_range(DEFAULT, &range))
+        self.read_range(keys::tree_range(DEFAULT, &range))
             .into_iter()
     }
 
     /// As [`range`](Self::range), in a keyspace.
     #[must_use]
     pub fn range_in(&mut self, keyspace: &Keyspace, range: impl KeyBounds) -> Entries {
-        self.read_range(keyspace::tree_range(keyspace.id(), &range))
+        self.read_range(keys::tree_range(keyspace.id(), &range))
             .into_iter()
     }
 
@@ -142,7 +143,7 @@ impl Transaction {
     /// read.
     #[must_use]
     pub fn cursor(&mut self, range: impl RangeBounds<Bytes>) -> Cursor {
-        let range = keyspace::tree_range(DEFAULT, &bounds::of(&range));
+        let range = keys::tree_range(DEFAULT, &bounds::of(&range));
         self.reads.add_range(range.0.clone(), range.1.clone());
         Cursor::new(&self.now(), range)
     }
@@ -202,7 +203,7 @@ impl Transaction {
     }
 
     fn read(&mut self, keyspace: u16, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        let key = keyspace::tree_key(keyspace, key);
+        let key = keys::tree_key(keyspace, key);
         if !self.has_set(&key) {
             self.reads.add_key(key.clone());
         }
@@ -228,10 +229,10 @@ impl Transaction {
         keyspace: u16,
         range: &impl KeyBounds,
     ) -> Result<Option<(Bytes, Bytes)>, Error> {
-        let (start, mut end) = keyspace::tree_range(keyspace, range);
+        let (start, mut end) = keys::tree_range(keyspace, range);
         let first = Iter::new(&self.now(), (start.clone(), end.clone())).next()?;
         if let Some((key, _)) = &first {
-            end = keyspace::successor(&keyspace::tree_key(keyspace, key));
+            end = keys::successor(&keys::tree_key(keyspace, key));
         }
         self.reads.add_range(start, end);
         Ok(first)

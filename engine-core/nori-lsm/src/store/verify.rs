@@ -3,35 +3,20 @@
 //! **Invariant: nothing is changed, and after damage to one object the others are still read.**
 
 use alloc::collections::BTreeMap;
-use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt;
 
 use nori_env::{BlockStore, IoErrorKind, IoOp, ObjectId, ObjectKind};
 use nori_sstable::{BlockCache, Table, TableMeta, ValueFile, ValueFileMeta, ValuePointer, inspect};
 use nori_wal::{Lsn, Wal};
 
+use crate::base::finding::Finding;
 use crate::store::transfer::Progress;
 use crate::tree::manifest;
 use crate::tree::table_file;
 use crate::tree::value_file::pointer_in;
 use crate::tree::version_edit::{LiveSet, LiveTable};
 use crate::{Damage, Error, Lsm};
-
-/// Damage: bytes that are not what was written.
-#[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Finding {
-    /// The object.
-    pub object: ObjectId,
-    /// The first byte of the part that fails a check.
-    pub start: u64,
-    /// The byte behind that part, where it is known.
-    pub end: Option<u64>,
-    /// What is wrong.
-    pub error: Error,
-}
 
 /// What was read, and what was found.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -336,61 +321,6 @@ impl<'a> Walk<'a> {
     fn found(&mut self, object: ObjectId, error: Error) -> Result<(), Error> {
         self.verified.findings.push(Finding::of(object, error)?);
         Ok(())
-    }
-}
-
-impl Finding {
-    /// The damage that `error` reports, in `object` unless it names another.
-    pub(crate) fn of(object: ObjectId, error: Error) -> Result<Self, Error> {
-        let (object, start, end) = match &error {
-            Error::Corrupt { object, offset, .. }
-            | Error::Table(nori_sstable::Error::Corrupt { object, offset, .. }) => {
-                (*object, *offset, None)
-            }
-            Error::Log(nori_wal::Error::Corrupt(range)) => {
-                (range.object, range.start, Some(range.end))
-            }
-            Error::Unsupported { object, .. }
-            | Error::Table(nori_sstable::Error::Unsupported { object, .. })
-            | Error::Log(nori_wal::Error::Version { object, .. }) => (*object, 0, None),
-            Error::Io(io) if io.kind == IoErrorKind::Media => {
-                (io.object.unwrap_or(object), io.offset, None)
-            }
-            _ => return Err(error),
-        };
-        Ok(Self {
-            object,
-            start,
-            end,
-            error,
-        })
-    }
-
-    /// What is wrong, without the place.
-    #[must_use]
-    pub fn reason(&self) -> String {
-        match &self.error {
-            Error::Corrupt { what, .. } => what.to_string(),
-            Error::Table(nori_sstable::Error::Corrupt { what, .. }) => what.to_string(),
-            Error::Log(nori_wal::Error::Corrupt(range)) => match range.damage {
-                nori_wal::Damage::Header => "the header does not verify".into(),
-                nori_wal::Damage::Frame => "groups that were durable do not verify".into(),
-                nori_wal::Damage::Missing => "the segment is missing".into(),
-            },
-            Error::Io(error) => error.kind.to_string(),
-            error => error.to_string(),
-        }
-    }
-}
-
-impl fmt::Display for Finding {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { object, start, .. } = self;
-        let reason = self.reason();
-        match self.end {
-            Some(end) => write!(f, "{object}, bytes {start}..{end}: {reason}"),
-            None => write!(f, "{object}, from byte {start}: {reason}"),
-        }
     }
 }
 

@@ -10,7 +10,7 @@ macro_rules! writing_methods {
         /// Sets `key` to `value`. If the key or the value is over the limit, the whole batch or
         /// transaction fails when it is written.
         pub fn put(&mut self, key: &[u8], value: &[u8]) -> &mut Self {
-            self.version(keyspace::DEFAULT, ValueKind::Put, key, &[value])
+            self.version(keys::DEFAULT, ValueKind::Put, key, &[value])
         }
 
         /// As [`put`](Self::put), in a keyspace.
@@ -23,7 +23,7 @@ macro_rules! writing_methods {
         /// 8 bytes shorter than with `put`.
         pub fn put_expiring(&mut self, key: &[u8], value: &[u8], at: WallMs) -> &mut Self {
             let parts = [&expiry::time(at), value];
-            self.version(keyspace::DEFAULT, ValueKind::Expiring, key, &parts)
+            self.version(keys::DEFAULT, ValueKind::Expiring, key, &parts)
         }
 
         /// As [`put_expiring`](Self::put_expiring), in a keyspace.
@@ -42,7 +42,7 @@ macro_rules! writing_methods {
         /// Merges `operand` onto the value of `key`, by the merge operator of the keyspace. An
         /// operand does not expire with the value that it is merged onto.
         pub fn merge(&mut self, key: &[u8], operand: &[u8]) -> &mut Self {
-            self.version(keyspace::DEFAULT, ValueKind::Merge, key, &[operand])
+            self.version(keys::DEFAULT, ValueKind::Merge, key, &[operand])
         }
 
         /// As [`merge`](Self::merge), in a keyspace.
@@ -53,7 +53,7 @@ macro_rules! writing_methods {
 
         /// Removes `key`, whether it is there or not.
         pub fn delete(&mut self, key: &[u8]) -> &mut Self {
-            self.version(keyspace::DEFAULT, ValueKind::Tombstone, key, &[])
+            self.version(keys::DEFAULT, ValueKind::Tombstone, key, &[])
         }
 
         /// As [`delete`](Self::delete), in a keyspace.
@@ -81,7 +81,7 @@ macro_rules! writing_methods {
         /// As [`delete_range`](Self::delete_range), with any bounds: `clear("job:"..)` removes the
         /// keys from there to the end.
         pub fn clear(&mut self, range: impl KeyBounds) -> &mut Self {
-            self.tombstone(keyspace::DEFAULT, range.bounds())
+            self.tombstone(keys::DEFAULT, range.bounds())
         }
 
         /// As [`clear`](Self::clear), in a keyspace.

@@ -15,9 +15,9 @@ use nori_env::sync::Mutex;
 use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
-use crate::read::view::View;
-use crate::store::keyspace::successor;
+use crate::base::keys::successor;
 use crate::tree::guards::KeyRange;
+use crate::tree::levels::Levels;
 
 /// The gaps that cursors found last, the newest first.
 #[derive(Debug, Default)]
@@ -36,30 +36,19 @@ pub(crate) struct Gap {
 }
 
 impl Gaps {
-    /// Remembers `gap`, which a reader of `view` found.
-    pub(crate) fn remember(&self, view: &View, gap: Gap) {
-        view.active.list_puts();
+    pub(crate) fn remember(&self, gap: Gap) {
         let mut gaps = self.0.lock();
         gaps.retain(|old| old.at > gap.at || old.start < gap.start || old.end > gap.end);
         gaps.truncate(GAPS_MAX - 1);
         gaps.push_front(gap);
     }
 
-    /// A gap around `key` for the reader of `view` at `at` and `now`.
-    pub(crate) fn around(&self, view: &View, key: &[u8], at: SeqNo, now: WallMs) -> Option<Gap> {
+    /// The newest gap around `key` that was found no later than `at` and `now`.
+    pub(crate) fn around(&self, key: &[u8], at: SeqNo, now: WallMs) -> Option<Gap> {
         let gaps = self.0.lock();
         let earlier = gaps.iter().filter(|gap| gap.at <= at && gap.now <= now);
         let around = earlier.filter(|gap| gap.holds(key));
-        let mut gap = around.max_by_key(|gap| gap.at)?.clone();
-        drop(gaps);
-        if at.0 - gap.at.0 > gap.entries.saturating_mul(PUTS_AN_ENTRY) || gap.is_overlaid(view) {
-            return None;
-        }
-        let since = gap.at;
-        for memtable in view.memtables() {
-            memtable.puts_between(since, at, |put| gap.leave_out(put, key))?;
-        }
-        gap.holds(key).then_some(Gap { at, now, ..gap })
+        around.max_by_key(|gap| gap.at).cloned()
     }
 }
 
@@ -74,12 +63,12 @@ impl Gap {
         }
     }
 
-    fn holds(&self, key: &[u8]) -> bool {
+    pub(crate) fn holds(&self, key: &[u8]) -> bool {
         *self.start <= *key && *key < *self.end
     }
 
     /// Shrinks to the side of `put` on which `key` lies.
-    fn leave_out(&mut self, put: &[u8], key: &[u8]) {
+    pub(crate) fn leave_out(&mut self, put: &[u8], key: &[u8]) {
         match put < key {
             _ if !self.holds(put) => {}
             true => self.start = successor(put),
@@ -87,19 +76,15 @@ impl Gap {
         }
     }
 
-    /// Whether a table of `view` may hold a later write in the range.
-    fn is_overlaid(&self, view: &View) -> bool {
+    /// Whether a table of `levels` may hold a later write in the range.
+    pub(crate) fn is_overlaid(&self, levels: &Levels) -> bool {
         let range = KeyRange {
             from: self.start.clone(),
             to: Some(self.end.clone()),
         };
-        let mut tables = view.levels.runs().flat_map(|run| run.touching(&range));
+        let mut tables = levels.runs().flat_map(|run| run.touching(&range));
         tables.any(|table| table.meta().seqno_max > self.at)
     }
 }
 
-/// Entries without a key that a cursor steps over before it looks for a gap.
-pub(crate) const GAP_ENTRIES_MIN: u64 = 16;
-/// Looking at this many puts costs as much as stepping over one entry.
-const PUTS_AN_ENTRY: u64 = 4;
 const GAPS_MAX: usize = 32;

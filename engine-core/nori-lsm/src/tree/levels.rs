@@ -14,7 +14,7 @@ use bytes::Bytes;
 use nori_sstable::{RangeTombstones, TableMeta};
 use norikv_types::{Mutant, WallMs, breaks};
 
-use crate::jobs::shape;
+use crate::tree::cells::cells;
 use crate::tree::gaps::Gaps;
 use crate::tree::guards::{self, KeyRange, Slots};
 use crate::tree::heat::HeatMap;
@@ -222,7 +222,7 @@ impl Levels {
             born.extend(added.filter_map(|table| Some((table.number, table.born?))));
             next.born = Arc::new(born);
         }
-        let fresh = shape::cells(&next, 0, next.slots(LEVEL_MAX));
+        let fresh = cells(&next, 0, next.slots(LEVEL_MAX));
         next.fresh_depth = count(fresh.iter().map(|cell| cell.runs).max().unwrap_or(0));
         next
     }

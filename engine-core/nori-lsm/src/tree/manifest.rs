@@ -10,10 +10,8 @@
 //! and sync N+1; append and sync `superseded by N+1` to N (the commit point); barrier; delete N.
 //! An open thereby makes durable what it recovered, before anything is built on it.
 
-#[cfg(feature = "fuzzing")]
-pub(crate) mod fuzz;
 mod inspect;
-mod record;
+pub(crate) mod record;
 mod recovery;
 
 use alloc::collections::BTreeSet;

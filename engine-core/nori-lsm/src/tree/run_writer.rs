@@ -14,10 +14,9 @@ use bytes::Bytes;
 use nori_env::ObjectId;
 use nori_sstable::{InternalKeyRef, RangeTombstones, TableBuilder, TableMeta};
 
+use crate::base::keys;
 use crate::base::options::Options;
-use crate::jobs::reconcile::Kept;
 use crate::store::engine::Engine;
-use crate::store::keyspace;
 use crate::tree::guards::Slots;
 use crate::tree::levels::Levels;
 use crate::tree::table_file::TableFile;
@@ -106,20 +105,22 @@ impl RunWriter {
         self
     }
 
-    /// Adds what is kept of a key, all of it in one table; keys ascend, and none comes twice.
-    pub(crate) fn add_kept(&mut self, engine: &Engine, kept: &Kept<'_>) -> Result<(), Error> {
-        if kept.is_empty() {
+    /// Adds the versions of one key, the newest first, all to one table. Keys ascend, and none
+    /// comes twice.
+    pub(crate) fn add_versions<'a>(
+        &mut self,
+        engine: &Engine,
+        mut versions: impl Iterator<Item = (InternalKeyRef<'a>, &'a [u8])>,
+    ) -> Result<(), Error> {
+        let Some((newest, value)) = versions.next() else {
             return Ok(());
-        }
-        if let Some((key, _)) = kept.iter().next() {
-            self.cut_before(engine, key.user)?;
-        }
-        let mut last = None;
-        for (key, value) in kept.iter() {
+        };
+        self.cut_before(engine, newest.user)?;
+        self.put(engine, newest, value)?;
+        for (key, value) in versions {
             self.put(engine, key, value)?;
-            last = Some(key.user);
         }
-        self.cut_if_full(last.unwrap_or_default())
+        self.cut_if_full(newest.user)
     }
 
     /// Adds an entry; keys ascend, and no user key comes twice.
@@ -168,7 +169,7 @@ impl RunWriter {
 
     /// The first border behind `key`: of a slot below, or of its keyspace.
     fn border_behind(&self, key: &[u8]) -> Option<Bytes> {
-        let end = keyspace::end_of(keyspace::id_of(key));
+        let end = keys::end_of(keys::id_of(key));
         let slot = self.borders.guards().get(self.borders.of(key));
         slot.into_iter().cloned().chain([end]).min()
     }
@@ -208,7 +209,7 @@ impl RunWriter {
     fn cut_if_full(&mut self, last: &[u8]) -> Result<(), Error> {
         let size = self.builder.as_ref().map(|builder| builder.size_estimate());
         match size.is_some_and(|size| size >= self.cut_bytes) {
-            true => self.cut(Some(&keyspace::successor(last))),
+            true => self.cut(Some(&keys::successor(last))),
             false => Ok(()),
         }
     }

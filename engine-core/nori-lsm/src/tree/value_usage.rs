@@ -9,11 +9,10 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 
-use crate::base::stats::ValueStats;
+use crate::base::stats::{ValueStats, count};
 use crate::tree::table_file::TableFile;
 use crate::tree::value_file::Values;
 use crate::tree::version_edit::LiveValues;
-use crate::write::commit::count;
 
 /// The value files of the live tables.
 #[derive(Debug, Clone, Default)]

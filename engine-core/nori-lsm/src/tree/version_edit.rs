@@ -14,8 +14,7 @@ use nori_sstable::{KEY_BYTES_MAX, SeqNo, TableMeta, ValueFileMeta};
 use nori_wal::Lsn;
 use norikv_types::WallMs;
 
-use crate::store::catalog::NAME_BYTES_MAX;
-use crate::store::keyspace::{DEFAULT, ID_MAX};
+use crate::base::keys::{DEFAULT, ID_MAX, NAME_BYTES_MAX};
 use crate::tree::guards;
 use crate::varint::{self, Reader};
 use crate::{Damage, LANES_MAX, LEVEL_COUNT, LEVEL_MAX};

@@ -294,9 +294,5 @@ impl Drop for Waiting<'_> {
     }
 }
 
-pub(crate) fn count(len: usize) -> u32 {
-    u32::try_from(len).unwrap_or(u32::MAX)
-}
-
 /// Bytes that a stalled writer asks of a job in one step.
 const STEP_BYTES: u64 = 1 << 20;

@@ -8,11 +8,11 @@ use bytes::Bytes;
 use nori_sstable::SeqNo;
 
 use crate::Error;
+use crate::base::keys;
 use crate::memory::batch::{self, WriteKind};
 use crate::read::cursor::Cursor;
 use crate::read::snapshot::Snapshot;
 use crate::read::view::View;
-use crate::store::keyspace;
 use crate::tree::levels::Levels;
 use crate::tree::table_file::TableFile;
 
@@ -115,7 +115,7 @@ impl ReadSet {
             .filter(|(number, _)| !before.contains_key(number));
         for (_, file) in gone.chain(come) {
             let meta = file.meta();
-            let behind = keyspace::successor(&meta.largest);
+            let behind = keys::successor(&meta.largest);
             let ranges = self.ranges.range(..behind.clone()).rev();
             for (start, end) in ranges.take_while(|(_, end)| **end > meta.smallest) {
                 let (start, end) = (start.max(&meta.smallest), end.min(&behind));
@@ -128,7 +128,7 @@ impl ReadSet {
         for memtable in old.memtables().filter(|memtable| flushed(memtable.id)) {
             for (start, end) in &self.ranges {
                 if let Some((first, last)) = memtable.keys_in(start, end) {
-                    parts.add_range(Bytes::copy_from_slice(first), keyspace::successor(last));
+                    parts.add_range(Bytes::copy_from_slice(first), keys::successor(last));
                 }
             }
         }
@@ -190,7 +190,7 @@ fn reach_in(file: &TableFile, start: &Bytes, end: &Bytes) -> Result<Option<(Byte
     }
     let first = Bytes::copy_from_slice(iter.key().user);
     iter.seek_before(end, SeqNo::MAX)?;
-    Ok(Some((first, keyspace::successor(iter.key().user))))
+    Ok(Some((first, keys::successor(iter.key().user))))
 }
 
 fn differs_in(range: (Bytes, Bytes), earlier: &Snapshot, later: &Snapshot) -> Result<bool, Error> {

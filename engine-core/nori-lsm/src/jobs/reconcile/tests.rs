@@ -195,5 +195,5 @@ fn keys_of_a_dropped_keyspace_go() {
     let mut reconcile = Reconcile::new(rules(), NOW, By::Flush, Arc::default());
     reconcile.begin(b"\0\x07key", None);
     assert!(!reconcile.wants(SeqNo(1)));
-    assert!(reconcile.end(|_| true).unwrap().is_empty());
+    assert!(reconcile.end(|_| true).unwrap().iter().next().is_none());
 }

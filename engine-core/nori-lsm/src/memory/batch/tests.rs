@@ -142,7 +142,7 @@ proptest! {
         let mut index = 0;
         for_each(&sealed, |seqno, kind, key, value| {
             assert_eq!(seqno.0, first + index as u64);
-            assert_eq!(keyspace::user_key(key), &writes[index].0[..]);
+            assert_eq!(keys::user_key(key), &writes[index].0[..]);
             assert_eq!(kind == WriteKind::Version(ValueKind::Put), writes[index].1.is_some());
             assert_eq!(value[..], writes[index].1.clone().unwrap_or_default()[..]);
             index += 1;

@@ -13,12 +13,13 @@ use norikv_types::{Mutant, breaks};
 use super::{Cursor, Direction, Value};
 use crate::Error;
 use crate::base::expiry;
+use crate::base::keys;
 use crate::read::cover::Cover;
+use crate::read::gaps::GAP_ENTRIES_MIN;
 use crate::read::resolve::{Base, Raw, Resolve};
 use crate::read::source::Source;
 use crate::read::view::OWN_SEQNO_MIN;
-use crate::store::keyspace;
-use crate::tree::gaps::{GAP_ENTRIES_MIN, Gap};
+use crate::tree::gaps::Gap;
 use crate::tree::value_file::Stored;
 
 impl Cursor {
@@ -262,7 +263,7 @@ impl Cursor {
         let crossing = self.gap.get_or_insert_with(|| {
             let edge = match self.direction {
                 Direction::Forward => Bytes::copy_from_slice(key),
-                Direction::Backward => keyspace::successor(key),
+                Direction::Backward => keys::successor(key),
             };
             Gap {
                 start: edge.clone(),
@@ -273,8 +274,7 @@ impl Cursor {
             }
         });
         crossing.entries += GAP_ENTRIES_MIN;
-        let gaps = &self.view.levels.gaps;
-        let Some(known) = gaps.around(&self.view, key, self.at, self.now) else {
+        let Some(known) = self.view.gap_around(key, self.at, self.now) else {
             return Ok(false);
         };
         crossing.join(&known.start, &known.end);
@@ -295,13 +295,13 @@ impl Cursor {
         let edge = match (self.direction, self.is_valid()) {
             (Direction::Forward, true) => Bytes::copy_from_slice(&self.key),
             (Direction::Forward, false) => self.upper.clone(),
-            (Direction::Backward, true) => keyspace::successor(&self.key),
+            (Direction::Backward, true) => keys::successor(&self.key),
             (Direction::Backward, false) => self.lower.clone(),
         };
         gap.join(&edge, &edge);
         // A short gap would only displace a long one.
         if gap.entries > GAP_ENTRIES_MIN {
-            self.view.levels.gaps.remember(&self.view, gap);
+            self.view.remember_gap(gap);
         }
     }
 

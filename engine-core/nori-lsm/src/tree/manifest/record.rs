@@ -10,19 +10,19 @@ use crate::FORMAT_VERSION;
 
 /// The head of a manifest: its first bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Head {
+pub(crate) struct Head {
     /// The number of the object.
-    pub(super) number: u64,
+    pub(crate) number: u64,
     /// Salts every checksum.
-    pub(super) uid: u64,
+    pub(crate) uid: u64,
     /// Records begin at multiples of this many bytes.
-    pub(super) align: u32,
+    pub(crate) align: u32,
 }
 
 /// What a record is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     /// The first record: an edit that makes the whole set.
     Base = 1,
     /// A change to the set.
@@ -35,25 +35,25 @@ pub(super) enum Kind {
 
 /// The manifest that counts instead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Successor {
-    pub(super) number: u64,
-    pub(super) uid: u64,
+pub(crate) struct Successor {
+    pub(crate) number: u64,
+    pub(crate) uid: u64,
 }
 
 /// A record that verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Record<'a> {
-    pub(super) kind: Kind,
+pub(crate) struct Record<'a> {
+    pub(crate) kind: Kind,
     /// Everything below was synced when the record was written.
-    pub(super) watermark: u64,
-    pub(super) payload: &'a [u8],
+    pub(crate) watermark: u64,
+    pub(crate) payload: &'a [u8],
     /// The byte behind it.
-    pub(super) end: u64,
+    pub(crate) end: u64,
 }
 
 /// Why the head of a manifest cannot be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum HeadError {
+pub(crate) enum HeadError {
     /// Too short, or it fails its checksum.
     Damaged,
     /// It is whole, but of another format version.
@@ -61,7 +61,7 @@ pub(super) enum HeadError {
 }
 
 impl Head {
-    pub(super) fn encode(&self) -> [u8; HEAD_LEN] {
+    pub(crate) fn encode(&self) -> [u8; HEAD_LEN] {
         let mut bytes = [0; HEAD_LEN];
         bytes[..8].copy_from_slice(HEAD_MAGIC);
         bytes[8..12].copy_from_slice(&FORMAT_VERSION.to_le_bytes());
@@ -72,7 +72,7 @@ impl Head {
         bytes
     }
 
-    pub(super) fn decode(number: u64, bytes: &[u8]) -> Result<Self, HeadError> {
+    pub(crate) fn decode(number: u64, bytes: &[u8]) -> Result<Self, HeadError> {
         let bytes = bytes.first_chunk::<HEAD_LEN>().ok_or(HeadError::Damaged)?;
         let head = Self {
             number,
@@ -121,7 +121,7 @@ impl Successor {
     }
 
     /// Two records that say the same, the first at `at`: damage to either leaves the other.
-    pub(super) fn encode_twice(self, head: &Head, at: u64, watermark: u64) -> Vec<u8> {
+    pub(crate) fn encode_twice(self, head: &Head, at: u64, watermark: u64) -> Vec<u8> {
         let payload = self.encode();
         let mut bytes = encode(head, at, Kind::Superseded, watermark, &payload);
         let second_at = align_up(at + bytes.len() as u64, head.align);
@@ -139,7 +139,7 @@ impl Successor {
         bytes
     }
 
-    pub(super) fn decode(payload: &[u8]) -> Option<Self> {
+    pub(crate) fn decode(payload: &[u8]) -> Option<Self> {
         let payload: &[u8; 16] = payload.try_into().ok()?;
         Some(Self {
             number: u64_at(payload, 0),
@@ -149,7 +149,7 @@ impl Successor {
 }
 
 /// The bytes of a record that goes to `at`.
-pub(super) fn encode(head: &Head, at: u64, kind: Kind, watermark: u64, payload: &[u8]) -> Vec<u8> {
+pub(crate) fn encode(head: &Head, at: u64, kind: Kind, watermark: u64, payload: &[u8]) -> Vec<u8> {
     let length = u32::try_from(payload.len()).expect("an edit is shorter than 4 GiB");
     let mut bytes = Vec::with_capacity(RECORD_HEAD_LEN + payload.len());
     bytes.extend_from_slice(RECORD_MAGIC);
@@ -164,7 +164,7 @@ pub(super) fn encode(head: &Head, at: u64, kind: Kind, watermark: u64, payload: 
 }
 
 /// The record at `at` of a manifest's bytes, if one verifies there.
-pub(super) fn decode<'a>(head: &Head, bytes: &'a [u8], at: u64) -> Option<Record<'a>> {
+pub(crate) fn decode<'a>(head: &Head, bytes: &'a [u8], at: u64) -> Option<Record<'a>> {
     let from = bytes.get(usize::try_from(at).ok()?..)?;
     let fixed = from.first_chunk::<RECORD_HEAD_LEN>()?;
     if fixed[..4] != *RECORD_MAGIC || fixed[13..16] != [0; 3] {
@@ -194,7 +194,7 @@ fn checksum(head: &Head, at: u64, bytes: &[u8]) -> u32 {
 }
 
 /// The first multiple of `align`, a power of two, that is not below `at`.
-pub(super) const fn align_up(at: u64, align: u32) -> u64 {
+pub(crate) const fn align_up(at: u64, align: u32) -> u64 {
     at.next_multiple_of(align as u64)
 }
 
@@ -209,7 +209,7 @@ fn u64_at<const N: usize>(bytes: &[u8; N], at: usize) -> u64 {
 }
 
 /// Bytes of the head.
-pub(super) const HEAD_BYTES: u64 = HEAD_LEN as u64;
+pub(crate) const HEAD_BYTES: u64 = HEAD_LEN as u64;
 const HEAD_LEN: usize = 32;
 /// No device has larger units.
 const ALIGN_MAX: u32 = 1 << 20;

@@ -6,14 +6,14 @@ use alloc::vec::Vec;
 use nori_env::fuzzing::{Drawn, Image, Tape};
 use nori_env::{BlockStore, Geometry, MemStore, ObjectId};
 
-use super::record::{self, HEAD_BYTES, Head, Kind, Successor, align_up};
-use super::{recover, recovery};
-use crate::fuzz::{open, options, work};
+use super::{open, options, work};
 use crate::inspect_manifest;
+use crate::tree::manifest::record::{self, HEAD_BYTES, Head, Kind, Successor, align_up};
+use crate::tree::manifest::{read_one, recover};
 use crate::tree::version_edit::{LiveSet, VersionEdit};
 
 /// See [`BODIES`](crate::fuzz::BODIES).
-pub(crate) fn manifest(bytes: &[u8]) {
+pub(super) fn manifest(bytes: &[u8]) {
     let tape = &mut Tape::new(bytes);
     let geometry = Geometry {
         unit: 64,
@@ -84,7 +84,7 @@ pub(crate) fn manifest(bytes: &[u8]) {
         let object = store.open(*id).expect("it is there");
         let _ = (
             inspect_manifest(&*object),
-            recovery::read_one(&*store, id.number).is_ok(),
+            read_one(&*store, id.number).is_ok(),
         );
     }
     let _ = recover(&*store, true).is_ok();
