@@ -36,7 +36,6 @@ pub use bytes::Bytes;
 pub use jobs::pressure::{Pressure, PressureLevel};
 pub use jobs::queue::{Job, JobState};
 pub use jobs::scrub::Scrubbed;
-pub use memory::batch::WriteBatch;
 pub use nori_env::{BlockStore, Clock, Entropy, IoError, IoErrorKind, ObjectId, Owner};
 pub use nori_sstable::{
     Compression, FilterKind, PrefixExtractor, SeqNo, TableMeta, TableOptions, VALUE_BYTES_MAX,
@@ -55,6 +54,7 @@ pub use store::lsm::{Lsm, LsmEngine};
 pub use store::transaction::Transaction;
 pub use store::transfer::Progress;
 pub use store::verify::{Verified, verify_log, verify_store};
+pub use store::write_batch::WriteBatch;
 pub use tree::manifest::{EditInfo, ManifestContent, ManifestPart, TableInfo, inspect_manifest};
 
 /// Longest batch in bytes: its keys and values and a few bytes for each (256 MiB).

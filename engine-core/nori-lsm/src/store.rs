@@ -16,4 +16,5 @@ pub(crate) mod size;
 pub(crate) mod transaction;
 pub(crate) mod transfer;
 pub(crate) mod verify;
+pub(crate) mod write_batch;
 pub(crate) mod writing_methods;

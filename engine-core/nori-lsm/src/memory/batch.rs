@@ -15,26 +15,24 @@ use crate::base::bounds::KeyBounds;
 use crate::base::expiry;
 use crate::base::keys::{self, DEFAULT, ID_BYTES};
 use crate::base::rules::{Rules, State};
-use crate::store::catalog::Lease;
-use crate::store::keyspace::Keyspace;
-use crate::store::writing_methods::writing_methods;
 use crate::varint::{self, Reader};
 use crate::{BATCH_BYTES_MAX, Error, KEY_BYTES_MAX};
 
-/// Writes that happen together: all of them or none, in all keyspaces, whatever happens.
-///
-/// Of several writes to one key the last counts; a range is deleted as of its place in the batch.
+/// The encoded writes of a [`WriteBatch`](crate::WriteBatch), or of a single operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct WriteBatch {
+pub(crate) struct Batch {
     encoded: Vec<u8>,
     count: u32,
-    /// The keyspaces that it writes to, except the default one; may hold duplicates.
-    keyspaces: Vec<u16>,
-    /// Keeps their numbers from being given to other keyspaces.
-    leases: Vec<Lease>,
+    /// The keyspaces that it writes to, except the default one; may hold duplicates. A lease keeps
+    /// the number from being given to another keyspace. A write that borrows the keyspace's handle
+    /// until it returns needs none.
+    keyspaces: Vec<(u16, Option<Lease>)>,
     /// The first limit that was crossed while filling; `write` reports it.
     refused: Option<Error>,
 }
+
+/// The number of a keyspace, held by each handle, batch and ingestion that may write to it.
+pub(crate) type Lease = Arc<u16>;
 
 /// What a write does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,60 +65,52 @@ impl Decoded {
     }
 }
 
-impl WriteBatch {
+impl Batch {
     /// An empty batch.
-    #[must_use]
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self::with_capacity(0)
     }
 
     /// An empty batch with room for `bytes` of keys and values.
-    #[must_use]
-    pub fn with_capacity(bytes: usize) -> Self {
+    pub(crate) fn with_capacity(bytes: usize) -> Self {
         let mut encoded = Vec::with_capacity(HEAD_BYTES + bytes + 16);
         encoded.resize(HEAD_BYTES, 0);
         Self {
             encoded,
             count: 0,
             keyspaces: Vec::new(),
-            leases: Vec::new(),
             refused: None,
         }
     }
 
-    writing_methods!();
-
     /// Number of writes.
-    #[must_use]
-    pub const fn len(&self) -> u32 {
+    pub(crate) const fn len(&self) -> u32 {
         self.count
     }
 
     /// Whether nothing is in it.
-    #[must_use]
-    pub const fn is_empty(&self) -> bool {
+    pub(crate) const fn is_empty(&self) -> bool {
         self.count == 0
     }
 
     /// Bytes that it takes in the log.
-    #[must_use]
-    pub const fn bytes(&self) -> u64 {
+    pub(crate) const fn bytes(&self) -> u64 {
         self.encoded.len() as u64
     }
 
     /// Why no store will accept it, once a key, a value or the batch itself is over its limit.
     /// Further writes are not added then.
-    #[must_use]
-    pub const fn refusal(&self) -> Option<&Error> {
+    pub(crate) const fn refusal(&self) -> Option<&Error> {
         self.refused.as_ref()
     }
 
-    /// The number of `keyspace`, which stays its number while the batch exists.
-    pub(crate) fn hold(&mut self, keyspace: &Keyspace) -> u16 {
-        if self.leases.last() != Some(keyspace.lease()) {
-            self.leases.push(Arc::clone(keyspace.lease()));
+    /// Keeps `lease` while the batch exists, if the last write to a keyspace went to that one.
+    pub(crate) fn hold(&mut self, lease: &Lease) {
+        if let Some((id, held)) = self.keyspaces.last_mut()
+            && *id == **lease
+        {
+            held.get_or_insert_with(|| Arc::clone(lease));
         }
-        keyspace.id()
     }
 
     /// Adds a version of a key; its value comes in parts.
@@ -168,11 +158,13 @@ impl WriteBatch {
         self.keyspaces.clear();
     }
 
-    /// Adds the writes of `other` behind its own.
+    /// Adds the writes of `other` behind its own, without their leases.
     pub(crate) fn append(&mut self, other: &Self) {
         self.encoded.extend_from_slice(&other.encoded[HEAD_BYTES..]);
         self.count += other.count;
-        self.keyspaces.extend_from_slice(&other.keyspaces);
+        for (keyspace, _) in &other.keyspaces {
+            self.note_keyspace(*keyspace);
+        }
         if let Some(refused) = &other.refused {
             self.refuse(refused.clone());
         }
@@ -187,15 +179,19 @@ impl WriteBatch {
             self.refuse_key(key);
             return false;
         }
-        if keyspace != DEFAULT && self.keyspaces.last() != Some(&keyspace) {
-            self.keyspaces.push(keyspace);
-        }
+        self.note_keyspace(keyspace);
         self.encoded.push(kind);
         varint::put(&mut self.encoded, (ID_BYTES + key.len()) as u64);
         self.encoded.extend_from_slice(&keyspace.to_be_bytes());
         self.encoded.extend_from_slice(key);
         self.count += 1;
         true
+    }
+
+    fn note_keyspace(&mut self, keyspace: u16) {
+        if keyspace != DEFAULT && self.keyspaces.last().is_none_or(|(id, _)| *id != keyspace) {
+            self.keyspaces.push((keyspace, None));
+        }
     }
 
     fn refuse_if_too_long(&mut self) -> &mut Self {
@@ -236,11 +232,9 @@ impl WriteBatch {
             return Ok(());
         }
         let rules = rules();
-        let gone = self
-            .keyspaces
-            .iter()
-            .find(|id| rules.state(**id) != State::Open);
-        gone.map_or(Ok(()), |id| Err(Error::KeyspaceDropped { keyspace: *id }))
+        let mut ids = self.keyspaces.iter().map(|(id, _)| *id);
+        let gone = ids.find(|id| rules.state(*id) != State::Open);
+        gone.map_or(Ok(()), |keyspace| Err(Error::KeyspaceDropped { keyspace }))
     }
 
     /// The same batch, with an expiry time for each value that is put into a keyspace with a ttl.
@@ -250,7 +244,6 @@ impl WriteBatch {
         }
         let mut ended = Self::with_capacity(self.encoded.len());
         ended.keyspaces.clone_from(&self.keyspaces);
-        ended.leases.clone_from(&self.leases);
         let mut reader = Reader::new(&self.encoded);
         let head = reader.take(HEAD_BYTES as u64);
         assert!(head.is_some(), "a batch has a head");
@@ -283,12 +276,6 @@ impl WriteBatch {
         self.encoded[1..9].copy_from_slice(&first.0.to_le_bytes());
         self.encoded[9..HEAD_BYTES].copy_from_slice(&self.count.to_le_bytes());
         Bytes::from(self.encoded)
-    }
-}
-
-impl Default for WriteBatch {
-    fn default() -> Self {
-        Self::new()
     }
 }
 
@@ -352,7 +339,7 @@ pub(crate) fn decode(encoded: &[u8]) -> Option<Decoded> {
 }
 
 /// Calls `each` with the number, the kind, the key and the value of each write of a batch that
-/// [`WriteBatch::seal`] made or [`decode`] accepted.
+/// [`Batch::seal`] made or [`decode`] accepted.
 pub(crate) fn for_each(encoded: &[u8], mut each: impl FnMut(SeqNo, WriteKind, &[u8], &[u8])) {
     let (first, count, mut reader) = head(encoded).expect("the batch was checked");
     for index in 0..count {

@@ -14,7 +14,7 @@ use norikv_types::WallMs;
 
 use crate::base::keys::{self, DEFAULT, ID_MAX, NAME_BYTES_MAX};
 use crate::base::rules::{KeyspaceOptions, Rules, State};
-use crate::memory::batch::WriteBatch;
+use crate::memory::batch::{Batch, Lease};
 use crate::read::cursor::Cursor;
 use crate::read::snapshot::Snapshot;
 use crate::read::view::View;
@@ -23,9 +23,6 @@ use crate::tree::guards::KeyRange;
 use crate::tree::manifest::Manifest;
 use crate::tree::version_edit::VersionEdit;
 use crate::{DEFAULT_KEYSPACE, Error};
-
-/// The number of a keyspace, held by each handle, batch and ingestion that may write to it.
-pub(crate) type Lease = Arc<u16>;
 
 /// The numbers of keyspaces. Its lock is held while a keyspace is made or dropped.
 #[derive(Debug, Default)]
@@ -187,7 +184,7 @@ impl Engine {
     }
 
     fn clear_keyspace(self: &Arc<Self>, id: u16) -> Result<(), Error> {
-        let mut batch = WriteBatch::new();
+        let mut batch = Batch::new();
         batch.delete_keyspace(id);
         self.make_room(0)?;
         self.write(batch).map(drop)

@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use nori_sstable::{InternalKeyRef, IterOptions, SeqNo, VALUE_BYTES_MAX, ValueKind};
 
 use crate::base::keys;
-use crate::store::catalog::Lease;
+use crate::memory::batch::Lease;
 use crate::store::engine::{Engine, Install};
 use crate::store::keyspace_ref::Space;
 use crate::tree::levels::Levels;

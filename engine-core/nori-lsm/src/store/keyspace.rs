@@ -12,11 +12,11 @@ use norikv_types::WallMs;
 
 use crate::base::bounds::{self, KeyBounds};
 use crate::base::expiry;
+use crate::memory::batch::Lease;
 use crate::read::cursor::Cursor;
 use crate::read::entries::Entries;
 use crate::read::iter::Iter;
 use crate::read::snapshot::Snapshot;
-use crate::store::catalog::Lease;
 use crate::store::keyspace_methods::keyspace_methods;
 use crate::store::keyspace_ref::Space;
 use crate::store::lsm::Lsm;

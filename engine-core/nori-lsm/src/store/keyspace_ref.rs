@@ -10,11 +10,12 @@ use norikv_types::WallMs;
 use crate::base::bounds::KeyBounds;
 use crate::base::expiry;
 use crate::base::keys;
-use crate::memory::batch::WriteBatch;
+use crate::memory::batch::Batch;
 use crate::read::cursor::Cursor;
 use crate::read::iter::Iter;
 use crate::read::snapshot::Snapshot;
 use crate::store::lsm::Lsm;
+use crate::store::write_batch::WriteBatch;
 use crate::tree::guards::KeyRange;
 use crate::write::read_set::ReadSet;
 use crate::{Error, Versioned};
@@ -49,15 +50,15 @@ impl<'a> Space<'a> {
 
     fn write(self, kind: ValueKind, key: &[u8], value: &[&[u8]]) -> Result<SeqNo, Error> {
         let bytes: usize = value.iter().map(|part| part.len()).sum();
-        let mut batch = WriteBatch::with_capacity(key.len() + bytes);
+        let mut batch = Batch::with_capacity(key.len() + bytes);
         batch.version(self.id, kind, key, value);
-        self.lsm.write(batch)
+        self.lsm.write(WriteBatch(batch))
     }
 
     pub(crate) fn clear(self, range: &impl KeyBounds) -> Result<SeqNo, Error> {
-        let mut batch = WriteBatch::new();
+        let mut batch = Batch::new();
         batch.tombstone(self.id, range.bounds());
-        self.lsm.write(batch)
+        self.lsm.write(WriteBatch(batch))
     }
 
     pub(crate) fn contains_key(self, key: &[u8]) -> Result<bool, Error> {
@@ -94,7 +95,7 @@ impl<'a> Space<'a> {
         if snapshot.version(&tree_key)? != expected {
             return Err(Error::Conflict);
         }
-        let mut batch = WriteBatch::with_capacity(key.len() + value.map_or(0, <[u8]>::len));
+        let mut batch = Batch::with_capacity(key.len() + value.map_or(0, <[u8]>::len));
         match value {
             Some(value) => batch.version(self.id, ValueKind::Put, key, &[value]),
             None => batch.version(self.id, ValueKind::Tombstone, key, &[]),

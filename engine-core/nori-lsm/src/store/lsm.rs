@@ -23,10 +23,10 @@ use crate::base::stats::{LevelStats, Stats, ValueStats, count};
 use crate::jobs::pool::Pool;
 use crate::jobs::pressure::{Pressure, PressureLevel};
 use crate::jobs::queue::{self, Job};
-use crate::memory::batch::WriteBatch;
 use crate::memory::memtable::Memtable;
 use crate::store::engine::Engine;
 use crate::store::open;
+use crate::store::write_batch::WriteBatch;
 use crate::{Error, LEVEL_MAX};
 
 /// An ordered key-value store. Clones are handles on the same store; any thread may use any.
@@ -124,7 +124,7 @@ impl Lsm {
     /// room. Any other: background work that had to come first failed, and nothing was written.
     pub fn write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
         self.engine.make_room(batch.bytes())?;
-        self.engine.write(batch)
+        self.engine.write(batch.0)
     }
 
     /// As [`write`](Self::write), and durable when it returns, with all writes before it, whatever
@@ -150,7 +150,7 @@ impl Lsm {
         if self.pressure().level == PressureLevel::Stalled {
             return Err(Error::Stalled);
         }
-        self.engine.write(batch)
+        self.engine.write(batch.0)
     }
 
     /// The most urgent job that no thread has taken; `None` when there is none, or during the pause

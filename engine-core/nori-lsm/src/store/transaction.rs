@@ -18,7 +18,7 @@ use crate::Error;
 use crate::base::bounds::{self, KeyBounds};
 use crate::base::expiry;
 use crate::base::keys::{self, DEFAULT};
-use crate::memory::batch::WriteBatch;
+use crate::memory::batch::Batch;
 use crate::memory::memtable::Memtable;
 use crate::read::cursor::Cursor;
 use crate::read::entries::Entries;
@@ -28,6 +28,7 @@ use crate::read::snapshot::Snapshot;
 use crate::read::view::{OWN_SEQNO_MIN, View};
 use crate::store::keyspace::Keyspace;
 use crate::store::lsm::Lsm;
+use crate::store::write_batch::WriteBatch;
 use crate::store::writing_methods::writing_methods;
 use crate::write::read_set::ReadSet;
 
@@ -45,7 +46,7 @@ pub struct Transaction {
     own: Arc<Memtable>,
     /// The number of its last write.
     last: SeqNo,
-    batch: WriteBatch,
+    batch: Batch,
     reads: ReadSet,
 }
 
@@ -63,7 +64,7 @@ impl Transaction {
             pin: Pin::new(Arc::new(view)),
             own,
             last: OWN_SEQNO_MIN,
-            batch: WriteBatch::new(),
+            batch: Batch::new(),
             reads: ReadSet::default(),
         }
     }
@@ -150,7 +151,8 @@ impl Transaction {
 
     writing_methods!();
 
-    /// Why its commit will fail, once its writes are over a limit; see [`WriteBatch::refusal`].
+    /// Why its commit will fail, once its writes are over a limit; see
+    /// [`WriteBatch::refusal`](crate::WriteBatch::refusal).
     #[must_use]
     pub const fn refusal(&self) -> Option<&Error> {
         self.batch.refusal()
@@ -163,13 +165,14 @@ impl Transaction {
     /// `Conflict`: nothing was written; begin again. Otherwise as [`Lsm::write`].
     pub fn commit(self) -> Result<SeqNo, Error> {
         match self.reads.is_empty() {
-            true => self.lsm.write(self.batch),
+            true => self.lsm.write(WriteBatch(self.batch)),
             false => self.lsm.write_if(self.batch, &self.base, self.reads),
         }
     }
 
-    fn hold(&mut self, keyspace: &Keyspace) -> u16 {
-        self.batch.hold(keyspace)
+    fn hold(&mut self, keyspace: &Keyspace) -> &mut Self {
+        self.batch.hold(keyspace.lease());
+        self
     }
 
     fn version(
@@ -179,18 +182,18 @@ impl Transaction {
         key: &[u8],
         value: &[&[u8]],
     ) -> &mut Self {
-        let mut one = WriteBatch::new();
+        let mut one = Batch::new();
         one.version(keyspace, kind, key, value);
         self.add(one)
     }
 
     fn tombstone(&mut self, keyspace: u16, bounds: (Bound<&[u8]>, Bound<&[u8]>)) -> &mut Self {
-        let mut one = WriteBatch::new();
+        let mut one = Batch::new();
         one.tombstone(keyspace, bounds);
         self.add(one)
     }
 
-    fn add(&mut self, one: WriteBatch) -> &mut Self {
+    fn add(&mut self, one: Batch) -> &mut Self {
         if self.refusal().is_some() {
             return self;
         }

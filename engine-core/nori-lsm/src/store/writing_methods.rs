@@ -2,7 +2,8 @@
 //!
 //! **Invariant: a batch and a transaction have the same writing methods, with the same meaning.**
 //! They are methods of both types instead of a trait, so that callers need not import one. Each
-//! type implements `version` and `tombstone`, which take the writes, and `hold`.
+//! type implements `version` and `tombstone`, which take the writes, and `hold`, which keeps the
+//! number of the keyspace that was just written.
 
 /// The writing methods of a type that has `version`, `tombstone` and `hold`.
 macro_rules! writing_methods {
@@ -15,8 +16,8 @@ macro_rules! writing_methods {
 
         /// As [`put`](Self::put), in a keyspace.
         pub fn put_in(&mut self, keyspace: &Keyspace, key: &[u8], value: &[u8]) -> &mut Self {
-            let id = self.hold(keyspace);
-            self.version(id, ValueKind::Put, key, &[value])
+            self.version(keyspace.id(), ValueKind::Put, key, &[value])
+                .hold(keyspace)
         }
 
         /// Sets `key` to `value` until `at`; from then on it reads as deleted. The longest value is
@@ -35,8 +36,8 @@ macro_rules! writing_methods {
             at: WallMs,
         ) -> &mut Self {
             let parts = [&expiry::time(at), value];
-            let id = self.hold(keyspace);
-            self.version(id, ValueKind::Expiring, key, &parts)
+            self.version(keyspace.id(), ValueKind::Expiring, key, &parts)
+                .hold(keyspace)
         }
 
         /// Merges `operand` onto the value of `key`, by the merge operator of the keyspace. An
@@ -47,8 +48,8 @@ macro_rules! writing_methods {
 
         /// As [`merge`](Self::merge), in a keyspace.
         pub fn merge_in(&mut self, keyspace: &Keyspace, key: &[u8], operand: &[u8]) -> &mut Self {
-            let id = self.hold(keyspace);
-            self.version(id, ValueKind::Merge, key, &[operand])
+            self.version(keyspace.id(), ValueKind::Merge, key, &[operand])
+                .hold(keyspace)
         }
 
         /// Removes `key`, whether it is there or not.
@@ -58,8 +59,8 @@ macro_rules! writing_methods {
 
         /// As [`delete`](Self::delete), in a keyspace.
         pub fn delete_in(&mut self, keyspace: &Keyspace, key: &[u8]) -> &mut Self {
-            let id = self.hold(keyspace);
-            self.version(id, ValueKind::Tombstone, key, &[])
+            self.version(keyspace.id(), ValueKind::Tombstone, key, &[])
+                .hold(keyspace)
         }
 
         /// Removes the keys at or behind `start` and before `end`, as one write whatever their
@@ -86,8 +87,7 @@ macro_rules! writing_methods {
 
         /// As [`clear`](Self::clear), in a keyspace.
         pub fn clear_in(&mut self, keyspace: &Keyspace, range: impl KeyBounds) -> &mut Self {
-            let id = self.hold(keyspace);
-            self.tombstone(id, range.bounds())
+            self.tombstone(keyspace.id(), range.bounds()).hold(keyspace)
         }
     };
 }

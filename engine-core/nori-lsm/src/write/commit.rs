@@ -18,7 +18,7 @@ use crate::Error;
 use crate::base::options::Compaction;
 use crate::jobs::picker::Wanted;
 use crate::jobs::queue::{self, Helped, JobState, Reserved};
-use crate::memory::batch::WriteBatch;
+use crate::memory::batch::Batch;
 use crate::read::view::{OWN_SEQNO_MIN, View};
 use crate::store::engine::Engine;
 use crate::tree::guards::KeyRange;
@@ -50,14 +50,14 @@ pub(crate) struct Staged {
 
 impl Engine {
     /// Writes `batch`; returns the seqno of its last write.
-    pub(crate) fn write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
+    pub(crate) fn write(&self, batch: Batch) -> Result<SeqNo, Error> {
         self.write_checked(batch, None)
     }
 
     /// As [`write`](Self::write), but fails with `Conflict` if `watch` was hit.
     pub(crate) fn write_checked(
         &self,
-        mut batch: WriteBatch,
+        mut batch: Batch,
         watch: Option<&Watch>,
     ) -> Result<SeqNo, Error> {
         self.check_writable()?;
@@ -88,12 +88,7 @@ impl Engine {
         Ok(last)
     }
 
-    fn write_logged(
-        &self,
-        wal: &Wal,
-        batch: WriteBatch,
-        watch: Option<&Watch>,
-    ) -> Result<SeqNo, Error> {
+    fn write_logged(&self, wal: &Wal, batch: Batch, watch: Option<&Watch>) -> Result<SeqNo, Error> {
         let (end, last) = {
             let mut staging = self.staging.lock();
             if staging.behind {
@@ -262,7 +257,7 @@ impl Staging {
     ///
     /// # Panics
     /// After 2⁵⁵ writes.
-    fn numbers(&self, batch: &WriteBatch) -> (SeqNo, SeqNo) {
+    fn numbers(&self, batch: &Batch) -> (SeqNo, SeqNo) {
         let last = SeqNo(self.last.0 + u64::from(batch.len()));
         assert!(last < OWN_SEQNO_MIN, "seqnos are used up");
         (SeqNo(self.last.0 + 1), last)

@@ -17,10 +17,11 @@ use nori_sstable::SeqNo;
 
 use crate::Error;
 use crate::base::rules::State;
-use crate::memory::batch::WriteBatch;
+use crate::memory::batch::Batch;
 use crate::read::snapshot::Snapshot;
 use crate::store::engine::Engine;
 use crate::store::lsm::Lsm;
+use crate::store::write_batch::WriteBatch;
 use crate::write::commit::Staging;
 use crate::write::read_set::ReadSet;
 
@@ -58,12 +59,12 @@ impl Lsm {
     /// Writes `batch` if nothing of `reads` has changed since `snapshot`.
     pub(crate) fn write_if(
         &self,
-        batch: WriteBatch,
+        batch: Batch,
         snapshot: &Snapshot,
         reads: ReadSet,
     ) -> Result<SeqNo, Error> {
         if batch.is_empty() || batch.refusal().is_some() {
-            return self.write(batch);
+            return self.write(WriteBatch(batch));
         }
         let engine = &self.engine;
         engine.make_room(batch.bytes())?;

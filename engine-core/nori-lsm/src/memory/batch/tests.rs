@@ -4,7 +4,7 @@ use core::time::Duration;
 use proptest::prelude::*;
 
 use super::*;
-use crate::{BATCH_BYTES_MAX, KeyspaceOptions};
+use crate::{BATCH_BYTES_MAX, KeyspaceOptions, WriteBatch};
 
 #[test]
 fn the_layout_is_the_documented_one() {
@@ -13,7 +13,7 @@ fn the_layout_is_the_documented_one() {
         .put(b"ab", b"xyz")
         .delete(b"c")
         .delete_range(b"d", b"f");
-    let sealed = batch.seal(SeqNo(7));
+    let sealed = batch.0.seal(SeqNo(7));
     assert_eq!(
         sealed[..],
         [
@@ -44,8 +44,9 @@ fn the_worked_example_is_what_is_written() {
         .merge(b"a", b"+2")
         .put_expiring(b"b", b"x", WallMs(1000))
         .delete(b"c")
+        .0
         .tombstone(1, (b"d"..b"f").bounds());
-    assert_eq!(batch.seal(SeqNo(1))[..], documented());
+    assert_eq!(batch.0.seal(SeqNo(1))[..], documented());
     assert_eq!(decode(&documented()).unwrap().records.len(), 5);
 }
 
@@ -58,7 +59,7 @@ fn every_truncation_and_every_flip_of_a_batch_is_refused_or_reads_without_panic(
         .delete_range(b"a", b"b")
         .merge(b"key", b"more")
         .put_expiring(b"key", b"value", WallMs(9));
-    let sealed = batch.seal(SeqNo(1));
+    let sealed = batch.0.seal(SeqNo(1));
     for cut in 0..sealed.len() {
         assert!(decode(&sealed[..cut]).is_none(), "cut at {cut}");
     }
@@ -79,7 +80,7 @@ fn a_batch_with_a_key_over_the_limit_is_refused_whole() {
     batch.put(&vec![0; KEY_BYTES_MAX as usize + 1], b"");
     batch.put(b"fine", b"");
     assert_eq!(
-        batch.check(BATCH_BYTES_MAX),
+        batch.0.check(BATCH_BYTES_MAX),
         Err(Error::KeyTooLarge {
             bytes: u64::from(KEY_BYTES_MAX) + 1,
             max: KEY_BYTES_MAX
@@ -93,7 +94,7 @@ fn an_empty_range_is_no_write_and_one_that_goes_back_is_not_read() {
     batch.delete_range(b"b", b"b").delete_range(b"c", b"b");
     assert!(batch.is_empty());
     batch.delete_range(b"b", b"c");
-    let mut sealed = batch.seal(SeqNo(1)).to_vec();
+    let mut sealed = batch.0.seal(SeqNo(1)).to_vec();
     assert!(decode(&sealed).is_some());
     *sealed.last_mut().unwrap() = b'b';
     assert!(decode(&sealed).is_none());
@@ -119,7 +120,7 @@ fn a_keyspace_where_values_end_gives_puts_an_end_and_leaves_the_rest() {
         .put_expiring(b"b", b"2", WallMs(9))
         .delete(b"c")
         .delete_range(b"d", b"e");
-    assert_eq!(batch.with_ttl(&rules, WallMs(100)), expected);
+    assert_eq!(batch.0.with_ttl(&rules, WallMs(100)), expected.0);
 }
 
 proptest! {
@@ -135,7 +136,7 @@ proptest! {
                 None => batch.delete(key),
             };
         }
-        let sealed = batch.seal(SeqNo(first));
+        let sealed = batch.0.seal(SeqNo(first));
         let decoded = decode(&sealed).unwrap();
         prop_assert_eq!(decoded.first, SeqNo(first));
         prop_assert_eq!(decoded.records.len(), writes.len());
