@@ -1,4 +1,8 @@
-//! The types that all other modules share.
+//! The types that all rooms share: errors, options, events, statistics, keys and the rules of
+//! keyspaces.
+//!
+//! Owns [`Context`]: the options, the host's clock and entropy, the events, and the signal that
+//! wakes idle threads. Uses no other room.
 
 pub(crate) mod bounds;
 pub(crate) mod compaction_filter;
@@ -11,3 +15,44 @@ pub(crate) mod merge_operator;
 pub(crate) mod options;
 pub(crate) mod rules;
 pub(crate) mod stats;
+
+use alloc::sync::Arc;
+
+use nori_env::sync::Park;
+use nori_env::{Clock, Entropy};
+
+use crate::Error;
+use crate::base::event::Events;
+use crate::base::options::{OpenMode, Options};
+
+/// What every room of an open store needs.
+#[derive(Debug)]
+pub(crate) struct Context {
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) entropy: Arc<dyn Entropy>,
+    pub(crate) options: Options,
+    pub(crate) events: Events,
+    /// Where idle worker threads wait; woken whenever there may be work.
+    pub(crate) work: Arc<Park>,
+}
+
+impl Context {
+    pub(crate) fn new(clock: Arc<dyn Clock>, entropy: Arc<dyn Entropy>, options: Options) -> Self {
+        Self {
+            clock,
+            entropy,
+            options,
+            events: Events::default(),
+            work: Arc::new(Park::new()),
+        }
+    }
+
+    /// # Errors
+    /// `ReadOnly`
+    pub(crate) fn check_writable(&self) -> Result<(), Error> {
+        match self.options.mode {
+            OpenMode::ReadWrite => Ok(()),
+            OpenMode::ReadOnly => Err(Error::ReadOnly),
+        }
+    }
+}

@@ -1,4 +1,10 @@
-//! Background work.
+//! Background work: flushes, compactions, deletions, syncs and scrubs, and the back-pressure on
+//! writers when it falls behind.
+//!
+//! Owns [`Scheduler`]: the jobs under way with their reservations, the rate limit, the position of
+//! the scrub and the counters. Uses [`write`](crate::write) to install results,
+//! [`read`](crate::read), [`tree`](crate::tree), [`memory`](crate::memory) and
+//! [`base`](crate::base).
 
 pub(crate) mod collect;
 pub(crate) mod compaction;
@@ -15,3 +21,73 @@ pub(crate) mod reconcile;
 pub(crate) mod scrub;
 pub(crate) mod shape;
 pub(crate) mod spill;
+pub(crate) mod wait;
+
+use alloc::sync::Arc;
+
+use nori_env::sync::{AtomicU64, Mutex, Park};
+
+use crate::base::Context;
+use crate::jobs::counters::Counters;
+use crate::jobs::queue::Jobs;
+use crate::jobs::rate::Rate;
+use crate::jobs::reconcile::{By, Reconcile};
+use crate::jobs::scrub::Scrub;
+use crate::read::Current;
+use crate::tree::Tree;
+use crate::tree::value_file::ValueFiles;
+use crate::write::Writer;
+
+/// The background work of an open store.
+#[derive(Debug)]
+pub(crate) struct Scheduler {
+    context: Arc<Context>,
+    tree: Arc<Tree>,
+    current: Arc<Current>,
+    writer: Arc<Writer>,
+    jobs: Mutex<Jobs>,
+    /// Where stalled writers wait; woken whenever a job has made progress.
+    park: Park,
+    /// Threads that may wait at `park`.
+    waiting: AtomicU64,
+    /// Delay in nanoseconds that writers still have to spend; see [`pressure`].
+    owed_nanos: AtomicU64,
+    rate: Rate,
+    scrub: Scrub,
+    counters: Counters,
+}
+
+impl Scheduler {
+    pub(crate) fn new(
+        context: Arc<Context>,
+        tree: Arc<Tree>,
+        current: Arc<Current>,
+        writer: Arc<Writer>,
+    ) -> Self {
+        let rate = Rate::new(context.options.compaction_bytes_per_second);
+        Self {
+            context,
+            tree,
+            current,
+            writer,
+            jobs: Mutex::default(),
+            park: Park::new(),
+            waiting: AtomicU64::new(0),
+            owed_nanos: AtomicU64::new(0),
+            rate,
+            scrub: Scrub::default(),
+            counters: Counters::default(),
+        }
+    }
+
+    pub(crate) const fn counters(&self) -> &Counters {
+        &self.counters
+    }
+
+    /// A [`Reconcile`] with the current rules and time. `files` are the value files that the
+    /// sources point into.
+    fn reconcile(&self, by: By, files: &Arc<ValueFiles>) -> Reconcile {
+        let rules = Arc::clone(&self.current.view().rules);
+        Reconcile::new(rules, self.current.now(), by, Arc::clone(files))
+    }
+}

@@ -11,16 +11,34 @@ extern crate alloc;
 #[cfg(any(test, unix, windows))]
 extern crate std;
 
+// The rooms, from the bottom up. Each uses only rooms that come before it in this list.
+
+// Errors, options, events and keys.
 mod base;
+
+// The integer codec of batches and edits.
+mod varint;
+
+// What is on disk.
+mod tree;
+
+// Batches and memtables.
+mod memory;
+
+// Views, snapshots and cursors.
+mod read;
+
+// The log, the order of writes, and the installation of tables.
+mod write;
+
+// Flushes, compactions and back-pressure.
+mod jobs;
+
+// What callers hold.
+mod store;
+
 #[cfg(feature = "fuzzing")]
 pub mod fuzz;
-mod jobs;
-mod memory;
-mod read;
-mod store;
-mod tree;
-mod varint;
-mod write;
 
 pub use base::bounds::KeyBounds;
 pub use base::compaction_filter::{CompactionFilter, FilterDecision};

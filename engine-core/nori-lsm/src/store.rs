@@ -1,10 +1,13 @@
-//! The handles that callers hold.
+//! What callers hold: the store, keyspaces, batches, transactions, ingestions, checkpoints, backups
+//! and verification.
+//!
+//! Owns [`Engine`], which assembles the other rooms, and the numbers of keyspaces. Uses all other
+//! rooms.
 
 pub(crate) mod access;
 pub(crate) mod backup;
 pub(crate) mod catalog;
 pub(crate) mod checkpoint;
-pub(crate) mod engine;
 pub(crate) mod ingest;
 pub(crate) mod keyspace;
 pub(crate) mod keyspace_methods;
@@ -18,3 +21,26 @@ pub(crate) mod transfer;
 pub(crate) mod verify;
 pub(crate) mod write_batch;
 pub(crate) mod writing_methods;
+
+use alloc::sync::Arc;
+
+use nori_env::sync::Mutex;
+
+use crate::base::Context;
+use crate::jobs::Scheduler;
+use crate::read::Current;
+use crate::store::catalog::Numbers;
+use crate::tree::Tree;
+use crate::write::Writer;
+
+/// An open store: the state of each room.
+#[derive(Debug)]
+pub(crate) struct Engine {
+    context: Arc<Context>,
+    tree: Arc<Tree>,
+    current: Arc<Current>,
+    writer: Arc<Writer>,
+    scheduler: Arc<Scheduler>,
+    /// Locked before all other locks of the store.
+    keyspace_numbers: Mutex<Numbers>,
+}

@@ -1,6 +1,118 @@
-//! The write path.
+//! The write path: numbering, the log, conflict checks, rotation of memtables, and the installation
+//! of tables.
+//!
+//! Owns [`Writer`]: the log, the order of writes and what is known to be durable. Uses
+//! [`read`](crate::read), to which it publishes, [`tree`](crate::tree), [`memory`](crate::memory)
+//! and [`base`](crate::base). It never waits for background work.
 
 pub(crate) mod commit;
 pub(crate) mod conflict;
 pub(crate) mod durability;
+pub(crate) mod install;
 pub(crate) mod read_set;
+pub(crate) mod replay;
+pub(crate) mod rotation;
+
+use alloc::collections::VecDeque;
+use alloc::sync::Arc;
+
+use nori_env::sync::{AtomicBool, AtomicU64, Mutex, Ordering};
+use nori_wal::Wal;
+
+use crate::Error;
+use crate::base::Context;
+use crate::base::rules::{KeyspaceOptions, State};
+use crate::read::Current;
+use crate::tree::Tree;
+use crate::write::commit::{Staged, Staging};
+use crate::write::durability::Durability;
+
+/// The writing side of an open store, shared by all threads that write.
+#[derive(Debug)]
+pub(crate) struct Writer {
+    context: Arc<Context>,
+    tree: Arc<Tree>,
+    current: Arc<Current>,
+    wal: Option<Wal>,
+    /// Seeds the memtables.
+    seed: u64,
+    durability: Durability,
+    /// Whether any keyspace has a time to live for its values.
+    has_ttl: AtomicBool,
+    /// Numbers writes. Locked before `filling`.
+    staging: Mutex<Staging>,
+    /// Batches that are numbered and staged, but not in a memtable yet.
+    staged: Mutex<VecDeque<Staged>>,
+    /// Held while the active memtable is filled or rotated.
+    filling: Mutex<()>,
+    /// Bytes of the batches written since the store was opened.
+    user_bytes: AtomicU64,
+}
+
+impl Writer {
+    /// Continues behind the writes that are visible in `current`, which are durable.
+    pub(crate) fn new(
+        context: Arc<Context>,
+        tree: Arc<Tree>,
+        current: Arc<Current>,
+        wal: Option<Wal>,
+        seed: u64,
+    ) -> Self {
+        let last = current.visible();
+        let mut keyspaces = context.options.keyspaces.values();
+        let has_ttl = keyspaces.any(|known| known.ttl.is_some());
+        Self {
+            context,
+            tree,
+            current,
+            wal,
+            seed,
+            durability: Durability::new(last),
+            has_ttl: AtomicBool::new(has_ttl),
+            staging: Mutex::new(Staging::new(last)),
+            staged: Mutex::default(),
+            filling: Mutex::new(()),
+            user_bytes: AtomicU64::new(0),
+        }
+    }
+
+    /// Gives a keyspace `options` for later writes, reads and jobs.
+    pub(crate) fn set_keyspace_options(&self, id: u16, options: KeyspaceOptions) {
+        self.has_ttl
+            .fetch_or(options.ttl.is_some(), Ordering::AcqRel);
+        self.current
+            .change_rules(|rules| rules.set_options(id, options));
+    }
+
+    /// Refuses further writes to a keyspace.
+    pub(crate) fn close_keyspace(&self, id: u16) {
+        // Under this lock, so that no batch numbered after the keyspace's range tombstone writes to
+        // it.
+        let _staging = self.staging.lock();
+        self.current
+            .change_rules(|rules| rules.set_state(id, State::Closing));
+    }
+
+    /// Marks the log as cleanly closed, if there is one.
+    pub(crate) fn close_log(&self) -> Result<(), Error> {
+        match &self.wal {
+            Some(wal) => Ok(wal.close()?),
+            None => Ok(()),
+        }
+    }
+
+    /// The store's own log, if it has one and is open for writing.
+    pub(crate) const fn log(&self) -> Option<&Wal> {
+        self.wal.as_ref()
+    }
+
+    /// The seed of the memtables.
+    pub(crate) const fn seed(&self) -> u64 {
+        self.seed
+    }
+
+    /// Bytes of the batches written since the store was opened.
+    pub(crate) fn user_bytes(&self) -> u64 {
+        self.user_bytes.load(Ordering::Relaxed)
+    }
+}

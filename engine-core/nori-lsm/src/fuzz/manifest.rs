@@ -124,7 +124,7 @@ fn real(geometry: Geometry) -> (Image, Vec<Vec<u8>>) {
         if round == 1 {
             work(&lsm).expect("there is room");
         }
-        let live = lsm.engine.manifest.lock().live().clone();
+        let live = lsm.live_set();
         edits.push(live.as_edit().encode());
         let one = VersionEdit {
             removed: live.tables.keys().copied().take(1).collect(),

@@ -6,7 +6,7 @@ use nori_env::{IoErrorKind, ObjectId};
 
 use crate::Error;
 use crate::base::event::Event;
-use crate::store::engine::Engine;
+use crate::jobs::Scheduler;
 
 /// A collection under way.
 #[derive(Debug)]
@@ -20,16 +20,16 @@ impl Collect {
     }
 
     /// Deletes a few; true when none is left.
-    pub(crate) fn step(&mut self, engine: &Engine) -> Result<bool, Error> {
+    pub(crate) fn step(&mut self, scheduler: &Scheduler) -> Result<bool, Error> {
         for _ in 0..DELETES_PER_STEP {
             let Some(&id) = self.objects.last() else {
                 return Ok(true);
             };
-            match engine.store.delete(id) {
+            match scheduler.tree.store.delete(id) {
                 Err(error) if error.kind != IoErrorKind::NotFound => return Err(error.into()),
                 _ => {
                     self.objects.pop();
-                    engine.events.push(Event::Deleted(id));
+                    scheduler.context.events.push(Event::Deleted(id));
                 }
             }
         }

@@ -17,11 +17,12 @@ use norikv_types::{Mutant, breaks};
 
 use crate::base::event::Event;
 use crate::base::options::{Compaction as Style, Options};
+use crate::jobs::Scheduler;
 use crate::jobs::picker::{How, Plan};
 use crate::jobs::reconcile::{By, Reconcile};
 use crate::read::merging_iter::Merge;
 use crate::read::source::{self, Source};
-use crate::store::engine::{Engine, Install};
+use crate::tree::change::Change;
 use crate::tree::levels::{Levels, Run};
 use crate::tree::run_writer::RunWriter;
 use crate::tree::table_file::TableFile;
@@ -111,8 +112,8 @@ impl Compaction {
     }
 
     /// Reads about `budget` bytes; true when the compaction is installed.
-    pub(crate) fn step(&mut self, engine: &Engine, budget: u64) -> Result<bool, Error> {
-        let Some(tables) = self.outputs_if_ready(engine, budget)? else {
+    pub(crate) fn step(&mut self, scheduler: &Scheduler, budget: u64) -> Result<bool, Error> {
+        let Some(tables) = self.outputs_if_ready(scheduler, budget)? else {
             return Ok(false);
         };
         let is_move = !matches!(self.work, Work::Rewrite(_));
@@ -121,27 +122,26 @@ impl Compaction {
             Work::Move | Work::Drop => 0,
         };
         let level = self.plan.output;
-        engine.install(Install {
+        scheduler.writer.install(Change {
             removed: self.plan.inputs.clone(),
             added: tables.into_iter().map(|table| (level, table)).collect(),
             written: (level > 0 && self.plan.how != How::Drops)
                 .then(|| (level, self.plan.range.clone())),
-            flushed: None,
         })?;
-        engine.counters.compacted(level, bytes, is_move);
+        scheduler.counters.compacted(level, bytes, is_move);
         if let Work::Rewrite(rewrite) = &self.work {
-            engine.counters.separated(rewrite.out.values());
+            scheduler.counters.separated(rewrite.out.values());
         }
         let mut read_bytes = 0;
         let mut top = level;
         for (from, table) in &self.plan.inputs {
             top = top.min(*from);
             if !is_move {
-                engine.counters.merged(*from, table.meta().size);
+                scheduler.counters.merged(*from, table.meta().size);
                 read_bytes += table.meta().size;
             }
         }
-        engine.events.push(Event::Compacted {
+        scheduler.context.events.push(Event::Compacted {
             from: top,
             to: level,
             read_bytes,
@@ -152,7 +152,7 @@ impl Compaction {
 
     fn outputs_if_ready(
         &mut self,
-        engine: &Engine,
+        scheduler: &Scheduler,
         budget: u64,
     ) -> Result<Option<Vec<Arc<TableFile>>>, Error> {
         let rewrite = match &mut self.work {
@@ -184,15 +184,15 @@ impl Compaction {
         while let Some(cursor) = merge.current() {
             let key = cursor.key();
             let reconcile = reconcile.get_or_insert_with(|| {
-                let mut first = engine.reconcile(By::Compaction, files);
+                let mut first = scheduler.reconcile(By::Compaction, files);
                 first.begin(key.user, ranges.covering(key.user, SeqNo::MAX));
                 first
             });
             if reconcile.key() != key.user {
-                out.add_versions(engine, reconcile.end(is_below)?.iter())?;
+                out.add_versions(&scheduler.tree, reconcile.end(is_below)?.iter())?;
                 reconcile.begin(key.user, ranges.covering(key.user, SeqNo::MAX));
                 if spent + out.values().relocated_bytes() - moved_before >= budget {
-                    engine.rate.charge(engine.clock.now(), spent);
+                    scheduler.rate.charge(scheduler.context.clock.now(), spent);
                     return Ok(None);
                 }
             }
@@ -203,10 +203,10 @@ impl Compaction {
             merge.next()?;
         }
         if let Some(reconcile) = reconcile {
-            out.add_versions(engine, reconcile.end(is_below)?.iter())?;
+            out.add_versions(&scheduler.tree, reconcile.end(is_below)?.iter())?;
         }
-        engine.rate.charge(engine.clock.now(), spent);
-        out.finish(engine).map(Some)
+        scheduler.rate.charge(scheduler.context.clock.now(), spent);
+        out.finish(&scheduler.tree).map(Some)
     }
 
     /// The number under which its keys are reserved.

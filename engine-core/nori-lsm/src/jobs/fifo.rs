@@ -19,8 +19,8 @@ use norikv_types::{Mono, WallMs};
 
 use crate::LEVEL_MAX;
 use crate::base::options::{Compaction, Options};
+use crate::jobs::Scheduler;
 use crate::jobs::picker::How;
-use crate::store::engine::Engine;
 use crate::tree::levels::{Levels, Run};
 use crate::tree::table_file::TableFile;
 use crate::tree::version_edit::LiveSet;
@@ -120,14 +120,17 @@ pub(crate) fn due(
 }
 
 /// When the next table is old enough to go.
-pub(crate) fn next_due(engine: &Engine) -> Option<Mono> {
-    let ttl = engine.options.fifo_ttl()?;
-    let view = engine.view();
+pub(crate) fn next_due(scheduler: &Scheduler) -> Option<Mono> {
+    let ttl = scheduler.context.options.fifo_ttl()?;
+    let view = scheduler.current.view();
     let units = oldest(&view.levels).1;
     let ends = units.iter().filter_map(|unit| unit.ends(&view.levels, ttl));
-    let left = ends.min()?.saturating_sub(engine.clock.wall().0);
+    let left = ends.min()?.saturating_sub(scheduler.context.clock.wall().0);
     // At least a second: a table that is due but not dropped yet is about to be dropped elsewhere.
-    Some(engine.clock.now() + Duration::from_millis(left).clamp(LOOK_AT_MOST, LOOK_AT_LEAST))
+    Some(
+        scheduler.context.clock.now()
+            + Duration::from_millis(left).clamp(LOOK_AT_MOST, LOOK_AT_LEAST),
+    )
 }
 
 /// Tables whose age is not recorded count as new.

@@ -4,7 +4,6 @@
 //! tables is a prefix of what was written.
 
 use alloc::sync::Arc;
-use alloc::vec;
 use alloc::vec::Vec;
 
 use nori_env::ObjectId;
@@ -15,11 +14,12 @@ use crate::Error;
 use crate::base::event::Event;
 use crate::base::options::Options;
 use crate::base::stats::count;
+use crate::jobs::Scheduler;
 use crate::jobs::compaction::filter_bits;
 use crate::jobs::reconcile::{By, Reconcile};
 use crate::jobs::shape::Shape;
 use crate::memory::memtable::Memtable;
-use crate::store::engine::{Engine, Install};
+use crate::tree::change::Change;
 use crate::tree::levels::Levels;
 use crate::tree::run_writer::RunWriter;
 
@@ -54,7 +54,7 @@ impl Flush {
     }
 
     /// Writes about `budget` bytes; true when the flush is installed.
-    pub(crate) fn step(&mut self, engine: &Engine, budget: u64) -> Result<bool, Error> {
+    pub(crate) fn step(&mut self, scheduler: &Scheduler, budget: u64) -> Result<bool, Error> {
         let list = self.memtable.list();
         let mut spent = 0;
         while let Some(at) = self.next {
@@ -64,7 +64,7 @@ impl Flush {
             let user = self.memtable.key(at).user;
             let reconcile = self
                 .reconcile
-                .get_or_insert_with(|| engine.reconcile(By::Flush, &Arc::default()));
+                .get_or_insert_with(|| scheduler.reconcile(By::Flush, &Arc::default()));
             reconcile.begin(user, self.ranges.covering(user, SeqNo::MAX));
             while let Some(at) = self.next {
                 let key = self.memtable.key(at);
@@ -79,24 +79,21 @@ impl Flush {
                 self.next = list.next(at);
             }
             self.out
-                .add_versions(engine, reconcile.end(|_| true)?.iter())?;
+                .add_versions(&scheduler.tree, reconcile.end(|_| true)?.iter())?;
         }
-        let tables = self.out.finish(engine)?;
+        let tables = self.out.finish(&scheduler.tree)?;
         let bytes = self.out.bytes();
         let tables_written = count(tables.len());
-        engine.install(Install {
-            removed: vec![],
-            added: tables.into_iter().map(|table| (0, table)).collect(),
-            written: None,
-            flushed: Some(Arc::clone(&self.memtable)),
-        })?;
-        engine.counters.flushed(bytes);
-        engine.counters.separated(self.out.values());
-        engine.events.push(Event::Flushed {
+        scheduler
+            .writer
+            .install_flush(Change::new_run(tables), &self.memtable)?;
+        scheduler.counters.flushed(bytes);
+        scheduler.counters.separated(self.out.values());
+        scheduler.context.events.push(Event::Flushed {
             bytes,
             tables: tables_written,
         });
-        engine.release_log(&self.memtable);
+        scheduler.writer.release_log(&self.memtable);
         Ok(true)
     }
 

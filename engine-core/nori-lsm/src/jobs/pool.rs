@@ -15,12 +15,12 @@ use nori_env::{IoError, IoErrorKind, IoOp};
 
 use crate::Error;
 use crate::base::event::JobKind;
+use crate::jobs::Scheduler;
 use crate::jobs::queue::{self, Job, JobState};
-use crate::store::engine::Engine;
 
 /// A few threads that step the jobs of one store.
 pub(crate) struct Pool {
-    engine: Arc<Engine>,
+    scheduler: Arc<Scheduler>,
     /// The directory of the store, if it is in one.
     pub(crate) path: Option<PathBuf>,
     ended: Arc<AtomicBool>,
@@ -31,20 +31,20 @@ impl Pool {
     /// # Errors
     /// `Io` when a thread cannot be started; none is left running.
     pub(crate) fn start(
-        engine: &Arc<Engine>,
+        scheduler: &Arc<Scheduler>,
         path: Option<PathBuf>,
         threads: u32,
     ) -> Result<Self, Error> {
         let mut pool = Self {
-            engine: Arc::clone(engine),
+            scheduler: Arc::clone(scheduler),
             path,
             ended: Arc::default(),
             threads: Vec::new(),
         };
         for _ in 0..threads {
-            let (engine, ended) = (Arc::clone(&pool.engine), Arc::clone(&pool.ended));
+            let (scheduler, ended) = (Arc::clone(&pool.scheduler), Arc::clone(&pool.ended));
             let thread = thread::Builder::new().name("nori-jobs".into());
-            let started = thread.spawn(move || run(&engine, &ended));
+            let started = thread.spawn(move || run(&scheduler, &ended));
             let failed = |_why| IoError::store(IoErrorKind::Other, IoOp::Open);
             pool.threads.push(started.map_err(failed)?);
         }
@@ -52,15 +52,15 @@ impl Pool {
     }
 }
 
-fn run(engine: &Arc<Engine>, ended: &AtomicBool) {
+fn run(scheduler: &Arc<Scheduler>, ended: &AtomicBool) {
     // A compaction that is put off: its next step is not due yet, or a flush waits.
     let mut held: Option<Job> = None;
     while !ended.load(Ordering::Acquire) {
-        let ticket = engine.work.ticket();
+        let ticket = scheduler.context.work.ticket();
         let take_held = |held: &mut Option<Job>| held.take_if(|job| job.due().is_none());
-        let next = match queue::is_flush_waiting(engine) {
-            true => queue::next_job(engine).or_else(|| take_held(&mut held)),
-            false => take_held(&mut held).or_else(|| queue::next_job(engine)),
+        let next = match queue::is_flush_waiting(scheduler) {
+            true => queue::next_job(scheduler).or_else(|| take_held(&mut held)),
+            false => take_held(&mut held).or_else(|| queue::next_job(scheduler)),
         };
         if let Some(mut job) = next {
             // A failed job is counted, and its work is handed out again after a pause.
@@ -68,15 +68,16 @@ fn run(engine: &Arc<Engine>, ended: &AtomicBool) {
                 && matches!(job.step(STEP_BYTES), Ok(JobState::More))
             {
                 let put_off = job.due().is_some()
-                    || job.kind() == JobKind::Compaction && queue::is_flush_waiting(engine);
+                    || job.kind() == JobKind::Compaction && queue::is_flush_waiting(scheduler);
                 if put_off && held.is_none() {
                     held = Some(job);
                     break;
                 }
             }
         } else if !ended.load(Ordering::Acquire) {
-            let pause = queue::next_due(engine).map(|due| due.since(engine.clock.now()));
-            engine.work.wait(ticket, pause, &mut || false);
+            let pause =
+                queue::next_due(scheduler).map(|due| due.since(scheduler.context.clock.now()));
+            scheduler.context.work.wait(ticket, pause, &mut || false);
         }
     }
 }
@@ -85,15 +86,13 @@ impl Drop for Pool {
     /// Jobs under way are given up, which loses nothing, and the log is closed.
     fn drop(&mut self) {
         self.ended.store(true, Ordering::Release);
-        self.engine.work.wake();
+        self.scheduler.context.work.wake();
         for thread in self.threads.drain(..) {
             // A panic was reported when it happened.
             drop(thread.join());
         }
-        if let Some(wal) = &self.engine.wal {
-            // Without the mark of a clean end the next open reads the log more carefully.
-            drop(wal.close());
-        }
+        // Without the mark of a clean end the next open reads the log more carefully.
+        drop(self.scheduler.writer.close_log());
     }
 }
 

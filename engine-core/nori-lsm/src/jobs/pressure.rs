@@ -5,18 +5,19 @@
 //! At the limit a writer does the work itself. A writer spends the time that it owes on stepping
 //! jobs that their holders are not stepping; it sleeps only if all are being stepped.
 
-use alloc::sync::Arc;
 use core::time::Duration;
 
 use nori_env::sync::Ordering;
+use nori_sstable::SeqNo;
 
 use crate::Error;
 use crate::base::event::Event;
 use crate::base::stats::count;
+use crate::jobs::Scheduler;
 use crate::jobs::queue::{self, Helped};
+use crate::jobs::wait::Waiting;
+use crate::memory::batch::Batch;
 use crate::read::view::View;
-use crate::store::engine::Engine;
-use crate::write::commit::Waiting;
 
 /// How far the store is behind with its background work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,10 +45,10 @@ pub enum PressureLevel {
     Stalled,
 }
 
-impl Engine {
+impl Scheduler {
     /// How far `view` is behind.
     pub(crate) fn pressure_of(&self, view: &View) -> Pressure {
-        let options = &self.options;
+        let options = &self.context.options;
         let waiting = count(view.waiting.len());
         let runs = view.levels.fresh_depth;
         let stalled = waiting >= options.memtables_waiting_max || runs >= options.fresh_runs_max;
@@ -88,13 +89,19 @@ impl Engine {
         }
     }
 
+    /// Writes `batch` after the delay or the work that the current pressure demands.
+    pub(crate) fn write_throttled(&self, batch: Batch) -> Result<SeqNo, Error> {
+        self.make_room(batch.bytes())?;
+        self.writer.write(batch)
+    }
+
     /// Waits or does work before a batch of `bytes`, as the current pressure demands.
     ///
     /// # Errors
     /// That of a job that was stepped here; nothing was written.
-    pub(crate) fn make_room(self: &Arc<Self>, bytes: u64) -> Result<(), Error> {
-        self.check_writable()?;
-        let pressure = self.pressure_of(&self.view());
+    pub(crate) fn make_room(&self, bytes: u64) -> Result<(), Error> {
+        self.context.check_writable()?;
+        let pressure = self.pressure_of(&self.current.view());
         match pressure.level {
             PressureLevel::Free => Ok(()),
             PressureLevel::High => {
@@ -110,10 +117,10 @@ impl Engine {
             }
             PressureLevel::Stalled => {
                 self.counters.stalls.fetch_add(1, Ordering::Relaxed);
-                self.events.push(Event::Stalled);
+                self.context.events.push(Event::Stalled);
                 let worked =
                     self.work_until(|view| self.pressure_of(view).level < PressureLevel::Stalled);
-                self.events.push(Event::Resumed);
+                self.context.events.push(Event::Resumed);
                 worked
             }
         }
@@ -122,7 +129,7 @@ impl Engine {
     /// Steps jobs of other threads, or waits, for `owed`.
     fn pay(&self, owed: Duration) -> Result<(), Error> {
         let _waiting = Waiting::new(self);
-        let until = self.clock.now() + owed;
+        let until = self.context.clock.now() + owed;
         // Bounded, so that a clock that stands still does not hold a writer for ever.
         let pieces = owed.as_nanos() / u128::from(DELAY_NANOS * STEP_BYTES) + 1;
         for _ in 0..pieces {
@@ -130,12 +137,12 @@ impl Engine {
             match queue::step_any(self, STEP_BYTES) {
                 Helped::Stepped(stepped) => stepped?,
                 Helped::Busy => {
-                    let left = until.since(self.clock.now());
+                    let left = until.since(self.context.clock.now());
                     self.park.wait(ticket, Some(left), &mut || false);
                 }
                 Helped::Nothing => break,
             }
-            if self.clock.now() >= until {
+            if self.context.clock.now() >= until {
                 break;
             }
         }

@@ -14,19 +14,19 @@ use norikv_types::Mono;
 
 use crate::Error;
 use crate::base::event::{Event, JobKind};
+use crate::jobs::Scheduler;
 use crate::jobs::collect::Collect;
 use crate::jobs::compaction::Compaction;
 use crate::jobs::fifo;
 use crate::jobs::flush::Flush;
 use crate::jobs::picker::{Picking, Wanted};
 use crate::jobs::spill::Spill;
-use crate::store::engine::Engine;
 
 /// A piece of background work: a flush, a compaction or the deletion of tables. Step it until
 /// it is done. Dropping it gives it up; the store will hand it out again.
 #[derive(Debug)]
 pub struct Job {
-    engine: Arc<Engine>,
+    scheduler: Arc<Scheduler>,
     slot: Arc<Slot>,
 }
 
@@ -118,7 +118,7 @@ impl Job {
     #[must_use]
     pub fn due(&self) -> Option<Mono> {
         let is_held_back = self.slot.kind == JobKind::Compaction;
-        let due = || self.engine.rate.due(self.engine.clock.now());
+        let due = || self.scheduler.rate.due(self.scheduler.context.clock.now());
         is_held_back.then(due).flatten()
     }
 
@@ -129,7 +129,7 @@ impl Job {
     /// Whatever failed. The job has ended and changed nothing; the store hands the same work
     /// out again, after a pause. Data stays where it was.
     pub fn step(&mut self, budget_bytes: u64) -> Result<JobState, Error> {
-        self.slot.step(&self.engine, budget_bytes)
+        self.slot.step(&self.scheduler, budget_bytes)
     }
 }
 
@@ -137,27 +137,27 @@ impl Drop for Job {
     fn drop(&mut self) {
         let mut state = self.slot.state.lock();
         if let SlotState::Working(work) = &*state {
-            work.give_up(&self.engine);
-            self.slot.end(&self.engine, work, true);
+            work.give_up(&self.scheduler);
+            self.slot.end(&self.scheduler, work, true);
             *state = SlotState::Ended(Ok(()));
         }
         drop(state);
-        self.engine.park.wake();
+        self.scheduler.park.wake();
     }
 }
 
 impl Slot {
-    pub(crate) fn step(&self, engine: &Engine, budget: u64) -> Result<JobState, Error> {
-        let stepped = self.step_locked(engine, &mut self.state.lock(), budget);
-        if engine.waiting.load(Ordering::SeqCst) > 0 {
-            engine.park.wake();
+    pub(crate) fn step(&self, scheduler: &Scheduler, budget: u64) -> Result<JobState, Error> {
+        let stepped = self.step_locked(scheduler, &mut self.state.lock(), budget);
+        if scheduler.waiting.load(Ordering::SeqCst) > 0 {
+            scheduler.park.wake();
         }
         stepped
     }
 
     fn step_locked(
         &self,
-        engine: &Engine,
+        scheduler: &Scheduler,
         state: &mut SlotState,
         budget: u64,
     ) -> Result<JobState, Error> {
@@ -168,27 +168,27 @@ impl Slot {
         // At least one entry, or a caller without a budget would never get anywhere.
         let budget = budget.max(1);
         let stepped = match &mut **work {
-            Work::Flush(flush) => flush.step(engine, budget),
-            Work::Spill(spill) => spill.step(engine, budget),
-            Work::Compaction(compaction) => compaction.step(engine, budget),
-            Work::Collect(collect) => collect.step(engine),
-            Work::Sync => engine.do_log_work().map(|()| true),
-            Work::Scrub => engine.scrub_piece().map(|()| true),
+            Work::Flush(flush) => flush.step(scheduler, budget),
+            Work::Spill(spill) => spill.step(scheduler, budget),
+            Work::Compaction(compaction) => compaction.step(scheduler, budget),
+            Work::Collect(collect) => collect.step(scheduler),
+            Work::Sync => scheduler.writer.do_log_work().map(|()| true),
+            Work::Scrub => scheduler.scrub_piece().map(|()| true),
         };
         match stepped {
             Ok(false) => Ok(JobState::More),
             Ok(true) => {
-                self.end(engine, work, true);
+                self.end(scheduler, work, true);
                 *state = SlotState::Ended(Ok(()));
                 Ok(JobState::Done)
             }
             Err(error) => {
-                work.give_up(engine);
-                engine.events.push(Event::Failed {
+                work.give_up(scheduler);
+                scheduler.context.events.push(Event::Failed {
                     kind: self.kind,
                     error: error.clone(),
                 });
-                self.end(engine, work, false);
+                self.end(scheduler, work, false);
                 *state = SlotState::Ended(Err(error.clone()));
                 Err(error)
             }
@@ -196,11 +196,11 @@ impl Slot {
     }
 
     /// Gives back what the job reserved.
-    fn end(&self, engine: &Engine, work: &Work, well: bool) {
-        let mut jobs = engine.jobs.lock();
+    fn end(&self, scheduler: &Scheduler, work: &Work, well: bool) {
+        let mut jobs = scheduler.jobs.lock();
         jobs.running.remove(&self.id);
         // The end of a job may make more work necessary, or possible.
-        engine.work.wake();
+        scheduler.context.work.wake();
         match work {
             Work::Flush(_) => (jobs.flushing, jobs.may_spill) = (false, true),
             // A failure leaves the memtable in memory and holds back no other job.
@@ -229,10 +229,10 @@ impl Slot {
             }
         } else {
             jobs.collect_first = !matches!(work, Work::Collect(_));
-            engine.counters.failures.fetch_add(1, Ordering::Relaxed);
-            let pause = engine.options.retry * (1 << jobs.failures.min(6));
+            scheduler.counters.failures.fetch_add(1, Ordering::Relaxed);
+            let pause = scheduler.context.options.retry * (1 << jobs.failures.min(6));
             jobs.failures = jobs.failures.saturating_add(1);
-            jobs.retry_at = engine.clock.now() + pause;
+            jobs.retry_at = scheduler.context.clock.now() + pause;
         }
     }
 }
@@ -250,19 +250,19 @@ impl Jobs {
         slot
     }
 
-    fn spill(&mut self, engine: &Engine) -> Option<Spill> {
+    fn spill(&mut self, scheduler: &Scheduler) -> Option<Spill> {
         if self.spilling || !self.may_spill {
             return None;
         }
-        let spill = Spill::due(engine);
+        let spill = Spill::due(scheduler);
         (self.spilling, self.may_spill) = (spill.is_some(), false);
         spill
     }
 
-    fn collect(&mut self, engine: &Engine) -> (JobKind, Work) {
+    fn collect(&mut self, scheduler: &Scheduler) -> (JobKind, Work) {
         self.collecting = true;
         self.collect_first = false;
-        let objects = engine.garbage.take();
+        let objects = scheduler.tree.garbage.take();
         (JobKind::Collect, Work::Collect(Collect::new(objects)))
     }
 }
@@ -270,7 +270,7 @@ impl Jobs {
 impl Work {
     /// Hands the objects written so far to the garbage. After a failed sync of the manifest they
     /// may be live; then the next open decides.
-    fn give_up(&self, engine: &Engine) {
+    fn give_up(&self, scheduler: &Scheduler) {
         let objects = match self {
             Self::Flush(flush) => flush.outputs(),
             Self::Spill(spill) => spill.outputs(),
@@ -278,71 +278,74 @@ impl Work {
             Self::Collect(collect) => collect.rest(),
             Self::Sync | Self::Scrub => return,
         };
-        if !engine.is_failed() {
-            engine.garbage.add(&objects);
+        if !scheduler.tree.is_failed() {
+            scheduler.tree.garbage.add(&objects);
         }
     }
 }
 
 /// See [`Lsm::next_due`](crate::Lsm::next_due).
-pub(crate) fn next_due(engine: &Engine) -> Option<Mono> {
-    let jobs = engine.jobs.lock();
-    let retry = (jobs.failures > 0 && !engine.is_failed()).then_some(jobs.retry_at);
-    let scrub = engine.next_scrub().filter(|_| !jobs.scrubbing);
-    let due = retry.into_iter().chain(engine.next_log_work());
-    let rate = engine.rate.due(engine.clock.now());
-    let due = due.chain(fifo::next_due(engine));
+pub(crate) fn next_due(scheduler: &Scheduler) -> Option<Mono> {
+    let jobs = scheduler.jobs.lock();
+    let retry = (jobs.failures > 0 && !scheduler.tree.is_failed()).then_some(jobs.retry_at);
+    let scrub = scheduler.next_scrub().filter(|_| !jobs.scrubbing);
+    let due = retry.into_iter().chain(scheduler.writer.next_log_work());
+    let rate = scheduler.rate.due(scheduler.context.clock.now());
+    let due = due.chain(fifo::next_due(scheduler));
     due.chain(scrub).chain(rate).min()
 }
 
 /// The next job, as a handle for the caller.
-pub(crate) fn next_job(engine: &Arc<Engine>) -> Option<Job> {
-    let Reserved::Work(slot) = reserve(engine, false) else {
+pub(crate) fn next_job(scheduler: &Arc<Scheduler>) -> Option<Job> {
+    let Reserved::Work(slot) = reserve(scheduler, false) else {
         return None;
     };
     Some(Job {
-        engine: Arc::clone(engine),
+        scheduler: Arc::clone(scheduler),
         slot,
     })
 }
 
 /// Reserves the most urgent work that no thread has taken. Without `urgent`, nothing during the
 /// pause after a failure.
-pub(crate) fn reserve(engine: &Engine, urgent: bool) -> Reserved {
-    let mut jobs = engine.jobs.lock();
-    if !jobs.syncing && engine.is_log_work_due() {
+pub(crate) fn reserve(scheduler: &Scheduler, urgent: bool) -> Reserved {
+    let mut jobs = scheduler.jobs.lock();
+    if !jobs.syncing && scheduler.writer.is_log_work_due() {
         jobs.syncing = true;
         return Reserved::Work(jobs.slot(JobKind::Sync, Work::Sync));
     }
-    if engine.is_failed() {
+    if scheduler.tree.is_failed() {
         return Reserved::Nothing;
     }
-    if !urgent && jobs.failures > 0 && engine.clock.now() < jobs.retry_at {
+    if !urgent && jobs.failures > 0 && scheduler.context.clock.now() < jobs.retry_at {
         return Reserved::Nothing;
     }
-    let view = engine.view();
-    let can_collect = !jobs.collecting && !engine.garbage.is_empty();
+    let view = scheduler.current.view();
+    let can_collect = !jobs.collecting && !scheduler.tree.garbage.is_empty();
     let (kind, work) = match view.waiting.last() {
-        _ if jobs.collect_first && can_collect => jobs.collect(engine),
+        _ if jobs.collect_first && can_collect => jobs.collect(scheduler),
         Some(oldest) if !jobs.flushing => {
             jobs.flushing = true;
-            let flush = Flush::new(Arc::clone(oldest), &view.levels, &engine.options);
+            let flush = Flush::new(Arc::clone(oldest), &view.levels, &scheduler.context.options);
             (JobKind::Flush, Work::Flush(Box::new(flush)))
         }
         // Callers that wait need flushes and compactions, and no error of a spill.
-        _ if !urgent && let Some(spill) = jobs.spill(engine) => {
+        _ if !urgent && let Some(spill) = jobs.spill(scheduler) => {
             (JobKind::Flush, Work::Spill(Box::new(spill)))
         }
-        _ => match may_compact(engine, urgent)
+        _ => match may_compact(scheduler, urgent)
             .then(|| {
-                jobs.picking
-                    .pick(&view.levels, &engine.options, engine.clock.wall())
+                jobs.picking.pick(
+                    &view.levels,
+                    &scheduler.context.options,
+                    scheduler.context.clock.wall(),
+                )
             })
             .flatten()
         {
             Some(compaction) => (JobKind::Compaction, Work::Compaction(compaction)),
-            None if can_collect => jobs.collect(engine),
-            None if !urgent && !jobs.scrubbing && is_due(engine.next_scrub(), engine) => {
+            None if can_collect => jobs.collect(scheduler),
+            None if !urgent && !jobs.scrubbing && is_due(scheduler.next_scrub(), scheduler) => {
                 jobs.scrubbing = true;
                 (JobKind::Scrub, Work::Scrub)
             }
@@ -355,40 +358,40 @@ pub(crate) fn reserve(engine: &Engine, urgent: bool) -> Reserved {
 
 /// Whether a memtable waits for its flush, and no flush is under way.
 #[cfg(any(unix, windows))]
-pub(crate) fn is_flush_waiting(engine: &Engine) -> bool {
-    !engine.view().waiting.is_empty() && !engine.jobs.lock().flushing
+pub(crate) fn is_flush_waiting(scheduler: &Scheduler) -> bool {
+    !scheduler.current.view().waiting.is_empty() && !scheduler.jobs.lock().flushing
 }
 
 /// The rate does not hold back a compaction that a caller waits for.
-fn may_compact(engine: &Engine, urgent: bool) -> bool {
-    urgent || engine.rate.due(engine.clock.now()).is_none()
+fn may_compact(scheduler: &Scheduler, urgent: bool) -> bool {
+    urgent || scheduler.rate.due(scheduler.context.clock.now()).is_none()
 }
 
-fn is_due(at: Option<Mono>, engine: &Engine) -> bool {
-    at.is_some_and(|at| at <= engine.clock.now())
+fn is_due(at: Option<Mono>, scheduler: &Scheduler) -> bool {
+    at.is_some_and(|at| at <= scheduler.context.clock.now())
 }
 
 /// Starts or stops picking compactions that save space.
-pub(crate) fn settle(engine: &Engine, settling: bool) {
-    engine.jobs.lock().picking.settle(settling);
-    engine.work.wake();
+pub(crate) fn settle(scheduler: &Scheduler, settling: bool) {
+    scheduler.jobs.lock().picking.settle(settling);
+    scheduler.context.work.wake();
 }
 
 /// Asks for `wanted` to be compacted.
-pub(crate) fn want(engine: &Engine, wanted: Arc<Wanted>) {
-    engine.jobs.lock().picking.want(wanted);
-    engine.work.wake();
+pub(crate) fn want(scheduler: &Scheduler, wanted: Arc<Wanted>) {
+    scheduler.jobs.lock().picking.want(wanted);
+    scheduler.context.work.wake();
 }
 
 /// Steps the oldest job that its holder is not stepping.
-pub(crate) fn step_any(engine: &Engine, budget: u64) -> Helped {
-    let slots: Vec<_> = engine.jobs.lock().running.values().cloned().collect();
+pub(crate) fn step_any(scheduler: &Scheduler, budget: u64) -> Helped {
+    let slots: Vec<_> = scheduler.jobs.lock().running.values().cloned().collect();
     let is_empty = slots.is_empty();
     for slot in slots {
         if let Some(mut state) = slot.state.try_lock() {
-            let stepped = slot.step_locked(engine, &mut state, budget);
+            let stepped = slot.step_locked(scheduler, &mut state, budget);
             drop(state);
-            engine.park.wake();
+            scheduler.park.wake();
             return Helped::Stepped(stepped.map(|_| ()));
         }
     }

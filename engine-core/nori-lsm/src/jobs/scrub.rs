@@ -15,9 +15,9 @@ use nori_env::{ObjectId, ObjectKind};
 use nori_sstable::{ValueFileVerifier, Verifier};
 use norikv_types::Mono;
 
+use crate::Error;
 use crate::base::finding::Finding;
-use crate::store::engine::Engine;
-use crate::{Error, Lsm};
+use crate::jobs::Scheduler;
 
 /// What the background scrub has done since the store was opened.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -65,14 +65,11 @@ impl Check {
     }
 }
 
-impl Lsm {
-    /// What the background scrub has done so far; see [`Options::scrub_bytes_per_second`].
-    ///
-    /// [`Options::scrub_bytes_per_second`]: crate::Options::scrub_bytes_per_second
-    #[must_use]
-    pub fn scrubbed(&self) -> Scrubbed {
-        let mut done = self.engine.scrub.state.lock().done.clone();
-        let levels = &self.engine.view().levels;
+impl Scheduler {
+    /// What the scrub has done so far.
+    pub(crate) fn scrubbed(&self) -> Scrubbed {
+        let mut done = self.scrub.state.lock().done.clone();
+        let levels = &self.current.view().levels;
         let tables = levels.runs().flat_map(|run| &run.tables);
         let tables = tables.map(|table| ObjectId::table(table.number));
         let live: BTreeSet<_> = tables
@@ -82,13 +79,16 @@ impl Lsm {
             .retain(|finding| live.contains(&finding.object));
         done
     }
-}
 
-impl Engine {
     /// When the next piece may be read; `None` where nothing is to be scrubbed.
-    pub(crate) fn next_scrub(&self) -> Option<Mono> {
-        let has_tables = self.view().levels.runs().any(|run| !run.tables.is_empty());
-        let scrubs = self.options.scrub_bytes_per_second > 0 && has_tables;
+    pub(super) fn next_scrub(&self) -> Option<Mono> {
+        let has_tables = self
+            .current
+            .view()
+            .levels
+            .runs()
+            .any(|run| !run.tables.is_empty());
+        let scrubs = self.context.options.scrub_bytes_per_second > 0 && has_tables;
         scrubs.then(|| self.scrub.state.lock().next_at)
     }
 
@@ -96,11 +96,11 @@ impl Engine {
     ///
     /// # Errors
     /// When the host fails; damage is not an error.
-    pub(crate) fn scrub_piece(&self) -> Result<(), Error> {
+    pub(super) fn scrub_piece(&self) -> Result<(), Error> {
         let mut state = self.scrub.state.lock();
         let pause = Duration::from_secs(1).saturating_mul(PIECE_BYTES)
-            / u32::try_from(self.options.scrub_bytes_per_second.max(1)).unwrap_or(u32::MAX);
-        state.next_at = self.clock.now() + pause;
+            / u32::try_from(self.context.options.scrub_bytes_per_second.max(1)).unwrap_or(u32::MAX);
+        state.next_at = self.context.clock.now() + pause;
         if state.verifier.is_none() {
             let Some((id, verifier)) = self.next_behind(&mut state) else {
                 return Ok(());
@@ -130,7 +130,7 @@ impl Engine {
 
     /// The live object behind the one that was read last, or else the first.
     fn next_behind(&self, state: &mut State) -> Option<(ObjectId, Check)> {
-        let view = self.view();
+        let view = self.current.view();
         let tables = || view.levels.runs().flat_map(|run| &run.tables);
         let ids = || {
             let tables = tables().map(|table| ObjectId::table(table.number));

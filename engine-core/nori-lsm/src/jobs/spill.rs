@@ -15,8 +15,8 @@ use nori_skiplist::Position;
 use nori_sstable::{RangeTombstones, TableBuilder};
 
 use crate::Error;
+use crate::jobs::Scheduler;
 use crate::memory::memtable::{Memtable, RANGES_MAX};
-use crate::store::engine::Engine;
 
 /// A spill under way.
 pub(crate) struct Spill {
@@ -28,16 +28,23 @@ pub(crate) struct Spill {
 
 impl Spill {
     /// The spill of the oldest memtable, if snapshots hold too many.
-    pub(crate) fn due(engine: &Engine) -> Option<Self> {
-        let views: Vec<_> = engine.pins.held().iter().map(|pin| pin.view()).collect();
-        let mut held = engine.pins.flushed();
+    pub(crate) fn due(scheduler: &Scheduler) -> Option<Self> {
+        let views: Vec<_> = scheduler
+            .current
+            .pins
+            .held()
+            .iter()
+            .map(|pin| pin.view())
+            .collect();
+        let mut held = scheduler.current.pins.flushed();
         held.retain(|memtable| {
             let mut all = views.iter().flat_map(|view| view.memtables());
             all.any(|other| Arc::ptr_eq(other, memtable))
         });
         let bytes: u64 = held.iter().map(|memtable| memtable.bytes()).sum();
         if bytes
-            <= engine
+            <= scheduler
+                .context
                 .options
                 .memtable_bytes
                 .saturating_mul(HELD_MEMTABLES_MAX)
@@ -52,16 +59,16 @@ impl Spill {
         Some(Self {
             next: memtable.list().first(),
             memtable,
-            number: engine.next_table_number(),
+            number: scheduler.tree.next_table_number(),
             builder: None,
         })
     }
 
     /// Writes about `budget` bytes; true when the snapshots read the table.
-    pub(crate) fn step(&mut self, engine: &Engine, budget: u64) -> Result<bool, Error> {
+    pub(crate) fn step(&mut self, scheduler: &Scheduler, budget: u64) -> Result<bool, Error> {
         let mut builder = match self.builder.take() {
             Some(builder) => builder,
-            None => engine.build_table(self.number, None)?,
+            None => scheduler.tree.build_table(self.number, None)?,
         };
         let mut spent = 0;
         while let Some(at) = self.next {
@@ -77,9 +84,11 @@ impl Spill {
         for tombstone in RangeTombstones::new(self.memtable.ranges().all()).iter() {
             builder.add_range_tombstone(&tombstone)?;
         }
-        let table = engine.open_table(self.number, &builder.finish()?, Vec::new())?;
+        let table = scheduler
+            .tree
+            .open_table(self.number, &builder.finish()?, Vec::new())?;
         table.retire();
-        for pin in engine.pins.held() {
+        for pin in scheduler.current.pins.held() {
             let view = pin.view();
             if view.ends_with(&self.memtable) {
                 pin.replace(view.with_spilled(&table));

@@ -6,7 +6,6 @@ use core::ops::RangeBounds;
 use core::time::Duration;
 
 use bytes::Bytes;
-use nori_env::sync::Ordering;
 use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
@@ -37,13 +36,13 @@ impl Lsm {
     #[must_use]
     pub fn is_cached(&self, key: &[u8]) -> bool {
         let key = keys::tree_key(keys::DEFAULT, key);
-        self.engine.view().is_cached(&key)
+        self.engine.current.view().is_cached(&key)
     }
 
     /// A snapshot of all keyspaces as they are now.
     #[must_use]
     pub fn snapshot(&self) -> Snapshot {
-        self.engine.snapshot()
+        self.engine.current.snapshot()
     }
 
     /// Begins a transaction, which may read and write all keyspaces.
@@ -119,10 +118,10 @@ impl Lsm {
     pub fn advance_expiry(&self, now: WallMs) {
         let engine = &self.engine;
         assert_eq!(
-            engine.options.expiry,
+            engine.context.options.expiry,
             Expiry::Stamp,
             "the time is the host's"
         );
-        engine.stamp.fetch_max(now.0, Ordering::AcqRel);
+        engine.current.advance_expiry(now);
     }
 }

@@ -88,7 +88,7 @@ impl Lsm {
         let store = &backups.store;
         store.acquire(backups.owner)?;
         let (mut live, levels) = engine.flushed_live()?;
-        live.taken = Some(engine.clock.wall());
+        live.taken = Some(engine.context.clock.wall());
         let mut there = backups.inventory()?;
         let number = there.next;
 
@@ -128,7 +128,7 @@ impl Lsm {
                 .iter()
                 .map(|(.., meta)| meta.size)
                 .sum::<u64>();
-        let mut transfer = Transfer::new(&*engine.store, &**store, bytes, progress);
+        let mut transfer = Transfer::new(&*engine.tree.store, &**store, bytes, progress);
         let copied = missing
             .iter()
             .try_for_each(|(number, copy, meta)| transfer.table(*number, *copy, meta));

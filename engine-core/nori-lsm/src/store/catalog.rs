@@ -9,18 +9,15 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::{Arc, Weak};
 use alloc::vec::Vec;
 
-use nori_env::sync::Ordering;
 use norikv_types::WallMs;
 
 use crate::base::keys::{self, DEFAULT, ID_MAX, NAME_BYTES_MAX};
-use crate::base::rules::{KeyspaceOptions, Rules, State};
+use crate::base::rules::{KeyspaceOptions, State};
 use crate::memory::batch::{Batch, Lease};
 use crate::read::cursor::Cursor;
 use crate::read::snapshot::Snapshot;
-use crate::read::view::View;
-use crate::store::engine::Engine;
+use crate::store::Engine;
 use crate::tree::guards::KeyRange;
-use crate::tree::manifest::Manifest;
 use crate::tree::version_edit::VersionEdit;
 use crate::{DEFAULT_KEYSPACE, Error};
 
@@ -49,7 +46,7 @@ impl Engine {
     /// The number of the keyspace `name`, which is made if there is none. `options` replace those
     /// that it has.
     pub(crate) fn keyspace(
-        self: &Arc<Self>,
+        &self,
         name: &str,
         options: Option<KeyspaceOptions>,
     ) -> Result<Lease, Error> {
@@ -60,7 +57,7 @@ impl Engine {
         let (id, options) = match self.number_of(name) {
             Some(id) => (id, options),
             None => {
-                let given = || self.options.keyspaces.get(name).cloned();
+                let given = || self.context.options.keyspaces.get(name).cloned();
                 (
                     self.make_keyspace(&mut numbers, name)?,
                     options.or_else(given),
@@ -68,73 +65,65 @@ impl Engine {
             }
         };
         if let Some(options) = options {
-            self.has_ttl
-                .fetch_or(options.ttl.is_some(), Ordering::AcqRel);
-            self.change_rules(|rules| rules.set_options(id, options));
+            self.writer.set_keyspace_options(id, options);
         }
         Ok(numbers.lease(id))
     }
 
     pub(crate) fn keyspaces(&self) -> Vec<Arc<str>> {
-        let manifest = self.manifest.lock();
+        let manifest = self.tree.manifest();
         let made = manifest.live().keyspaces.values().cloned();
         core::iter::once(DEFAULT_KEYSPACE.into())
             .chain(made)
             .collect()
     }
 
-    pub(crate) fn drop_keyspace(self: &Arc<Self>, name: &str) -> Result<bool, Error> {
+    pub(crate) fn drop_keyspace(&self, name: &str) -> Result<bool, Error> {
         let _numbers = self.keyspace_numbers.lock();
         let id = match self.number_of(name) {
             None => return Ok(false),
             Some(DEFAULT) => return Err(bad_name(name)),
             Some(id) => id,
         };
-        self.check_writable()?;
-        {
-            // Under this lock, so that no batch numbered after the range tombstone writes to the
-            // keyspace.
-            let _staging = self.staging.lock();
-            self.change_rules(|rules| rules.set_state(id, State::Closing));
-        }
+        self.context.check_writable()?;
+        self.writer.close_keyspace(id);
         let dropped = self.clear_keyspace(id).and_then(|()| {
-            self.edit_manifest(|manifest| {
-                manifest.commit(&VersionEdit {
-                    dropped_keyspaces: [id].into(),
-                    ..manifest.live().no_change()
-                })
+            let mut manifest = self.tree.manifest();
+            manifest.commit(&VersionEdit {
+                dropped_keyspaces: [id].into(),
+                ..manifest.live().no_change()
             })
         });
         let state = dropped.as_ref().map_or(State::Open, |()| State::Dropped);
-        self.change_rules(|rules| rules.set_state(id, state));
+        self.current
+            .change_rules(|rules| rules.set_state(id, state));
         dropped.map(|()| true)
     }
 
     fn number_of(&self, name: &str) -> Option<u16> {
         match name {
             DEFAULT_KEYSPACE => Some(DEFAULT),
-            _ => self.manifest.lock().live().numbers.get(name).copied(),
+            _ => self.tree.manifest().live().numbers.get(name).copied(),
         }
     }
 
-    fn make_keyspace(self: &Arc<Self>, numbers: &mut Numbers, name: &str) -> Result<u16, Error> {
-        self.check_writable()?;
+    fn make_keyspace(&self, numbers: &mut Numbers, name: &str) -> Result<u16, Error> {
+        self.context.check_writable()?;
         if self.free_number(numbers).is_none() {
             self.take_numbers_back(numbers)?;
         }
         let id = self.free_number(numbers).ok_or(Error::KeyspacesFull)?;
-        self.edit_manifest(|manifest| {
-            manifest.commit(&VersionEdit {
-                keyspaces: [(id, name.into())].into(),
-                ..manifest.live().no_change()
-            })
+        let mut manifest = self.tree.manifest();
+        manifest.commit(&VersionEdit {
+            keyspaces: [(id, name.into())].into(),
+            ..manifest.live().no_change()
         })?;
         Ok(id)
     }
 
     /// The lowest number that is neither in use nor dropped.
     fn free_number(&self, numbers: &mut Numbers) -> Option<u16> {
-        let manifest = self.manifest.lock();
+        let manifest = self.tree.manifest();
         let live = manifest.live();
         let is_free =
             |id: &u16| !live.keyspaces.contains_key(id) && !live.dropped_keyspaces.contains(id);
@@ -144,10 +133,10 @@ impl Engine {
     }
 
     /// Frees the dropped numbers that no handle and no snapshot can use for the old keys.
-    fn take_numbers_back(self: &Arc<Self>, numbers: &mut Numbers) -> Result<(), Error> {
-        let dropped = self.manifest.lock().live().dropped_keyspaces.clone();
+    fn take_numbers_back(&self, numbers: &mut Numbers) -> Result<(), Error> {
+        let dropped = self.tree.manifest().live().dropped_keyspaces.clone();
         let mut unused = BTreeSet::new();
-        let now = self.snapshot();
+        let now = self.current.snapshot();
         for id in dropped.iter().copied() {
             // A power cut may have taken the range tombstone, and left the edit.
             if shows_keys(&now, id)? {
@@ -155,7 +144,7 @@ impl Engine {
             }
         }
         drop(now);
-        let snapshots = self.pins.oldest_snapshots();
+        let snapshots = self.current.pins.oldest_snapshots();
         'numbers: for id in dropped.into_iter().filter(|id| !numbers.is_leased(*id)) {
             for snapshot in &snapshots {
                 let is_older = snapshot.pin.view().rules.state(id) != State::Dropped;
@@ -174,37 +163,21 @@ impl Engine {
         for run in ids.chunk_by(|id, next| id + 1 == *next) {
             let from = keys::tree_key(run[0], &[]);
             let to = Some(keys::end_of(run[run.len() - 1]));
-            self.compact(KeyRange { from, to })?;
+            self.scheduler.compact(KeyRange { from, to })?;
         }
-        self.edit_manifest(|manifest| manifest.forget_dropped(&unused))?;
-        self.change_rules(|rules| ids.iter().for_each(|id| rules.set_state(*id, State::Open)));
+        self.tree.manifest().forget_dropped(&unused)?;
+        self.current
+            .change_rules(|rules| ids.iter().for_each(|id| rules.set_state(*id, State::Open)));
         numbers.leases.retain(|id, _| !unused.contains(id));
         numbers.taken = DEFAULT;
         Ok(())
     }
 
-    fn clear_keyspace(self: &Arc<Self>, id: u16) -> Result<(), Error> {
+    fn clear_keyspace(&self, id: u16) -> Result<(), Error> {
         let mut batch = Batch::new();
         batch.delete_keyspace(id);
-        self.make_room(0)?;
-        self.write(batch).map(drop)
-    }
-
-    fn edit_manifest(
-        &self,
-        edit: impl FnOnce(&mut Manifest) -> Result<(), Error>,
-    ) -> Result<(), Error> {
-        let mut manifest = self.manifest.lock();
-        let edited = edit(&mut manifest);
-        self.failed.store(manifest.is_failed(), Ordering::Release);
-        edited
-    }
-
-    fn change_rules(&self, change: impl FnOnce(&mut Rules)) {
-        let mut view = self.view.write();
-        let mut next = View::clone(&view);
-        change(Arc::make_mut(&mut next.rules));
-        *view = Arc::new(next);
+        self.scheduler.make_room(0)?;
+        self.writer.write(batch).map(drop)
     }
 }
 

@@ -10,7 +10,7 @@ use nori_env::{BlockStore, ObjectId, ObjectKind, Owner};
 use nori_sstable::SeqNo;
 use nori_wal::Lsn;
 
-use crate::store::engine::Engine;
+use crate::store::Engine;
 use crate::store::transfer::{Progress, Transfer};
 use crate::tree::levels::Levels;
 use crate::tree::manifest::{Manifest, Recovered};
@@ -61,15 +61,15 @@ impl Lsm {
 
 impl Engine {
     fn checkpoint(
-        self: &Arc<Self>,
+        &self,
         target: &Arc<dyn BlockStore>,
         link: &dyn Fn(ObjectId) -> bool,
         progress: &mut dyn FnMut(Progress),
     ) -> Result<SeqNo, Error> {
-        claim_empty(&**target, Owner(self.entropy.draw()))?;
+        claim_empty(&**target, Owner(self.context.entropy.draw()))?;
         let (live, levels) = self.flushed_live()?;
         let bytes = live.bytes();
-        let mut transfer = Transfer::new(&*self.store, &**target, bytes, progress);
+        let mut transfer = Transfer::new(&*self.tree.store, &**target, bytes, progress);
         let made = live.tables.values().try_for_each(|table| {
             let id = ObjectId::table(table.number);
             if link(id) {
@@ -100,22 +100,22 @@ impl Engine {
 
     /// Flushes everything written before the call; returns the live set and the levels, which keep
     /// its tables from being deleted.
-    pub(crate) fn flushed_live(self: &Arc<Self>) -> Result<(LiveSet, Arc<Levels>), Error> {
-        self.flush_all()?;
+    pub(crate) fn flushed_live(&self) -> Result<(LiveSet, Arc<Levels>), Error> {
+        self.scheduler.flush_all()?;
         // Levels change only under the manifest's lock.
-        let manifest = self.manifest.lock();
+        let manifest = self.tree.manifest();
         let live = LiveSet {
             // None of it is in the log.
             log_from: Lsn(0),
             ..manifest.live().clone()
         };
-        Ok((live, Arc::clone(&self.view().levels)))
+        Ok((live, Arc::clone(&self.current.view().levels)))
     }
 
     fn begin(&self, target: &Arc<dyn BlockStore>, live: LiveSet) -> Result<(), Error> {
         target.barrier()?;
-        let (target, entropy) = (Arc::clone(target), Arc::clone(&self.entropy));
-        let bytes = self.options.manifest_bytes;
+        let (target, entropy) = (Arc::clone(target), Arc::clone(&self.context.entropy));
+        let bytes = self.context.options.manifest_bytes;
         Manifest::start(target, entropy, Recovered::fresh(live), bytes).map(|_| ())
     }
 }

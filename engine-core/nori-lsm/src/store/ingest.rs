@@ -13,12 +13,14 @@ use nori_sstable::{InternalKeyRef, IterOptions, SeqNo, VALUE_BYTES_MAX, ValueKin
 
 use crate::base::keys;
 use crate::memory::batch::Lease;
-use crate::store::engine::{Engine, Install};
+use crate::store::Engine;
 use crate::store::keyspace_ref::Space;
+use crate::tree::change::Change;
 use crate::tree::levels::Levels;
 use crate::tree::run_writer::RunWriter;
 use crate::tree::table_file::TableFile;
 use crate::write::read_set::ReadSet;
+use crate::write::rotation::Place;
 use crate::{Error, KEY_BYTES_MAX, Keyspace, Lsm};
 
 /// Writes sorted entries to tables, which [`finish`](Self::finish) installs. If it is dropped
@@ -32,14 +34,6 @@ pub struct Ingestion {
     out: RunWriter,
     last: Option<Vec<u8>>,
     count: u64,
-}
-
-/// A place in the order of writes.
-#[derive(Debug, Clone, Copy)]
-struct Place {
-    seqno: SeqNo,
-    /// The newest memtable with writes before this place; later memtables have none.
-    newest: u64,
 }
 
 impl Lsm {
@@ -73,8 +67,8 @@ impl Space<'_> {
             lsm: self.lsm.clone(),
             keyspace: self.id,
             _lease: lease,
-            place: engine.place()?,
-            out: RunWriter::new(engine.options.table_bytes),
+            place: engine.writer.reserve_place()?,
+            out: RunWriter::new(engine.context.options.table_bytes),
             last: None,
             count: 0,
         })
@@ -106,7 +100,7 @@ impl Ingestion {
         }
         let tree_key = keys::tree_key(self.keyspace, key);
         let entry = InternalKeyRef::new(&tree_key, self.place.seqno, kind);
-        self.out.add(&self.lsm.engine, &entry, value)?;
+        self.out.add(&self.lsm.engine.tree, &entry, value)?;
         let last = self.last.get_or_insert_default();
         last.clear();
         last.extend_from_slice(key);
@@ -122,30 +116,28 @@ impl Ingestion {
     /// shows whether it was.
     pub fn finish(mut self) -> Result<SeqNo, Error> {
         let engine = Arc::clone(&self.lsm.engine);
-        engine.make_room(0)?;
-        let mut tables = self.out.finish(&engine)?;
+        engine.scheduler.make_room(0)?;
+        let mut tables = self.out.finish(&engine.tree)?;
         for _ in 0..TRIES {
             let Place { seqno, newest } = self.place;
             // Earlier writes have to leave the memtables first: there they would stand above the
             // new tables.
-            engine.work_until(|view| view.waiting.iter().all(|memtable| memtable.id > newest))?;
-            let install = Install {
-                removed: Vec::new(),
-                added: tables.iter().map(|table| (0, Arc::clone(table))).collect(),
-                written: None,
-                flushed: None,
-            };
-            let installed = match engine.announce(self.keyspace, reach(&tables), seqno)? {
+            engine.scheduler.wait_for_flush(newest)?;
+            let change = Change::new_run(tables.iter().cloned());
+            let installed = match engine
+                .writer
+                .announce(self.keyspace, reach(&tables), seqno)?
+            {
                 _ if tables.is_empty() => true,
-                Some(_announced) => {
-                    engine.install_if(install, |now| is_newest(now, &tables, seqno))?
-                }
+                Some(_announced) => engine
+                    .writer
+                    .install_if(change, |now| is_newest(now, &tables, seqno))?,
                 None => false,
             };
             if installed {
                 // Give the new state a seqno of its own, so that conflict checks can tell it from
                 // the old one.
-                let _later = engine.reserve_seqno();
+                let _later = engine.writer.reserve_seqno();
                 // The tables belong to the store now.
                 self.out = RunWriter::new(0);
                 return Ok(seqno);
@@ -161,7 +153,7 @@ impl Ingestion {
         engine: &Engine,
         tables: &[Arc<TableFile>],
     ) -> Result<Vec<Arc<TableFile>>, Error> {
-        self.place = engine.place()?;
+        self.place = engine.writer.reserve_place()?;
         let out = self.out.successor(tables);
         let replaced = core::mem::replace(&mut self.out, out);
         let copied = tables.iter().try_for_each(|table| {
@@ -173,13 +165,13 @@ impl Ingestion {
             while iter.is_valid() {
                 let InternalKeyRef { user, kind, .. } = iter.key();
                 let entry = InternalKeyRef::new(user, self.place.seqno, kind);
-                self.out.add(engine, &entry, iter.value_ref())?;
+                self.out.add(&engine.tree, &entry, iter.value_ref())?;
                 iter.next()?;
             }
             Ok(())
         });
-        engine.garbage.add(&replaced.objects());
-        copied.and_then(|()| self.out.finish(engine))
+        engine.tree.garbage.add(&replaced.objects());
+        copied.and_then(|()| self.out.finish(&engine.tree))
     }
 }
 
@@ -188,27 +180,9 @@ impl Drop for Ingestion {
         let engine = &self.lsm.engine;
         // After a failed sync of the manifest the tables may be live; then the next open decides.
         let made = self.out.objects();
-        if !made.is_empty() && !engine.is_failed() {
-            engine.garbage.add(&made);
+        if !made.is_empty() && !engine.tree.is_failed() {
+            engine.tree.garbage.add(&made);
         }
-    }
-}
-
-impl Engine {
-    /// Reserves a place behind everything written so far, and rotates the memtable for its flush.
-    fn place(&self) -> Result<Place, Error> {
-        self.check_writable()?;
-        let mut newest = 0;
-        let seqno = self.reserve_seqno_with(|engine, writer| {
-            let active = &engine.view().active;
-            if active.is_empty() {
-                newest = active.id - 1;
-            } else {
-                newest = active.id;
-                engine.rotate(writer);
-            }
-        })?;
-        Ok(Place { seqno, newest })
     }
 }
 

@@ -36,7 +36,7 @@ macro_rules! keyspace_methods {
             self.put_expiring(
                 key,
                 value,
-                expiry::after(self.space().lsm.engine.now(), ttl),
+                expiry::after(self.space().lsm.engine.current.now(), ttl),
             )
         }
 

@@ -63,8 +63,8 @@ impl<'a> Space<'a> {
 
     pub(crate) fn contains_key(self, key: &[u8]) -> Result<bool, Error> {
         let engine = &self.lsm.engine;
-        let (view, at) = (engine.view(), engine.visible());
-        let find = |key: &[u8]| view.find(key, at, SeqNo(0), || engine.now());
+        let (view, at) = (engine.current.view(), engine.current.visible());
+        let find = |key: &[u8]| view.find(key, at, SeqNo(0), || engine.current.now());
         Ok(keys::with_tree_key(self.id, key, find)?.is_some())
     }
 
@@ -74,9 +74,11 @@ impl<'a> Space<'a> {
 
     pub(crate) fn get_versioned(self, key: &[u8]) -> Result<Option<Versioned>, Error> {
         let engine = &self.lsm.engine;
-        let view = engine.view();
-        let at = engine.visible();
-        keys::with_tree_key(self.id, key, |key| view.get(key, at, || engine.now()))
+        let view = engine.current.view();
+        let at = engine.current.visible();
+        keys::with_tree_key(self.id, key, |key| {
+            view.get(key, at, || engine.current.now())
+        })
     }
 
     pub(crate) fn get_at(self, key: &[u8], snapshot: &Snapshot) -> Result<Option<Bytes>, Error> {
@@ -116,7 +118,10 @@ impl<'a> Space<'a> {
     pub(crate) fn compact_range(self, from: &[u8], to: Option<&[u8]>) -> Result<(), Error> {
         let to = to.map_or(Bound::Unbounded, Bound::Excluded);
         let (from, to) = keys::tree_range(self.id, &(Bound::Included(from), to));
-        self.lsm.engine.compact(KeyRange { from, to: Some(to) })
+        self.lsm
+            .engine
+            .scheduler
+            .compact(KeyRange { from, to: Some(to) })
     }
 
     pub(crate) fn cursor(self, snapshot: &Snapshot) -> Cursor {

@@ -23,19 +23,23 @@ use crate::base::stats::{LevelStats, Stats, ValueStats, count};
 use crate::jobs::pool::Pool;
 use crate::jobs::pressure::{Pressure, PressureLevel};
 use crate::jobs::queue::{self, Job};
+use crate::jobs::scrub::Scrubbed;
+use crate::memory::batch::Batch;
 use crate::memory::memtable::Memtable;
-use crate::store::engine::Engine;
+use crate::read::snapshot::Snapshot;
+use crate::store::Engine;
 use crate::store::open;
 use crate::store::write_batch::WriteBatch;
+use crate::write::read_set::ReadSet;
 use crate::{Error, LEVEL_MAX};
 
 /// An ordered key-value store. Clones are handles on the same store; any thread may use any.
 #[derive(Debug, Clone)]
 pub struct Lsm {
-    pub(crate) engine: Arc<Engine>,
+    pub(super) engine: Arc<Engine>,
     /// Ends with the last handle.
     #[cfg(any(unix, windows))]
-    pub(crate) pool: Option<Arc<Pool>>,
+    pub(super) pool: Option<Arc<Pool>>,
 }
 
 impl Lsm {
@@ -82,7 +86,7 @@ impl Lsm {
         let (mode, threads) = (options.mode, options.threads);
         let mut lsm = Self::open_in(store, Arc::new(SystemClock), Arc::new(OsEntropy), options)?;
         if mode == OpenMode::ReadWrite {
-            lsm.pool = Some(Arc::new(Pool::start(&lsm.engine, path, threads)?));
+            lsm.pool = Some(Arc::new(Pool::start(&lsm.engine.scheduler, path, threads)?));
         }
         Ok(lsm)
     }
@@ -123,8 +127,7 @@ impl Lsm {
     /// `Log`: the batch may or may not be written; after `NoSpace` the store goes on once there is
     /// room. Any other: background work that had to come first failed, and nothing was written.
     pub fn write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
-        self.engine.make_room(batch.bytes())?;
-        self.engine.write(batch.0)
+        self.engine.scheduler.write_throttled(batch.0)
     }
 
     /// As [`write`](Self::write), and durable when it returns, with all writes before it, whatever
@@ -146,25 +149,25 @@ impl Lsm {
     /// # Errors
     /// Also `Stalled`, where `write` would wait; nothing was written.
     pub fn try_write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
-        self.engine.check_writable()?;
+        self.engine.context.check_writable()?;
         if self.pressure().level == PressureLevel::Stalled {
             return Err(Error::Stalled);
         }
-        self.engine.write(batch.0)
+        self.engine.writer.write(batch.0)
     }
 
     /// The most urgent job that no thread has taken; `None` when there is none, or during the pause
     /// after a failure.
     #[must_use]
     pub fn next_job(&self) -> Option<Job> {
-        queue::next_job(&self.engine)
+        queue::next_job(&self.engine.scheduler)
     }
 
     /// When [`next_job`](Self::next_job) may next return a job without any other call before: at
     /// the end of a pause, or at a deadline. `None` when only other calls can create work.
     #[must_use]
     pub fn next_due(&self) -> Option<Mono> {
-        queue::next_due(&self.engine)
+        queue::next_due(&self.engine.scheduler)
     }
 
     /// Does background work, or waits for the threads that do, until none is left.
@@ -173,14 +176,13 @@ impl Lsm {
     /// That of a job that was stepped here; the store is as it was before the job. `Failed` when
     /// jobs cannot be installed any more.
     pub fn settle(&self) -> Result<(), Error> {
-        self.engine.settle()
+        self.engine.scheduler.settle()
     }
 
     /// Makes the active memtable wait for its flush, if anything is in it: a flush job follows.
     pub fn rotate(&self) {
-        let writer = self.engine.writer.lock();
-        if !self.engine.view().active.is_empty() && self.engine.check_writable().is_ok() {
-            self.engine.rotate(&writer);
+        if self.engine.context.check_writable().is_ok() {
+            self.engine.writer.rotate_unless_empty();
         }
     }
 
@@ -189,13 +191,13 @@ impl Lsm {
     /// # Errors
     /// Whatever failed; what is not flushed stays in memory and in the log.
     pub fn flush(&self) -> Result<(), Error> {
-        self.engine.flush_all()
+        self.engine.scheduler.flush_all()
     }
 
     /// Every write at or below this seqno is in tables and survives a crash without any log.
     #[must_use]
     pub fn flushed_seqno(&self) -> SeqNo {
-        self.engine.flushed_seqno()
+        self.engine.current.flushed_seqno()
     }
 
     /// Every write at or below this seqno survives any crash. It is below
@@ -203,7 +205,7 @@ impl Lsm {
     /// [`Options::sync`] does not wait for syncs.
     #[must_use]
     pub fn durable_seqno(&self) -> SeqNo {
-        self.engine.durable_seqno()
+        self.engine.writer.durable_seqno()
     }
 
     /// Syncs the log, so that every visible write is durable, whatever [`Options::sync`] says;
@@ -214,13 +216,13 @@ impl Lsm {
     /// `Log`: writes that were not durable before may or may not be lost, and the log accepts no
     /// more.
     pub fn sync(&self) -> Result<SeqNo, Error> {
-        self.engine.sync_all()
+        self.engine.writer.sync_all()
     }
 
     /// The last write that readers see.
     #[must_use]
     pub fn visible_seqno(&self) -> SeqNo {
-        self.engine.visible()
+        self.engine.current.visible()
     }
 
     /// Replaces the content of `ranges`: afterwards they hold exactly `entries`, which ascend and
@@ -248,13 +250,23 @@ impl Lsm {
     /// How far the store is behind with its background work.
     #[must_use]
     pub fn pressure(&self) -> Pressure {
-        self.engine.pressure_of(&self.engine.view())
+        self.engine
+            .scheduler
+            .pressure_of(&self.engine.current.view())
     }
 
     /// What happened since the last call, oldest first; see [`Event`].
     #[must_use]
     pub fn drain_events(&self) -> Vec<Event> {
-        self.engine.events.drain()
+        self.engine.context.events.drain()
+    }
+
+    /// What the background scrub has done so far; see [`Options::scrub_bytes_per_second`].
+    ///
+    /// [`Options::scrub_bytes_per_second`]: crate::Options::scrub_bytes_per_second
+    #[must_use]
+    pub fn scrubbed(&self) -> Scrubbed {
+        self.engine.scheduler.scrubbed()
     }
 
     /// Figures about the store.
@@ -263,9 +275,9 @@ impl Lsm {
         let flushed_seqno = self.flushed_seqno();
         let bytes = |memtable: &Arc<Memtable>| memtable.bytes();
         // Before the view is taken, so that no memtable counts twice.
-        let memtable_held_bytes = self.engine.pins.flushed().iter().map(bytes).sum();
-        let view = self.engine.view();
-        let counters = &self.engine.counters;
+        let memtable_held_bytes = self.engine.current.pins.flushed().iter().map(bytes).sum();
+        let view = self.engine.current.view();
+        let counters = self.engine.scheduler.counters();
         let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let levels = (0..=LEVEL_MAX).map(|level| LevelStats {
             runs: count(view.levels.lanes(level).len()),
@@ -284,16 +296,16 @@ impl Lsm {
             memtable_bytes: view.memtables().map(bytes).sum::<u64>() + memtable_held_bytes,
             memtable_held_bytes,
             cache_bytes: {
-                let cache = self.engine.cache.stats();
+                let cache = self.engine.tree.cache.stats();
                 cache.bytes + cache.pinned
             },
             memtables_waiting: count(view.waiting.len()),
-            visible_seqno: self.engine.visible(),
+            visible_seqno: self.engine.current.visible(),
             flushed_seqno,
             flushes: load(&counters.flushes),
             compactions: load(&counters.compactions),
             moves: load(&counters.moves),
-            user_bytes: load(&counters.user_bytes),
+            user_bytes: self.engine.writer.user_bytes(),
             flush_bytes: load(&counters.flush_bytes),
             compaction_bytes: load(&counters.compaction_bytes),
             values: ValueStats {
@@ -314,10 +326,28 @@ impl Lsm {
     /// # Errors
     /// `Log`; nothing acknowledged is lost.
     pub fn close(&self) -> Result<(), Error> {
-        match &self.engine.wal {
-            Some(wal) => Ok(wal.close()?),
-            None => Ok(()),
+        self.engine.writer.close_log()
+    }
+
+    /// Writes `batch` if nothing of `reads` has changed since `snapshot`.
+    pub(super) fn write_if(
+        &self,
+        batch: Batch,
+        snapshot: &Snapshot,
+        reads: ReadSet,
+    ) -> Result<SeqNo, Error> {
+        let engine = &self.engine;
+        if batch.is_empty() || batch.refusal().is_some() {
+            return engine.scheduler.write_throttled(batch);
         }
+        engine.scheduler.make_room(batch.bytes())?;
+        engine.writer.write_if(batch, snapshot, reads)
+    }
+
+    /// The live set as the manifest has it.
+    #[cfg(feature = "fuzzing")]
+    pub(crate) fn live_set(&self) -> crate::tree::version_edit::LiveSet {
+        self.engine.tree.manifest().live().clone()
     }
 }
 

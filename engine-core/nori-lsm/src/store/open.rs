@@ -7,33 +7,29 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use nori_env::sync::{AtomicBool, AtomicU64, Mutex, Park, RwLock};
+use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Clock, Entropy, ObjectId, ObjectKind, Owner};
-use nori_sstable::{BlockCache, SeqNo};
+use nori_sstable::BlockCache;
 use nori_wal::{Lsn, Replayed, Wal};
 use norikv_types::{Mutant, breaks};
 
-use crate::base::event::Events;
+use crate::Error;
+use crate::base::Context;
 use crate::base::options::{Log, OpenMode, Options};
 use crate::base::rules::Rules;
-use crate::jobs::counters::Counters;
+use crate::jobs::Scheduler;
 use crate::jobs::fifo;
-use crate::jobs::queue::Jobs;
-use crate::jobs::rate::Rate;
-use crate::jobs::scrub::Scrub;
-use crate::memory::batch;
-use crate::memory::memtable::Memtable;
-use crate::read::pins::Pins;
+use crate::read::Current;
 use crate::read::view::View;
-use crate::store::engine::Engine;
+use crate::store::Engine;
+use crate::tree::Tree;
 use crate::tree::levels::Levels;
 use crate::tree::manifest::{self, Manifest};
 use crate::tree::table_file::{Garbage, TableFile};
 use crate::tree::value_file::{self, Values};
 use crate::tree::version_edit::VersionEdit;
-use crate::write::commit::Staging;
-use crate::write::durability::Durability;
-use crate::{Damage, Error};
+use crate::write::Writer;
+use crate::write::replay::{self, Replay};
 
 /// See [`Lsm::open_in`](crate::Lsm::open_in).
 pub(crate) fn open(
@@ -43,6 +39,13 @@ pub(crate) fn open(
     options: Options,
 ) -> Result<Arc<Engine>, Error> {
     options.check();
+    let context = Arc::new(Context::new(clock, entropy, options));
+    let Context {
+        clock,
+        entropy,
+        options,
+        ..
+    } = &*context;
     let owner = options.owner.unwrap_or_else(|| Owner(entropy.draw()));
     let writable = options.mode == OpenMode::ReadWrite;
     if writable {
@@ -58,10 +61,9 @@ pub(crate) fn open(
         None => false,
     };
     let mut recovered = manifest::recover(&*store, has_log)?;
-    fifo::stamp(&mut recovered.live, &options, clock.wall());
+    fifo::stamp(&mut recovered.live, options, clock.wall());
     let cache = BlockCache::new(options.cache_bytes);
-    let work = Arc::new(Park::new());
-    let garbage = Arc::new(Garbage::new(&work));
+    let garbage = Arc::new(Garbage::new(&context.work));
     let files = value_file::open_all(&recovered.live, |number, meta| {
         Values::open(&*store, &cache, &garbage, number, meta)
     })?;
@@ -80,32 +82,23 @@ pub(crate) fn open(
     if breaks(Mutant::TableNumberReused) {
         live.next_table = live.tables.len() as u64 + 1;
     }
-    let next_table = live.next_table;
     let (mut last, flushed) = (live.last_seqno, live.flushed_seqno);
     let log_from = live.log_from;
     let orphans: Vec<ObjectId> = stored.into_iter().filter(|id| !live.names(*id)).collect();
 
     let rules = Rules::new(&live.numbers, &live.dropped_keyspaces, &options.keyspaces);
     let seed = entropy.draw();
-    let mut replay = Replay {
-        flushed,
-        last: SeqNo(0),
-        memtable_bytes: options.memtable_bytes,
-        seed,
-        active: Arc::new(Memtable::new(1, seed)),
-        waiting: Vec::new(),
-        unflushed: None,
-        failed: None,
-    };
+    let mut replay = Replay::new(flushed, options, seed);
     let replayed = &mut |record: Replayed<'_>| replay.record(&record);
     let (mut manifest, wal) = if writable {
         let manifest = Manifest::start(
             Arc::clone(&store),
-            Arc::clone(&entropy),
+            Arc::clone(entropy),
             recovered,
             options.manifest_bytes,
         )?;
-        let wal = log.map(|log| open_log(log, &entropy, &options, (owner, log_from), replayed));
+        let wal =
+            log.map(|log| replay::open_log(log, entropy, options, (owner, log_from), replayed));
         (manifest, wal.transpose()?)
     } else {
         if let Some(log) = log {
@@ -113,7 +106,7 @@ pub(crate) fn open(
             found.holds_from(log_from)?;
         }
         (
-            Manifest::read_only(Arc::clone(&store), Arc::clone(&entropy), recovered)?,
+            Manifest::read_only(Arc::clone(&store), Arc::clone(entropy), recovered)?,
             None,
         )
     };
@@ -140,8 +133,6 @@ pub(crate) fn open(
     if writable && !orphans.is_empty() {
         garbage.add(&orphans);
     }
-    let rate = Rate::new(options.compaction_bytes_per_second);
-    let has_ttl = options.keyspaces.values().any(|known| known.ttl.is_some());
     let view = View {
         active: replay.active,
         waiting: replay.waiting,
@@ -149,115 +140,35 @@ pub(crate) fn open(
         rules: Arc::new(rules),
         own: None,
     };
-    Ok(Arc::new(Engine {
+    let tree = Arc::new(Tree::new(
+        Arc::clone(&context),
         store,
-        clock,
-        entropy,
-        options,
-        wal,
         cache,
         garbage,
+        manifest,
+    ));
+    let current = Arc::new(Current::new(Arc::clone(&context), view, last));
+    let writer = Arc::new(Writer::new(
+        Arc::clone(&context),
+        Arc::clone(&tree),
+        Arc::clone(&current),
+        wal,
         seed,
-        view: RwLock::new(Arc::new(view)),
-        pins: Pins::default(),
-        visible: AtomicU64::new(last.0),
-        stamp: AtomicU64::new(0),
-        has_ttl: AtomicBool::new(has_ttl),
+    ));
+    let scheduler = Arc::new(Scheduler::new(
+        Arc::clone(&context),
+        Arc::clone(&tree),
+        Arc::clone(&current),
+        Arc::clone(&writer),
+    ));
+    Ok(Arc::new(Engine {
+        context,
+        tree,
+        current,
+        writer,
+        scheduler,
         keyspace_numbers: Mutex::default(),
-        // What was replayed is durable.
-        durability: Durability::new(last),
-        staging: Mutex::new(Staging {
-            last,
-            behind: false,
-            last_checked: SeqNo(0),
-            announced: Vec::new(),
-            watches: Vec::new(),
-        }),
-        staged: Mutex::default(),
-        writer: Mutex::new(()),
-        manifest: Mutex::new(manifest),
-        failed: AtomicBool::new(!writable),
-        next_table: AtomicU64::new(next_table),
-        jobs: Mutex::new(Jobs::default()),
-        park: Park::new(),
-        work,
-        waiting: AtomicU64::new(0),
-        counters: Counters::default(),
-        scrub: Scrub::default(),
-        rate,
-        events: Events::default(),
-        owed_nanos: AtomicU64::new(0),
     }))
-}
-
-/// Fills memtables from the log.
-struct Replay {
-    flushed: SeqNo,
-    last: SeqNo,
-    memtable_bytes: u64,
-    seed: u64,
-    active: Arc<Memtable>,
-    waiting: Vec<Arc<Memtable>>,
-    /// Where the first record lies that is not in tables.
-    unflushed: Option<Lsn>,
-    failed: Option<Error>,
-}
-
-impl Replay {
-    fn record(&mut self, record: &Replayed<'_>) {
-        let Replayed::Record { lsn, payload, .. } = record else {
-            return;
-        };
-        if self.failed.is_some() {
-            return;
-        }
-        let good = batch::decode(payload).filter(|decoded| {
-            let last = decoded.last();
-            // A batch is flushed whole or not at all.
-            self.last < decoded.first && (decoded.first > self.flushed || last <= self.flushed)
-        });
-        let Some(decoded) = good else {
-            self.failed = Some(Error::Corrupt {
-                object: ObjectId::log(0),
-                offset: lsn.0,
-                what: Damage::Batch,
-            });
-            return;
-        };
-        self.last = decoded.last();
-        if decoded.first <= self.flushed {
-            return;
-        }
-        self.unflushed.get_or_insert(*lsn);
-        self.active.add(payload, *lsn);
-        if self.active.is_full(self.memtable_bytes) {
-            let next = Arc::new(self.active.successor(self.seed));
-            let full = core::mem::replace(&mut self.active, next);
-            self.waiting.insert(0, full);
-        }
-    }
-}
-
-fn open_log(
-    log: Arc<dyn BlockStore>,
-    entropy: &Arc<dyn Entropy>,
-    options: &Options,
-    (owner, from): (Owner, Lsn),
-    replayed: &mut dyn FnMut(Replayed<'_>),
-) -> Result<Wal, Error> {
-    let wal_options = nori_wal::Options {
-        segment_bytes: options.log_segment_bytes,
-        first_segment_bytes: options.log_segment_bytes.min(16 << 20),
-        // The log adds a few bytes to each record.
-        batch_bytes_max: options.batch_bytes_max + 64,
-        owner: Some(owner),
-        sync: options.sync,
-        compress_min: options.log_compress_min,
-        from,
-        ..nori_wal::Options::default()
-    };
-    let (wal, _) = Wal::open(log, Arc::clone(entropy), wal_options, replayed)?;
-    Ok(wal)
 }
 
 /// All tables and value files in `store`.

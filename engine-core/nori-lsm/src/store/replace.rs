@@ -4,7 +4,6 @@
 //! The new tables carry one seqno above everything that the ranges held, with a tombstone over each
 //! range, which covers what is older than it; one manifest edit makes them live.
 
-use alloc::sync::Arc;
 use core::ops::Range;
 
 use bytes::Bytes;
@@ -13,7 +12,8 @@ use norikv_types::{Mutant, breaks};
 
 use crate::Error;
 use crate::base::keys;
-use crate::store::engine::{Engine, Install};
+use crate::store::Engine;
+use crate::tree::change::Change;
 use crate::tree::run_writer::RunWriter;
 use crate::write::read_set::ReadSet;
 
@@ -22,7 +22,7 @@ pub(crate) type Entries<'a> = dyn FnMut() -> Result<Option<(Bytes, Bytes)>, Erro
 
 impl Engine {
     pub(crate) fn replace_ranges(
-        self: &Arc<Self>,
+        &self,
         ranges: &[Range<Bytes>],
         entries: &mut Entries<'_>,
     ) -> Result<SeqNo, Error> {
@@ -34,18 +34,18 @@ impl Engine {
             ranges.windows(2).all(|pair| pair[0].end <= pair[1].start),
             "ranges to replace ascend and share no key"
         );
-        self.flush_all()?;
-        let seqno = self.reserve_seqno()?;
+        self.scheduler.flush_all()?;
+        let seqno = self.writer.reserve_seqno()?;
         let gone = ranges.iter().map(|range| RangeTombstone {
             start: keys::tree_key(keys::DEFAULT, &range.start),
             end: keys::tree_key(keys::DEFAULT, &range.end),
             seqno,
         });
         let gone = gone.filter(|_| !breaks(Mutant::ReplacedRangeKeepsKeys));
-        let mut out = RunWriter::new(self.options.table_bytes).with_ranges(gone.collect());
+        let mut out = RunWriter::new(self.context.options.table_bytes).with_ranges(gone.collect());
         let installed = self
             .write_entries(seqno, ranges, entries, &mut out)
-            .and_then(|()| out.finish(self))
+            .and_then(|()| out.finish(&self.tree))
             .and_then(|tables| match tables.is_empty() {
                 true => Ok(()),
                 false => {
@@ -54,17 +54,12 @@ impl Engine {
                         let tree = |key| keys::tree_key(keys::DEFAULT, key);
                         reach.add_range(tree(&range.start), tree(&range.end));
                     }
-                    let _announced = self.announce(keys::DEFAULT, reach, SeqNo::MAX)?;
-                    self.install(Install {
-                        removed: [].into(),
-                        added: tables.into_iter().map(|table| (0, table)).collect(),
-                        written: None,
-                        flushed: None,
-                    })
+                    let _announced = self.writer.announce(keys::DEFAULT, reach, SeqNo::MAX)?;
+                    self.writer.install(Change::new_run(tables))
                 }
             });
-        if installed.is_err() && !self.is_failed() {
-            self.garbage.add(&out.objects());
+        if installed.is_err() && !self.tree.is_failed() {
+            self.tree.garbage.add(&out.objects());
         }
         installed.map(|()| seqno)
     }
@@ -88,24 +83,10 @@ impl Engine {
             }
             let tree_key = keys::tree_key(keys::DEFAULT, &key);
             let internal = InternalKeyRef::new(&tree_key, seqno, ValueKind::Put);
-            out.add(self, &internal, &value)?;
+            out.add(&self.tree, &internal, &value)?;
             last = Some(key);
             index += 1;
         }
         Ok(())
-    }
-
-    /// Flushes everything that was written before the call.
-    pub(crate) fn flush_all(self: &Arc<Self>) -> Result<(), Error> {
-        self.check_writable()?;
-        let newest = {
-            let writer = self.writer.lock();
-            let active = Arc::clone(&self.view().active);
-            if !active.is_empty() {
-                self.rotate(&writer);
-            }
-            active.id
-        };
-        self.work_until(|view| view.waiting.iter().all(|memtable| memtable.id > newest))
     }
 }

@@ -35,7 +35,7 @@ impl Keyspace {
 impl Space<'_> {
     fn approximate_size(self, range: &impl RangeBounds<Bytes>) -> Result<u64, Error> {
         let (start, end) = keys::tree_range(self.id, &bounds::of(range));
-        let levels = &self.lsm.engine.view().levels;
+        let levels = &self.lsm.engine.current.view().levels;
         let mut bytes = 0;
         for table in levels.runs().flat_map(|run| &run.tables) {
             bytes += size_between(table, &start, &end)?;

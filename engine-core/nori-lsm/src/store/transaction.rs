@@ -53,7 +53,7 @@ pub struct Transaction {
 impl Transaction {
     pub(crate) fn new(lsm: Lsm) -> Self {
         let base = lsm.snapshot();
-        let own = Arc::new(Memtable::new(u64::MAX, lsm.engine.seed));
+        let own = Arc::new(Memtable::new(u64::MAX, lsm.engine.writer.seed()));
         let view = View {
             own: Some(Arc::clone(&own)),
             ..View::clone(&base.pin.view())

@@ -43,18 +43,21 @@ impl Lsm {
         let mut walk = Walk::new(progress);
         let (live, levels) = {
             // Records are appended, and levels change, only under the manifest's lock.
-            let manifest = engine.manifest.lock();
+            let manifest = engine.tree.manifest();
             let id = ObjectId::manifest(manifest.number());
             walk.total = manifest.live().bytes();
-            walk.read(&*engine.store, id)?;
-            if let Err(error) = manifest::read_one(&*engine.store, id.number) {
+            walk.read(&*engine.tree.store, id)?;
+            if let Err(error) = manifest::read_one(&*engine.tree.store, id.number) {
                 walk.found(id, error)?;
             }
-            (manifest.live().clone(), Arc::clone(&engine.view().levels))
+            (
+                manifest.live().clone(),
+                Arc::clone(&engine.current.view().levels),
+            )
         };
-        walk.data(&*engine.store, &live)?;
+        walk.data(&*engine.tree.store, &live)?;
         drop(levels);
-        if let Some(wal) = &engine.wal {
+        if let Some(wal) = engine.writer.log() {
             let first = wal.first_lsn();
             walk.total += wal.durable_lsn().0.saturating_sub(first.0);
             let mut at = first.0;

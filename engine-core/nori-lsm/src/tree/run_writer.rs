@@ -16,7 +16,7 @@ use nori_sstable::{InternalKeyRef, RangeTombstones, TableBuilder, TableMeta};
 
 use crate::base::keys;
 use crate::base::options::Options;
-use crate::store::engine::Engine;
+use crate::tree::Tree;
 use crate::tree::guards::Slots;
 use crate::tree::levels::Levels;
 use crate::tree::table_file::TableFile;
@@ -109,16 +109,16 @@ impl RunWriter {
     /// comes twice.
     pub(crate) fn add_versions<'a>(
         &mut self,
-        engine: &Engine,
+        tree: &Tree,
         mut versions: impl Iterator<Item = (InternalKeyRef<'a>, &'a [u8])>,
     ) -> Result<(), Error> {
         let Some((newest, value)) = versions.next() else {
             return Ok(());
         };
-        self.cut_before(engine, newest.user)?;
-        self.put(engine, newest, value)?;
+        self.cut_before(tree, newest.user)?;
+        self.put(tree, newest, value)?;
         for (key, value) in versions {
-            self.put(engine, key, value)?;
+            self.put(tree, key, value)?;
         }
         self.cut_if_full(newest.user)
     }
@@ -126,28 +126,28 @@ impl RunWriter {
     /// Adds an entry; keys ascend, and no user key comes twice.
     pub(crate) fn add(
         &mut self,
-        engine: &Engine,
+        tree: &Tree,
         key: &InternalKeyRef<'_>,
         value: &[u8],
     ) -> Result<(), Error> {
-        self.cut_before(engine, key.user)?;
-        self.put(engine, *key, value)?;
+        self.cut_before(tree, key.user)?;
+        self.put(tree, *key, value)?;
         self.cut_if_full(key.user)
     }
 
-    fn put(&mut self, engine: &Engine, key: InternalKeyRef<'_>, value: &[u8]) -> Result<(), Error> {
-        self.builder(engine)?;
-        let (key, stored) = self.values.place(engine, key, value)?;
+    fn put(&mut self, tree: &Tree, key: InternalKeyRef<'_>, value: &[u8]) -> Result<(), Error> {
+        self.builder(tree)?;
+        let (key, stored) = self.values.place(tree, key, value)?;
         let builder = self.builder.as_mut().expect("it was just made");
         Ok(builder.add(&key, stored)?)
     }
 
     /// Ends the table under construction if `key` does not belong in it.
-    fn cut_before(&mut self, engine: &Engine, key: &[u8]) -> Result<(), Error> {
+    fn cut_before(&mut self, tree: &Tree, key: &[u8]) -> Result<(), Error> {
         let is_behind = |border: &Option<Bytes>| border.as_ref().is_some_and(|at| **at <= *key);
         if let Some(builder) = &self.builder {
             if is_behind(&self.guard) {
-                self.end_slots(engine, Some(key))?;
+                self.end_slots(tree, Some(key))?;
             } else if is_behind(&self.border) {
                 if builder.size_estimate() >= self.border_bytes {
                     // Range tombstones behind the border belong to the next table.
@@ -158,7 +158,7 @@ impl RunWriter {
                 }
             }
         } else {
-            self.end_slots(engine, Some(key))?;
+            self.end_slots(tree, Some(key))?;
         }
         if self.builder.is_none() {
             self.guard = self.guards.guards().get(self.guards.of(key)).cloned();
@@ -176,7 +176,7 @@ impl RunWriter {
 
     /// Ends the table under construction. Each later slot before that of `to` gets a table of its
     /// own if it has range tombstones.
-    fn end_slots(&mut self, engine: &Engine, to: Option<&[u8]>) -> Result<(), Error> {
+    fn end_slots(&mut self, tree: &Tree, to: Option<&[u8]>) -> Result<(), Error> {
         if self.ranges.is_empty() {
             return self.cut(None);
         }
@@ -189,7 +189,7 @@ impl RunWriter {
             match guard {
                 Some(guard) => {
                     if !is_empty {
-                        self.builder(engine)?;
+                        self.builder(tree)?;
                     }
                     self.cut(Some(&guard))?;
                     self.from.clear();
@@ -198,7 +198,7 @@ impl RunWriter {
                 None if to.is_some() => return Ok(()),
                 None => {
                     if !is_empty {
-                        self.builder(engine)?;
+                        self.builder(tree)?;
                     }
                     return self.cut(None);
                 }
@@ -215,13 +215,13 @@ impl RunWriter {
     }
 
     /// The table under construction.
-    fn builder(&mut self, engine: &Engine) -> Result<&mut TableBuilder, Error> {
+    fn builder(&mut self, tree: &Tree) -> Result<&mut TableBuilder, Error> {
         let builder = match self.builder.take() {
             Some(builder) => builder,
             None => {
-                let number = engine.next_table_number();
+                let number = tree.next_table_number();
                 self.numbers.push(number);
-                Box::new(engine.build_table(number, self.filter_bits)?)
+                Box::new(tree.build_table(number, self.filter_bits)?)
             }
         };
         Ok(self.builder.insert(builder))
@@ -245,13 +245,13 @@ impl RunWriter {
     }
 
     /// Finishes and opens all tables; they are durable now.
-    pub(crate) fn finish(&mut self, engine: &Engine) -> Result<Vec<Arc<TableFile>>, Error> {
-        self.end_slots(engine, None)?;
-        let files = self.values.finish(engine)?;
+    pub(crate) fn finish(&mut self, tree: &Tree) -> Result<Vec<Arc<TableFile>>, Error> {
+        self.end_slots(tree, None)?;
+        let files = self.values.finish(tree)?;
         self.done
             .iter()
             .map(|(number, meta, refs)| {
-                engine.open_table(*number, meta, value_writer::resolve(refs, &files))
+                tree.open_table(*number, meta, value_writer::resolve(refs, &files))
             })
             .collect()
     }

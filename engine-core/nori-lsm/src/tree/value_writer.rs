@@ -16,7 +16,7 @@ use nori_env::ObjectId;
 use nori_sstable::{InternalKeyRef, IterOptions, ValueFileBuilder, ValueFileMeta, ValueKind};
 
 use crate::Error;
-use crate::store::engine::Engine;
+use crate::tree::Tree;
 use crate::tree::value_file::{ValueFiles, ValueReaders, ValueRef, time_bytes};
 
 /// Value files under construction, and what tables point into.
@@ -70,14 +70,14 @@ impl ValueWriter {
     /// The key and the value that the table under construction stores for an entry.
     pub(crate) fn place<'a>(
         &'a mut self,
-        engine: &Engine,
+        tree: &Tree,
         key: InternalKeyRef<'a>,
         value: &'a [u8],
     ) -> Result<(InternalKeyRef<'a>, &'a [u8]), Error> {
         let (time, rest) = value.split_at(time_bytes(key.kind).min(value.len()));
         if !key.kind.is_pointer() {
-            return match self.takes(engine, key.kind, rest.len()) {
-                true => self.separate(engine, key, time, rest),
+            return match self.takes(tree, key.kind, rest.len()) {
+                true => self.separate(tree, key, time, rest),
                 false => Ok((key, value)),
             };
         }
@@ -96,8 +96,8 @@ impl ValueWriter {
             _ => ValueKind::Put,
         };
         let key = InternalKeyRef { kind, ..key };
-        if self.takes(engine, kind, moved.len()) {
-            return self.separate(engine, key, time, &moved);
+        if self.takes(tree, kind, moved.len()) {
+            return self.separate(tree, key, time, &moved);
         }
         self.stored.clear();
         self.stored.extend_from_slice(time);
@@ -106,20 +106,20 @@ impl ValueWriter {
     }
 
     /// Whether a value of so many bytes is to lie in a file.
-    fn takes(&self, engine: &Engine, kind: ValueKind, bytes: usize) -> bool {
+    fn takes(&self, tree: &Tree, kind: ValueKind, bytes: usize) -> bool {
         matches!(kind, ValueKind::Put | ValueKind::Expiring)
-            && (engine.options.value_separation)
+            && (tree.context.options.value_separation)
                 .is_some_and(|least| bytes as u64 >= u64::from(least))
     }
 
     fn separate<'a>(
         &'a mut self,
-        engine: &Engine,
+        tree: &Tree,
         key: InternalKeyRef<'a>,
         time: &[u8],
         value: &[u8],
     ) -> Result<(InternalKeyRef<'a>, &'a [u8]), Error> {
-        let pointer = self.builder(engine)?.add(value)?;
+        let pointer = self.builder(tree)?.add(value)?;
         *self.refs.entry(pointer.uid).or_default() += u64::from(pointer.length);
         self.stored.clear();
         self.stored.extend_from_slice(time);
@@ -131,20 +131,20 @@ impl ValueWriter {
         Ok((InternalKeyRef { kind, ..key }, &self.stored))
     }
 
-    fn builder(&mut self, engine: &Engine) -> Result<&mut ValueFileBuilder, Error> {
+    fn builder(&mut self, tree: &Tree) -> Result<&mut ValueFileBuilder, Error> {
         let is_full =
-            |builder: &ValueFileBuilder| builder.data_bytes() >= engine.options.table_bytes;
+            |builder: &ValueFileBuilder| builder.data_bytes() >= tree.context.options.table_bytes;
         if self.builder.as_deref().is_some_and(is_full) {
             self.cut()?;
         }
         let builder = match self.builder.take() {
             Some(builder) => builder,
             None => {
-                let number = engine.next_table_number();
+                let number = tree.next_table_number();
                 self.numbers.push(number);
-                let object = engine.store.create(ObjectId::values(number), None)?;
-                let uid = engine.entropy.draw();
-                let compression = engine.options.table.compression;
+                let object = tree.store.create(ObjectId::values(number), None)?;
+                let uid = tree.context.entropy.draw();
+                let compression = tree.context.options.table.compression;
                 Box::new(ValueFileBuilder::new(object, uid, compression))
             }
         };
@@ -165,11 +165,11 @@ impl ValueWriter {
     }
 
     /// Finishes and opens all files; they are durable now. Returns them and those of the sources.
-    pub(crate) fn finish(&mut self, engine: &Engine) -> Result<ValueFiles, Error> {
+    pub(crate) fn finish(&mut self, tree: &Tree) -> Result<ValueFiles, Error> {
         self.cut()?;
         let mut files = (*self.files).clone();
         for (number, meta) in &self.done {
-            files.add(&engine.open_values(*number, meta)?);
+            files.add(&tree.open_values(*number, meta)?);
         }
         Ok(files)
     }

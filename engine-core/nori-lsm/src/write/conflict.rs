@@ -19,9 +19,7 @@ use crate::Error;
 use crate::base::rules::State;
 use crate::memory::batch::Batch;
 use crate::read::snapshot::Snapshot;
-use crate::store::engine::Engine;
-use crate::store::lsm::Lsm;
-use crate::store::write_batch::WriteBatch;
+use crate::write::Writer;
 use crate::write::commit::Staging;
 use crate::write::read_set::ReadSet;
 
@@ -55,7 +53,7 @@ impl Staging {
     }
 }
 
-impl Lsm {
+impl Writer {
     /// Writes `batch` if nothing of `reads` has changed since `snapshot`.
     pub(crate) fn write_if(
         &self,
@@ -63,24 +61,17 @@ impl Lsm {
         snapshot: &Snapshot,
         reads: ReadSet,
     ) -> Result<SeqNo, Error> {
-        if batch.is_empty() || batch.refusal().is_some() {
-            return self.write(WriteBatch(batch));
-        }
-        let engine = &self.engine;
-        engine.make_room(batch.bytes())?;
-        let watch = engine.watch(reads);
+        let watch = self.watch(reads);
         let now = Snapshot {
             now: snapshot.now,
-            ..self.snapshot()
+            ..self.current.snapshot()
         };
         if watch.reads.differs(snapshot, &now)? {
             return Err(Error::Conflict);
         }
-        engine.write_checked(batch, Some(&watch))
+        self.write_checked(batch, Some(&watch))
     }
-}
 
-impl Engine {
     /// Watches `reads` for all changes that a snapshot taken after this call may lack.
     fn watch(&self, reads: ReadSet) -> Arc<Watch> {
         let is_hit = AtomicBool::new(false);
@@ -114,14 +105,14 @@ impl Engine {
         let ranges = Arc::new(ranges);
         let mut staging = self.staging.lock();
         // A later seqno would stand above the range tombstone of the dropped keyspace.
-        if self.view().rules.state(keyspace) != State::Open {
+        if self.current.view().rules.state(keyspace) != State::Open {
             return Err(Error::KeyspaceDropped { keyspace });
         }
         if staging.last_checked > seqno {
             let mut staged = Vec::new();
             staged.extend(self.staged.lock().iter().map(|it| it.sealed.clone()));
             let is_written = staged.iter().any(|sealed| ranges.is_written_by(sealed))
-                || ranges.is_written_in(&self.view(), seqno);
+                || ranges.is_written_in(&self.current.view(), seqno);
             if is_written {
                 return Ok(None);
             }
@@ -130,7 +121,7 @@ impl Engine {
         staging.announced.push(Arc::clone(&ranges));
         drop(staging);
         Ok(Some(Announced {
-            engine: self,
+            writer: self,
             ranges,
         }))
     }
@@ -138,13 +129,13 @@ impl Engine {
 
 /// A change that is announced.
 pub(crate) struct Announced<'a> {
-    engine: &'a Engine,
+    writer: &'a Writer,
     ranges: Arc<ReadSet>,
 }
 
 impl Drop for Announced<'_> {
     fn drop(&mut self) {
-        let mut staging = self.engine.staging.lock();
+        let mut staging = self.writer.staging.lock();
         let announced = &mut staging.announced;
         announced.retain(|ranges| !Arc::ptr_eq(ranges, &self.ranges));
     }

@@ -1,6 +1,6 @@
 //! Durability: which writes a power cut would leave.
 //!
-//! **Invariant: every write at or below [`Engine::durable_seqno`] survives any crash, and this
+//! **Invariant: every write at or below [`Writer::durable_seqno`] survives any crash, and this
 //! seqno grows even when nothing more is written.** A sync that is due is a job like any other. So
 //! the threads that run jobs are the timer, and a writer that makes a sync due wakes them.
 
@@ -10,7 +10,7 @@ use nori_wal::{Lsn, SyncPolicy, Wal};
 use norikv_types::Mono;
 
 use crate::Error;
-use crate::store::engine::Engine;
+use crate::write::Writer;
 
 /// What is known about syncs of the log.
 #[derive(Debug)]
@@ -31,16 +31,16 @@ impl Durability {
     }
 }
 
-impl Engine {
+impl Writer {
     /// Every write at or below this seqno survives any crash.
     pub(crate) fn durable_seqno(&self) -> SeqNo {
         match &self.wal {
-            None => self.flushed_seqno(),
-            Some(_) if self.options.sync.is_durable() => self.visible(),
+            None => self.current.flushed_seqno(),
+            Some(_) if self.context.options.sync.is_durable() => self.current.visible(),
             Some(wal) => {
                 self.note_durable(wal, self.newest_logged());
                 let synced = SeqNo(self.durability.synced.load(Ordering::Acquire));
-                synced.max(self.flushed_seqno())
+                synced.max(self.current.flushed_seqno())
             }
         }
     }
@@ -48,7 +48,7 @@ impl Engine {
     /// When the log next needs a job; `None`: not before a writer wakes the threads that run jobs.
     pub(crate) fn next_log_work(&self) -> Option<Mono> {
         let wal = self.wal.as_ref()?;
-        let timed = matches!(self.options.sync, SyncPolicy::Interval(_));
+        let timed = matches!(self.context.options.sync, SyncPolicy::Interval(_));
         loop {
             let deadline = wal.next_sync();
             let first_write = deadline.is_none() && timed;
@@ -74,7 +74,7 @@ impl Engine {
     pub(crate) fn is_log_work_due(&self) -> bool {
         let Some(wal) = &self.wal else { return false };
         let next = wal.next_sync();
-        next.is_some_and(|at| at <= self.clock.now()) || wal.wants_segment()
+        next.is_some_and(|at| at <= self.context.clock.now()) || wal.wants_segment()
     }
 
     /// Prepares the next segment of the log, and syncs the log if that is due; writers go on
@@ -83,7 +83,7 @@ impl Engine {
         let Some(wal) = &self.wal else { return Ok(()) };
         wal.prepare()?;
         let newest = self.newest_logged();
-        wal.sync_due(self.clock.now())?;
+        wal.sync_due(self.context.clock.now())?;
         self.note_durable(wal, newest);
         Ok(())
     }
@@ -95,26 +95,26 @@ impl Engine {
             wal.sync()?;
             self.note_durable(wal, newest);
             // A thread that looked during the sync saw no deadline.
-            self.work.wake();
+            self.context.work.wake();
         }
         Ok(self.durable_seqno())
     }
 
     /// Tells the timer that the log holds everything up to `committed`: wakes the threads that run
     /// jobs if the log needs one.
-    pub(crate) fn arm_timer(&self, committed: Lsn) {
+    pub(super) fn arm_timer(&self, committed: Lsn) {
         let wake_at = &self.durability.wake_at;
         if committed.0 >= wake_at.load(Ordering::SeqCst) {
             // The woken thread sets it again before it sleeps.
             wake_at.store(u64::MAX, Ordering::SeqCst);
-            self.work.wake();
+            self.context.work.wake();
         }
     }
 
     /// The last logged write that is visible, and where it ends in the log.
     fn newest_logged(&self) -> (SeqNo, Lsn) {
-        let _writer = self.writer.lock();
-        let view = self.view();
+        let _filling = self.filling.lock();
+        let view = self.current.view();
         let newest = view.memtables().find(|memtable| !memtable.is_empty());
         newest.map_or((SeqNo(0), Lsn(0)), |memtable| {
             (memtable.last(), memtable.log_end())

@@ -1,0 +1,101 @@
+//! The one way to change the tables of an open store.
+//!
+//! **Invariant: readers see a change of the tables only after the manifest's edit is durable, and
+//! all of it at once.**
+
+use alloc::sync::Arc;
+
+use nori_wal::Lsn;
+use norikv_types::{Mutant, breaks};
+
+use crate::Error;
+use crate::memory::memtable::Memtable;
+use crate::tree::ManifestGuard;
+use crate::tree::change::{Change, FlushPoint};
+use crate::tree::levels::Levels;
+use crate::write::Writer;
+
+impl Writer {
+    /// Makes `change` durable and visible.
+    ///
+    /// # Errors
+    /// Readers see the old tables. The change has no effect, unless the manifest's sync failed:
+    /// then the next open shows whether it took effect, and nothing can be installed until then.
+    pub(crate) fn install(&self, change: Change) -> Result<(), Error> {
+        self.install_if(change, |_| true).map(drop)
+    }
+
+    /// As [`install`](Self::install), if `allowed` accepts the current levels; returns whether it
+    /// did.
+    pub(crate) fn install_if(
+        &self,
+        change: Change,
+        allowed: impl FnOnce(&Levels) -> bool,
+    ) -> Result<bool, Error> {
+        let mut manifest = self.tree.manifest();
+        if !allowed(&self.current.view().levels) {
+            return Ok(false);
+        }
+        self.install_locked(&mut manifest, &change, None)?;
+        Ok(true)
+    }
+
+    /// As [`install`](Self::install), for tables that replace `memtable`.
+    pub(crate) fn install_flush(
+        &self,
+        change: Change,
+        memtable: &Arc<Memtable>,
+    ) -> Result<(), Error> {
+        let mut manifest = self.tree.manifest();
+        self.install_locked(&mut manifest, &change, Some(memtable))
+    }
+
+    fn install_locked(
+        &self,
+        manifest: &mut ManifestGuard<'_>,
+        change: &Change,
+        flushed: Option<&Arc<Memtable>>,
+    ) -> Result<(), Error> {
+        let before = Arc::clone(&self.current.view().levels);
+        let flush = flushed.map(|memtable| FlushPoint {
+            last: memtable.last(),
+            log_from: self.log_behind(memtable),
+        });
+        let levels = Arc::new(manifest.commit_change(&before, change, flush)?);
+        let heat = Arc::clone(&levels.heat);
+        let replaced = self.current.update(|view| {
+            view.levels = levels;
+            if let Some(flushed) = flushed {
+                view.waiting.retain(|memtable| memtable.id != flushed.id);
+            }
+        });
+        change.retire_removed(manifest.live());
+        drop(replaced);
+        for (_, table) in change.added.iter().filter(|(level, _)| *level == 0) {
+            heat.written(table.meta());
+        }
+        if let Some(flushed) = flushed {
+            self.current.pins.note_flushed(flushed);
+            heat.flushed();
+        }
+        Ok(())
+    }
+
+    /// The LSN from which the log is needed once `flushed` is in tables. At most the durable end of
+    /// the log: a log that ends below this LSN after a power cut would count as damaged.
+    fn log_behind(&self, flushed: &Memtable) -> Option<Lsn> {
+        let wal = self.wal.as_ref()?;
+        Some(flushed.log_end().min(wal.durable_lsn()))
+    }
+
+    /// Releases the log of a flushed memtable. Errors are ignored: the next flush tries again.
+    pub(crate) fn release_log(&self, flushed: &Memtable) {
+        if let Some(wal) = &self.wal {
+            let end = match breaks(Mutant::UnflushedLogReleased) {
+                true => self.current.view().active.log_end(),
+                false => flushed.log_end(),
+            };
+            let _ = wal.release_before(end);
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! Opening the log, and filling memtables with its batches that are in no table.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use nori_env::{BlockStore, Entropy, ObjectId, Owner};
+use nori_sstable::SeqNo;
+use nori_wal::{Lsn, Replayed, Wal};
+
+use crate::base::options::Options;
+use crate::memory::batch;
+use crate::memory::memtable::Memtable;
+use crate::{Damage, Error};
+
+/// Fills memtables from the log.
+pub(crate) struct Replay {
+    flushed: SeqNo,
+    pub(crate) last: SeqNo,
+    memtable_bytes: u64,
+    seed: u64,
+    pub(crate) active: Arc<Memtable>,
+    pub(crate) waiting: Vec<Arc<Memtable>>,
+    /// Where the first record lies that is not in tables.
+    pub(crate) unflushed: Option<Lsn>,
+    pub(crate) failed: Option<Error>,
+}
+
+impl Replay {
+    /// Skips the batches up to `flushed`; `seed` seeds the memtables.
+    pub(crate) fn new(flushed: SeqNo, options: &Options, seed: u64) -> Self {
+        Self {
+            flushed,
+            last: SeqNo(0),
+            memtable_bytes: options.memtable_bytes,
+            seed,
+            active: Arc::new(Memtable::new(1, seed)),
+            waiting: Vec::new(),
+            unflushed: None,
+            failed: None,
+        }
+    }
+
+    pub(crate) fn record(&mut self, record: &Replayed<'_>) {
+        let Replayed::Record { lsn, payload, .. } = record else {
+            return;
+        };
+        if self.failed.is_some() {
+            return;
+        }
+        let good = batch::decode(payload).filter(|decoded| {
+            let last = decoded.last();
+            // A batch is flushed whole or not at all.
+            self.last < decoded.first && (decoded.first > self.flushed || last <= self.flushed)
+        });
+        let Some(decoded) = good else {
+            self.failed = Some(Error::Corrupt {
+                object: ObjectId::log(0),
+                offset: lsn.0,
+                what: Damage::Batch,
+            });
+            return;
+        };
+        self.last = decoded.last();
+        if decoded.first <= self.flushed {
+            return;
+        }
+        self.unflushed.get_or_insert(*lsn);
+        self.active.add(payload, *lsn);
+        if self.active.is_full(self.memtable_bytes) {
+            let next = Arc::new(self.active.successor(self.seed));
+            let full = core::mem::replace(&mut self.active, next);
+            self.waiting.insert(0, full);
+        }
+    }
+}
+
+/// Opens the log for writing; it has to hold everything from `from` on.
+pub(crate) fn open_log(
+    log: Arc<dyn BlockStore>,
+    entropy: &Arc<dyn Entropy>,
+    options: &Options,
+    (owner, from): (Owner, Lsn),
+    replayed: &mut dyn FnMut(Replayed<'_>),
+) -> Result<Wal, Error> {
+    let wal_options = nori_wal::Options {
+        segment_bytes: options.log_segment_bytes,
+        first_segment_bytes: options.log_segment_bytes.min(16 << 20),
+        // The log adds a few bytes to each record.
+        batch_bytes_max: options.batch_bytes_max + 64,
+        owner: Some(owner),
+        sync: options.sync,
+        compress_min: options.log_compress_min,
+        from,
+        ..nori_wal::Options::default()
+    };
+    let (wal, _) = Wal::open(log, Arc::clone(entropy), wal_options, replayed)?;
+    Ok(wal)
+}
