@@ -11,6 +11,8 @@ pub(crate) mod compaction;
 pub(crate) mod counters;
 pub(crate) mod fifo;
 pub(crate) mod flush;
+#[cfg(feature = "mutants")]
+mod mutants;
 pub(crate) mod picker;
 #[cfg(any(unix, windows))]
 pub(crate) mod pool;

@@ -10,6 +10,8 @@ pub(crate) mod entries;
 pub(crate) mod gaps;
 pub(crate) mod iter;
 pub(crate) mod merging_iter;
+#[cfg(feature = "mutants")]
+mod mutants;
 pub(crate) mod pins;
 pub(crate) mod resolve;
 pub(crate) mod snapshot;

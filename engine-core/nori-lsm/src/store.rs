@@ -13,6 +13,8 @@ pub(crate) mod keyspace;
 pub(crate) mod keyspace_methods;
 pub(crate) mod keyspace_ref;
 pub(crate) mod lsm;
+#[cfg(feature = "mutants")]
+mod mutants;
 pub(crate) mod open;
 pub(crate) mod replace;
 pub(crate) mod size;

@@ -10,6 +10,8 @@ pub(crate) mod guards;
 pub(crate) mod heat;
 pub(crate) mod levels;
 pub(crate) mod manifest;
+#[cfg(feature = "mutants")]
+mod mutants;
 pub(crate) mod run_writer;
 pub(crate) mod table_file;
 pub(crate) mod value_file;

@@ -9,6 +9,8 @@ pub(crate) mod commit;
 pub(crate) mod conflict;
 pub(crate) mod durability;
 pub(crate) mod install;
+#[cfg(feature = "mutants")]
+mod mutants;
 pub(crate) mod read_set;
 pub(crate) mod replay;
 pub(crate) mod rotation;

@@ -13,11 +13,12 @@ use alloc::vec::Vec;
 
 use nori_env::ObjectId;
 use nori_sstable::{IterOptions, RangeTombstones, SeqNo};
-use norikv_types::{Mutant, breaks};
 
 use crate::base::event::Event;
 use crate::base::options::{Compaction as Style, Options};
 use crate::jobs::Scheduler;
+#[cfg(feature = "mutants")]
+use crate::jobs::mutants;
 use crate::jobs::picker::{How, Plan};
 use crate::jobs::reconcile::{By, Reconcile};
 use crate::read::merging_iter::Merge;
@@ -80,8 +81,9 @@ impl Compaction {
                 let kept = ranges.iter().filter(|tombstone| {
                     let (start, end) = (&tombstone.start, &tombstone.end);
                     levels.is_any_below(plan.output, start, end, &inputs)
-                        && !breaks(Mutant::TombstoneDroppedEarly)
                 });
+                #[cfg(feature = "mutants")]
+                let kept = kept.filter(|_| !mutants::drops_tombstones_early());
                 let out = RunWriter::new(options.table_bytes);
                 let out = match plan.output {
                     0 => out,
@@ -175,10 +177,9 @@ impl Compaction {
             merge.seek(None)?;
             *started = true;
         }
-        let is_below = |key: &[u8]| {
-            self.levels.is_below(self.plan.output, key, &self.inputs)
-                && !breaks(Mutant::TombstoneDroppedEarly)
-        };
+        let is_below = |key: &[u8]| self.levels.is_below(self.plan.output, key, &self.inputs);
+        #[cfg(feature = "mutants")]
+        let is_below = |key: &[u8]| is_below(key) && !mutants::drops_tombstones_early();
         let moved_before = out.values().relocated_bytes();
         let mut spent = 0;
         while let Some(cursor) = merge.current() {

@@ -13,12 +13,14 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_env::sync::{AtomicBool, Ordering};
 use nori_sstable::SeqNo;
-use norikv_types::{Mutant, WallMs, breaks};
+use norikv_types::WallMs;
 
 use crate::LEVEL_MAX;
 use crate::base::options::{Compaction as Style, Options};
 use crate::jobs::compaction::Compaction;
 use crate::jobs::fifo;
+#[cfg(feature = "mutants")]
+use crate::jobs::mutants;
 use crate::jobs::shape::{self, Shape};
 use crate::tree::cells::{Cell, cells};
 use crate::tree::guards::{KeyRange, Slots};
@@ -271,20 +273,9 @@ impl Picking {
         if self.is_busy(level, output, &range) {
             return Err(range);
         }
-        let newest_only = |tables: &mut Vec<Arc<TableFile>>| {
-            let newest = levels
-                .fresh
-                .iter()
-                .find(|run| !run.touching(&range).is_empty());
-            if let Some(newest) = newest
-                && level == 0
-                && breaks(Mutant::NewestRunCompactedAlone)
-            {
-                *tables = newest.touching(&range).to_vec();
-            }
-        };
-        let mut above: Vec<_> = levels.touching(level, &range).cloned().collect();
-        newest_only(&mut above);
+        let above: Vec<_> = levels.touching(level, &range).cloned().collect();
+        #[cfg(feature = "mutants")]
+        let above = mutants::newest_run_alone(levels, level, &range).unwrap_or(above);
         let mut merged = Vec::new();
         if !candidate.folds {
             let slots = levels.slots(output);

@@ -9,11 +9,13 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use nori_sstable::{Found, IterOptions, SeqNo, ValueKind};
-use norikv_types::{Mutant, WallMs, breaks};
+use norikv_types::WallMs;
 
 use crate::Error;
 use crate::base::rules::Rules;
 use crate::memory::memtable::Memtable;
+#[cfg(feature = "mutants")]
+use crate::read::mutants;
 use crate::read::resolve::{Base, Raw, Resolve, Versioned};
 use crate::read::source::{Source, Within};
 use crate::tree::levels::{Levels, Run};
@@ -57,14 +59,13 @@ impl View {
         own: SeqNo,
         now: impl Fn() -> WallMs,
     ) -> Result<Option<(SeqNo, Stored)>, Error> {
-        let at = match breaks(Mutant::SnapshotSeesLater) {
-            true => SeqNo::MAX,
-            false => at,
-        };
+        #[cfg(feature = "mutants")]
+        let at = mutants::later_seqno().unwrap_or(at);
         let mut resolve = Resolve::default();
         let own = self.own.iter().map(|memtable| (memtable, own));
         for (memtable, at) in own.chain(self.memtables().map(|memtable| (memtable, at))) {
-            if breaks(Mutant::WaitingMemtablesNotSearched) && memtable.id < self.active.id {
+            #[cfg(feature = "mutants")]
+            if mutants::skips_memtable(self, memtable) {
                 continue;
             }
             resolve.cover(memtable.ranges().covering(key, at));
@@ -78,13 +79,13 @@ impl View {
             if file.meta().range_tombstones > 0 {
                 resolve.cover(file.table.range_tombstones().covering(key, at));
             }
-            let get = |at| match file.table.get(key, at) {
-                Err(_) if breaks(Mutant::DamagedReadAsAbsent) => Ok(None),
-                read => {
-                    let Some(found) = read? else { return Ok(None) };
-                    let values = file.file_of(found.kind, &found.value)?;
-                    Ok(Some(raw(found, values)))
-                }
+            let get = |at| {
+                let read = file.table.get(key, at);
+                #[cfg(feature = "mutants")]
+                let read = mutants::hide_damage(read);
+                let Some(found) = read? else { return Ok(None) };
+                let values = file.file_of(found.kind, &found.value)?;
+                Ok(Some(raw(found, values)))
             };
             found = versions(&mut resolve, at, get, &now)?;
             Ok(found.is_some())

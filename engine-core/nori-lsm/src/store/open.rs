@@ -11,7 +11,6 @@ use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Clock, Entropy, ObjectId, ObjectKind, Owner};
 use nori_sstable::BlockCache;
 use nori_wal::{Lsn, Replayed, Wal};
-use norikv_types::{Mutant, breaks};
 
 use crate::Error;
 use crate::base::Context;
@@ -22,6 +21,8 @@ use crate::jobs::fifo;
 use crate::read::Current;
 use crate::read::view::View;
 use crate::store::Engine;
+#[cfg(feature = "mutants")]
+use crate::store::mutants;
 use crate::tree::Tree;
 use crate::tree::levels::Levels;
 use crate::tree::manifest::{self, Manifest};
@@ -79,9 +80,8 @@ pub(crate) fn open(
     live.next_table = stored
         .iter()
         .fold(live.next_table.max(1), |next, id| next.max(id.number + 1));
-    if breaks(Mutant::TableNumberReused) {
-        live.next_table = live.tables.len() as u64 + 1;
-    }
+    #[cfg(feature = "mutants")]
+    mutants::reuse_table_numbers(live);
     let (mut last, flushed) = (live.last_seqno, live.flushed_seqno);
     let log_from = live.log_from;
     let orphans: Vec<ObjectId> = stored.into_iter().filter(|id| !live.names(*id)).collect();

@@ -8,11 +8,12 @@ use core::ops::Range;
 
 use bytes::Bytes;
 use nori_sstable::{InternalKeyRef, RangeTombstone, SeqNo, ValueKind};
-use norikv_types::{Mutant, breaks};
 
 use crate::Error;
 use crate::base::keys;
 use crate::store::Engine;
+#[cfg(feature = "mutants")]
+use crate::store::mutants;
 use crate::tree::change::Change;
 use crate::tree::run_writer::RunWriter;
 use crate::write::read_set::ReadSet;
@@ -41,7 +42,8 @@ impl Engine {
             end: keys::tree_key(keys::DEFAULT, &range.end),
             seqno,
         });
-        let gone = gone.filter(|_| !breaks(Mutant::ReplacedRangeKeepsKeys));
+        #[cfg(feature = "mutants")]
+        let gone = gone.filter(|_| !mutants::keeps_replaced_keys());
         let mut out = RunWriter::new(self.context.options.table_bytes).with_ranges(gone.collect());
         let installed = self
             .write_entries(seqno, ranges, entries, &mut out)

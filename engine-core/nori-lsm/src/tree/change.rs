@@ -6,16 +6,16 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use nori_env::ObjectId;
 use nori_env::sync::Ordering;
 use nori_sstable::{SeqNo, ValueFileMeta};
 use nori_wal::Lsn;
-use norikv_types::{Mutant, breaks};
 
 use crate::Error;
 use crate::tree::ManifestGuard;
 use crate::tree::guards::{self, KeyRange};
 use crate::tree::levels::Levels;
+#[cfg(feature = "mutants")]
+use crate::tree::mutants;
 use crate::tree::table_file::TableFile;
 use crate::tree::version_edit::{LiveSet, VersionEdit};
 
@@ -116,13 +116,8 @@ impl ManifestGuard<'_> {
             values: new_values(live, &change.added),
             ..VersionEdit::default()
         };
-        if breaks(Mutant::TablesDeletedBeforeEdit) {
-            let moved = |number| change.added.iter().any(|(_, table)| table.number == number);
-            let gone = change.removed.iter().map(|(_, table)| table.number);
-            for number in gone.filter(|number| !moved(*number)) {
-                self.tree.store.delete(ObjectId::table(number))?;
-            }
-        }
+        #[cfg(feature = "mutants")]
+        mutants::delete_tables_before_edit(&*self.tree.store, change)?;
         let opened: Vec<_> = change
             .added
             .iter()

@@ -12,12 +12,14 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_sstable::{RangeTombstones, TableMeta};
-use norikv_types::{Mutant, WallMs, breaks};
+use norikv_types::WallMs;
 
 use crate::tree::cells::cells;
 use crate::tree::gaps::Gaps;
 use crate::tree::guards::{self, KeyRange, Slots};
 use crate::tree::heat::HeatMap;
+#[cfg(feature = "mutants")]
+use crate::tree::mutants;
 use crate::tree::table_file::TableFile;
 use crate::tree::value_usage::ValueUse;
 use crate::tree::version_edit::{LiveSet, LiveTable, VersionEdit};
@@ -183,9 +185,8 @@ impl Levels {
             next.fresh.push(Arc::new(Run::new(group[0].0, tables)));
         }
         next.fresh.sort_by_key(|run| core::cmp::Reverse(run.id));
-        if breaks(Mutant::OldestRunFirst) {
-            next.fresh.reverse();
-        }
+        #[cfg(feature = "mutants")]
+        mutants::put_oldest_run_first(&mut next.fresh);
 
         for (level, lanes) in (1_u8..).zip(&mut next.sorted) {
             let added = || edit.added.iter().filter(|table| table.level == level);
@@ -360,11 +361,10 @@ impl Levels {
                 .count()
         };
         self.heat.note_get(key, over);
-        let searched = match breaks(Mutant::LowerLevelsNotSearched) {
-            true => self.fresh.len() + 1,
-            false => usize::MAX,
-        };
-        for run in self.runs().take(searched) {
+        let runs = self.runs();
+        #[cfg(feature = "mutants")]
+        let runs = runs.take(mutants::runs_searched(self));
+        for run in runs {
             if let Some(file) = run.table_of(key)
                 && visit(file)?
             {

@@ -19,9 +19,10 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use nori_env::{BlockObject, BlockStore, Entropy, IoError, IoErrorKind, ObjectId, ObjectKind};
-use norikv_types::{Mutant, breaks};
 
 use self::record::{HEAD_BYTES, Head, Kind, Successor, align_up};
+#[cfg(feature = "mutants")]
+use crate::tree::mutants;
 use crate::tree::version_edit::{LiveSet, VersionEdit};
 use crate::{Damage, Error};
 
@@ -286,17 +287,19 @@ impl Manifest {
             self.failed = error.kind != IoErrorKind::NoSpace;
             return Err(error.into());
         }
-        let synced = match breaks(Mutant::EditUnsynced) {
-            true => Ok(()),
-            false => self.object.sync(),
-        };
-        if let Err(error) = synced {
-            self.failed = true;
-            return Err(error.into());
-        }
+        self.sync()?;
         self.end = at + bytes.len() as u64;
         self.watermark = self.end;
         Ok(())
+    }
+
+    /// A failed sync is never retried: the manifest takes no more records.
+    fn sync(&mut self) -> Result<(), IoError> {
+        #[cfg(feature = "mutants")]
+        if mutants::skips_manifest_sync() {
+            return Ok(());
+        }
+        self.object.sync().inspect_err(|_| self.failed = true)
     }
 
     fn seal(&mut self) -> Result<(), Error> {

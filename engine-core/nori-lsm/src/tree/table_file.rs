@@ -11,8 +11,10 @@ use core::fmt;
 use nori_env::sync::{AtomicBool, Mutex, Ordering, Park};
 use nori_env::{BlockObject, BlockStore, IoErrorKind, ObjectId};
 use nori_sstable::{BlockCache, Table, TableMeta, ValueKind};
-use norikv_types::{Mutant, WallMs, breaks};
+use norikv_types::WallMs;
 
+#[cfg(feature = "mutants")]
+use crate::tree::mutants;
 use crate::tree::value_file::{self, ValueRef, Values};
 use crate::tree::version_edit::LiveTable;
 use crate::{Damage, Error};
@@ -105,7 +107,11 @@ impl TableFile {
 
 impl Drop for TableFile {
     fn drop(&mut self) {
-        if *self.obsolete.get_mut() && !breaks(Mutant::ObsoleteTablesKept) {
+        #[cfg(feature = "mutants")]
+        if mutants::keeps_obsolete_tables() {
+            return;
+        }
+        if *self.obsolete.get_mut() {
             self.garbage.add(&[ObjectId::table(self.number)]);
         }
     }

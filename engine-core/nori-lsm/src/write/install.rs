@@ -6,7 +6,6 @@
 use alloc::sync::Arc;
 
 use nori_wal::Lsn;
-use norikv_types::{Mutant, breaks};
 
 use crate::Error;
 use crate::memory::memtable::Memtable;
@@ -14,6 +13,8 @@ use crate::tree::ManifestGuard;
 use crate::tree::change::{Change, FlushPoint};
 use crate::tree::levels::Levels;
 use crate::write::Writer;
+#[cfg(feature = "mutants")]
+use crate::write::mutants;
 
 impl Writer {
     /// Makes `change` durable and visible.
@@ -91,10 +92,9 @@ impl Writer {
     /// Releases the log of a flushed memtable. Errors are ignored: the next flush tries again.
     pub(crate) fn release_log(&self, flushed: &Memtable) {
         if let Some(wal) = &self.wal {
-            let end = match breaks(Mutant::UnflushedLogReleased) {
-                true => self.current.view().active.log_end(),
-                false => flushed.log_end(),
-            };
+            let end = flushed.log_end();
+            #[cfg(feature = "mutants")]
+            let end = mutants::unflushed_log_end(&self.current).unwrap_or(end);
             let _ = wal.release_before(end);
         }
     }

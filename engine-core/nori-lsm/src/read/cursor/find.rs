@@ -8,7 +8,6 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_sstable::{InternalKeyRef, SeqNo, ValueKind};
-use norikv_types::{Mutant, breaks};
 
 use super::{Cursor, Direction, Value};
 use crate::Error;
@@ -16,6 +15,8 @@ use crate::base::expiry;
 use crate::base::keys;
 use crate::read::cover::Cover;
 use crate::read::gaps::GAP_ENTRIES_MIN;
+#[cfg(feature = "mutants")]
+use crate::read::mutants;
 use crate::read::resolve::{Base, Raw, Resolve};
 use crate::read::source::Source;
 use crate::read::view::OWN_SEQNO_MIN;
@@ -54,6 +55,10 @@ impl Cursor {
             self.key.clear();
             self.key.extend_from_slice(source.key().user);
             self.version = seqno;
+            #[cfg(feature = "mutants")]
+            if mutants::gives_deleted_key(kind) {
+                return Ok(Some(Value::Current(0)));
+            }
             match kind {
                 ValueKind::Put => return Ok(Some(Value::Current(0))),
                 ValueKind::Pointer => return Ok(Some(Value::Pointed(0))),
@@ -64,9 +69,6 @@ impl Cursor {
                         ValueKind::Expiring => Value::Current(expiry::TIME_BYTES),
                         _ => Value::Pointed(expiry::TIME_BYTES),
                     }));
-                }
-                ValueKind::Tombstone if breaks(Mutant::IterGivesDeleted) => {
-                    return Ok(Some(Value::Current(0)));
                 }
                 ValueKind::Tombstone | ValueKind::Expiring | ValueKind::ExpiringPointer => {
                     self.merge_mut().next()?;

@@ -1,0 +1,16 @@
+//! The planted bugs of opening and of replacing ranges. [`Mutant`] describes each.
+
+use norikv_types::{Mutant, breaks};
+
+use crate::tree::version_edit::LiveSet;
+
+pub(super) fn keeps_replaced_keys() -> bool {
+    breaks(Mutant::ReplacedRangeKeepsKeys)
+}
+
+/// Numbers new tables by the count of the live ones.
+pub(super) fn reuse_table_numbers(live: &mut LiveSet) {
+    if breaks(Mutant::TableNumberReused) {
+        live.next_table = live.tables.len() as u64 + 1;
+    }
+}
