@@ -16,6 +16,7 @@ use crate::read::cursor::Cursor;
 use crate::read::entries::Entries;
 use crate::read::iter::Iter;
 use crate::read::snapshot::Snapshot;
+use crate::store::ingest::Ingestion;
 use crate::store::keyspace::Keyspace;
 use crate::store::keyspace_methods::keyspace_methods;
 use crate::store::keyspace_ref::Space;
@@ -25,7 +26,7 @@ use crate::{Error, KeyspaceOptions, Versioned};
 
 impl Lsm {
     const fn space(&self) -> Space<'_> {
-        Space::new(self, keys::DEFAULT)
+        Space::default_of(self)
     }
 
     keyspace_methods!();

@@ -21,7 +21,7 @@ use crate::tree::run_writer::RunWriter;
 use crate::tree::table_file::TableFile;
 use crate::write::read_set::ReadSet;
 use crate::write::rotation::Place;
-use crate::{Error, KEY_BYTES_MAX, Keyspace, Lsm};
+use crate::{Error, KEY_BYTES_MAX, Lsm};
 
 /// Writes sorted entries to tables, which [`finish`](Self::finish) installs. If it is dropped
 /// before, nothing is left of it.
@@ -36,37 +36,13 @@ pub struct Ingestion {
     count: u64,
 }
 
-impl Lsm {
-    /// Begins an ingestion of sorted entries, which is far cheaper than writing them.
-    ///
-    /// Other writes may go on meanwhile. To the same keys, they count as made either before or
-    /// after the whole ingestion. Writes that depend on reads, by a transaction or
-    /// [`compare_and_set`](Self::compare_and_set), count as made before it.
-    ///
-    /// # Errors
-    /// `Log`, `ReadOnly`; nothing happened.
-    pub fn ingest(&self) -> Result<Ingestion, Error> {
-        Space::new(self, keys::DEFAULT).ingest(None)
-    }
-}
-
-impl Keyspace {
-    /// As [`Lsm::ingest`]. If the keyspace is dropped meanwhile, [`Ingestion::finish`] fails.
-    ///
-    /// # Errors
-    /// As there.
-    pub fn ingest(&self) -> Result<Ingestion, Error> {
-        self.space().ingest(Some(Arc::clone(self.lease())))
-    }
-}
-
 impl Space<'_> {
-    fn ingest(self, lease: Option<Lease>) -> Result<Ingestion, Error> {
+    pub(super) fn ingest(self) -> Result<Ingestion, Error> {
         let engine = &self.lsm.engine;
         Ok(Ingestion {
             lsm: self.lsm.clone(),
             keyspace: self.id,
-            _lease: lease,
+            _lease: self.lease.cloned(),
             place: engine.writer.reserve_place()?,
             out: RunWriter::new(engine.context.options.table_bytes),
             last: None,

@@ -17,6 +17,7 @@ use crate::read::cursor::Cursor;
 use crate::read::entries::Entries;
 use crate::read::iter::Iter;
 use crate::read::snapshot::Snapshot;
+use crate::store::ingest::Ingestion;
 use crate::store::keyspace_methods::keyspace_methods;
 use crate::store::keyspace_ref::Space;
 use crate::store::lsm::Lsm;
@@ -59,8 +60,12 @@ impl Keyspace {
         self.id
     }
 
-    pub(crate) const fn space(&self) -> Space<'_> {
-        Space::new(&self.lsm, self.id)
+    const fn space(&self) -> Space<'_> {
+        Space {
+            lsm: &self.lsm,
+            id: self.id,
+            lease: Some(&self.lease),
+        }
     }
 
     keyspace_methods!();

@@ -185,6 +185,30 @@ macro_rules! keyspace_methods {
         pub fn compact_range(&self, from: &[u8], to: Option<&[u8]>) -> Result<(), Error> {
             self.space().compact_range(from, to)
         }
+
+        /// Begins an ingestion of sorted entries, which is far cheaper than writing them.
+        ///
+        /// Other writes may go on meanwhile. To the same keys, they count as made either before or
+        /// after the whole ingestion. Writes that depend on reads, by a transaction or
+        /// [`compare_and_set`](Self::compare_and_set), count as made before it.
+        ///
+        /// If the keyspace is dropped meanwhile, [`Ingestion::finish`] fails.
+        ///
+        /// # Errors
+        /// `Log`, `ReadOnly`; nothing happened.
+        pub fn ingest(&self) -> Result<Ingestion, Error> {
+            self.space().ingest()
+        }
+
+        /// About how many bytes of tables and value files the keys of `range` take. Deleted and
+        /// overwritten entries count, memtables do not. Reads two index blocks of each table on a
+        /// border of the range.
+        ///
+        /// # Errors
+        /// `Table`
+        pub fn approximate_size(&self, range: impl RangeBounds<Bytes>) -> Result<u64, Error> {
+            self.space().approximate_size(&range)
+        }
     };
 }
 

@@ -10,7 +10,7 @@ use norikv_types::WallMs;
 use crate::base::bounds::KeyBounds;
 use crate::base::expiry;
 use crate::base::keys;
-use crate::memory::batch::Batch;
+use crate::memory::batch::{Batch, Lease};
 use crate::read::cursor::Cursor;
 use crate::read::iter::Iter;
 use crate::read::snapshot::Snapshot;
@@ -25,11 +25,18 @@ use crate::{Error, Versioned};
 pub(crate) struct Space<'a> {
     pub(crate) lsm: &'a Lsm,
     pub(crate) id: u16,
+    /// `None` for the default keyspace, which cannot be dropped.
+    pub(crate) lease: Option<&'a Lease>,
 }
 
 impl<'a> Space<'a> {
-    pub(crate) const fn new(lsm: &'a Lsm, id: u16) -> Self {
-        Self { lsm, id }
+    /// The default keyspace of `lsm`.
+    pub(crate) const fn default_of(lsm: &'a Lsm) -> Self {
+        Self {
+            lsm,
+            id: keys::DEFAULT,
+            lease: None,
+        }
     }
 
     pub(crate) fn put(self, key: &[u8], value: &[u8]) -> Result<SeqNo, Error> {

@@ -4,36 +4,14 @@ use core::ops::RangeBounds;
 
 use bytes::Bytes;
 
+use crate::Error;
 use crate::base::bounds;
 use crate::base::keys;
 use crate::store::keyspace_ref::Space;
 use crate::tree::table_file::TableFile;
-use crate::{Error, Keyspace, Lsm};
-
-impl Lsm {
-    /// About how many bytes of tables and value files the keys of `range` take in the default
-    /// keyspace. Deleted and overwritten entries count, memtables do not. Reads two index blocks of
-    /// each table on a border of the range.
-    ///
-    /// # Errors
-    /// `Table`
-    pub fn approximate_size(&self, range: impl RangeBounds<Bytes>) -> Result<u64, Error> {
-        Space::new(self, keys::DEFAULT).approximate_size(&range)
-    }
-}
-
-impl Keyspace {
-    /// As [`Lsm::approximate_size`].
-    ///
-    /// # Errors
-    /// `Table`
-    pub fn approximate_size(&self, range: impl RangeBounds<Bytes>) -> Result<u64, Error> {
-        self.space().approximate_size(&range)
-    }
-}
 
 impl Space<'_> {
-    fn approximate_size(self, range: &impl RangeBounds<Bytes>) -> Result<u64, Error> {
+    pub(super) fn approximate_size(self, range: &impl RangeBounds<Bytes>) -> Result<u64, Error> {
         let (start, end) = keys::tree_range(self.id, &bounds::of(range));
         let levels = &self.lsm.engine.current.view().levels;
         let mut bytes = 0;
