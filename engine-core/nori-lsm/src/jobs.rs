@@ -6,24 +6,24 @@
 //! [`read`](crate::read), [`tree`](crate::tree), [`memory`](crate::memory) and
 //! [`base`](crate::base).
 
-pub(crate) mod collect;
-pub(crate) mod compaction;
-pub(crate) mod counters;
+mod collect;
+mod compaction;
+mod counters;
 pub(crate) mod fifo;
-pub(crate) mod flush;
+mod flush;
 #[cfg(feature = "mutants")]
 mod mutants;
-pub(crate) mod picker;
+mod picker;
 #[cfg(any(unix, windows))]
 pub(crate) mod pool;
 pub(crate) mod pressure;
 pub(crate) mod queue;
-pub(crate) mod rate;
-pub(crate) mod reconcile;
+mod rate;
+mod reconcile;
 pub(crate) mod scrub;
-pub(crate) mod shape;
+mod shape;
 pub(crate) mod spill;
-pub(crate) mod wait;
+mod wait;
 
 use alloc::sync::Arc;
 

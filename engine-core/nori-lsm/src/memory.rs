@@ -4,4 +4,4 @@
 
 pub(crate) mod batch;
 pub(crate) mod memtable;
-pub(crate) mod range_set;
+mod range_set;

@@ -4,10 +4,10 @@
 //! and the views that snapshots hold. Uses [`tree`](crate::tree), [`memory`](crate::memory) and
 //! [`base`](crate::base).
 
-pub(crate) mod cover;
+mod cover;
 pub(crate) mod cursor;
 pub(crate) mod entries;
-pub(crate) mod gaps;
+mod gaps;
 pub(crate) mod iter;
 pub(crate) mod merging_iter;
 #[cfg(feature = "mutants")]

@@ -4,25 +4,25 @@
 //! Owns [`Engine`], which assembles the other rooms, and the numbers of keyspaces. Uses all other
 //! rooms.
 
-pub(crate) mod access;
+mod access;
 pub(crate) mod backup;
-pub(crate) mod catalog;
-pub(crate) mod checkpoint;
+mod catalog;
+mod checkpoint;
 pub(crate) mod ingest;
 pub(crate) mod keyspace;
-pub(crate) mod keyspace_methods;
-pub(crate) mod keyspace_ref;
+mod keyspace_methods;
+mod keyspace_ref;
 pub(crate) mod lsm;
 #[cfg(feature = "mutants")]
 mod mutants;
-pub(crate) mod open;
-pub(crate) mod replace;
-pub(crate) mod size;
+mod open;
+mod replace;
+mod size;
 pub(crate) mod transaction;
 pub(crate) mod transfer;
 pub(crate) mod verify;
 pub(crate) mod write_batch;
-pub(crate) mod writing_methods;
+mod writing_methods;
 
 use alloc::sync::Arc;
 

@@ -5,10 +5,10 @@
 //! [`read`](crate::read), to which it publishes, [`tree`](crate::tree), [`memory`](crate::memory)
 //! and [`base`](crate::base). It never waits for background work.
 
-pub(crate) mod commit;
-pub(crate) mod conflict;
-pub(crate) mod durability;
-pub(crate) mod install;
+mod commit;
+mod conflict;
+mod durability;
+mod install;
 #[cfg(feature = "mutants")]
 mod mutants;
 pub(crate) mod read_set;

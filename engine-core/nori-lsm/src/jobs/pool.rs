@@ -16,7 +16,7 @@ use nori_env::{IoError, IoErrorKind, IoOp};
 use crate::Error;
 use crate::base::event::JobKind;
 use crate::jobs::Scheduler;
-use crate::jobs::queue::{self, Job, JobState};
+use crate::jobs::queue::{Job, JobState};
 
 /// A few threads that step the jobs of one store.
 pub(crate) struct Pool {
@@ -58,9 +58,9 @@ fn run(scheduler: &Arc<Scheduler>, ended: &AtomicBool) {
     while !ended.load(Ordering::Acquire) {
         let ticket = scheduler.context.work.ticket();
         let take_held = |held: &mut Option<Job>| held.take_if(|job| job.due().is_none());
-        let next = match queue::is_flush_waiting(scheduler) {
-            true => queue::next_job(scheduler).or_else(|| take_held(&mut held)),
-            false => take_held(&mut held).or_else(|| queue::next_job(scheduler)),
+        let next = match scheduler.is_flush_waiting() {
+            true => scheduler.next_job().or_else(|| take_held(&mut held)),
+            false => take_held(&mut held).or_else(|| scheduler.next_job()),
         };
         if let Some(mut job) = next {
             // A failed job is counted, and its work is handed out again after a pause.
@@ -68,15 +68,16 @@ fn run(scheduler: &Arc<Scheduler>, ended: &AtomicBool) {
                 && matches!(job.step(STEP_BYTES), Ok(JobState::More))
             {
                 let put_off = job.due().is_some()
-                    || job.kind() == JobKind::Compaction && queue::is_flush_waiting(scheduler);
+                    || job.kind() == JobKind::Compaction && scheduler.is_flush_waiting();
                 if put_off && held.is_none() {
                     held = Some(job);
                     break;
                 }
             }
         } else if !ended.load(Ordering::Acquire) {
-            let pause =
-                queue::next_due(scheduler).map(|due| due.since(scheduler.context.clock.now()));
+            let pause = scheduler
+                .next_due()
+                .map(|due| due.since(scheduler.context.clock.now()));
             scheduler.context.work.wait(ticket, pause, &mut || false);
         }
     }

@@ -14,7 +14,7 @@ use crate::Error;
 use crate::base::event::Event;
 use crate::base::stats::count;
 use crate::jobs::Scheduler;
-use crate::jobs::queue::{self, Helped};
+use crate::jobs::queue::Helped;
 use crate::jobs::wait::Waiting;
 use crate::memory::batch::Batch;
 use crate::read::view::View;
@@ -134,7 +134,7 @@ impl Scheduler {
         let pieces = owed.as_nanos() / u128::from(DELAY_NANOS * STEP_BYTES) + 1;
         for _ in 0..pieces {
             let ticket = self.park.ticket();
-            match queue::step_any(self, STEP_BYTES) {
+            match self.step_any(STEP_BYTES) {
                 Helped::Stepped(stepped) => stepped?,
                 Helped::Busy => {
                     let left = until.since(self.context.clock.now());

@@ -284,119 +284,122 @@ impl Work {
     }
 }
 
-/// See [`Lsm::next_due`](crate::Lsm::next_due).
-pub(crate) fn next_due(scheduler: &Scheduler) -> Option<Mono> {
-    let jobs = scheduler.jobs.lock();
-    let retry = (jobs.failures > 0 && !scheduler.tree.is_failed()).then_some(jobs.retry_at);
-    let scrub = scheduler.next_scrub().filter(|_| !jobs.scrubbing);
-    let due = retry.into_iter().chain(scheduler.writer.next_log_work());
-    let rate = scheduler.rate.due(scheduler.context.clock.now());
-    let due = due.chain(fifo::next_due(scheduler));
-    due.chain(scrub).chain(rate).min()
-}
+impl Scheduler {
+    /// See [`Lsm::next_due`](crate::Lsm::next_due).
+    pub(crate) fn next_due(&self) -> Option<Mono> {
+        let jobs = self.jobs.lock();
+        let retry = (jobs.failures > 0 && !self.tree.is_failed()).then_some(jobs.retry_at);
+        let scrub = self.next_scrub().filter(|_| !jobs.scrubbing);
+        let due = retry.into_iter().chain(self.writer.next_log_work());
+        let rate = self.rate.due(self.context.clock.now());
+        let due = due.chain(fifo::next_due(self));
+        due.chain(scrub).chain(rate).min()
+    }
 
-/// The next job, as a handle for the caller.
-pub(crate) fn next_job(scheduler: &Arc<Scheduler>) -> Option<Job> {
-    let Reserved::Work(slot) = reserve(scheduler, false) else {
-        return None;
-    };
-    Some(Job {
-        scheduler: Arc::clone(scheduler),
-        slot,
-    })
-}
+    /// The next job, as a handle for the caller.
+    pub(crate) fn next_job(self: &Arc<Self>) -> Option<Job> {
+        let Reserved::Work(slot) = self.reserve(false) else {
+            return None;
+        };
+        Some(Job {
+            scheduler: Arc::clone(self),
+            slot,
+        })
+    }
 
-/// Reserves the most urgent work that no thread has taken. Without `urgent`, nothing during the
-/// pause after a failure.
-pub(crate) fn reserve(scheduler: &Scheduler, urgent: bool) -> Reserved {
-    let mut jobs = scheduler.jobs.lock();
-    if !jobs.syncing && scheduler.writer.is_log_work_due() {
-        jobs.syncing = true;
-        return Reserved::Work(jobs.slot(JobKind::Sync, Work::Sync));
-    }
-    if scheduler.tree.is_failed() {
-        return Reserved::Nothing;
-    }
-    if !urgent && jobs.failures > 0 && scheduler.context.clock.now() < jobs.retry_at {
-        return Reserved::Nothing;
-    }
-    let view = scheduler.current.view();
-    let can_collect = !jobs.collecting && !scheduler.tree.garbage.is_empty();
-    let (kind, work) = match view.waiting.last() {
-        _ if jobs.collect_first && can_collect => jobs.collect(scheduler),
-        Some(oldest) if !jobs.flushing => {
-            jobs.flushing = true;
-            let flush = Flush::new(Arc::clone(oldest), &view.levels, &scheduler.context.options);
-            (JobKind::Flush, Work::Flush(Box::new(flush)))
+    /// Reserves the most urgent work that no thread has taken. Without `urgent`, nothing during the
+    /// pause after a failure.
+    pub(super) fn reserve(&self, urgent: bool) -> Reserved {
+        let mut jobs = self.jobs.lock();
+        if !jobs.syncing && self.writer.is_log_work_due() {
+            jobs.syncing = true;
+            return Reserved::Work(jobs.slot(JobKind::Sync, Work::Sync));
         }
-        // Callers that wait need flushes and compactions, and no error of a spill.
-        _ if !urgent && let Some(spill) = jobs.spill(scheduler) => {
-            (JobKind::Flush, Work::Spill(Box::new(spill)))
+        if self.tree.is_failed() {
+            return Reserved::Nothing;
         }
-        _ => match may_compact(scheduler, urgent)
-            .then(|| {
-                jobs.picking.pick(
-                    &view.levels,
-                    &scheduler.context.options,
-                    scheduler.context.clock.wall(),
-                )
-            })
-            .flatten()
-        {
-            Some(compaction) => (JobKind::Compaction, Work::Compaction(compaction)),
-            None if can_collect => jobs.collect(scheduler),
-            None if !urgent && !jobs.scrubbing && is_due(scheduler.next_scrub(), scheduler) => {
-                jobs.scrubbing = true;
-                (JobKind::Scrub, Work::Scrub)
+        if !urgent && jobs.failures > 0 && self.context.clock.now() < jobs.retry_at {
+            return Reserved::Nothing;
+        }
+        let view = self.current.view();
+        let can_collect = !jobs.collecting && !self.tree.garbage.is_empty();
+        let (kind, work) = match view.waiting.last() {
+            _ if jobs.collect_first && can_collect => jobs.collect(self),
+            Some(oldest) if !jobs.flushing => {
+                jobs.flushing = true;
+                let flush = Flush::new(Arc::clone(oldest), &view.levels, &self.context.options);
+                (JobKind::Flush, Work::Flush(Box::new(flush)))
             }
-            None if jobs.running.is_empty() => return Reserved::Nothing,
-            None => return Reserved::ByOthers,
-        },
-    };
-    Reserved::Work(jobs.slot(kind, work))
-}
-
-/// Whether a memtable waits for its flush, and no flush is under way.
-#[cfg(any(unix, windows))]
-pub(crate) fn is_flush_waiting(scheduler: &Scheduler) -> bool {
-    !scheduler.current.view().waiting.is_empty() && !scheduler.jobs.lock().flushing
-}
-
-/// The rate does not hold back a compaction that a caller waits for.
-fn may_compact(scheduler: &Scheduler, urgent: bool) -> bool {
-    urgent || scheduler.rate.due(scheduler.context.clock.now()).is_none()
-}
-
-fn is_due(at: Option<Mono>, scheduler: &Scheduler) -> bool {
-    at.is_some_and(|at| at <= scheduler.context.clock.now())
-}
-
-/// Starts or stops picking compactions that save space.
-pub(crate) fn settle(scheduler: &Scheduler, settling: bool) {
-    scheduler.jobs.lock().picking.settle(settling);
-    scheduler.context.work.wake();
-}
-
-/// Asks for `wanted` to be compacted.
-pub(crate) fn want(scheduler: &Scheduler, wanted: Arc<Wanted>) {
-    scheduler.jobs.lock().picking.want(wanted);
-    scheduler.context.work.wake();
-}
-
-/// Steps the oldest job that its holder is not stepping.
-pub(crate) fn step_any(scheduler: &Scheduler, budget: u64) -> Helped {
-    let slots: Vec<_> = scheduler.jobs.lock().running.values().cloned().collect();
-    let is_empty = slots.is_empty();
-    for slot in slots {
-        if let Some(mut state) = slot.state.try_lock() {
-            let stepped = slot.step_locked(scheduler, &mut state, budget);
-            drop(state);
-            scheduler.park.wake();
-            return Helped::Stepped(stepped.map(|_| ()));
-        }
+            // Callers that wait need flushes and compactions, and no error of a spill.
+            _ if !urgent && let Some(spill) = jobs.spill(self) => {
+                (JobKind::Flush, Work::Spill(Box::new(spill)))
+            }
+            _ => match self
+                .may_compact(urgent)
+                .then(|| {
+                    jobs.picking.pick(
+                        &view.levels,
+                        &self.context.options,
+                        self.context.clock.wall(),
+                    )
+                })
+                .flatten()
+            {
+                Some(compaction) => (JobKind::Compaction, Work::Compaction(compaction)),
+                None if can_collect => jobs.collect(self),
+                None if !urgent && !jobs.scrubbing && self.is_due(self.next_scrub()) => {
+                    jobs.scrubbing = true;
+                    (JobKind::Scrub, Work::Scrub)
+                }
+                None if jobs.running.is_empty() => return Reserved::Nothing,
+                None => return Reserved::ByOthers,
+            },
+        };
+        Reserved::Work(jobs.slot(kind, work))
     }
-    match is_empty {
-        true => Helped::Nothing,
-        false => Helped::Busy,
+
+    /// Whether a memtable waits for its flush, and no flush is under way.
+    #[cfg(any(unix, windows))]
+    pub(super) fn is_flush_waiting(&self) -> bool {
+        !self.current.view().waiting.is_empty() && !self.jobs.lock().flushing
+    }
+
+    /// The rate does not hold back a compaction that a caller waits for.
+    fn may_compact(&self, urgent: bool) -> bool {
+        urgent || self.rate.due(self.context.clock.now()).is_none()
+    }
+
+    fn is_due(&self, at: Option<Mono>) -> bool {
+        at.is_some_and(|at| at <= self.context.clock.now())
+    }
+
+    /// Starts or stops picking compactions that save space.
+    pub(super) fn set_settling(&self, settling: bool) {
+        self.jobs.lock().picking.settle(settling);
+        self.context.work.wake();
+    }
+
+    /// Asks for `wanted` to be compacted.
+    pub(super) fn request_compaction(&self, wanted: Arc<Wanted>) {
+        self.jobs.lock().picking.want(wanted);
+        self.context.work.wake();
+    }
+
+    /// Steps the oldest job that its holder is not stepping.
+    pub(super) fn step_any(&self, budget: u64) -> Helped {
+        let slots: Vec<_> = self.jobs.lock().running.values().cloned().collect();
+        let is_empty = slots.is_empty();
+        for slot in slots {
+            if let Some(mut state) = slot.state.try_lock() {
+                let stepped = slot.step_locked(self, &mut state, budget);
+                drop(state);
+                self.park.wake();
+                return Helped::Stepped(stepped.map(|_| ()));
+            }
+        }
+        match is_empty {
+            true => Helped::Nothing,
+            false => Helped::Busy,
+        }
     }
 }

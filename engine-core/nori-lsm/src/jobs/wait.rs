@@ -11,7 +11,7 @@ use crate::Error;
 use crate::base::options::Compaction;
 use crate::jobs::Scheduler;
 use crate::jobs::picker::Wanted;
-use crate::jobs::queue::{self, Helped, JobState, Reserved};
+use crate::jobs::queue::{Helped, JobState, Reserved};
 use crate::read::view::View;
 use crate::tree::guards::KeyRange;
 
@@ -30,9 +30,9 @@ impl Scheduler {
 
     /// Does background work, or waits for the threads that do, until none is left.
     pub(crate) fn settle(&self) -> Result<(), Error> {
-        queue::settle(self, true);
+        self.set_settling(true);
         let worked = self.work_until(|_| false);
-        queue::settle(self, false);
+        self.set_settling(false);
         match worked {
             // `done` never holds here, so this says that no job is left.
             Err(Error::Stalled) => Ok(()),
@@ -51,7 +51,7 @@ impl Scheduler {
             return self.settle();
         }
         let wanted = Arc::new(Wanted::new(range, at));
-        queue::want(self, Arc::clone(&wanted));
+        self.request_compaction(Arc::clone(&wanted));
         self.work_until(|view| wanted.is_done(&view.levels))
     }
 
@@ -73,7 +73,7 @@ impl Scheduler {
             if self.tree.is_failed() {
                 return Err(Error::Failed);
             }
-            match queue::reserve(self, true) {
+            match self.reserve(true) {
                 Reserved::Work(slot) => {
                     while slot.step(self, STEP_BYTES)? == JobState::More {}
                     continue;
@@ -84,7 +84,7 @@ impl Scheduler {
                 Reserved::Nothing => return Err(Error::Stalled),
                 Reserved::ByOthers => {}
             }
-            let help = || queue::step_any(self, STEP_BYTES);
+            let help = || self.step_any(STEP_BYTES);
             match help() {
                 Helped::Stepped(stepped) => stepped?,
                 // On hosts without threads, `wait` calls `step` instead of sleeping.

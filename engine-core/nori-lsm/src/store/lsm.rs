@@ -22,7 +22,7 @@ use crate::base::stats::{LevelStats, Stats, ValueStats, count};
 #[cfg(any(unix, windows))]
 use crate::jobs::pool::Pool;
 use crate::jobs::pressure::{Pressure, PressureLevel};
-use crate::jobs::queue::{self, Job};
+use crate::jobs::queue::Job;
 use crate::jobs::scrub::Scrubbed;
 use crate::memory::batch::Batch;
 use crate::memory::memtable::Memtable;
@@ -160,14 +160,14 @@ impl Lsm {
     /// after a failure.
     #[must_use]
     pub fn next_job(&self) -> Option<Job> {
-        queue::next_job(&self.engine.scheduler)
+        self.engine.scheduler.next_job()
     }
 
     /// When [`next_job`](Self::next_job) may next return a job without any other call before: at
     /// the end of a pause, or at a deadline. `None` when only other calls can create work.
     #[must_use]
     pub fn next_due(&self) -> Option<Mono> {
-        queue::next_due(&self.engine.scheduler)
+        self.engine.scheduler.next_due()
     }
 
     /// Does background work, or waits for the threads that do, until none is left.
