@@ -31,7 +31,7 @@ use nori_env::sync::{AtomicU64, Mutex, Park};
 
 use crate::base::Context;
 use crate::jobs::counters::Counters;
-use crate::jobs::queue::Jobs;
+use crate::jobs::queue::Queue;
 use crate::jobs::rate::Rate;
 use crate::jobs::reconcile::{By, Reconcile};
 use crate::jobs::scrub::Scrub;
@@ -47,7 +47,7 @@ pub(crate) struct Scheduler {
     tree: Arc<Tree>,
     current: Arc<Current>,
     writer: Arc<Writer>,
-    jobs: Mutex<Jobs>,
+    jobs: Mutex<Queue>,
     /// Where stalled writers wait; woken whenever a job has made progress.
     park: Park,
     /// Threads that may wait at `park`.

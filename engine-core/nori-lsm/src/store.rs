@@ -31,7 +31,7 @@ use nori_env::sync::Mutex;
 use crate::base::Context;
 use crate::jobs::Scheduler;
 use crate::read::Current;
-use crate::store::catalog::Numbers;
+use crate::store::catalog::KeyspaceNumbers;
 use crate::tree::Tree;
 use crate::write::Writer;
 
@@ -44,5 +44,5 @@ pub(crate) struct Engine {
     writer: Arc<Writer>,
     scheduler: Arc<Scheduler>,
     /// Locked before all other locks of the store.
-    keyspace_numbers: Mutex<Numbers>,
+    keyspace_numbers: Mutex<KeyspaceNumbers>,
 }

@@ -33,7 +33,7 @@ use crate::base::keys;
 use crate::base::options::OpenMode;
 use crate::tree::manifest::Manifest;
 use crate::tree::table_file::{Garbage, TableFile};
-use crate::tree::value_file::{ValueRef, Values};
+use crate::tree::value_file::{ValueFileHandle, ValueRef};
 use crate::tree::version_edit::{LiveSet, VersionEdit};
 
 /// The files of an open store.
@@ -114,8 +114,12 @@ impl Tree {
         TableFile::open(&*self.store, &self.cache, &self.garbage, number, meta, refs)
     }
 
-    fn open_values(&self, number: u64, meta: &ValueFileMeta) -> Result<Arc<Values>, Error> {
-        Values::open(&*self.store, &self.cache, &self.garbage, number, meta)
+    fn open_values(
+        &self,
+        number: u64,
+        meta: &ValueFileMeta,
+    ) -> Result<Arc<ValueFileHandle>, Error> {
+        ValueFileHandle::open(&*self.store, &self.cache, &self.garbage, number, meta)
     }
 
     /// Whether the manifest cannot be written any more.

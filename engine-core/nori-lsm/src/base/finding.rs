@@ -23,7 +23,7 @@ pub struct Finding {
 
 impl Finding {
     /// The damage that `error` reports, in `object` unless it names another.
-    pub(crate) fn of(object: ObjectId, error: Error) -> Result<Self, Error> {
+    pub(crate) fn from_error(object: ObjectId, error: Error) -> Result<Self, Error> {
         let (object, start, end) = match &error {
             Error::Corrupt { object, offset, .. }
             | Error::Table(nori_sstable::Error::Corrupt { object, offset, .. }) => {

@@ -19,9 +19,9 @@ use crate::base::options::{Compaction as Style, Options};
 use crate::jobs::Scheduler;
 #[cfg(feature = "mutants")]
 use crate::jobs::mutants;
-use crate::jobs::picker::{How, Plan};
+use crate::jobs::picker::{Action, Plan};
 use crate::jobs::reconcile::{By, Reconcile};
-use crate::read::merging_iter::Merge;
+use crate::read::merging_iter::MergingIter;
 use crate::read::source::{self, Source};
 use crate::tree::change::Change;
 use crate::tree::levels::{Levels, Run};
@@ -51,7 +51,7 @@ enum Work {
 
 #[derive(Debug)]
 struct Rewrite {
-    merge: Merge,
+    merge: MergingIter,
     started: bool,
     /// Decides about the key that the merge stands on; made when the work begins.
     reconcile: Option<Reconcile>,
@@ -64,18 +64,18 @@ struct Rewrite {
 
 impl Compaction {
     /// The compaction that `plan` describes, which was made from `levels`. Values in the files
-    /// `given_back` are moved to other files.
+    /// `reclaimed` are moved to other files.
     pub(crate) fn new(
         plan: Plan,
         levels: Arc<Levels>,
         options: &Options,
-        given_back: BTreeSet<u64>,
+        reclaimed: BTreeSet<u64>,
     ) -> Self {
         let inputs = plan.inputs.iter().map(|(_, table)| table.number).collect();
-        let work = match plan.how {
-            How::Moves => Work::Move,
-            How::Drops => Work::Drop,
-            How::Rewrites => {
+        let work = match plan.action {
+            Action::Move => Work::Move,
+            Action::Drop => Work::Drop,
+            Action::Rewrite => {
                 let ranges = range_tombstones(&plan);
                 // A range tombstone is dropped once nothing that it could cover lies below.
                 let kept = ranges.iter().filter(|tombstone| {
@@ -93,13 +93,13 @@ impl Compaction {
                 let refs = tables.flat_map(|(_, table)| &table.refs);
                 let files = Arc::new(ValueFiles::of(refs));
                 Work::Rewrite(Box::new(Rewrite {
-                    merge: Merge::new(cursors(&levels, &inputs, &ranges)),
+                    merge: MergingIter::new(cursors(&levels, &inputs, &ranges)),
                     started: false,
                     reconcile: None,
                     out: out
                         .with_filter(filter_bits(&levels, plan.bytes(), options))
                         .with_ranges(RangeTombstones::newest(kept))
-                        .with_values(Arc::clone(&files), given_back),
+                        .with_values(Arc::clone(&files), reclaimed),
                     ranges,
                     files,
                 }))
@@ -127,7 +127,7 @@ impl Compaction {
         scheduler.writer.install(Change {
             removed: self.plan.inputs.clone(),
             added: tables.into_iter().map(|table| (level, table)).collect(),
-            written: (level > 0 && self.plan.how != How::Drops)
+            written: (level > 0 && self.plan.action != Action::Drop)
                 .then(|| (level, self.plan.range.clone())),
         })?;
         scheduler.counters.compacted(level, bytes, is_move);

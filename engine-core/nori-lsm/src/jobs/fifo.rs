@@ -20,7 +20,7 @@ use norikv_types::{Mono, WallMs};
 use crate::LEVEL_MAX;
 use crate::base::options::{Compaction, Options};
 use crate::jobs::Scheduler;
-use crate::jobs::picker::How;
+use crate::jobs::picker::Action;
 use crate::tree::levels::{Levels, Run};
 use crate::tree::table_file::TableFile;
 use crate::tree::version_edit::LiveSet;
@@ -77,7 +77,7 @@ pub(crate) fn due(
     levels: &Levels,
     options: &Options,
     now: WallMs,
-) -> Option<(u8, How, Vec<Arc<TableFile>>)> {
+) -> Option<(u8, Action, Vec<Arc<TableFile>>)> {
     let Compaction::Fifo { bytes_max, ttl } = options.compaction else {
         return None;
     };
@@ -95,7 +95,7 @@ pub(crate) fn due(
         }
     }
     if !dropped.is_empty() {
-        return Some((level, How::Drops, dropped));
+        return Some((level, Action::Drop, dropped));
     }
     if levels.fresh.len() as u64 <= u64::from(options.fresh_runs_min) {
         return None;
@@ -112,11 +112,11 @@ pub(crate) fn due(
     let is_disjoint = merged
         .windows(2)
         .all(|pair| pair[0].meta().ends_before(&pair[1].meta().smallest));
-    let how = match is_disjoint {
-        true => How::Moves,
-        false => How::Rewrites,
+    let action = match is_disjoint {
+        true => Action::Move,
+        false => Action::Rewrite,
     };
-    Some((0, how, merged))
+    Some((0, action, merged))
 }
 
 /// When the next table is old enough to go.

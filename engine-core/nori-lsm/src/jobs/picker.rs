@@ -30,19 +30,19 @@ use crate::tree::value_usage;
 
 /// What compactions under way have reserved, and what callers want compacted.
 #[derive(Debug, Default)]
-pub(crate) struct Picking {
-    busy: Vec<Busy>,
+pub(crate) struct Picker {
+    busy: Vec<Reservation>,
     next_id: u64,
-    wanted: Vec<Arc<Wanted>>,
+    wanted: Vec<Arc<ManualCompaction>>,
     /// A caller waits for the store to settle: compactions then save space, not rewriting.
     settling: bool,
     /// The state of the levels in which nothing was due: while it lasts, nothing is searched.
-    calm: Option<(u64, u64)>,
+    idle_at: Option<(u64, u64)>,
 }
 
 /// Keys that a caller wants in the last level.
 #[derive(Debug)]
-pub(crate) struct Wanted {
+pub(crate) struct ManualCompaction {
     range: KeyRange,
     /// Only what was written up to this seqno.
     at: SeqNo,
@@ -51,7 +51,7 @@ pub(crate) struct Wanted {
 
 /// What one compaction has reserved.
 #[derive(Debug)]
-struct Busy {
+struct Reservation {
     id: u64,
     level: u8,
     output: u8,
@@ -81,21 +81,21 @@ pub(crate) struct Plan {
     pub(crate) range: KeyRange,
     /// With their levels.
     pub(crate) inputs: Vec<(u8, Arc<TableFile>)>,
-    pub(crate) how: How,
+    pub(crate) action: Action,
 }
 
 /// What a compaction does with its inputs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum How {
+pub(crate) enum Action {
     /// They become new tables.
-    Rewrites,
+    Rewrite,
     /// They stay as they are and only change their level or their run.
-    Moves,
+    Move,
     /// They are dropped, with all that is in them.
-    Drops,
+    Drop,
 }
 
-impl Wanted {
+impl ManualCompaction {
     pub(crate) const fn new(range: KeyRange, at: SeqNo) -> Self {
         let was_done = AtomicBool::new(false);
         Self {
@@ -138,7 +138,7 @@ impl Plan {
     }
 }
 
-impl Picking {
+impl Picker {
     /// The most urgent compaction that can run now, with its keys reserved.
     pub(crate) fn pick(
         &mut self,
@@ -150,7 +150,7 @@ impl Picking {
             return self.pick_fifo(levels, options, now);
         }
         let state = (levels.generation, levels.heat.epoch());
-        if self.calm == Some(state) {
+        if self.idle_at == Some(state) {
             return None;
         }
         let settled = (self.settling && options.compaction == Style::Adaptive).then(|| Options {
@@ -168,7 +168,7 @@ impl Picking {
         (1..=LEVEL_MAX).for_each(|level| level_due(levels, options, &shape, level, &mut due));
         self.garbage_due(levels, &shape, &mut due);
         if due.is_empty() && self.wanted.is_empty() {
-            self.calm = Some(state);
+            self.idle_at = Some(state);
             return None;
         }
         // The most urgent first; of equals the one that gains most, then the upper level.
@@ -197,7 +197,7 @@ impl Picking {
         if !self.busy.is_empty() {
             return None;
         }
-        let (level, how, tables) = fifo::due(levels, options, now)?;
+        let (level, action, tables) = fifo::due(levels, options, now)?;
         let plan = Plan {
             id: self.next_id,
             output: level,
@@ -206,7 +206,7 @@ impl Picking {
                 to: None,
             },
             inputs: tables.into_iter().map(|table| (level, table)).collect(),
-            how,
+            action,
         };
         Some(self.reserve(levels, options, level, plan))
     }
@@ -214,13 +214,13 @@ impl Picking {
     /// Starts or stops merging as leveled compaction would.
     pub(crate) const fn settle(&mut self, settling: bool) {
         self.settling = settling;
-        self.calm = None;
+        self.idle_at = None;
     }
 
     /// Asks for `wanted` to be compacted before anything else.
-    pub(crate) fn want(&mut self, wanted: Arc<Wanted>) {
+    pub(crate) fn want(&mut self, wanted: Arc<ManualCompaction>) {
         self.wanted.push(wanted);
-        self.calm = None;
+        self.idle_at = None;
     }
 
     /// Plans to move what is wanted further down, from the uppermost level that holds some of it.
@@ -243,7 +243,7 @@ impl Picking {
     /// Gives back what `compaction` reserved.
     pub(crate) fn release(&mut self, compaction: &Compaction) {
         self.busy.retain(|busy| busy.id != compaction.id());
-        self.calm = None;
+        self.idle_at = None;
     }
 
     /// The plan for `candidate`, or the range that it needs if another compaction works there.
@@ -309,9 +309,9 @@ impl Picking {
             output,
             range,
             inputs: inputs.into_iter().chain(merged).collect(),
-            how: match moves {
-                true => How::Moves,
-                false => How::Rewrites,
+            action: match moves {
+                true => Action::Move,
+                false => Action::Rewrite,
             },
         })
     }
@@ -330,14 +330,14 @@ impl Picking {
         plan: Plan,
     ) -> Compaction {
         self.next_id += 1;
-        self.busy.push(Busy {
+        self.busy.push(Reservation {
             id: plan.id,
             level,
             output: plan.output,
             range: plan.range.clone(),
         });
-        let given_back = levels.values.due(self.garbage_one_in());
-        Compaction::new(plan, Arc::clone(levels), options, given_back)
+        let reclaimed = levels.values.due(self.garbage_one_in());
+        Compaction::new(plan, Arc::clone(levels), options, reclaimed)
     }
 
     /// The slot that points to most of the values in files with much garbage, once there is enough

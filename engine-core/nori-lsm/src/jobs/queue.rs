@@ -1,7 +1,7 @@
 //! Background work, handed out in pieces.
 //!
 //! **Invariant: a job alone works on what it has reserved, from when it is handed out until it is
-//! installed, fails or is dropped.** Its state lies in a slot that the store can reach too. A
+//! installed, fails or is dropped.** Its state lies in a task that the store can reach too. A
 //! stalled writer steps a job whose holder does not, so a job that is held blocks no other thread.
 
 use alloc::boxed::Box;
@@ -19,7 +19,7 @@ use crate::jobs::collect::Collect;
 use crate::jobs::compaction::Compaction;
 use crate::jobs::fifo;
 use crate::jobs::flush::Flush;
-use crate::jobs::picker::{Picking, Wanted};
+use crate::jobs::picker::{ManualCompaction, Picker};
 use crate::jobs::spill::Spill;
 
 /// A piece of background work: a flush, a compaction or the deletion of tables. Step it until
@@ -27,7 +27,7 @@ use crate::jobs::spill::Spill;
 #[derive(Debug)]
 pub struct Job {
     scheduler: Arc<Scheduler>,
-    slot: Arc<Slot>,
+    task: Arc<Task>,
 }
 
 /// Whether a job goes on.
@@ -41,8 +41,8 @@ pub enum JobState {
 
 /// Jobs under way and what they have reserved.
 #[derive(Debug, Default)]
-pub(crate) struct Jobs {
-    running: BTreeMap<u64, Arc<Slot>>,
+pub(crate) struct Queue {
+    running: BTreeMap<u64, Arc<Task>>,
     next_id: u64,
     flushing: bool,
     spilling: bool,
@@ -54,7 +54,7 @@ pub(crate) struct Jobs {
     /// A job failed. What it left behind is deleted before the next attempt; otherwise repeated
     /// failures would fill the disk, and a full disk would stay full.
     collect_first: bool,
-    picking: Picking,
+    picker: Picker,
     /// Jobs that failed in a row.
     failures: u32,
     /// No job is handed out before this time.
@@ -63,14 +63,14 @@ pub(crate) struct Jobs {
 
 /// The state of one job.
 #[derive(Debug)]
-pub(crate) struct Slot {
+pub(crate) struct Task {
     id: u64,
     kind: JobKind,
-    state: Mutex<SlotState>,
+    state: Mutex<TaskState>,
 }
 
 #[derive(Debug)]
-enum SlotState {
+enum TaskState {
     Working(Box<Work>),
     Ended(Result<(), Error>),
 }
@@ -88,7 +88,7 @@ enum Work {
 /// The result of looking for work.
 pub(crate) enum Reserved {
     /// This is the most urgent.
-    Work(Arc<Slot>),
+    Work(Arc<Task>),
     /// Other threads hold all that can be done now.
     ByOthers,
     /// There is nothing to do, and no job is running.
@@ -109,7 +109,7 @@ impl Job {
     /// What it does.
     #[must_use]
     pub fn kind(&self) -> JobKind {
-        self.slot.kind
+        self.task.kind
     }
 
     /// When its next step is due, if
@@ -117,7 +117,7 @@ impl Job {
     /// `None`: now. An earlier step is done all the same, and delays the next one.
     #[must_use]
     pub fn due(&self) -> Option<Mono> {
-        let is_held_back = self.slot.kind == JobKind::Compaction;
+        let is_held_back = self.task.kind == JobKind::Compaction;
         let due = || self.scheduler.rate.due(self.scheduler.context.clock.now());
         is_held_back.then(due).flatten()
     }
@@ -129,24 +129,24 @@ impl Job {
     /// Whatever failed. The job has ended and changed nothing; the store hands the same work
     /// out again, after a pause. Data stays where it was.
     pub fn step(&mut self, budget_bytes: u64) -> Result<JobState, Error> {
-        self.slot.step(&self.scheduler, budget_bytes)
+        self.task.step(&self.scheduler, budget_bytes)
     }
 }
 
 impl Drop for Job {
     fn drop(&mut self) {
-        let mut state = self.slot.state.lock();
-        if let SlotState::Working(work) = &*state {
+        let mut state = self.task.state.lock();
+        if let TaskState::Working(work) = &*state {
             work.give_up(&self.scheduler);
-            self.slot.end(&self.scheduler, work, true);
-            *state = SlotState::Ended(Ok(()));
+            self.task.end(&self.scheduler, work, true);
+            *state = TaskState::Ended(Ok(()));
         }
         drop(state);
         self.scheduler.park.wake();
     }
 }
 
-impl Slot {
+impl Task {
     pub(crate) fn step(&self, scheduler: &Scheduler, budget: u64) -> Result<JobState, Error> {
         let stepped = self.step_locked(scheduler, &mut self.state.lock(), budget);
         if scheduler.waiting.load(Ordering::SeqCst) > 0 {
@@ -158,12 +158,12 @@ impl Slot {
     fn step_locked(
         &self,
         scheduler: &Scheduler,
-        state: &mut SlotState,
+        state: &mut TaskState,
         budget: u64,
     ) -> Result<JobState, Error> {
         let work = match state {
-            SlotState::Working(work) => work,
-            SlotState::Ended(result) => return result.clone().map(|()| JobState::Done),
+            TaskState::Working(work) => work,
+            TaskState::Ended(result) => return result.clone().map(|()| JobState::Done),
         };
         // At least one entry, or a caller without a budget would never get anywhere.
         let budget = budget.max(1);
@@ -179,7 +179,7 @@ impl Slot {
             Ok(false) => Ok(JobState::More),
             Ok(true) => {
                 self.end(scheduler, work, true);
-                *state = SlotState::Ended(Ok(()));
+                *state = TaskState::Ended(Ok(()));
                 Ok(JobState::Done)
             }
             Err(error) => {
@@ -189,14 +189,14 @@ impl Slot {
                     error: error.clone(),
                 });
                 self.end(scheduler, work, false);
-                *state = SlotState::Ended(Err(error.clone()));
+                *state = TaskState::Ended(Err(error.clone()));
                 Err(error)
             }
         }
     }
 
     /// Gives back what the job reserved.
-    fn end(&self, scheduler: &Scheduler, work: &Work, well: bool) {
+    fn end(&self, scheduler: &Scheduler, work: &Work, succeeded: bool) {
         let mut jobs = scheduler.jobs.lock();
         jobs.running.remove(&self.id);
         // The end of a job may make more work necessary, or possible.
@@ -205,10 +205,10 @@ impl Slot {
             Work::Flush(_) => (jobs.flushing, jobs.may_spill) = (false, true),
             // A failure leaves the memtable in memory and holds back no other job.
             Work::Spill(_) => {
-                (jobs.spilling, jobs.may_spill) = (false, well);
+                (jobs.spilling, jobs.may_spill) = (false, succeeded);
                 return;
             }
-            Work::Compaction(compaction) => jobs.picking.release(compaction),
+            Work::Compaction(compaction) => jobs.picker.release(compaction),
             Work::Collect(_) => jobs.collecting = false,
             // The log handles a failed sync itself.
             Work::Sync => {
@@ -221,7 +221,7 @@ impl Slot {
                 return;
             }
         }
-        if well {
+        if succeeded {
             // A successful deletion says nothing about the job that failed.
             if !matches!(work, Work::Collect(_)) {
                 jobs.failures = 0;
@@ -237,17 +237,17 @@ impl Slot {
     }
 }
 
-impl Jobs {
-    fn slot(&mut self, kind: JobKind, work: Work) -> Arc<Slot> {
+impl Queue {
+    fn start(&mut self, kind: JobKind, work: Work) -> Arc<Task> {
         let id = self.next_id;
         self.next_id += 1;
-        let slot = Arc::new(Slot {
+        let task = Arc::new(Task {
             id,
             kind,
-            state: Mutex::new(SlotState::Working(Box::new(work))),
+            state: Mutex::new(TaskState::Working(Box::new(work))),
         });
-        self.running.insert(id, Arc::clone(&slot));
-        slot
+        self.running.insert(id, Arc::clone(&task));
+        task
     }
 
     fn spill(&mut self, scheduler: &Scheduler) -> Option<Spill> {
@@ -298,12 +298,12 @@ impl Scheduler {
 
     /// The next job, as a handle for the caller.
     pub(crate) fn next_job(self: &Arc<Self>) -> Option<Job> {
-        let Reserved::Work(slot) = self.reserve(false) else {
+        let Reserved::Work(task) = self.reserve(false) else {
             return None;
         };
         Some(Job {
             scheduler: Arc::clone(self),
-            slot,
+            task,
         })
     }
 
@@ -313,7 +313,7 @@ impl Scheduler {
         let mut jobs = self.jobs.lock();
         if !jobs.syncing && self.writer.is_log_work_due() {
             jobs.syncing = true;
-            return Reserved::Work(jobs.slot(JobKind::Sync, Work::Sync));
+            return Reserved::Work(jobs.start(JobKind::Sync, Work::Sync));
         }
         if self.tree.is_failed() {
             return Reserved::Nothing;
@@ -337,7 +337,7 @@ impl Scheduler {
             _ => match self
                 .may_compact(urgent)
                 .then(|| {
-                    jobs.picking.pick(
+                    jobs.picker.pick(
                         &view.levels,
                         &self.context.options,
                         self.context.clock.wall(),
@@ -355,7 +355,7 @@ impl Scheduler {
                 None => return Reserved::ByOthers,
             },
         };
-        Reserved::Work(jobs.slot(kind, work))
+        Reserved::Work(jobs.start(kind, work))
     }
 
     /// Whether a memtable waits for its flush, and no flush is under way.
@@ -375,23 +375,23 @@ impl Scheduler {
 
     /// Starts or stops picking compactions that save space.
     pub(super) fn set_settling(&self, settling: bool) {
-        self.jobs.lock().picking.settle(settling);
+        self.jobs.lock().picker.settle(settling);
         self.context.work.wake();
     }
 
     /// Asks for `wanted` to be compacted.
-    pub(super) fn request_compaction(&self, wanted: Arc<Wanted>) {
-        self.jobs.lock().picking.want(wanted);
+    pub(super) fn request_compaction(&self, wanted: Arc<ManualCompaction>) {
+        self.jobs.lock().picker.want(wanted);
         self.context.work.wake();
     }
 
     /// Steps the oldest job that its holder is not stepping.
     pub(super) fn step_any(&self, budget: u64) -> Helped {
-        let slots: Vec<_> = self.jobs.lock().running.values().cloned().collect();
-        let is_empty = slots.is_empty();
-        for slot in slots {
-            if let Some(mut state) = slot.state.try_lock() {
-                let stepped = slot.step_locked(self, &mut state, budget);
+        let tasks: Vec<_> = self.jobs.lock().running.values().cloned().collect();
+        let is_empty = tasks.is_empty();
+        for task in tasks {
+            if let Some(mut state) = task.state.try_lock() {
+                let stepped = task.step_locked(self, &mut state, budget);
                 drop(state);
                 self.park.wake();
                 return Helped::Stepped(stepped.map(|_| ()));

@@ -115,7 +115,7 @@ impl Scheduler {
             Ok(true) => {}
             Err(error) => {
                 state.verifier = None;
-                let finding = Finding::of(id, error.into())?;
+                let finding = Finding::from_error(id, error.into())?;
                 state.done.findings.retain(|known| known.object != id);
                 state.done.findings.push(finding);
             }

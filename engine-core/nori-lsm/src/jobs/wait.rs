@@ -10,7 +10,7 @@ use nori_env::sync::Ordering;
 use crate::Error;
 use crate::base::options::Compaction;
 use crate::jobs::Scheduler;
-use crate::jobs::picker::Wanted;
+use crate::jobs::picker::ManualCompaction;
 use crate::jobs::queue::{Helped, JobState, Reserved};
 use crate::read::view::View;
 use crate::tree::guards::KeyRange;
@@ -50,7 +50,7 @@ impl Scheduler {
             // FIFO drops the lowest level first: new entries there would go before older ones.
             return self.settle();
         }
-        let wanted = Arc::new(Wanted::new(range, at));
+        let wanted = Arc::new(ManualCompaction::new(range, at));
         self.request_compaction(Arc::clone(&wanted));
         self.work_until(|view| wanted.is_done(&view.levels))
     }
@@ -74,8 +74,8 @@ impl Scheduler {
                 return Err(Error::Failed);
             }
             match self.reserve(true) {
-                Reserved::Work(slot) => {
-                    while slot.step(self, STEP_BYTES)? == JobState::More {}
+                Reserved::Work(task) => {
+                    while task.step(self, STEP_BYTES)? == JobState::More {}
                     continue;
                 }
                 // The last job may have ended after the check above, so that `done` holds now.

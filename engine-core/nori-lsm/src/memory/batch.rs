@@ -114,7 +114,7 @@ impl Batch {
     }
 
     /// Adds a version of a key; its value comes in parts.
-    pub(crate) fn version(
+    pub(crate) fn add_version(
         &mut self,
         keyspace: u16,
         kind: ValueKind,
@@ -137,7 +137,7 @@ impl Batch {
     }
 
     /// Adds a range tombstone. An excluded start or an included end takes one byte more.
-    pub(crate) fn tombstone(
+    pub(crate) fn add_range_tombstone(
         &mut self,
         keyspace: u16,
         bounds: (Bound<&[u8]>, Bound<&[u8]>),
@@ -153,7 +153,7 @@ impl Batch {
 
     /// Removes everything in a keyspace.
     pub(crate) fn delete_keyspace(&mut self, keyspace: u16) {
-        self.tombstone(keyspace, (..).bounds());
+        self.add_range_tombstone(keyspace, (..).bounds());
         // The keyspace is closing already: `check_keyspaces` must not refuse this batch.
         self.keyspaces.clear();
     }
@@ -257,7 +257,7 @@ impl Batch {
                     let time = expiry::time(expiry::after(now, ttl));
                     let value = [&time, &self.encoded[record.value]];
                     let (id, key) = (keys::id_of(key), keys::user_key(key));
-                    ended.version(id, ValueKind::Expiring, key, &value);
+                    ended.add_version(id, ValueKind::Expiring, key, &value);
                 }
                 _ => {
                     ended

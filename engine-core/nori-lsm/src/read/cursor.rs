@@ -21,10 +21,10 @@ use norikv_types::WallMs;
 use crate::Error;
 use crate::base::keys::{self, ID_BYTES};
 use crate::read::cover::Cover;
-use crate::read::merging_iter::Merge;
-use crate::read::resolve::Raw;
+use crate::read::merging_iter::MergingIter;
+use crate::read::resolve::RawVersion;
 use crate::read::snapshot::Snapshot;
-use crate::read::source::Within;
+use crate::read::source::PrefixBounds;
 use crate::read::view::View;
 use crate::tree::gaps::Gap;
 use crate::tree::value_file::{Stored, ValueReaders};
@@ -43,8 +43,8 @@ pub struct Cursor {
     lower: Bytes,
     upper: Bytes,
     /// Set when the range holds exactly the keys with a prefix.
-    within: Option<Within>,
-    merge: Option<Merge>,
+    within: Option<PrefixBounds>,
+    merge: Option<MergingIter>,
     /// The range tombstones of each source that has any, with the source's place; ascending.
     covers: Vec<(usize, Cover)>,
     direction: Direction,
@@ -56,7 +56,7 @@ pub struct Cursor {
     /// Steps in a row that met a covered entry.
     covered_steps: u32,
     /// The versions of the key that is being read backward, the oldest first.
-    versions: Vec<Raw>,
+    versions: Vec<RawVersion>,
     /// The stretch without keys that the current move is crossing, once it is long.
     gap: Option<Gap>,
 }
@@ -106,7 +106,7 @@ impl Cursor {
     pub(crate) fn of_prefix(snapshot: &Snapshot, range: (Bytes, Bytes)) -> Self {
         let (prefix, end) = range.clone();
         Self {
-            within: Some(Within { prefix, end }),
+            within: Some(PrefixBounds { prefix, end }),
             ..Self::new(snapshot, range)
         }
     }
@@ -346,7 +346,7 @@ impl Cursor {
                         self.covers.push((index, Cover::new(sets, at)));
                     }
                 }
-                self.merge.insert(Merge::new(sources))
+                self.merge.insert(MergingIter::new(sources))
             }
         };
         match direction {
@@ -370,11 +370,11 @@ impl Cursor {
         Ok(self.is_valid())
     }
 
-    fn merge(&self) -> &Merge {
+    fn merge(&self) -> &MergingIter {
         self.merge.as_ref().expect("the cursor was positioned")
     }
 
-    fn merge_mut(&mut self) -> &mut Merge {
+    fn merge_mut(&mut self) -> &mut MergingIter {
         self.merge.as_mut().expect("the cursor was positioned")
     }
 }

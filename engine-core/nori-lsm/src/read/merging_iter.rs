@@ -15,7 +15,7 @@ use crate::read::source::Source;
 /// Goes through all entries of its sources in order. It is positioned by one of the seeks and then
 /// moved in that seek's direction only.
 #[derive(Debug)]
-pub(crate) struct Merge {
+pub(crate) struct MergingIter {
     sources: Vec<Source>,
     /// The valid sources; the first stands on the current entry.
     heap: Vec<Head>,
@@ -32,7 +32,7 @@ struct Head {
     source: usize,
 }
 
-impl Merge {
+impl MergingIter {
     /// A merge of `sources` in any order; no two of them hold the same version of a key.
     pub(crate) const fn new(sources: Vec<Source>) -> Self {
         Self {

@@ -15,7 +15,7 @@ use crate::Error;
 use crate::base::expiry;
 use crate::base::keys;
 use crate::base::rules::Rules;
-use crate::tree::value_file::{Stored, Values, time_bytes};
+use crate::tree::value_file::{Stored, ValueFileHandle, time_bytes};
 
 /// A value and its version.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,12 +45,12 @@ pub(crate) enum Base {
 
 /// One version of a key as its source has it.
 #[derive(Debug)]
-pub(crate) struct Raw {
+pub(crate) struct RawVersion {
     pub(crate) seqno: SeqNo,
     pub(crate) kind: ValueKind,
     pub(crate) value: Bytes,
     /// Where the value lies, if `value` only points to it.
-    pub(crate) values: Option<Arc<Values>>,
+    pub(crate) values: Option<Arc<ValueFileHandle>>,
 }
 
 impl Resolve {
@@ -63,8 +63,8 @@ impl Resolve {
     }
 
     /// Takes the next older version; `Some` when the versions below it no longer matter.
-    pub(crate) fn offer(&mut self, raw: Raw, now: impl FnOnce() -> WallMs) -> Option<Base> {
-        let Raw { seqno, kind, .. } = raw;
+    pub(crate) fn offer(&mut self, raw: RawVersion, now: impl FnOnce() -> WallMs) -> Option<Base> {
+        let RawVersion { seqno, kind, .. } = raw;
         if self.covering.is_some_and(|covering| seqno < covering) {
             return Some(Base::Nothing);
         }
@@ -113,7 +113,7 @@ impl Resolve {
     }
 }
 
-impl Raw {
+impl RawVersion {
     /// The value without its time.
     fn stored(self) -> Stored {
         let value = match time_bytes(self.kind) {

@@ -16,7 +16,7 @@ use nori_sstable::{
 use crate::Error;
 use crate::memory::memtable::{Memtable, tag_bound};
 use crate::tree::levels::Run;
-use crate::tree::value_file::Values;
+use crate::tree::value_file::ValueFileHandle;
 
 /// A position in one source. Owns what it needs.
 #[derive(Debug)]
@@ -33,7 +33,7 @@ pub(crate) enum Source {
 pub(crate) struct RunCursor {
     run: Arc<Run>,
     options: IterOptions,
-    within: Option<Within>,
+    within: Option<PrefixBounds>,
     /// Range tombstones of newer sources, each set with the seqno up to which it counts.
     covering: Vec<(RangeTombstones, SeqNo)>,
     index: usize,
@@ -42,7 +42,7 @@ pub(crate) struct RunCursor {
 
 /// Only keys with one prefix are wanted.
 #[derive(Debug, Clone)]
-pub(crate) struct Within {
+pub(crate) struct PrefixBounds {
     pub(crate) prefix: Bytes,
     /// The first key behind all that begin with it.
     pub(crate) end: Bytes,
@@ -54,7 +54,11 @@ impl Source {
     }
 
     /// Keys that are not in `within` may be left out.
-    pub(crate) const fn run(run: Arc<Run>, options: IterOptions, within: Option<Within>) -> Self {
+    pub(crate) const fn run(
+        run: Arc<Run>,
+        options: IterOptions,
+        within: Option<PrefixBounds>,
+    ) -> Self {
         Self::Run(RunCursor {
             run,
             options,
@@ -121,7 +125,7 @@ impl Source {
         &self,
         kind: ValueKind,
         stored: &[u8],
-    ) -> Result<Option<Arc<Values>>, Error> {
+    ) -> Result<Option<Arc<ValueFileHandle>>, Error> {
         match self {
             Self::Memtable { .. } => Ok(None),
             Self::Run(run) => run.run.tables[run.index].file_of(kind, stored),

@@ -16,11 +16,11 @@ use crate::base::rules::Rules;
 use crate::memory::memtable::Memtable;
 #[cfg(feature = "mutants")]
 use crate::read::mutants;
-use crate::read::resolve::{Base, Raw, Resolve, Versioned};
-use crate::read::source::{Source, Within};
+use crate::read::resolve::{Base, RawVersion, Resolve, Versioned};
+use crate::read::source::{PrefixBounds, Source};
 use crate::tree::levels::{Levels, Run};
 use crate::tree::table_file::TableFile;
-use crate::tree::value_file::{Stored, Values};
+use crate::tree::value_file::{Stored, ValueFileHandle};
 
 /// The memtables and tables at one moment.
 #[derive(Debug, Clone)]
@@ -120,7 +120,7 @@ impl View {
     }
 
     /// Every source, the newest first; only keys in `within` are wanted.
-    pub(crate) fn sources(&self, within: Option<&Within>) -> Vec<Source> {
+    pub(crate) fn sources(&self, within: Option<&PrefixBounds>) -> Vec<Source> {
         let memtables = self
             .own
             .iter()
@@ -165,7 +165,7 @@ impl View {
 fn versions(
     resolve: &mut Resolve,
     at: SeqNo,
-    get: impl Fn(SeqNo) -> Result<Option<Raw>, Error>,
+    get: impl Fn(SeqNo) -> Result<Option<RawVersion>, Error>,
     now: &impl Fn() -> WallMs,
 ) -> Result<Option<Base>, Error> {
     let mut from = at;
@@ -180,8 +180,8 @@ fn versions(
     Ok(resolve.is_covered().then_some(Base::Nothing))
 }
 
-fn raw(found: Found, values: Option<Arc<Values>>) -> Raw {
-    Raw {
+fn raw(found: Found, values: Option<Arc<ValueFileHandle>>) -> RawVersion {
+    RawVersion {
         seqno: found.seqno,
         kind: found.kind,
         value: found.value,

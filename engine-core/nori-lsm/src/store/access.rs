@@ -19,14 +19,14 @@ use crate::read::snapshot::Snapshot;
 use crate::store::ingest::Ingestion;
 use crate::store::keyspace::Keyspace;
 use crate::store::keyspace_methods::keyspace_methods;
-use crate::store::keyspace_ref::Space;
+use crate::store::keyspace_ref::KeyspaceRef;
 use crate::store::lsm::Lsm;
 use crate::store::transaction::Transaction;
 use crate::{Error, KeyspaceOptions, Versioned};
 
 impl Lsm {
-    const fn space(&self) -> Space<'_> {
-        Space::default_of(self)
+    const fn space(&self) -> KeyspaceRef<'_> {
+        KeyspaceRef::default_of(self)
     }
 
     keyspace_methods!();

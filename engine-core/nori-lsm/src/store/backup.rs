@@ -19,7 +19,7 @@ use norikv_types::WallMs;
 
 use crate::store::checkpoint::{claim_empty, clear};
 use crate::store::transfer::{Progress, Transfer};
-use crate::store::verify;
+use crate::store::verify::{verify_table, verify_value_file};
 use crate::tree::manifest::{self, Manifest, Recovered};
 use crate::tree::version_edit::{LiveSet, LiveTable};
 use crate::{Error, Lsm};
@@ -131,10 +131,11 @@ impl Lsm {
         let mut transfer = Transfer::new(&*engine.tree.store, &**store, bytes, progress);
         let copied = missing
             .iter()
-            .try_for_each(|(number, copy, meta)| transfer.table(*number, *copy, meta));
+            .try_for_each(|(number, copy, meta)| transfer.copy_table(*number, *copy, meta));
         let copied = copied.and_then(|()| {
             let mut missing = missing_values.iter();
-            missing.try_for_each(|(number, copy, meta)| transfer.values(*number, *copy, meta))
+            missing
+                .try_for_each(|(number, copy, meta)| transfer.copy_value_file(*number, *copy, meta))
         });
         drop(levels);
         live.next_table = there.next_table;
@@ -235,12 +236,12 @@ impl Backups {
         for table in live.tables.values() {
             let object = ObjectId::table(table.number);
             let advance = |bytes| advance(object, bytes);
-            verify::table(&*self.store, table.number, &table.meta, advance)?;
+            verify_table(&*self.store, table.number, &table.meta, advance)?;
         }
         for (number, known) in &live.values {
             let object = ObjectId::values(*number);
             let advance = |bytes| advance(object, bytes);
-            verify::values(&*self.store, *number, &known.meta, advance)?;
+            verify_value_file(&*self.store, *number, &known.meta, advance)?;
         }
         Ok(())
     }
@@ -266,11 +267,12 @@ impl Backups {
         let restored = live
             .tables
             .values()
-            .try_for_each(|table| transfer.table(table.number, table.number, &table.meta))
+            .try_for_each(|table| transfer.copy_table(table.number, table.number, &table.meta))
             .and_then(|()| {
                 let mut values = live.values.iter();
-                values
-                    .try_for_each(|(number, known)| transfer.values(*number, *number, &known.meta))
+                values.try_for_each(|(number, known)| {
+                    transfer.copy_value_file(*number, *number, &known.meta)
+                })
             })
             .and_then(|()| {
                 target.barrier()?;

@@ -23,13 +23,13 @@ use crate::{DEFAULT_KEYSPACE, Error};
 
 /// The numbers of keyspaces. Its lock is held while a keyspace is made or dropped.
 #[derive(Debug, Default)]
-pub(crate) struct Numbers {
+pub(crate) struct KeyspaceNumbers {
     /// No number up to this one is free.
     taken: u16,
     leases: BTreeMap<u16, Weak<u16>>,
 }
 
-impl Numbers {
+impl KeyspaceNumbers {
     fn lease(&mut self, id: u16) -> Lease {
         let known = self.leases.entry(id).or_default();
         let lease = known.upgrade().unwrap_or_else(|| Arc::new(id));
@@ -107,7 +107,7 @@ impl Engine {
         }
     }
 
-    fn make_keyspace(&self, numbers: &mut Numbers, name: &str) -> Result<u16, Error> {
+    fn make_keyspace(&self, numbers: &mut KeyspaceNumbers, name: &str) -> Result<u16, Error> {
         self.context.check_writable()?;
         if self.free_number(numbers).is_none() {
             self.take_numbers_back(numbers)?;
@@ -122,7 +122,7 @@ impl Engine {
     }
 
     /// The lowest number that is neither in use nor dropped.
-    fn free_number(&self, numbers: &mut Numbers) -> Option<u16> {
+    fn free_number(&self, numbers: &mut KeyspaceNumbers) -> Option<u16> {
         let manifest = self.tree.manifest();
         let live = manifest.live();
         let is_free =
@@ -133,7 +133,7 @@ impl Engine {
     }
 
     /// Frees the dropped numbers that no handle and no snapshot can use for the old keys.
-    fn take_numbers_back(&self, numbers: &mut Numbers) -> Result<(), Error> {
+    fn take_numbers_back(&self, numbers: &mut KeyspaceNumbers) -> Result<(), Error> {
         let dropped = self.tree.manifest().live().dropped_keyspaces.clone();
         let mut unused = BTreeSet::new();
         let now = self.current.snapshot();

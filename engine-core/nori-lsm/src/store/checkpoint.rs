@@ -73,19 +73,19 @@ impl Engine {
         let made = live.tables.values().try_for_each(|table| {
             let id = ObjectId::table(table.number);
             if link(id) {
-                transfer.linked(id, table.meta.size);
+                transfer.count_linked(id, table.meta.size);
                 return Ok(());
             }
-            transfer.table(table.number, table.number, &table.meta)
+            transfer.copy_table(table.number, table.number, &table.meta)
         });
         let made = made.and_then(|()| {
             live.values.iter().try_for_each(|(number, known)| {
                 let id = ObjectId::values(*number);
                 if link(id) {
-                    transfer.linked(id, known.meta.size);
+                    transfer.count_linked(id, known.meta.size);
                     return Ok(());
                 }
-                transfer.values(*number, *number, &known.meta)
+                transfer.copy_value_file(*number, *number, &known.meta)
             })
         });
         // From here on the tables may be deleted.

@@ -14,7 +14,7 @@ use nori_sstable::{InternalKeyRef, IterOptions, SeqNo, VALUE_BYTES_MAX, ValueKin
 use crate::base::keys;
 use crate::memory::batch::Lease;
 use crate::store::Engine;
-use crate::store::keyspace_ref::Space;
+use crate::store::keyspace_ref::KeyspaceRef;
 use crate::tree::change::Change;
 use crate::tree::levels::Levels;
 use crate::tree::run_writer::RunWriter;
@@ -36,7 +36,7 @@ pub struct Ingestion {
     count: u64,
 }
 
-impl Space<'_> {
+impl KeyspaceRef<'_> {
     pub(super) fn ingest(self) -> Result<Ingestion, Error> {
         let engine = &self.lsm.engine;
         Ok(Ingestion {

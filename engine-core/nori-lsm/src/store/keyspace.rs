@@ -19,7 +19,7 @@ use crate::read::iter::Iter;
 use crate::read::snapshot::Snapshot;
 use crate::store::ingest::Ingestion;
 use crate::store::keyspace_methods::keyspace_methods;
-use crate::store::keyspace_ref::Space;
+use crate::store::keyspace_ref::KeyspaceRef;
 use crate::store::lsm::Lsm;
 use crate::{Error, Versioned};
 
@@ -60,8 +60,8 @@ impl Keyspace {
         self.id
     }
 
-    const fn space(&self) -> Space<'_> {
-        Space {
+    const fn space(&self) -> KeyspaceRef<'_> {
+        KeyspaceRef {
             lsm: &self.lsm,
             id: self.id,
             lease: Some(&self.lease),

@@ -22,14 +22,14 @@ use crate::{Error, Versioned};
 
 /// A keyspace of a store.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Space<'a> {
+pub(crate) struct KeyspaceRef<'a> {
     pub(crate) lsm: &'a Lsm,
     pub(crate) id: u16,
     /// `None` for the default keyspace, which cannot be dropped.
     pub(crate) lease: Option<&'a Lease>,
 }
 
-impl<'a> Space<'a> {
+impl<'a> KeyspaceRef<'a> {
     /// The default keyspace of `lsm`.
     pub(crate) const fn default_of(lsm: &'a Lsm) -> Self {
         Self {
@@ -58,13 +58,13 @@ impl<'a> Space<'a> {
     fn write(self, kind: ValueKind, key: &[u8], value: &[&[u8]]) -> Result<SeqNo, Error> {
         let bytes: usize = value.iter().map(|part| part.len()).sum();
         let mut batch = Batch::with_capacity(key.len() + bytes);
-        batch.version(self.id, kind, key, value);
+        batch.add_version(self.id, kind, key, value);
         self.lsm.write(WriteBatch(batch))
     }
 
     pub(crate) fn clear(self, range: &impl KeyBounds) -> Result<SeqNo, Error> {
         let mut batch = Batch::new();
-        batch.tombstone(self.id, range.bounds());
+        batch.add_range_tombstone(self.id, range.bounds());
         self.lsm.write(WriteBatch(batch))
     }
 
@@ -106,8 +106,8 @@ impl<'a> Space<'a> {
         }
         let mut batch = Batch::with_capacity(key.len() + value.map_or(0, <[u8]>::len));
         match value {
-            Some(value) => batch.version(self.id, ValueKind::Put, key, &[value]),
-            None => batch.version(self.id, ValueKind::Tombstone, key, &[]),
+            Some(value) => batch.add_version(self.id, ValueKind::Put, key, &[value]),
+            None => batch.add_version(self.id, ValueKind::Tombstone, key, &[]),
         };
         let mut reads = ReadSet::default();
         reads.add_key(tree_key);

@@ -27,7 +27,7 @@ use crate::tree::Tree;
 use crate::tree::levels::Levels;
 use crate::tree::manifest::{self, Manifest};
 use crate::tree::table_file::{Garbage, TableFile};
-use crate::tree::value_file::{self, Values};
+use crate::tree::value_file::{self, ValueFileHandle};
 use crate::tree::version_edit::VersionEdit;
 use crate::write::Writer;
 use crate::write::replay::{self, Replay};
@@ -66,7 +66,7 @@ pub(crate) fn open(
     let cache = BlockCache::new(options.cache_bytes);
     let garbage = Arc::new(Garbage::new(&context.work));
     let files = value_file::open_all(&recovered.live, |number, meta| {
-        Values::open(&*store, &cache, &garbage, number, meta)
+        ValueFileHandle::open(&*store, &cache, &garbage, number, meta)
     })?;
     let levels = Levels::open(&recovered.live, |table| {
         let refs = value_file::refs_of(&table.refs, &files);

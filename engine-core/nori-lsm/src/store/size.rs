@@ -7,10 +7,10 @@ use bytes::Bytes;
 use crate::Error;
 use crate::base::bounds;
 use crate::base::keys;
-use crate::store::keyspace_ref::Space;
+use crate::store::keyspace_ref::KeyspaceRef;
 use crate::tree::table_file::TableFile;
 
-impl Space<'_> {
+impl KeyspaceRef<'_> {
     pub(super) fn approximate_size(self, range: &impl RangeBounds<Bytes>) -> Result<u64, Error> {
         let (start, end) = keys::tree_range(self.id, &bounds::of(range));
         let levels = &self.lsm.engine.current.view().levels;

@@ -175,7 +175,7 @@ impl Transaction {
         self
     }
 
-    fn version(
+    fn add_version(
         &mut self,
         keyspace: u16,
         kind: ValueKind,
@@ -183,13 +183,17 @@ impl Transaction {
         value: &[&[u8]],
     ) -> &mut Self {
         let mut one = Batch::new();
-        one.version(keyspace, kind, key, value);
+        one.add_version(keyspace, kind, key, value);
         self.add(one)
     }
 
-    fn tombstone(&mut self, keyspace: u16, bounds: (Bound<&[u8]>, Bound<&[u8]>)) -> &mut Self {
+    fn add_range_tombstone(
+        &mut self,
+        keyspace: u16,
+        bounds: (Bound<&[u8]>, Bound<&[u8]>),
+    ) -> &mut Self {
         let mut one = Batch::new();
-        one.tombstone(keyspace, bounds);
+        one.add_range_tombstone(keyspace, bounds);
         self.add(one)
     }
 

@@ -10,7 +10,7 @@ use nori_env::{BlockStore, ObjectId};
 use nori_sstable::{TableMeta, ValueFileMeta};
 
 use crate::Error;
-use crate::store::verify;
+use crate::store::verify::{verify_table, verify_value_file};
 
 /// How far a long operation is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,7 +57,12 @@ impl<'a> Transfer<'a> {
     ///
     /// # Errors
     /// `Table` names the table of the source if that is damaged, else the copy.
-    pub(crate) fn table(&mut self, number: u64, copy: u64, meta: &TableMeta) -> Result<(), Error> {
+    pub(crate) fn copy_table(
+        &mut self,
+        number: u64,
+        copy: u64,
+        meta: &TableMeta,
+    ) -> Result<(), Error> {
         self.copy(ObjectId::table(number), ObjectId::table(copy), meta.size)?;
         let advance = |bytes| {
             self.done += bytes;
@@ -67,9 +72,9 @@ impl<'a> Transfer<'a> {
                 total: self.total,
             });
         };
-        let copied = verify::table(self.to, copy, meta, advance);
+        let copied = verify_table(self.to, copy, meta, advance);
         match copied {
-            Err(Error::Table(_)) => verify::table(self.from, number, meta, |_| ()).and(copied),
+            Err(Error::Table(_)) => verify_table(self.from, number, meta, |_| ()).and(copied),
             copied => copied,
         }
     }
@@ -78,7 +83,7 @@ impl<'a> Transfer<'a> {
     ///
     /// # Errors
     /// `Table` names the file of the source if that is damaged, else the copy.
-    pub(crate) fn values(
+    pub(crate) fn copy_value_file(
         &mut self,
         number: u64,
         copy: u64,
@@ -93,15 +98,15 @@ impl<'a> Transfer<'a> {
                 total: self.total,
             });
         };
-        let copied = verify::values(self.to, copy, meta, advance);
+        let copied = verify_value_file(self.to, copy, meta, advance);
         match copied {
-            Err(Error::Table(_)) => verify::values(self.from, number, meta, |_| ()).and(copied),
+            Err(Error::Table(_)) => verify_value_file(self.from, number, meta, |_| ()).and(copied),
             copied => copied,
         }
     }
 
     /// Counts an object that needs no copying, since `to` is linked to it.
-    pub(crate) fn linked(&mut self, to: ObjectId, size: u64) {
+    pub(crate) fn count_linked(&mut self, to: ObjectId, size: u64) {
         self.made.push(to);
         self.done += 2 * size;
         (self.progress)(Progress {

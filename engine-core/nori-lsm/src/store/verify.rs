@@ -40,44 +40,44 @@ impl Lsm {
     /// When the host fails. Damage is not an error: it is part of the result.
     pub fn verify(&self, progress: &mut dyn FnMut(Progress)) -> Result<Verified, Error> {
         let engine = &self.engine;
-        let mut walk = Walk::new(progress);
+        let mut verification = Verification::new(progress);
         let (live, levels) = {
             // Records are appended, and levels change, only under the manifest's lock.
             let manifest = engine.tree.manifest();
             let id = ObjectId::manifest(manifest.number());
-            walk.total = manifest.live().bytes();
-            walk.read(&*engine.tree.store, id)?;
+            verification.total = manifest.live().bytes();
+            verification.count_manifest(&*engine.tree.store, id)?;
             if let Err(error) = manifest::read_one(&*engine.tree.store, id.number) {
-                walk.found(id, error)?;
+                verification.record_damage(id, error)?;
             }
             (
                 manifest.live().clone(),
                 Arc::clone(&engine.current.view().levels),
             )
         };
-        walk.data(&*engine.tree.store, &live)?;
+        verification.verify_files(&*engine.tree.store, &live)?;
         drop(levels);
         if let Some(wal) = engine.writer.log() {
             let first = wal.first_lsn();
-            walk.total += wal.durable_lsn().0.saturating_sub(first.0);
+            verification.total += wal.durable_lsn().0.saturating_sub(first.0);
             let mut at = first.0;
             for record in wal.iter_from(first)? {
                 match record {
                     Ok((lsn, _)) => {
-                        walk.advance(ObjectId::log(0), lsn.0.saturating_sub(at));
+                        verification.advance(ObjectId::log(0), lsn.0.saturating_sub(at));
                         at = lsn.0;
                     }
                     // A flush released this part of the log meanwhile: no damage.
                     Err(nori_wal::Error::NoRecord { .. }) => break,
                     Err(error) => {
-                        walk.found(ObjectId::log(0), error.into())?;
+                        verification.record_damage(ObjectId::log(0), error.into())?;
                         break;
                     }
                 }
             }
-            walk.verified.objects += wal.segments().len() as u64;
+            verification.verified.objects += wal.segments().len() as u64;
         }
-        Ok(walk.verified)
+        Ok(verification.verified)
     }
 }
 
@@ -91,7 +91,7 @@ pub fn verify_store(
     log: Option<&dyn BlockStore>,
     progress: &mut dyn FnMut(Progress),
 ) -> Result<Verified, Error> {
-    let mut walk = Walk::new(progress);
+    let mut verification = Verification::new(progress);
     let listed = store.list()?;
     let logs = match log {
         Some(log) => log.list()?,
@@ -106,25 +106,25 @@ pub fn verify_store(
         return Err(Error::NoStore);
     }
     for id in manifests {
-        walk.read(store, *id)?;
+        verification.count_manifest(store, *id)?;
     }
-    let Some(named) = walk.named(store, has_log)? else {
+    let Some(named) = verification.read_manifests(store, has_log)? else {
         // No manifest describes them, so each is checked against itself.
         for id in data {
-            walk.lone(store, *id)?;
+            verification.verify_unlisted(store, *id)?;
         }
         if let Some(log) = log.filter(|_| has_log) {
-            walk.log(log, Lsn(0))?;
+            verification.verify_segments(log, Lsn(0))?;
         }
-        return Ok(walk.verified);
+        return Ok(verification.verified);
     };
-    walk.total += named.bytes();
-    walk.data(store, &named)?;
-    walk.verified.orphans = data.filter(|id| !named.names(**id)).count() as u64;
+    verification.total += named.bytes();
+    verification.verify_files(store, &named)?;
+    verification.verified.orphans = data.filter(|id| !named.names(**id)).count() as u64;
     if let Some(log) = log {
-        walk.log(log, named.log_from)?;
+        verification.verify_segments(log, named.log_from)?;
     }
-    Ok(walk.verified)
+    Ok(verification.verified)
 }
 
 /// Reads every byte of a log that is not that of a store of this crate, such as the replicated log
@@ -139,19 +139,19 @@ pub fn verify_log(
     if !log.list()?.iter().any(|id| id.kind == ObjectKind::Log) {
         return Err(Error::NoStore);
     }
-    let mut walk = Walk::new(progress);
-    walk.log(log, Lsn(0))?;
-    Ok(walk.verified)
+    let mut verification = Verification::new(progress);
+    verification.verify_segments(log, Lsn(0))?;
+    Ok(verification.verified)
 }
 
-/// A reading under way.
-struct Walk<'a> {
+/// A verification under way.
+struct Verification<'a> {
     verified: Verified,
     total: u64,
     progress: &'a mut dyn FnMut(Progress),
 }
 
-impl<'a> Walk<'a> {
+impl<'a> Verification<'a> {
     fn new(progress: &'a mut dyn FnMut(Progress)) -> Self {
         Self {
             verified: Verified::default(),
@@ -169,9 +169,13 @@ impl<'a> Walk<'a> {
         });
     }
 
-    /// What the manifests name, in all generations of backups; `None` where they are too damaged to
-    /// tell.
-    fn named(&mut self, store: &dyn BlockStore, has_log: bool) -> Result<Option<LiveSet>, Error> {
+    /// Returns the files that the manifests name, in all generations of backups; `None` where the
+    /// manifests are too damaged to tell.
+    fn read_manifests(
+        &mut self,
+        store: &dyn BlockStore,
+        has_log: bool,
+    ) -> Result<Option<LiveSet>, Error> {
         let mut generations = LiveSet::default();
         let mut damaged = Vec::new();
         for number in manifest::manifests(store)? {
@@ -189,21 +193,21 @@ impl<'a> Walk<'a> {
         }
         if !generations.tables.is_empty() {
             for (number, error) in damaged {
-                self.found(ObjectId::manifest(number), error)?;
+                self.record_damage(ObjectId::manifest(number), error)?;
             }
             return Ok(Some(generations));
         }
         match manifest::recover(store, has_log) {
             Ok(recovered) => Ok(Some(recovered.live)),
             Err(error) => {
-                self.found(ObjectId::manifest(0), error)?;
+                self.record_damage(ObjectId::manifest(0), error)?;
                 Ok(None)
             }
         }
     }
 
-    /// Counts an object that was read whole.
-    fn read(&mut self, store: &dyn BlockStore, id: ObjectId) -> Result<(), Error> {
+    /// Counts a manifest that was read whole.
+    fn count_manifest(&mut self, store: &dyn BlockStore, id: ObjectId) -> Result<(), Error> {
         let bytes = store.open(id)?.len()?;
         self.verified.objects += 1;
         self.total += bytes;
@@ -212,7 +216,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Reads every table and value file of `live`.
-    fn data(&mut self, store: &dyn BlockStore, live: &LiveSet) -> Result<(), Error> {
+    fn verify_files(&mut self, store: &dyn BlockStore, live: &LiveSet) -> Result<(), Error> {
         for table in live.tables.values() {
             let id = ObjectId::table(table.number);
             let mut damages = Vec::new();
@@ -227,50 +231,52 @@ impl<'a> Walk<'a> {
             );
             let is_sound = damages.is_empty() && !table.refs.is_empty();
             for error in damages {
-                self.found(id, error)?;
+                self.record_damage(id, error)?;
             }
-            let pointers = || match is_sound {
-                true => pointers(store, live, table),
+            let verify_refs = || match is_sound {
+                true => verify_pointers(store, live, table),
                 false => Ok(()),
             };
-            self.checked(id, read.and_then(|()| pointers()))?;
+            self.record_result(id, read.and_then(|()| verify_refs()))?;
         }
         for (number, known) in &live.values {
             let id = ObjectId::values(*number);
-            let checked = values(store, *number, &known.meta, |bytes| self.advance(id, bytes));
-            self.checked(id, checked)?;
+            let checked =
+                verify_value_file(store, *number, &known.meta, |bytes| self.advance(id, bytes));
+            self.record_result(id, checked)?;
         }
         Ok(())
     }
 
-    fn checked(&mut self, id: ObjectId, checked: Result<(), Error>) -> Result<(), Error> {
+    /// Counts an object that was verified, and records its damage.
+    fn record_result(&mut self, id: ObjectId, checked: Result<(), Error>) -> Result<(), Error> {
         self.verified.objects += 1;
         match checked {
             Ok(()) => Ok(()),
-            Err(error) => self.found(id, error),
+            Err(error) => self.record_damage(id, error),
         }
     }
 
     /// Reads a table or value file that no manifest describes.
-    fn lone(&mut self, store: &dyn BlockStore, id: ObjectId) -> Result<(), Error> {
+    fn verify_unlisted(&mut self, store: &dyn BlockStore, id: ObjectId) -> Result<(), Error> {
         let object = store.open(id)?;
         self.total += object.len()?;
         let advance = |bytes| self.advance(id, bytes);
         let checked = match id.kind {
             ObjectKind::Values => ValueFileMeta::of(&*object)
                 .map_err(Error::from)
-                .and_then(|meta| values(store, id.number, &meta, advance)),
+                .and_then(|meta| verify_value_file(store, id.number, &meta, advance)),
             _ => inspect::meta_of(&object)
                 .map_err(Error::from)
-                .and_then(|meta| table(store, id.number, &meta, advance)),
+                .and_then(|meta| verify_table(store, id.number, &meta, advance)),
         };
-        self.checked(id, checked)
+        self.record_result(id, checked)
     }
 
-    fn log(&mut self, log: &dyn BlockStore, from: Lsn) -> Result<(), Error> {
+    fn verify_segments(&mut self, log: &dyn BlockStore, from: Lsn) -> Result<(), Error> {
         let found = match Wal::verify(log) {
             Ok(found) => found,
-            Err(error) => return self.found(ObjectId::log(0), error.into()),
+            Err(error) => return self.record_damage(ObjectId::log(0), error.into()),
         };
         for segment in &found.segments {
             self.verified.objects += 1;
@@ -280,7 +286,7 @@ impl<'a> Walk<'a> {
                 let unreadable = segment
                     .object
                     .error(IoErrorKind::Media, IoOp::Read, range.start);
-                self.found(segment.object, unreadable.into())?;
+                self.record_damage(segment.object, unreadable.into())?;
             }
             if let Some(bad) = &segment.bad_header {
                 let range = nori_wal::CorruptRange {
@@ -293,7 +299,7 @@ impl<'a> Walk<'a> {
                     },
                     damage: nori_wal::Damage::Header,
                 };
-                self.found(segment.object, nori_wal::Error::Corrupt(range).into())?;
+                self.record_damage(segment.object, nori_wal::Error::Corrupt(range).into())?;
             }
             if segment.bad_records > 0 {
                 let bad = Error::Corrupt {
@@ -301,7 +307,7 @@ impl<'a> Walk<'a> {
                     offset: 0,
                     what: Damage::Batch,
                 };
-                self.found(segment.object, bad)?;
+                self.record_damage(segment.object, bad)?;
             }
         }
         // A damaged log does not tell where it begins and ends.
@@ -309,10 +315,10 @@ impl<'a> Walk<'a> {
         if let Err(missing) = found.recovery.holds_from(from)
             && whole
         {
-            self.found(ObjectId::log(0), missing.into())?;
+            self.record_damage(ObjectId::log(0), missing.into())?;
         }
         for range in found.recovery.corrupt {
-            self.found(range.object, nori_wal::Error::Corrupt(range).into())?;
+            self.record_damage(range.object, nori_wal::Error::Corrupt(range).into())?;
         }
         Ok(())
     }
@@ -321,8 +327,10 @@ impl<'a> Walk<'a> {
     ///
     /// # Errors
     /// `error`, if it is not damage.
-    fn found(&mut self, object: ObjectId, error: Error) -> Result<(), Error> {
-        self.verified.findings.push(Finding::of(object, error)?);
+    fn record_damage(&mut self, object: ObjectId, error: Error) -> Result<(), Error> {
+        self.verified
+            .findings
+            .push(Finding::from_error(object, error)?);
         Ok(())
     }
 }
@@ -331,7 +339,7 @@ impl<'a> Walk<'a> {
 ///
 /// # Errors
 /// `Corrupt` when it is missing; `Table` names the place.
-pub(crate) fn table(
+pub(crate) fn verify_table(
     store: &dyn BlockStore,
     number: u64,
     meta: &TableMeta,
@@ -346,7 +354,7 @@ pub(crate) fn table(
     first.map_or(Ok(()), Err)
 }
 
-/// As [`table`], but goes on behind damage while `found` returns true.
+/// As [`verify_table`], but goes on behind damage while `found` returns true.
 ///
 /// # Errors
 /// `Corrupt` when it is missing; `Table` when it cannot be opened.
@@ -378,8 +386,8 @@ fn read_table(
 /// Reads every byte of value file `number` of `store`.
 ///
 /// # Errors
-/// As [`table`].
-pub(crate) fn values(
+/// As [`verify_table`].
+pub(crate) fn verify_value_file(
     store: &dyn BlockStore,
     number: u64,
     meta: &ValueFileMeta,
@@ -402,9 +410,9 @@ pub(crate) fn values(
 ///
 /// # Errors
 /// `Corrupt` when they differ; `Table` when the table cannot be read.
-fn pointers(store: &dyn BlockStore, live: &LiveSet, table: &LiveTable) -> Result<(), Error> {
+fn verify_pointers(store: &dyn BlockStore, live: &LiveSet, table: &LiveTable) -> Result<(), Error> {
     let id = ObjectId::table(table.number);
-    let astray = Error::Corrupt {
+    let mismatch = Error::Corrupt {
         object: id,
         offset: 0,
         what: Damage::Pointer,
@@ -422,7 +430,7 @@ fn pointers(store: &dyn BlockStore, live: &LiveSet, table: &LiveTable) -> Result
         if kind.is_pointer() {
             let pointer = ValuePointer::decode(pointer_in(kind, iter.value_ref()));
             let Some(ValuePointer { uid, length, .. }) = pointer else {
-                return Err(astray);
+                return Err(mismatch);
             };
             *found.entry(uid).or_insert(0) += u64::from(length);
         }
@@ -432,7 +440,7 @@ fn pointers(store: &dyn BlockStore, live: &LiveSet, table: &LiveTable) -> Result
     let stated = stated.map(|(number, bytes)| (live.values[number].meta.uid, *bytes));
     match found == stated.collect() {
         true => Ok(()),
-        false => Err(astray),
+        false => Err(mismatch),
     }
 }
 

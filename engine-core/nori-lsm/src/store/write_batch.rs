@@ -65,19 +65,23 @@ impl WriteBatch {
     }
 
     #[inline]
-    fn version(
+    fn add_version(
         &mut self,
         keyspace: u16,
         kind: ValueKind,
         key: &[u8],
         value: &[&[u8]],
     ) -> &mut Self {
-        self.0.version(keyspace, kind, key, value);
+        self.0.add_version(keyspace, kind, key, value);
         self
     }
 
-    fn tombstone(&mut self, keyspace: u16, bounds: (Bound<&[u8]>, Bound<&[u8]>)) -> &mut Self {
-        self.0.tombstone(keyspace, bounds);
+    fn add_range_tombstone(
+        &mut self,
+        keyspace: u16,
+        bounds: (Bound<&[u8]>, Bound<&[u8]>),
+    ) -> &mut Self {
+        self.0.add_range_tombstone(keyspace, bounds);
         self
     }
 }

@@ -21,7 +21,7 @@ use crate::tree::heat::HeatMap;
 #[cfg(feature = "mutants")]
 use crate::tree::mutants;
 use crate::tree::table_file::TableFile;
-use crate::tree::value_usage::ValueUse;
+use crate::tree::value_usage::ValueUsage;
 use crate::tree::version_edit::{LiveSet, LiveTable, VersionEdit};
 use crate::{Damage, Error, LANES_MAX, LEVEL_COUNT, LEVEL_MAX};
 
@@ -43,7 +43,7 @@ pub(crate) struct Levels {
     pub(crate) heat: Arc<HeatMap>,
     pub(crate) gaps: Arc<Gaps>,
     /// The value files that the tables point into.
-    pub(crate) values: Arc<ValueUse>,
+    pub(crate) values: Arc<ValueUsage>,
 }
 
 /// Tables that ascend and share no key.
@@ -228,7 +228,11 @@ impl Levels {
         next
     }
 
-    fn values_after(&self, gone: &BTreeSet<(u8, u64)>, opened: &[Arc<TableFile>]) -> Arc<ValueUse> {
+    fn values_after(
+        &self,
+        gone: &BTreeSet<(u8, u64)>,
+        opened: &[Arc<TableFile>],
+    ) -> Arc<ValueUsage> {
         let removed = (0..=LEVEL_MAX).flat_map(|level| {
             let tables = self.tables(level);
             tables.filter(move |table| gone.contains(&(level, table.number)))

@@ -93,9 +93,9 @@ impl RunWriter {
         self
     }
 
-    /// `files` are the value files of the sources; values in `given_back` are moved to other files.
-    pub(crate) fn with_values(mut self, files: Arc<ValueFiles>, given_back: BTreeSet<u64>) -> Self {
-        self.values = ValueWriter::new(files, given_back);
+    /// `files` are the value files of the sources; values in `reclaimed` are moved to other files.
+    pub(crate) fn with_values(mut self, files: Arc<ValueFiles>, reclaimed: BTreeSet<u64>) -> Self {
+        self.values = ValueWriter::new(files, reclaimed);
         self
     }
 

@@ -15,7 +15,7 @@ use norikv_types::WallMs;
 
 #[cfg(feature = "mutants")]
 use crate::tree::mutants;
-use crate::tree::value_file::{self, ValueRef, Values};
+use crate::tree::value_file::{self, ValueFileHandle, ValueRef};
 use crate::tree::version_edit::LiveTable;
 use crate::{Damage, Error};
 
@@ -79,7 +79,7 @@ impl TableFile {
         &self,
         kind: ValueKind,
         stored: &[u8],
-    ) -> Result<Option<Arc<Values>>, Error> {
+    ) -> Result<Option<Arc<ValueFileHandle>>, Error> {
         value_file::file_of(&self.refs, self.number, kind, stored)
     }
 

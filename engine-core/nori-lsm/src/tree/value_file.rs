@@ -22,7 +22,7 @@ use crate::tree::version_edit::LiveSet;
 use crate::{Damage, Error};
 
 /// A handle on a live value file.
-pub(crate) struct Values {
+pub(crate) struct ValueFileHandle {
     pub(crate) number: u64,
     pub(crate) file: Arc<ValueFile>,
     garbage: Arc<Garbage>,
@@ -32,7 +32,7 @@ pub(crate) struct Values {
 /// A value file that a table points into.
 #[derive(Debug, Clone)]
 pub(crate) struct ValueRef {
-    pub(crate) values: Arc<Values>,
+    pub(crate) values: Arc<ValueFileHandle>,
     /// Bytes of the values that the table points to, as stored.
     pub(crate) bytes: u64,
 }
@@ -49,7 +49,7 @@ pub(crate) struct ValueReaders {
 /// Value files by uid, as pointers name them.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ValueFiles {
-    by_uid: BTreeMap<u64, Arc<Values>>,
+    by_uid: BTreeMap<u64, Arc<ValueFileHandle>>,
 }
 
 /// A value as its source has it.
@@ -57,10 +57,10 @@ pub(crate) struct ValueFiles {
 pub(crate) enum Stored {
     Here(Bytes),
     /// The pointer, and the file that it leads into.
-    There(Arc<Values>, Bytes),
+    There(Arc<ValueFileHandle>, Bytes),
 }
 
-impl Values {
+impl ValueFileHandle {
     /// Opens a value file that the manifest names.
     ///
     /// # Errors
@@ -105,11 +105,11 @@ impl Values {
     /// # Errors
     /// `Corrupt` when the pointer is malformed.
     pub(crate) fn decode(&self, pointer: &[u8]) -> Result<ValuePointer, Error> {
-        ValuePointer::decode(pointer).ok_or_else(|| astray(self.id()))
+        ValuePointer::decode(pointer).ok_or_else(|| bad_pointer(self.id()))
     }
 }
 
-impl Drop for Values {
+impl Drop for ValueFileHandle {
     fn drop(&mut self) {
         if *self.obsolete.get_mut() {
             self.garbage.add(&[self.id()]);
@@ -129,8 +129,12 @@ impl ValueReaders {
     /// The value under `pointer`, which leads into `values`.
     ///
     /// # Errors
-    /// As [`Values::read`].
-    pub(crate) fn read(&mut self, values: &Values, pointer: &[u8]) -> Result<Bytes, Error> {
+    /// As [`ValueFileHandle::read`].
+    pub(crate) fn read(
+        &mut self,
+        values: &ValueFileHandle,
+        pointer: &[u8],
+    ) -> Result<Bytes, Error> {
         let pointer = values.decode(pointer)?;
         let is_it = |reader: &ValueReader| Arc::ptr_eq(reader.file(), &values.file);
         let at = match self.readers.iter().position(is_it) {
@@ -167,7 +171,7 @@ impl ValueFiles {
         files
     }
 
-    pub(crate) fn add(&mut self, values: &Arc<Values>) {
+    pub(crate) fn add(&mut self, values: &Arc<ValueFileHandle>) {
         let uid = values.meta().uid;
         self.by_uid.insert(uid, Arc::clone(values));
     }
@@ -176,9 +180,9 @@ impl ValueFiles {
     ///
     /// # Errors
     /// `Corrupt` when there is none.
-    pub(crate) fn of_pointer(&self, pointer: &[u8]) -> Result<&Arc<Values>, Error> {
+    pub(crate) fn of_pointer(&self, pointer: &[u8]) -> Result<&Arc<ValueFileHandle>, Error> {
         let known = uid_of(pointer).and_then(|uid| self.by_uid.get(&uid));
-        known.ok_or_else(|| astray(ObjectId::values(0)))
+        known.ok_or_else(|| bad_pointer(ObjectId::values(0)))
     }
 
     /// The value under `pointer`; does not fill the cache.
@@ -186,7 +190,7 @@ impl ValueFiles {
         self.of_pointer(pointer)?.read(pointer, false)
     }
 
-    pub(crate) fn get(&self, uid: u64) -> Option<&Arc<Values>> {
+    pub(crate) fn get(&self, uid: u64) -> Option<&Arc<ValueFileHandle>> {
         self.by_uid.get(&uid)
     }
 }
@@ -200,7 +204,7 @@ pub(crate) fn file_of(
     table: u64,
     kind: ValueKind,
     stored: &[u8],
-) -> Result<Option<Arc<Values>>, Error> {
+) -> Result<Option<Arc<ValueFileHandle>>, Error> {
     if !kind.is_pointer() {
         return Ok(None);
     }
@@ -208,7 +212,7 @@ pub(crate) fn file_of(
         let at = refs.binary_search_by_key(&uid, |known| known.values.meta().uid);
         refs.get(at.ok()?)
     });
-    let known = known.ok_or_else(|| astray(ObjectId::table(table)))?;
+    let known = known.ok_or_else(|| bad_pointer(ObjectId::table(table)))?;
     Ok(Some(Arc::clone(&known.values)))
 }
 
@@ -231,8 +235,8 @@ pub(crate) const fn time_bytes(kind: ValueKind) -> usize {
 /// The error of the first file that fails.
 pub(crate) fn open_all(
     live: &LiveSet,
-    mut open: impl FnMut(u64, &ValueFileMeta) -> Result<Arc<Values>, Error>,
-) -> Result<BTreeMap<u64, Arc<Values>>, Error> {
+    mut open: impl FnMut(u64, &ValueFileMeta) -> Result<Arc<ValueFileHandle>, Error>,
+) -> Result<BTreeMap<u64, Arc<ValueFileHandle>>, Error> {
     let opened = live.values.iter();
     opened
         .map(|(number, known)| Ok((*number, open(*number, &known.meta)?)))
@@ -240,7 +244,10 @@ pub(crate) fn open_all(
 }
 
 /// The value files that the manifest lists for a table, as handles from `opened`; sorted by uid.
-pub(crate) fn refs_of(stated: &[(u64, u64)], opened: &BTreeMap<u64, Arc<Values>>) -> Vec<ValueRef> {
+pub(crate) fn refs_of(
+    stated: &[(u64, u64)],
+    opened: &BTreeMap<u64, Arc<ValueFileHandle>>,
+) -> Vec<ValueRef> {
     let mut refs: Vec<_> = stated
         .iter()
         .map(|(number, bytes)| ValueRef {
@@ -263,7 +270,7 @@ fn uid_of(pointer: &[u8]) -> Option<u64> {
 /// Files that are read at once, each with a range of its own in memory.
 const READERS_MAX: usize = 16;
 
-const fn astray(object: ObjectId) -> Error {
+const fn bad_pointer(object: ObjectId) -> Error {
     Error::Corrupt {
         object,
         offset: 0,
@@ -271,9 +278,9 @@ const fn astray(object: ObjectId) -> Error {
     }
 }
 
-impl fmt::Debug for Values {
+impl fmt::Debug for ValueFileHandle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Values")
+        f.debug_struct("ValueFileHandle")
             .field("number", &self.number)
             .finish_non_exhaustive()
     }

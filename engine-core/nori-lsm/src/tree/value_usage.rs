@@ -11,12 +11,12 @@ use alloc::sync::Arc;
 
 use crate::base::stats::{ValueStats, count};
 use crate::tree::table_file::TableFile;
-use crate::tree::value_file::Values;
+use crate::tree::value_file::ValueFileHandle;
 use crate::tree::version_edit::LiveValues;
 
 /// The value files of the live tables.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct ValueUse {
+pub(crate) struct ValueUsage {
     by_number: BTreeMap<u64, Used>,
     /// Bytes of the values in all files.
     bytes: u64,
@@ -26,7 +26,7 @@ pub(crate) struct ValueUse {
 
 #[derive(Debug, Clone)]
 struct Used {
-    values: Arc<Values>,
+    values: Arc<ValueFileHandle>,
     referenced: u64,
     tables: u64,
 }
@@ -45,7 +45,7 @@ impl Used {
     }
 }
 
-impl ValueUse {
+impl ValueUsage {
     /// Counts a table that became live.
     pub(crate) fn add(&mut self, table: &TableFile) {
         for known in &table.refs {
@@ -105,7 +105,7 @@ impl ValueUse {
     }
 
     /// Every file, by number.
-    pub(crate) fn files(&self) -> impl Iterator<Item = &Arc<Values>> {
+    pub(crate) fn files(&self) -> impl Iterator<Item = &Arc<ValueFileHandle>> {
         self.by_number.values().map(|used| &used.values)
     }
 

@@ -25,7 +25,7 @@ pub(crate) struct ValueWriter {
     /// The value files that the sources point into.
     files: Arc<ValueFiles>,
     /// Uids of the files whose values are moved to other files.
-    given_back: BTreeSet<u64>,
+    reclaimed: BTreeSet<u64>,
     readers: ValueReaders,
     builder: Option<Box<ValueFileBuilder>>,
     /// The numbers of all files so far, the one under construction included.
@@ -49,11 +49,11 @@ impl Default for ValueWriter {
 }
 
 impl ValueWriter {
-    /// `files` are the value files of the sources; values in `given_back` are moved to other files.
-    pub(crate) fn new(files: Arc<ValueFiles>, given_back: BTreeSet<u64>) -> Self {
+    /// `files` are the value files of the sources; values in `reclaimed` are moved to other files.
+    pub(crate) fn new(files: Arc<ValueFiles>, reclaimed: BTreeSet<u64>) -> Self {
         Self {
             files,
-            given_back,
+            reclaimed,
             readers: ValueReaders::new(IterOptions {
                 fill_cache: false,
                 ..IterOptions::default()
@@ -84,7 +84,7 @@ impl ValueWriter {
         let pointer = rest;
         let values = self.files.of_pointer(pointer)?;
         let uid = values.meta().uid;
-        if !self.given_back.contains(&uid) {
+        if !self.reclaimed.contains(&uid) {
             let length = values.decode(pointer)?.length;
             *self.refs.entry(uid).or_default() += u64::from(length);
             return Ok((key, value));

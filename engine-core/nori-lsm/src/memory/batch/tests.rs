@@ -45,7 +45,7 @@ fn the_worked_example_is_what_is_written() {
         .put_expiring(b"b", b"x", WallMs(1000))
         .delete(b"c")
         .0
-        .tombstone(1, (b"d"..b"f").bounds());
+        .add_range_tombstone(1, (b"d"..b"f").bounds());
     assert_eq!(batch.0.seal(SeqNo(1))[..], documented());
     assert_eq!(decode(&documented()).unwrap().records.len(), 5);
 }

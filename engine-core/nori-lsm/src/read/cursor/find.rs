@@ -17,7 +17,7 @@ use crate::read::cover::Cover;
 use crate::read::gaps::GAP_ENTRIES_MIN;
 #[cfg(feature = "mutants")]
 use crate::read::mutants;
-use crate::read::resolve::{Base, Raw, Resolve};
+use crate::read::resolve::{Base, RawVersion, Resolve};
 use crate::read::source::Source;
 use crate::read::view::OWN_SEQNO_MIN;
 use crate::tree::gaps::Gap;
@@ -324,9 +324,9 @@ impl Cursor {
 }
 
 /// The version that `source` stands on.
-fn raw(source: &Source) -> Result<Raw, Error> {
+fn raw(source: &Source) -> Result<RawVersion, Error> {
     let (InternalKeyRef { seqno, kind, .. }, value) = (source.key(), source.value());
-    Ok(Raw {
+    Ok(RawVersion {
         seqno,
         kind,
         values: source.file_of(kind, &value)?,

@@ -52,7 +52,7 @@ pub(crate) fn read_one(store: &dyn BlockStore, number: u64) -> Result<LiveSet, E
             levels::check(&live).map_err(|what| corrupt(id, 0, what))?;
             Ok(live)
         }
-        Err(Unreadable::Stillborn(error) | Unreadable::Failed(error)) => Err(error),
+        Err(Unreadable::Incomplete(error) | Unreadable::Failed(error)) => Err(error),
     }
 }
 
@@ -71,7 +71,7 @@ struct Contents {
 enum Unreadable {
     /// Its head or its base does not verify, and it is as short as a first manifest whose creation
     /// was cut off: it never counted.
-    Stillborn(Error),
+    Incomplete(Error),
     /// Anything else.
     Failed(Error),
 }
@@ -91,7 +91,7 @@ pub(crate) fn recover(store: &dyn BlockStore, has_log: bool) -> Result<Recovered
                 break;
             }
             // Cut off while the very first manifest was written: nothing was ever acknowledged.
-            Err(Unreadable::Stillborn(error)) => failed = error,
+            Err(Unreadable::Incomplete(error)) => failed = error,
             Err(Unreadable::Failed(error)) => return Err(error),
         }
     }
@@ -118,7 +118,7 @@ pub(crate) fn recover(store: &dyn BlockStore, has_log: bool) -> Result<Recovered
         }
         contents = match read(store, successor.number) {
             Ok(contents) => contents,
-            Err(Unreadable::Stillborn(error) | Unreadable::Failed(error)) => return Err(error),
+            Err(Unreadable::Incomplete(error) | Unreadable::Failed(error)) => return Err(error),
         };
         if contents.head.uid != successor.uid {
             return Err(corrupt(id, 0, Damage::NotTheSuccessor));
@@ -164,16 +164,16 @@ fn read(store: &dyn BlockStore, number: u64) -> Result<Contents, Unreadable> {
     })?;
     let bytes = load(&*object).map_err(Unreadable::Failed)?;
     // If it is longer than a head and an empty base, it had a seal, so it was whole once.
-    let unborn = |error| match bytes.len() as u64 > stillborn_max(store) {
+    let unreadable = |error| match bytes.len() as u64 > incomplete_bytes_max(store) {
         true => Unreadable::Failed(error),
-        false => Unreadable::Stillborn(error),
+        false => Unreadable::Incomplete(error),
     };
     let head = Head::decode(number, &bytes).map_err(|error| match error {
         HeadError::Version(version) => Unreadable::Failed(Error::Unsupported {
             object: id,
             version,
         }),
-        HeadError::Damaged => unborn(corrupt(id, 0, Damage::Head)),
+        HeadError::Damaged => unreadable(corrupt(id, 0, Damage::Head)),
     })?;
 
     let mut contents = Contents {
@@ -213,7 +213,7 @@ fn read(store: &dyn BlockStore, number: u64) -> Result<Contents, Unreadable> {
         at = align_up(record.end, head.align);
     }
     if contents.end == 0 {
-        return Err(unborn(corrupt(id, base_at, Damage::Record)));
+        return Err(unreadable(corrupt(id, base_at, Damage::Record)));
     }
     Ok(contents)
 }
@@ -270,7 +270,7 @@ pub(super) fn load(object: &dyn BlockObject) -> Result<Vec<u8>, Error> {
 }
 
 /// Most bytes of a first manifest whose creation was cut off before its sync.
-fn stillborn_max(store: &dyn BlockStore) -> u64 {
+fn incomplete_bytes_max(store: &dyn BlockStore) -> u64 {
     let geometry = store.geometry();
     let align = if geometry.psow { 1 } else { geometry.unit };
     let head = Head {
