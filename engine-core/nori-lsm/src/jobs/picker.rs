@@ -1,4 +1,4 @@
-//! Which compaction is due.
+//! Picks the most urgent compaction.
 //!
 //! **Invariant: no two compactions under way touch the same keys of the same level, and in the
 //! range of a compaction no table lies between the level that it reads and the one that it
@@ -40,7 +40,7 @@ pub(crate) struct Picker {
     idle_at: Option<(u64, u64)>,
 }
 
-/// Keys that a caller wants in the last level.
+/// A caller's request to compact a range into the last level.
 #[derive(Debug)]
 pub(crate) struct ManualCompaction {
     range: KeyRange,
@@ -240,7 +240,7 @@ impl Picker {
         })
     }
 
-    /// Gives back what `compaction` reserved.
+    /// Releases the range that `compaction` reserved.
     pub(crate) fn release(&mut self, compaction: &Compaction) {
         self.busy.retain(|busy| busy.id != compaction.id());
         self.idle_at = None;
@@ -371,7 +371,7 @@ impl Picker {
         }
     }
 
-    /// A value file is given back once one byte in this many is garbage.
+    /// A value file is reclaimed once one byte in this many is garbage.
     const fn garbage_one_in(&self) -> u64 {
         match self.settling {
             true => GARBAGE_ONE_IN_SETTLED,
@@ -524,7 +524,7 @@ fn gain(above: Cell, below: Cell) -> u64 {
 }
 
 const DUE: u64 = 1_000;
-/// A value file is given back once half of it is garbage; while the store settles, an eighth.
+/// A value file is reclaimed once half of it is garbage; while the store settles, an eighth.
 const GARBAGE_ONE_IN: u64 = 2;
 const GARBAGE_ONE_IN_SETTLED: u64 = 8;
 /// Tables are rewritten to move their values once such files hold this much garbage for each

@@ -195,7 +195,7 @@ impl Task {
         }
     }
 
-    /// Gives back what the job reserved.
+    /// Releases what the job reserved.
     fn end(&self, scheduler: &Scheduler, work: &Work, succeeded: bool) {
         let mut jobs = scheduler.jobs.lock();
         jobs.running.remove(&self.id);

@@ -1,9 +1,9 @@
 //! Making, listing and dropping keyspaces.
 //!
 //! **Invariant: a keyspace is made and dropped by an edit of the manifest, and its number is given
-//! again only when nothing can reach the old keys through it.** A range tombstone covers the content
-//! of a dropped keyspace, so reads need no further check. Flushes and compactions leave its keys
-//! out. Dropped numbers are taken back only once all others are used up.
+//! again only when nothing can reach the old keys through it.** A range tombstone covers the
+//! content of a dropped keyspace, so reads need no further check. Flushes and compactions leave its
+//! keys out. Dropped numbers are taken back only once all others are used up.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::{Arc, Weak};

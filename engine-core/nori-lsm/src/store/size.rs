@@ -1,4 +1,4 @@
-//! How much a range takes, without reading it.
+//! Estimates the size of a range from the indexes of tables.
 
 use core::ops::RangeBounds;
 

@@ -280,7 +280,7 @@ impl Levels {
                     );
                     assert!(
                         index == 0 || lanes[index - 1].overlaps(meta),
-                        "table {} hangs in the air in lane {index} of level {level}",
+                        "table {} in lane {index} of level {level} overlaps none in the lane below",
                         table.number
                     );
                 }

@@ -29,7 +29,7 @@ use crate::{Damage, Error};
 pub use self::inspect::{EditInfo, ManifestContent, ManifestPart, TableInfo, inspect_manifest};
 pub(crate) use self::recovery::{Recovered, read_one, recover};
 
-/// The manifest that edits are appended to. One at a time: callers hold it under a lock.
+/// The manifest that edits are appended to. [`Tree`](crate::tree::Tree) holds it under a lock.
 #[derive(Debug)]
 pub(crate) struct Manifest {
     store: Arc<dyn BlockStore>,

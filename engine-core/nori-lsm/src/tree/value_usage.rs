@@ -1,4 +1,4 @@
-//! How much of each value file tables still point to, and which files are to be given back.
+//! How much of each value file tables still point to, and which files are to be reclaimed.
 //!
 //! **Invariant: a file is here as long as a live table points into it**, with the total bytes of
 //! the values that tables point to. The rest of it is garbage, which takes space until the last
@@ -71,7 +71,7 @@ impl ValueUsage {
         for known in &table.refs {
             let number = known.values.number;
             let used = self.by_number.get_mut(&number);
-            let used = used.expect("a table that goes has come");
+            let used = used.expect("a removed table was added before");
             used.referenced -= known.bytes;
             used.tables -= 1;
             self.referenced -= known.bytes;

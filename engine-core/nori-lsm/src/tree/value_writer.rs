@@ -179,7 +179,7 @@ impl ValueWriter {
         self.done.iter().map(|(_, meta)| meta.size).sum()
     }
 
-    /// Bytes of values that were moved here from files that are to be given back.
+    /// Bytes of values that were moved here from files that are being reclaimed.
     pub(crate) const fn relocated_bytes(&self) -> u64 {
         self.relocated_bytes
     }

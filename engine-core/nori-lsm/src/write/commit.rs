@@ -1,4 +1,4 @@
-//! From a batch to the log and the memtable.
+//! Commits a batch to the log and adds it to the memtable.
 //!
 //! **Invariant: batches become visible whole, in the order of their seqnos, and with a log of the
 //! store's own only once they are committed there.** The sync policy defines what a commit waits
@@ -202,7 +202,7 @@ impl Staging {
         (SeqNo(self.last.0 + 1), last)
     }
 
-    /// Gives a batch that ends with `last` its place among the writes.
+    /// Takes the seqnos up to `last` for a batch, and compares the batch with the watches.
     fn admit(&mut self, sealed: &Bytes, last: SeqNo, was_checked: bool) {
         self.last = last;
         if was_checked {

@@ -256,7 +256,7 @@ impl Cursor {
     /// Jumps over a known gap around the entry under the merge; returns whether there is one.
     #[cold]
     fn cross_gap(&mut self) -> Result<bool, Error> {
-        // Gaps know nothing of a transaction's own writes.
+        // Gaps do not include a transaction's own writes.
         if self.own > OWN_SEQNO_MIN {
             return Ok(false);
         }
