@@ -9,17 +9,17 @@
 //! | `founding` | whether the cluster exists, which peers are accepted |
 //! | `limits` | checks that reject a call at once |
 //! | `calls` | routing, parking, deadlines and answers of calls |
-//! | `groups` | Raft's inputs and outputs, results of applied entries |
+//! | `raft_io` | Raft's inputs and outputs, results of applied entries |
 //! | `reads` | lookups in the storage once an index is confirmed |
 //! | `scans` | merges the pages of all groups into one |
 //! | `watches` | calls that wait for changes of keys |
-//! | `ticks` | reads that wait for the replicated time |
-//! | `past` | since when the idempotency keys of writes exist |
+//! | `replicated_time` | reads that wait for the replicated time |
+//! | `time_history` | since when the idempotency keys of writes exist |
 //! | `forwarding` | frames, requests forwarded between nodes |
-//! | `detours` | ways to a leader that this node does not reach |
+//! | `relays` | ways to a leader that this node does not reach |
 //! | `snapshots` | transfers out and in |
 //! | `liveness` | deadlines of all Rafts, silent nodes, waking of groups |
-//! | `replicas` | creation and removal of replicas |
+//! | `lifecycle` | creation and removal of replicas |
 //! | `admin` | changes of a group's replicas and leader |
 //! | `recovery` | groups that lost a majority for good |
 //! | `release` | release of the log, flushes |
@@ -28,28 +28,28 @@
 
 mod admin;
 mod calls;
-mod detours;
-mod errand;
 mod forwarding;
 mod founding;
-mod group;
-mod groups;
+mod lifecycle;
 mod limits;
 mod liveness;
+mod local_replica;
 mod map;
 mod members;
 mod metrics;
-mod past;
+mod pending;
+mod raft_io;
 mod reads;
 mod recovery;
+mod relays;
 mod release;
-mod replicas;
+mod replicated_time;
 mod report;
 mod retention;
 mod scans;
 mod scrub;
 mod snapshots;
-mod ticks;
+mod time_history;
 mod watches;
 
 use alloc::boxed::Box;
@@ -60,15 +60,15 @@ use nori_observe::Meter;
 use nori_raft as raft;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, WallMs};
 
-use self::detours::Detours;
-use self::errand::{ErrandId, Errands, FanId};
 use self::forwarding::Seen;
 use self::founding::Founding;
-use self::group::Group;
+use self::lifecycle::{Given, Replicas};
 use self::liveness::Liveness;
+use self::local_replica::Group;
 use self::map::MapCopy;
 use self::metrics::NodeMetrics;
-use self::replicas::{Given, Replicas};
+use self::pending::{ErrandId, Errands, FanId};
+use self::relays::Detours;
 use self::scans::Fan;
 use self::scrub::Scrub;
 use self::snapshots::Snapshots;
@@ -177,7 +177,7 @@ impl Node {
         let metrics = NodeMetrics::register(meter)?;
         let mut groups = BTreeMap::new();
         let first = restored.keys().next().copied();
-        let common = groups::common_of(&config, first.map_or(&[], |id| router.replicas(id)));
+        let common = raft_io::common_of(&config, first.map_or(&[], |id| router.replicas(id)));
         for (id, restored) in restored {
             let founders = restored.founders(&config, id, router.replicas(id));
             // A node that was never invited has no replica, even if its log is damaged: an

@@ -5,8 +5,8 @@
 //! some entry, and the log is replayed from there.
 
 mod chunk;
-mod ended;
 mod errors;
+mod expiry_filter;
 mod export;
 mod history;
 mod lsm_view;
@@ -40,8 +40,8 @@ use crate::{
     Storage, WatchPage,
 };
 
-use self::ended::Ended;
 use self::errors::{fold, fold_io};
+use self::expiry_filter::Ended;
 use self::export::LsmExport;
 use self::history::History;
 use self::lsm_view::LsmView;

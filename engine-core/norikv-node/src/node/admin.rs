@@ -15,9 +15,9 @@ use norikv_placement::ClusterMap;
 use norikv_types::{ErrorKind, GroupId, NodeId};
 
 use super::Node;
-use super::errand::{Client, ErrandId, Stage};
-use super::group::Group;
+use super::local_replica::Group;
 use super::metrics::CallKind;
+use super::pending::{Client, ErrandId, Stage};
 use crate::wire::Work;
 use crate::{Admin, Answer, Failure, Replicas, RequestId};
 

@@ -13,8 +13,8 @@ use nori_raft as raft;
 use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId};
 
 use super::Node;
-use super::errand::{Client, Errand, ErrandId, Stage};
 use super::metrics::CallKind;
+use super::pending::{Client, Errand, ErrandId, Stage};
 use crate::wire::{Item, Reply, Work};
 use crate::{
     Answer, Call, Command, Consistency, Failure, Lane, MemberState, Operation, Output, RequestId,

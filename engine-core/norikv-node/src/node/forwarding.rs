@@ -10,7 +10,7 @@ use nori_raft as raft;
 use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Term, Version};
 
 use super::Node;
-use super::errand::{Client, Errand, ErrandId, Stage};
+use super::pending::{Client, Errand, ErrandId, Stage};
 use crate::wire::{FrameReader, Item, Reply, Request, Work};
 use crate::{Command, Event, Failure, FrameRefusal, Lane};
 

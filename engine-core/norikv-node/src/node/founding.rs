@@ -33,7 +33,7 @@ use nori_raft as raft;
 use norikv_types::{ErrorKind, GroupId, Mono, Mutant, NodeId, WallMs, breaks};
 
 use super::Node;
-use super::group::Group;
+use super::local_replica::Group;
 use crate::config::VERSION;
 use crate::mismatch::Ids;
 use crate::wire::{Introduction, Item, Reply, Request};

@@ -15,7 +15,7 @@ use nori_raft as raft;
 use norikv_types::{GroupId, Mono, Mutant, NodeId, breaks};
 
 use super::Node;
-use super::group::Group;
+use super::local_replica::Group;
 use crate::wire::Item;
 use crate::{Lane, RaftOptions};
 

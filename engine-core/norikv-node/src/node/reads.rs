@@ -8,7 +8,7 @@ use nori_raft as raft;
 use norikv_types::{ErrorKind, LogIndex, Mutant, breaks};
 
 use super::Node;
-use super::errand::{ErrandId, Stage};
+use super::pending::{ErrandId, Stage};
 use super::scans::share_bytes;
 use super::watches::WatchId;
 use crate::wire::Work;
@@ -102,7 +102,7 @@ impl Node {
 
     /// Raft did not take a proposal or a read, and kept nothing of it.
     pub(super) fn refused(&mut self, id: ErrandId, reason: raft::Refusal) {
-        let admin = |errand: &super::errand::Errand| errand.work.is_admin();
+        let admin = |errand: &super::pending::Errand| errand.work.is_admin();
         if self.errands.get(id).is_some_and(admin) {
             return self.change_refused(id, reason);
         }

@@ -12,8 +12,8 @@ use norikv_placement::MapChange;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, Version};
 
 use super::Node;
-use super::errand::Client;
 use super::metrics::CallKind;
+use super::pending::Client;
 use crate::wire::Work;
 use crate::{Failure, MemberState, RequestId};
 

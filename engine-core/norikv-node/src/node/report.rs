@@ -6,7 +6,7 @@ use bytes::Bytes;
 use norikv_types::{GroupId, NodeId};
 
 use super::Node;
-use super::group::Group;
+use super::local_replica::Group;
 use crate::{GroupStatus, Member, MemberState, NodeConfig, NodeStatus, ReplicaStatus};
 
 impl Node {

@@ -12,8 +12,8 @@ use bytes::Bytes;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
 use super::Node;
-use super::errand::{Client, FanId};
 use super::metrics::CallKind;
+use super::pending::{Client, FanId};
 use crate::wire::Work;
 use crate::{Answer, Failure, Item, Page, RequestId};
 

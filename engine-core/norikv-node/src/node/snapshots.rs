@@ -21,20 +21,20 @@
 
 mod inbound;
 mod installing;
-mod line;
 mod offers;
 mod outbound;
-mod pace;
+mod queue;
+mod rate_limit;
 
 use alloc::collections::BTreeMap;
 
 use norikv_types::{GroupId, Mono, NodeId};
 
 use self::inbound::Inbound;
-use self::line::Line;
 use self::offers::{Held, Offer};
 use self::outbound::Outbound;
-use self::pace::Pace;
+use self::queue::Line;
+use self::rate_limit::Pace;
 use super::Node;
 use crate::{SessionId, SnapshotOptions};
 

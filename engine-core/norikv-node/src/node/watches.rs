@@ -23,8 +23,8 @@ use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono, Mutant, breaks};
 
 use self::interest::Interest;
 use super::Node;
-use super::errand::{Client, ErrandId};
 use super::metrics::CallKind;
+use super::pending::{Client, ErrandId};
 use crate::wire::Work;
 use crate::{
     Answer, Failure, Output, PortError, Query, ReadToken, RequestId, WatchEvent, WatchPage,

@@ -13,8 +13,8 @@ use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, Version};
 
 use super::{MAP_KEY, PATIENCE};
 use crate::node::Node;
-use crate::node::errand::Client;
 use crate::node::metrics::CallKind;
+use crate::node::pending::Client;
 use crate::wire::Work;
 use crate::{Answer, Command, Consistency, Expect, Failure, Operation, RequestId};
 

@@ -14,8 +14,8 @@ use norikv_types::{GroupId, Mono, NodeId};
 use super::Node;
 use crate::MemberState;
 use crate::node::admin::{Step, next_step};
-use crate::node::errand::Client;
-use crate::node::group::Group;
+use crate::node::local_replica::Group;
+use crate::node::pending::Client;
 use crate::wire::Work;
 
 /// What is under way.

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use norikv_types::{GroupId, NodeId};
 
 use super::{Node, PATIENCE};
-use crate::node::errand::Client;
+use crate::node::pending::Client;
 use crate::wire::Work;
 use crate::{Answer, Failure, Replicas};
 

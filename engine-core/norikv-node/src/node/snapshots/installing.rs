@@ -8,7 +8,7 @@ use norikv_types::{GroupId, WallMs};
 
 use super::inbound::Phase;
 use crate::node::Node;
-use crate::node::replicas::Given;
+use crate::node::lifecycle::Given;
 use crate::wire::SnapshotState;
 use crate::{Event, Output, PortError, SessionId};
 

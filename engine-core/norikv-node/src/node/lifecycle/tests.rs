@@ -2,7 +2,7 @@ use norikv_types::{Mono, WallMs};
 
 use super::*;
 use crate::NodeConfig;
-use crate::node::groups::common_of;
+use crate::node::raft_io::common_of;
 
 const GROUP: GroupId = GroupId(3);
 const OWN: NodeId = NodeId(1);

@@ -24,8 +24,8 @@ use nori_raft::{self as raft, Change, MembershipChange};
 use norikv_types::{GroupId, LogIndex, Mono, Mutant, NodeId, Term, Version, breaks};
 
 use super::Node;
-use super::errand::{Client, Errand};
-use super::group::Group;
+use super::local_replica::Group;
+use super::pending::{Client, Errand};
 use crate::driver::{grow_to, nothing};
 use crate::wire::{Item, Work};
 use crate::{Event, Lane, Origin, Output, PortError, ReadToken};

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use norikv_types::{GroupId, Mono, NodeId};
 
 use super::Node;
-use super::errand::{Client, Errand, ErrandId};
+use super::pending::{Client, Errand, ErrandId};
 use crate::wire::Work;
 
 /// Groups whose replica here has no leader that can be reached.

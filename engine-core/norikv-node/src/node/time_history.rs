@@ -13,7 +13,7 @@ use core::time::Duration;
 use norikv_types::{Mono, WallMs};
 
 use super::Node;
-use super::errand::ErrandId;
+use super::pending::ErrandId;
 
 /// Which stamps this replica knew to be committed, and since when.
 #[derive(Debug)]

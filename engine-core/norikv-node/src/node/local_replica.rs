@@ -7,11 +7,11 @@ use alloc::vec::Vec;
 use nori_raft::{Replica, Role};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version, WallMs};
 
-use super::errand::ErrandId;
-use super::past::Past;
-use super::replicas::Belonging;
+use super::lifecycle::Belonging;
+use super::pending::ErrandId;
+use super::replicated_time::GroupTime;
 use super::retention::Retention;
-use super::ticks::GroupTime;
+use super::time_history::Past;
 
 /// A replica of a group on this node.
 #[derive(Debug)]

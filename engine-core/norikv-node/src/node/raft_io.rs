@@ -10,12 +10,12 @@ use nori_raft::{self as raft, Body, Replica};
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono, Mutant, NodeId, Version, breaks};
 
 use super::Node;
-use super::errand::{ErrandId, Stage};
-use super::group::Group;
-use super::past::Past;
-use super::replicas::{Belonging, Given};
+use super::lifecycle::{Belonging, Given};
+use super::local_replica::Group;
+use super::pending::{ErrandId, Stage};
+use super::replicated_time::{GroupTime, newest_stamp};
 use super::retention::Retention;
-use super::ticks::{GroupTime, newest_stamp};
+use super::time_history::Past;
 use crate::wire::{Item, Work};
 use crate::{Answer, Decided, Error, Event, Failure, Lane, NodeConfig, Outcome, Output};
 

@@ -16,7 +16,7 @@ use nori_raft::{Entry, Payload};
 use norikv_types::{GroupId, Mono, Mutant, WallMs, breaks};
 
 use super::Node;
-use super::errand::{Client, ErrandId, Stage};
+use super::pending::{Client, ErrandId, Stage};
 use crate::wire::Work;
 use crate::{Answer, Command, Consistency, Failure, Operation};
 
