@@ -2,7 +2,7 @@
 //!
 //! **Invariant: everything the node does follows from an input, and drains through
 //! [`Node::poll_output`].** Each concern has its own file and its own state. They share two types:
-//! `Errand`, a pending request, and `Group`, a replica on this node.
+//! `PendingRequest`, a pending request, and `Group`, a replica on this node.
 //!
 //! | file | concern |
 //! |---|---|
@@ -67,9 +67,9 @@ use self::liveness::Liveness;
 use self::local_replica::Group;
 use self::map::MapCopy;
 use self::metrics::NodeMetrics;
-use self::pending::{ErrandId, Errands, FanId};
+use self::pending::{PendingId, PendingRequests, ScanId};
 use self::relays::Detours;
-use self::scans::Fan;
+use self::scans::ScatterGather;
 use self::scrub::Scrub;
 use self::snapshots::Snapshots;
 use self::watches::Watches;
@@ -108,14 +108,14 @@ pub struct Node {
     common: Arc<raft::Common>,
     /// Groups whose Raft may have outputs.
     dirty: BTreeSet<GroupId>,
-    errands: Errands,
-    fans: BTreeMap<FanId, Fan>,
-    fans_next: u64,
+    requests: PendingRequests,
+    scans: BTreeMap<ScanId, ScatterGather>,
+    scans_next: u64,
     watches: Watches,
     /// What the host said the time of day was, and when.
     wall: Option<(Mono, WallMs)>,
     /// Reads that wait for a group's replicated time to go on.
-    ticks: BTreeMap<GroupId, alloc::vec::Vec<ErrandId>>,
+    ticks: BTreeMap<GroupId, alloc::vec::Vec<PendingId>>,
     /// Who leads groups that have no replica here, as last heard.
     hints: BTreeMap<GroupId, NodeId>,
     detours: Detours,
@@ -208,9 +208,9 @@ impl Node {
             membership,
             dirty: groups.keys().copied().collect(),
             groups,
-            errands: Errands::default(),
-            fans: BTreeMap::new(),
-            fans_next: 0,
+            requests: PendingRequests::default(),
+            scans: BTreeMap::new(),
+            scans_next: 0,
             watches: Watches::default(),
             wall: None,
             ticks: BTreeMap::new(),
@@ -374,7 +374,7 @@ impl Node {
         [
             self.liveness.poll_timeout(&self.config.raft),
             self.membership.poll_timeout(),
-            self.errands.poll_timeout(),
+            self.requests.poll_timeout(),
             self.watches.poll_timeout(),
             self.snapshots.poll_timeout(&self.config.snapshot),
             self.replicas.poll_timeout(),
@@ -397,7 +397,7 @@ impl Node {
             self.membership.handle_timeout(self.now);
             self.drain_membership();
         }
-        self.expire_errands();
+        self.expire_requests();
         self.expire_watches();
         self.tick_snapshots();
         self.ask_whether_member();
@@ -422,7 +422,7 @@ impl Node {
         }
         self.metrics
             .calls
-            .set(i64::try_from(self.errands.len()).unwrap_or(i64::MAX));
+            .set(i64::try_from(self.requests.len()).unwrap_or(i64::MAX));
     }
 
     /// Stops for good: what cannot be made durable must never be acknowledged.

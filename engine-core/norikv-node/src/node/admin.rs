@@ -17,7 +17,7 @@ use norikv_types::{ErrorKind, GroupId, NodeId};
 use super::Node;
 use super::local_replica::Group;
 use super::metrics::CallKind;
-use super::pending::{Client, ErrandId, Stage};
+use super::pending::{Client, PendingId, Stage};
 use crate::wire::Work;
 use crate::{Admin, Answer, Failure, Replicas, RequestId};
 
@@ -56,7 +56,7 @@ impl Node {
         if self.map().is_some() {
             return self.place_by_hand(request, group, work, deadline);
         }
-        self.errand(group, work, Client::Host(request, kind), deadline);
+        self.start_request(group, work, Client::Host(request, kind), deadline);
     }
 
     fn check_admin(&self, group: GroupId, work: &Work) -> Result<(), Failure> {
@@ -87,35 +87,37 @@ impl Node {
     }
 
     /// Takes the next step of a change at the leader, or waits for the one under way.
-    pub(super) fn drive(&mut self, id: ErrandId) {
-        let Some(errand) = self.errands.get(id) else {
+    pub(super) fn drive(&mut self, id: PendingId) {
+        let Some(pending) = self.requests.get(id) else {
             return;
         };
-        let group = errand.group;
+        let group = pending.group;
         let Some(replica) = self.groups.get(&group) else {
             return self.retry(id);
         };
         let leader = replica.raft.leader();
         if leader != Some(self.config.id) {
-            return match &errand.work {
+            return match &pending.work {
                 // Not forwarded: the transfer could take the lead from a node that got it since.
                 Work::Transfer { to } if leader == Some(*to) => {
                     let replicas = replicas_of(replica);
                     self.finish(id, Ok(Answer::Replicas(replicas)));
                 }
                 Work::Transfer { .. } if leader.is_none() => {
-                    self.errands.set_stage(id, Stage::Changing);
-                    self.errands.alarm(self.now + LOOK_AGAIN, id);
+                    self.requests.set_stage(id, Stage::Changing);
+                    self.requests.set_timer(self.now + LOOK_AGAIN, id);
                 }
                 // Raft has stepped down since its last event.
                 _ if replica.leads() => self.retry_later(id),
                 _ => self.retry(id),
             };
         }
-        let own = errand.client == Client::Nobody;
+        let own = pending.client == Client::Internal;
         let look_again = if own { LOOK_AGAIN * 10 } else { LOOK_AGAIN };
-        let step = match &errand.work {
-            Work::Change { .. } if errand.client == Client::Placing => self.next_placement(replica),
+        let step = match &pending.work {
+            Work::Change { .. } if pending.client == Client::Placing => {
+                self.next_placement(replica)
+            }
             Work::Change { add, .. } if own => self.next_promotion(replica, add),
             Work::Change { add, remove } => match next_step(replica, add, remove) {
                 Step::Propose(_) if self.map().is_some() => {
@@ -136,21 +138,21 @@ impl Node {
                 self.finish(id, Ok(Answer::Replicas(replicas)));
             }
             Step::Wait(how_far) => {
-                self.errands.set_stage(id, Stage::Changing);
-                self.errands.set_progress(id, how_far);
-                self.errands.alarm(self.now + look_again, id);
+                self.requests.set_stage(id, Stage::Changing);
+                self.requests.set_progress(id, how_far);
+                self.requests.set_timer(self.now + look_again, id);
             }
             Step::Propose(change) => {
-                self.errands.set_stage(id, Stage::Changing);
-                self.errands.alarm(self.now + LOOK_AGAIN, id);
+                self.requests.set_stage(id, Stage::Changing);
+                self.requests.set_timer(self.now + LOOK_AGAIN, id);
                 let proposal = raft::ProposalId(id.0);
                 self.raft_input(group, raft::Input::ChangeMembership { proposal, change });
             }
             Step::HandOver(to) => {
-                if errand.client == Client::Placing {
+                if pending.client == Client::Placing {
                     self.hands_over(group);
                 }
-                self.errands.set_stage(id, Stage::Changing);
+                self.requests.set_stage(id, Stage::Changing);
                 let proposal = raft::ProposalId(id.0);
                 self.raft_input(group, raft::Input::Transfer { proposal, to });
             }
@@ -164,7 +166,7 @@ impl Node {
         if !nodes.iter().all(learns) {
             return Step::Done;
         }
-        if self.errands.is_added_by_client(replica.id, nodes) {
+        if self.requests.is_added_by_client(replica.id, nodes) {
             return Step::Wait(String::from("an operator's change has the same node"));
         }
         next_step(replica, nodes, &[])
@@ -173,13 +175,13 @@ impl Node {
     /// Another configuration is applied: changes that wait for it go on.
     pub(super) fn drive_changes(&mut self, group: GroupId) {
         self.promote_learners(group);
-        for id in self.errands.changing(group) {
+        for id in self.requests.changing(group) {
             self.drive(id);
         }
     }
 
     /// Raft refused a change. Another change may have made the same step, or the step has to wait.
-    pub(super) fn change_refused(&mut self, id: ErrandId, reason: raft::Refusal) {
+    pub(super) fn change_refused(&mut self, id: PendingId, reason: raft::Refusal) {
         match reason {
             raft::Refusal::BadChange(fault) => {
                 let message = format!("there is no such configuration: {fault}");
@@ -194,7 +196,7 @@ impl Node {
                 let message = "the node did not take over in time; the leader leads on";
                 self.finish(id, Err(Failure::refused(ErrorKind::TimedOut, message)));
             }
-            raft::Refusal::Transferring => self.errands.alarm(self.now + LOOK_AGAIN, id),
+            raft::Refusal::Transferring => self.requests.set_timer(self.now + LOOK_AGAIN, id),
             // The alarm is set.
             _ => {}
         }

@@ -14,7 +14,7 @@ use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId};
 
 use super::Node;
 use super::metrics::CallKind;
-use super::pending::{Client, Errand, ErrandId, Stage};
+use super::pending::{Client, PendingId, PendingRequest, Stage};
 use crate::wire::{Item, Reply, Work};
 use crate::{
     Answer, Call, Command, Consistency, Failure, Lane, MemberState, Operation, Output, RequestId,
@@ -111,7 +111,7 @@ impl Node {
             Call::Get { key, consistency } => {
                 let group = self.group_of(&key);
                 let work = Work::Get { key, consistency };
-                self.errand(group, work, Client::Host(request, kind), deadline);
+                self.start_request(group, work, Client::Host(request, kind), deadline);
             }
             Call::Scan {
                 prefix,
@@ -126,7 +126,7 @@ impl Node {
                     limit,
                     consistency,
                 };
-                self.fan_out(request, deadline, limit, cursor, part);
+                self.scatter_scan(request, deadline, limit, cursor, part);
             }
             Call::ScanShards {
                 shard,
@@ -143,7 +143,7 @@ impl Node {
                     consistency,
                 };
                 let group = self.router.group_of(shard);
-                self.errand(group, work, Client::Host(request, kind), deadline);
+                self.start_request(group, work, Client::Host(request, kind), deadline);
             }
         }
     }
@@ -169,32 +169,32 @@ impl Node {
             command: command.encode_since(age_ms.filter(|_| self.version() >= AGES_SINCE)),
             repeatable: command.idempotency.is_some(),
         };
-        self.errand(group, work, Client::Host(request, kind), deadline);
+        self.start_request(group, work, Client::Host(request, kind), deadline);
     }
 
-    pub(super) fn errand(
+    pub(super) fn start_request(
         &mut self,
         group: GroupId,
         work: Work,
         client: Client,
         deadline: Mono,
-    ) -> ErrandId {
-        let errand = Errand::new(group, work, client, self.now, deadline, HOPS);
-        let id = self.errands.insert(errand);
+    ) -> PendingId {
+        let pending = PendingRequest::new(group, work, client, self.now, deadline, HOPS);
+        let id = self.requests.insert(pending);
         self.dispatch(id);
         id
     }
 
     /// Sends an errand where it can be carried out, as far as is known now.
-    pub(super) fn dispatch(&mut self, id: ErrandId) {
-        let Some(errand) = self.errands.get(id) else {
+    pub(super) fn dispatch(&mut self, id: PendingId) {
+        let Some(pending) = self.requests.get(id) else {
             return;
         };
-        let group = errand.group;
-        let consistency = errand.work.consistency();
+        let group = pending.group;
+        let consistency = pending.work.consistency();
         let stale_ok = consistency == Some(Consistency::StaleOk);
         let follower = consistency == Some(Consistency::Follower);
-        if errand.deadline <= self.now {
+        if pending.deadline <= self.now {
             self.expire(id);
             return;
         }
@@ -202,7 +202,7 @@ impl Node {
             .groups
             .get(&group)
             .is_some_and(|replica| replica.leads());
-        if matches!(errand.client, Client::Nobody | Client::Placing) && !leads {
+        if matches!(pending.client, Client::Internal | Client::Placing) && !leads {
             // The next leader begins the same errand itself.
             let failure = Failure::refused(ErrorKind::NotLeader, String::new());
             return self.finish(id, Err(failure));
@@ -213,31 +213,31 @@ impl Node {
             Some(replica) if follower && replica.leader.is_some() => self.submit(id),
             Some(_) if follower => self.park(id),
             Some(replica) => match replica.leader {
-                Some(leader) if leader != self.config.id => self.pass_on(id, leader),
+                Some(leader) if leader != self.config.id => self.forward(id, leader),
                 Some(_) | None => self.park(id),
             },
-            None => match self.pick_replica(group, errand.attempts, follower) {
-                Some(replica) => self.pass_on(id, replica),
+            None => match self.pick_replica(group, pending.attempts, follower) {
+                Some(replica) => self.forward(id, replica),
                 None => self.park(id),
             },
         }
     }
 
     /// Begins an errand at the local replica.
-    fn submit(&mut self, id: ErrandId) {
-        let Some(errand) = self.errands.get(id) else {
+    fn submit(&mut self, id: PendingId) {
+        let Some(pending) = self.requests.get(id) else {
             return;
         };
-        let (group, writes) = (errand.group, errand.work.is_write());
+        let (group, writes) = (pending.group, pending.work.is_write());
         if writes && let Err(failure) = self.check_storage(group) {
             return self.finish(id, Err(failure));
         }
         let time = self.time_of(group);
         let since = self.name_exists_since(id);
-        let Some(errand) = self.errands.get_mut(id) else {
+        let Some(pending) = self.requests.get_mut(id) else {
             return;
         };
-        match &mut errand.work {
+        match &mut pending.work {
             Work::Write { command, .. } => {
                 let stamped = |command| match since {
                     Some(since) => Command::with_since(Command::stamped(command, time), since.0),
@@ -260,7 +260,7 @@ impl Node {
                     command: proposed,
                 };
                 self.metrics.proposals.add(1);
-                self.errands.set_stage(id, Stage::Proposed);
+                self.requests.set_stage(id, Stage::Proposed);
                 self.raft_input(group, input);
             }
             Work::Change { .. } | Work::Transfer { .. } => self.drive(id),
@@ -275,7 +275,7 @@ impl Node {
                     }
                 };
                 let read = raft::ReadId(id.0);
-                self.errands.set_stage(id, Stage::Asked);
+                self.requests.set_stage(id, Stage::AwaitsReadIndex);
                 self.raft_input(group, raft::Input::Read { read, mode });
             }
             Work::Watch { .. } => self.start_read(id),
@@ -283,64 +283,64 @@ impl Node {
     }
 
     /// Keeps an errand until the group's leader can be reached, if need be through another node.
-    pub(super) fn park(&mut self, id: ErrandId) {
-        self.errands.set_stage(id, Stage::Parked);
-        let Some(errand) = self.errands.get(id) else {
+    pub(super) fn park(&mut self, id: PendingId) {
+        self.requests.set_stage(id, Stage::Parked);
+        let Some(pending) = self.requests.get(id) else {
             return;
         };
         // The forwarding node can ask other replicas, so do not wait here until the deadline.
-        if matches!(errand.client, Client::Peer { .. }) {
+        if matches!(pending.client, Client::Peer { .. }) {
             let at = self.now + self.config.raft.election_timeout_max * 2;
-            self.errands.alarm(at, id);
+            self.requests.set_timer(at, id);
         } else {
-            self.take_detour(id, errand.group);
+            self.take_detour(id, pending.group);
         }
     }
 
     /// Tries again after an attempt that certainly was not and will not be applied.
-    pub(super) fn retry(&mut self, id: ErrandId) {
-        if let Some(errand) = self.errands.get_mut(id) {
-            errand.attempts += 1;
-            self.errands.set_stage(id, Stage::New);
+    pub(super) fn retry(&mut self, id: PendingId) {
+        if let Some(pending) = self.requests.get_mut(id) {
+            pending.attempts += 1;
+            self.requests.set_stage(id, Stage::New);
             self.dispatch(id);
         }
     }
 
     /// Tries again like `retry`, but waits before all but the first retry: the node that refused
     /// needs time to learn of the leader.
-    pub(super) fn retry_later(&mut self, id: ErrandId) {
-        let Some(errand) = self.errands.get_mut(id) else {
+    pub(super) fn retry_later(&mut self, id: PendingId) {
+        let Some(pending) = self.requests.get_mut(id) else {
             return;
         };
-        errand.attempts += 1;
-        if errand.attempts == 1 {
-            self.errands.set_stage(id, Stage::New);
+        pending.attempts += 1;
+        if pending.attempts == 1 {
+            self.requests.set_stage(id, Stage::New);
             self.dispatch(id);
             return;
         }
-        let doublings = errand.attempts.min(6) - 2;
+        let doublings = pending.attempts.min(6) - 2;
         let at = self.now + Duration::from_millis(5 << doublings);
-        self.errands.set_stage(id, Stage::Backoff);
-        self.errands.alarm(at, id);
+        self.requests.set_stage(id, Stage::Backoff);
+        self.requests.set_timer(at, id);
     }
 
     /// Resumes parked errands: the group has a leader, or a peer can be reached again.
-    pub(super) fn wake(&mut self, group: GroupId) {
-        for id in self.errands.parked(group) {
-            self.errands.set_stage(id, Stage::New);
+    pub(super) fn resume_parked(&mut self, group: GroupId) {
+        for id in self.requests.parked(group) {
+            self.requests.set_stage(id, Stage::New);
             self.dispatch(id);
         }
     }
 
-    pub(super) fn expire_errands(&mut self) {
-        while let Some(id) = self.errands.expired(self.now) {
+    pub(super) fn expire_requests(&mut self) {
+        while let Some(id) = self.requests.expired(self.now) {
             self.expire(id);
         }
-        while let Some(id) = self.errands.rings(self.now) {
+        while let Some(id) = self.requests.pop_due_timer(self.now) {
             match self
-                .errands
+                .requests
                 .get(id)
-                .map(|errand| (errand.stage, errand.client))
+                .map(|pending| (pending.stage, pending.client))
             {
                 Some((Stage::Backoff, _)) => self.dispatch(id),
                 Some((Stage::Changing, _)) => self.drive(id),
@@ -354,29 +354,29 @@ impl Node {
         }
     }
 
-    fn expire(&mut self, id: ErrandId) {
-        let Some(errand) = self.errands.get(id) else {
+    fn expire(&mut self, id: PendingId) {
+        let Some(pending) = self.requests.get(id) else {
             return;
         };
-        let group = errand.group;
+        let group = pending.group;
         if matches!(
-            (&errand.work, errand.client),
+            (&pending.work, pending.client),
             (Work::Watch { .. }, Client::Peer { .. })
         ) {
             // The watch itself, if it has begun, says how far it has seen.
             self.expire_watches();
         }
-        let Some(errand) = self.errands.get(id) else {
+        let Some(pending) = self.requests.get(id) else {
             return;
         };
-        let waited = self.now.since(errand.started);
-        let failure = match errand.stage {
+        let waited = self.now.since(pending.started);
+        let failure = match pending.stage {
             Stage::Parked => {
                 let message = format!("{group} had no leader within {waited:?}");
-                Failure::new(ErrorKind::NoLeader, errand.applied_so_far(), message)
+                Failure::new(ErrorKind::NoLeader, pending.applied_so_far(), message)
             }
             Stage::Changing => {
-                let message = match self.errands.progress(id) {
+                let message = match self.requests.progress(id) {
                     Some(how_far) => format!("not done within {waited:?}: {how_far}"),
                     None => format!("not done within {waited:?}"),
                 };
@@ -384,19 +384,19 @@ impl Node {
             }
             _ => {
                 let message = format!("no answer within {waited:?}");
-                Failure::new(ErrorKind::TimedOut, errand.applied_so_far(), message)
+                Failure::new(ErrorKind::TimedOut, pending.applied_so_far(), message)
             }
         };
         self.finish(id, Err(failure));
     }
 
     /// Ends an errand.
-    pub(super) fn finish(&mut self, id: ErrandId, result: Result<Answer, Failure>) {
-        let Some(errand) = self.errands.get(id) else {
+    pub(super) fn finish(&mut self, id: PendingId, result: Result<Answer, Failure>) {
+        let Some(pending) = self.requests.get(id) else {
             return;
         };
-        if let Some(group) = self.groups.get_mut(&errand.group) {
-            match errand.stage {
+        if let Some(group) = self.groups.get_mut(&pending.group) {
+            match pending.stage {
                 Stage::Appended(version) => {
                     group.proposals.remove(&(version.index, version.term));
                 }
@@ -406,24 +406,24 @@ impl Node {
                 _ => {}
             }
         }
-        let Some(errand) = self.errands.remove(id) else {
+        let Some(pending) = self.requests.remove(id) else {
             return;
         };
-        let leader = self.leader_of(errand.group);
+        let leader = self.leader_of(pending.group);
         let result = result.map_err(|mut failure| {
             let decided = matches!(
                 failure.kind,
                 ErrorKind::PreconditionFailed | ErrorKind::IdempotencyMismatch
             );
-            if errand.uncertain && failure.applied == Applied::No && !decided {
+            if pending.uncertain && failure.applied == Applied::No && !decided {
                 failure.applied = Applied::Unknown;
             }
             failure.leader = failure.leader.or(leader);
             failure
         });
-        match errand.client {
+        match pending.client {
             Client::Host(request, kind) => {
-                self.reply_to_host(request, kind, errand.started, result);
+                self.reply_to_host(request, kind, pending.started, result);
             }
             Client::Peer { node, boot, token } => {
                 let item = Item::Reply(Reply {
@@ -434,13 +434,13 @@ impl Node {
                 });
                 self.frames.push(node, Lane::Forward, &item);
             }
-            Client::Fan(fan) => self.fan_in(fan, errand.group, result),
-            Client::Tick => self.ticked(errand.group, result),
-            Client::Watch(watch) => self.watched_elsewhere(watch, errand.group, result),
+            Client::Scan(scan) => self.gather_scan(scan, pending.group, result),
+            Client::Tick => self.ticked(pending.group, result),
+            Client::Watch(watch) => self.watched_elsewhere(watch, pending.group, result),
             Client::Map(task) => self.map_answered(task, result),
-            Client::Survey => self.survey_heard(errand.group, result),
-            Client::Placing => self.placed(errand.group, result.is_ok()),
-            Client::Nobody => {}
+            Client::Survey => self.survey_heard(pending.group, result),
+            Client::Placing => self.placed(pending.group, result.is_ok()),
+            Client::Internal => {}
         }
     }
 
@@ -507,9 +507,9 @@ impl Node {
     }
 
     pub(super) fn fail_all(&mut self) {
-        for id in self.errands.ids() {
-            if let Some(errand) = self.errands.get(id) {
-                let failure = self.final_failure(errand.applied_so_far());
+        for id in self.requests.ids() {
+            if let Some(pending) = self.requests.get(id) {
+                let failure = self.final_failure(pending.applied_so_far());
                 self.finish(id, Err(failure));
             }
         }
@@ -530,7 +530,7 @@ impl Node {
     }
 }
 
-impl Errand {
+impl PendingRequest {
     /// Whether the errand's write was applied, as far as this node knows.
     pub(super) const fn applied_so_far(&self) -> Applied {
         if !self.work.is_write() {

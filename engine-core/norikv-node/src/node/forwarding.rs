@@ -10,7 +10,7 @@ use nori_raft as raft;
 use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Term, Version};
 
 use super::Node;
-use super::pending::{Client, Errand, ErrandId, Stage};
+use super::pending::{Client, PendingId, PendingRequest, Stage};
 use crate::wire::{FrameReader, Item, Reply, Request, Work};
 use crate::{Command, Event, Failure, FrameRefusal, Lane};
 
@@ -144,34 +144,34 @@ impl Node {
     }
 
     /// Sends an errand to another node.
-    pub(super) fn pass_on(&mut self, id: ErrandId, to: NodeId) {
-        let Some(errand) = self.errands.get_mut(id) else {
+    pub(super) fn forward(&mut self, id: PendingId, to: NodeId) {
+        let Some(pending) = self.requests.get_mut(id) else {
             return;
         };
         if self.down.contains(&to) {
             return self.park(id);
         }
-        if matches!(errand.client, Client::Peer { node, .. } if node == to) {
+        if matches!(pending.client, Client::Peer { node, .. } if node == to) {
             // The sender does not consider itself the leader. Wait until either node knows more.
             return self.park(id);
         }
-        if matches!(errand.work, Work::ScanShards { .. }) && !self.founding.understands_maps(to) {
+        if matches!(pending.work, Work::ScanShards { .. }) && !self.founding.understands_maps(to) {
             let message =
                 alloc::format!("{to} runs an older release, which cannot list single shards");
             return self.finish(id, Err(Failure::refused(ErrorKind::NoLeader, message)));
         }
-        let Some(hops) = errand.hops.checked_sub(1) else {
+        let Some(hops) = pending.hops.checked_sub(1) else {
             let message = "passed on too often; the leader moves";
             let failure = Failure::refused(ErrorKind::NotLeader, message).with_leader(Some(to));
             return self.finish(id, Err(failure));
         };
-        let remaining = errand.deadline.since(self.now).as_nanos();
-        let age_ms = errand.name_age_ms(self.now);
-        if let (Work::Write { command, .. }, Some(age_ms)) = (&mut errand.work, age_ms) {
+        let remaining = pending.deadline.since(self.now).as_nanos();
+        let age_ms = pending.name_age_ms(self.now);
+        if let (Work::Write { command, .. }, Some(age_ms)) = (&mut pending.work, age_ms) {
             *command = Command::with_since(core::mem::take(command), age_ms);
         }
-        let (group, work) = (errand.group, errand.work.clone());
-        let token = self.errands.forward(id, to);
+        let (group, work) = (pending.group, pending.work.clone());
+        let token = self.requests.forward(id, to);
         self.metrics.forwarded.add(1);
         let request = Request {
             token,
@@ -188,11 +188,11 @@ impl Node {
     /// have died, and its connection is given up much later. Errands that may be repeated go to the
     /// new leader; the others wait for the answer that may still come.
     pub(super) fn ask_new_leader(&mut self, group: GroupId, leader: NodeId) {
-        for id in self.errands.forwarded_elsewhere(group, leader) {
+        for id in self.requests.forwarded_elsewhere(group, leader) {
             let repeatable = self
-                .errands
+                .requests
                 .get(id)
-                .is_some_and(|errand| match &errand.work {
+                .is_some_and(|pending| match &pending.work {
                     Work::Write { repeatable, .. } => *repeatable,
                     Work::Get { .. }
                     | Work::Scan { .. }
@@ -203,15 +203,15 @@ impl Node {
                     Work::Watch { .. } => false,
                 });
             if repeatable {
-                self.lost(id, "the leader that had it leads no more");
+                self.handle_lost_attempt(id, "the leader that had it leads no more");
             }
         }
     }
 
     /// A node is silent: its errands go to another one, except writes that must not be repeated.
     pub(super) fn ask_others_than(&mut self, silent: NodeId) {
-        for id in self.errands.forwarded_to(silent) {
-            let work = self.errands.get(id).map(|errand| &errand.work);
+        for id in self.requests.forwarded_to(silent) {
+            let work = self.requests.get(id).map(|pending| &pending.work);
             let once = matches!(
                 work,
                 Some(Work::Write {
@@ -220,7 +220,7 @@ impl Node {
                 })
             );
             if !once {
-                self.lost(id, "the node that had it is silent");
+                self.handle_lost_attempt(id, "the node that had it is silent");
             }
         }
     }
@@ -259,8 +259,8 @@ impl Node {
             token,
         };
         let deadline = self.now + Duration::from_nanos(remaining_ns);
-        let errand = Errand::new(group, work, client, self.now, deadline, hops);
-        let id = self.errands.insert(errand);
+        let pending = PendingRequest::new(group, work, client, self.now, deadline, hops);
+        let id = self.requests.insert(pending);
         self.dispatch(id);
     }
 
@@ -268,16 +268,16 @@ impl Node {
         if reply.boot != self.config.boot {
             return;
         }
-        let Some(id) = self.errands.by_token(reply.token) else {
+        let Some(id) = self.requests.by_token(reply.token) else {
             return;
         };
-        let Some(errand) = self.errands.get(id) else {
+        let Some(pending) = self.requests.get(id) else {
             return;
         };
-        if !matches!(errand.stage, Stage::Forwarded { to, .. } if to == from) {
+        if !matches!(pending.stage, Stage::Forwarded { to, .. } if to == from) {
             return;
         }
-        let group = errand.group;
+        let group = pending.group;
         if !self.groups.contains_key(&group) {
             match reply.leader {
                 Some(leader) => self.hints.insert(group, leader),

@@ -25,7 +25,7 @@ use norikv_types::{GroupId, LogIndex, Mono, Mutant, NodeId, Term, Version, break
 
 use super::Node;
 use super::local_replica::Group;
-use super::pending::{Client, Errand};
+use super::pending::{Client, PendingRequest};
 use crate::driver::{grow_to, nothing};
 use crate::wire::{Item, Work};
 use crate::{Event, Lane, Origin, Output, PortError, ReadToken};
@@ -33,7 +33,7 @@ use crate::{Event, Lane, Origin, Output, PortError, ReadToken};
 /// Replicas that are being created or removed.
 #[derive(Debug, Default)]
 pub(crate) struct Replicas {
-    pending: BTreeMap<GroupId, Pending>,
+    transitions: BTreeMap<GroupId, Transition>,
     /// Invitations that wait until a quorum confirms this leader, by the read that asks for it.
     invitations: BTreeMap<raft::ReadId, Invitation>,
     invitations_next: u64,
@@ -44,7 +44,7 @@ pub(crate) struct Replicas {
 }
 
 #[derive(Debug)]
-enum Pending {
+enum Transition {
     /// Removed: earlier writes, applies and lookups are still under way.
     Draining(Draining),
     /// Removed: the storage is being cleared.
@@ -91,8 +91,8 @@ impl Replicas {
     }
 
     /// Whether a replica of the group is being created or removed here.
-    fn is_pending(&self, group: GroupId) -> bool {
-        self.pending.contains_key(&group)
+    fn is_in_transition(&self, group: GroupId) -> bool {
+        self.transitions.contains_key(&group)
     }
 }
 
@@ -216,7 +216,7 @@ impl Node {
     /// doubt.
     pub(super) fn lacks(&mut self, from: NodeId, group: GroupId, message: &raft::Message) {
         let leads = matches!(message.body, raft::Body::Append(_) | raft::Body::Quiesce(_));
-        if leads && self.has_group(group) && !self.replicas.is_pending(group) {
+        if leads && self.has_group(group) && !self.replicas.is_in_transition(group) {
             let boot = self.config.boot;
             let item = Item::NoReplica { group, boot };
             self.frames.push(from, Lane::Control, &item);
@@ -303,12 +303,12 @@ impl Node {
             add: vec![node],
             remove: vec![],
         };
-        if self.errands.same_for_nobody(group, &work) {
+        if self.requests.has_internal(group, &work) {
             return;
         }
         let deadline = self.now + FOREVER;
-        let errand = Errand::new(group, work, Client::Nobody, self.now, deadline, 1);
-        let id = self.errands.insert(errand);
+        let pending = PendingRequest::new(group, work, Client::Internal, self.now, deadline, 1);
+        let id = self.requests.insert(pending);
         self.dispatch(id);
     }
 
@@ -349,15 +349,15 @@ impl Node {
     /// erased first; then the leader hears that there is none, and invites again.
     pub(super) fn join(&mut self, group: GroupId, since: Version, boot: u64) {
         let outdated = boot != self.config.boot || !self.has_group(group);
-        if outdated || self.promises(group) || self.replicas.is_pending(group) {
+        if outdated || self.promises(group) || self.replicas.is_in_transition(group) {
             return;
         }
         if self.groups.contains_key(&group) {
             return self.leave(group);
         }
         self.replicas
-            .pending
-            .insert(group, Pending::Joining { since });
+            .transitions
+            .insert(group, Transition::Joining { since });
         let origin = match since.term {
             // No term was sent: an older release may still have to read what is stored here.
             Term(0) => Origin::Invited,
@@ -457,18 +457,22 @@ impl Node {
         if let Some(leader) = group.leader.filter(|leader| *leader != self.config.id) {
             self.hints.insert(id, leader);
         }
-        self.replicas.pending.insert(
+        self.replicas.transitions.insert(
             id,
-            Pending::Draining(Draining {
+            Transition::Draining(Draining {
                 persisting: group.belonging().persisting,
                 applying: group.belonging().applying,
                 installing,
-                reading: self.errands.reading(id).map(|id| ReadToken(id.0)).collect(),
+                reading: self
+                    .requests
+                    .reading(id)
+                    .map(|id| ReadToken(id.0))
+                    .collect(),
             }),
         );
         self.wake_watches(id);
-        for errand in self.errands.of_group_here(id) {
-            self.lost(errand, "the replica that had it was removed");
+        for request in self.requests.of_group_here(id) {
+            self.handle_lost_attempt(request, "the replica that had it was removed");
         }
         self.event(Event::ReplicaRemoved { group: id });
         self.erase_if_drained(id);
@@ -477,20 +481,20 @@ impl Node {
     /// A write, an apply or an install is done. Returns whether it belongs to a replica that is
     /// being created or removed.
     pub(super) fn drained(&mut self, id: GroupId, what: Given) -> bool {
-        let Some(pending) = self.replicas.pending.get_mut(&id) else {
+        let Some(transition) = self.replicas.transitions.get_mut(&id) else {
             return false;
         };
-        match (pending, what) {
-            (Pending::Draining(draining), Given::Persist) => draining.persisting -= 1,
-            (Pending::Draining(draining), Given::Apply) => draining.applying -= 1,
-            (Pending::Draining(draining), Given::Install) => draining.installing = false,
-            (Pending::Starting { since }, Given::Persist) => {
+        match (transition, what) {
+            (Transition::Draining(draining), Given::Persist) => draining.persisting -= 1,
+            (Transition::Draining(draining), Given::Apply) => draining.applying -= 1,
+            (Transition::Draining(draining), Given::Install) => draining.installing = false,
+            (Transition::Starting { since }, Given::Persist) => {
                 let since = *since;
-                self.replicas.pending.remove(&id);
+                self.replicas.transitions.remove(&id);
                 self.begin_empty(id, since);
             }
-            (pending @ Pending::Forgetting, Given::Persist) => {
-                *pending = Pending::Finishing;
+            (transition @ Transition::Forgetting, Given::Persist) => {
+                *transition = Transition::Finishing;
                 let origin = Origin::Invited;
                 self.outbox.push_back(Output::Clear { group: id, origin });
             }
@@ -502,9 +506,9 @@ impl Node {
 
     /// A lookup is done.
     pub(super) fn read_drained(&mut self, read: ReadToken) {
-        let groups: Vec<GroupId> = self.replicas.pending.keys().copied().collect();
+        let groups: Vec<GroupId> = self.replicas.transitions.keys().copied().collect();
         for id in groups {
-            if let Some(Pending::Draining(draining)) = self.replicas.pending.get_mut(&id)
+            if let Some(Transition::Draining(draining)) = self.replicas.transitions.get_mut(&id)
                 && draining.reading.remove(&read)
             {
                 self.erase_if_drained(id);
@@ -513,10 +517,10 @@ impl Node {
     }
 
     fn erase_if_drained(&mut self, id: GroupId) {
-        if let Some(pending) = self.replicas.pending.get_mut(&id)
-            && matches!(pending, Pending::Draining(draining) if *draining == Draining::default())
+        if let Some(transition) = self.replicas.transitions.get_mut(&id)
+            && matches!(transition, Transition::Draining(draining) if *draining == Draining::default())
         {
-            *pending = Pending::Clearing;
+            *transition = Transition::Clearing;
             let origin = Origin::Cleared;
             self.outbox.push_back(Output::Clear { group: id, origin });
         }
@@ -526,14 +530,14 @@ impl Node {
         if let Err(error) = result {
             return self.halt(error);
         }
-        match self.replicas.pending.remove(&id) {
-            Some(Pending::Clearing) => {
-                self.replicas.pending.insert(id, Pending::Forgetting);
+        match self.replicas.transitions.remove(&id) {
+            Some(Transition::Clearing) => {
+                self.replicas.transitions.insert(id, Transition::Forgetting);
                 let (hard_state, _) = nothing();
                 self.persist_state(id, hard_state, Some(raft::SnapshotMeta::default()));
             }
-            Some(Pending::Finishing) => {}
-            Some(Pending::Joining { since }) => {
+            Some(Transition::Finishing) => {}
+            Some(Transition::Joining { since }) => {
                 self.event(Event::ReplicaBegun { group: id });
                 match since.term {
                     Term(0) => self.begin_empty(id, since),
@@ -549,8 +553,8 @@ impl Node {
     /// earlier leader, which may count on promises of the replica before.
     fn start_in(&mut self, id: GroupId, term: Term, since: Version) {
         self.replicas
-            .pending
-            .insert(id, Pending::Starting { since });
+            .transitions
+            .insert(id, Transition::Starting { since });
         let hard_state = raft::HardState {
             term,
             ..raft::HardState::default()

@@ -106,7 +106,7 @@ impl Node {
     }
 
     pub(super) fn check_load(&self) -> Result<(), Failure> {
-        let calls = (self.errands.len() + self.watches.len()) as u64;
+        let calls = (self.requests.len() + self.watches.len()) as u64;
         if calls >= u64::from(self.config.limits.calls_max) {
             let message = format!("{calls} calls are under way here, which is the limit");
             return Err(Failure::refused(ErrorKind::Overloaded, message));

@@ -8,7 +8,7 @@ use nori_raft::{Replica, Role};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version, WallMs};
 
 use super::lifecycle::Belonging;
-use super::pending::ErrandId;
+use super::pending::PendingId;
 use super::replicated_time::GroupTime;
 use super::retention::Retention;
 use super::time_history::Past;
@@ -27,9 +27,9 @@ pub(crate) struct Group {
     /// Its membership in the group. `None` for most sleeping groups: derived from `applied`.
     pub(crate) belonging: Option<Box<Belonging>>,
     /// Proposals in the log, by where they stand. One index may have several, of different terms.
-    pub(crate) proposals: BTreeMap<(LogIndex, Term), ErrandId>,
+    pub(crate) proposals: BTreeMap<(LogIndex, Term), PendingId>,
     /// Reads that wait until an index is applied.
-    pub(crate) reads: BTreeSet<(LogIndex, ErrandId)>,
+    pub(crate) reads: BTreeSet<(LogIndex, PendingId)>,
     pub(crate) retention: Retention,
     /// Its part of the node's unflushed bytes.
     pub(crate) unflushed_bytes: u64,
@@ -88,8 +88,8 @@ impl Group {
     }
 
     /// Reads that may be served now, in the order of their indexes.
-    pub(crate) fn readable(&mut self) -> Vec<ErrandId> {
-        let next = (self.applied.index.next(), ErrandId(0));
+    pub(crate) fn readable(&mut self) -> Vec<PendingId> {
+        let next = (self.applied.index.next(), PendingId(0));
         let rest = match self.reads.last() {
             Some(last) if *last >= next => self.reads.split_off(&next),
             // Splitting would allocate memory for an empty set.
@@ -102,7 +102,7 @@ impl Group {
     }
 
     /// Proposals at or below `index`, with where they stood.
-    pub(crate) fn settled(&mut self, index: LogIndex) -> BTreeMap<(LogIndex, Term), ErrandId> {
+    pub(crate) fn settled(&mut self, index: LogIndex) -> BTreeMap<(LogIndex, Term), PendingId> {
         let next = (index.next(), Term(0));
         let rest = match self.proposals.last_key_value() {
             Some((last, _)) if *last >= next => self.proposals.split_off(&next),

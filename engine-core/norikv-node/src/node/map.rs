@@ -223,7 +223,7 @@ impl Node {
         self.drain_membership();
         self.event(Event::MapLearnt { revision });
         self.look_at_map_soon();
-        self.wake_all();
+        self.resume_all_parked();
     }
 
     /// A peer is connected. If it supports maps, it is told the revision of the copy here.

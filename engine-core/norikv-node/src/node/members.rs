@@ -24,7 +24,7 @@ impl Node {
         let node = member.node;
         match member.state {
             MemberState::Faulty | MemberState::Left => self.unreachable(node),
-            MemberState::Alive => self.wake_all(),
+            MemberState::Alive => self.resume_all_parked(),
             MemberState::Suspect | MemberState::Unknown => {}
         }
         self.event(Event::Member(member));
@@ -38,7 +38,7 @@ impl Node {
             return;
         }
         if self.down.remove(&peer) {
-            self.wake_all();
+            self.resume_all_parked();
         }
         self.meet_for_map(peer);
         self.peer_back_for_snapshots(peer);
@@ -49,8 +49,8 @@ impl Node {
         self.down.insert(peer);
         self.part_for_map(peer);
         self.unreachable(peer);
-        for id in self.errands.forwarded_to(peer) {
-            self.lost(
+        for id in self.requests.forwarded_to(peer) {
+            self.handle_lost_attempt(
                 id,
                 "the connection to the node that carried out the write was lost",
             );
@@ -74,9 +74,9 @@ impl Node {
         }
     }
 
-    pub(super) fn wake_all(&mut self) {
+    pub(super) fn resume_all_parked(&mut self) {
         for group in all_groups(&*self.router) {
-            self.wake(group);
+            self.resume_parked(group);
         }
     }
 }

@@ -16,15 +16,15 @@ use crate::wire::Work;
 
 /// The node's name for an errand; also its name for Raft and for the storage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct ErrandId(pub(crate) u64);
+pub(crate) struct PendingId(pub(crate) u64);
 
 /// A scan over all groups that a client waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct FanId(pub(crate) u64);
+pub(crate) struct ScanId(pub(crate) u64);
 
 /// One piece of work for one group.
 #[derive(Debug)]
-pub(crate) struct Errand {
+pub(crate) struct PendingRequest {
     pub(crate) group: GroupId,
     pub(crate) work: Work,
     pub(crate) client: Client,
@@ -43,7 +43,7 @@ pub(crate) struct Errand {
     pub(crate) stage: Stage,
 }
 
-impl Errand {
+impl PendingRequest {
     /// A new errand that may be passed on `hops` times.
     pub(crate) fn new(
         group: GroupId,
@@ -84,7 +84,7 @@ pub(crate) enum Client {
     /// Another node that forwarded it.
     Peer { node: NodeId, boot: u64, token: u64 },
     /// A scan over all groups.
-    Fan(FanId),
+    Scan(ScanId),
     /// Reads of the group that wait for its replicated time to go on.
     Tick,
     /// A watch of a group that has no replica here.
@@ -96,7 +96,7 @@ pub(crate) enum Client {
     /// The placement, which brings the group to where the map has it.
     Placing,
     /// The node itself wants it done.
-    Nobody,
+    Internal,
 }
 
 /// Where it stands.
@@ -113,7 +113,7 @@ pub(crate) enum Stage {
     /// In the local log at this (term, index).
     Appended(Version),
     /// Waits for the local Raft to confirm a read index.
-    Asked,
+    AwaitsReadIndex,
     /// Until this much is applied.
     AwaitsApply(norikv_types::LogIndex),
     /// Being looked up in the storage, or waiting as a watch.
@@ -128,49 +128,49 @@ pub(crate) enum Stage {
 
 /// All errands, by id, deadline, and token.
 #[derive(Debug, Default)]
-pub(crate) struct Errands {
+pub(crate) struct PendingRequests {
     next: u64,
-    by_id: BTreeMap<ErrandId, Errand>,
-    deadlines: BTreeSet<(Mono, ErrandId)>,
+    by_id: BTreeMap<PendingId, PendingRequest>,
+    deadlines: BTreeSet<(Mono, PendingId)>,
     /// When to look at it again.
-    alarms: BTreeSet<(Mono, ErrandId)>,
-    tokens: BTreeMap<u64, ErrandId>,
+    timers: BTreeSet<(Mono, PendingId)>,
+    tokens: BTreeMap<u64, PendingId>,
     next_token: u64,
-    parked: BTreeSet<(GroupId, ErrandId)>,
-    forwarded: BTreeSet<(GroupId, ErrandId)>,
-    changing: BTreeSet<(GroupId, ErrandId)>,
+    parked: BTreeSet<(GroupId, PendingId)>,
+    forwarded: BTreeSet<(GroupId, PendingId)>,
+    changing: BTreeSet<(GroupId, PendingId)>,
     /// How far changes are, in words.
-    progress: BTreeMap<ErrandId, String>,
+    progress: BTreeMap<PendingId, String>,
 }
 
-impl Errands {
+impl PendingRequests {
     pub(crate) fn len(&self) -> usize {
         self.by_id.len()
     }
 
-    pub(crate) fn insert(&mut self, errand: Errand) -> ErrandId {
+    pub(crate) fn insert(&mut self, pending: PendingRequest) -> PendingId {
         self.next += 1;
-        let id = ErrandId(self.next);
-        self.deadlines.insert((errand.deadline, id));
-        self.by_id.insert(id, errand);
+        let id = PendingId(self.next);
+        self.deadlines.insert((pending.deadline, id));
+        self.by_id.insert(id, pending);
         id
     }
 
-    pub(crate) fn get(&self, id: ErrandId) -> Option<&Errand> {
+    pub(crate) fn get(&self, id: PendingId) -> Option<&PendingRequest> {
         self.by_id.get(&id)
     }
 
-    pub(crate) fn get_mut(&mut self, id: ErrandId) -> Option<&mut Errand> {
+    pub(crate) fn get_mut(&mut self, id: PendingId) -> Option<&mut PendingRequest> {
         self.by_id.get_mut(&id)
     }
 
     /// Sets the stage of an errand, and registers the errand under it.
-    pub(crate) fn set_stage(&mut self, id: ErrandId, stage: Stage) {
-        let Some(errand) = self.by_id.get_mut(&id) else {
+    pub(crate) fn set_stage(&mut self, id: PendingId, stage: Stage) {
+        let Some(pending) = self.by_id.get_mut(&id) else {
             return;
         };
-        let group = errand.group;
-        let before = core::mem::replace(&mut errand.stage, stage);
+        let group = pending.group;
+        let before = core::mem::replace(&mut pending.stage, stage);
         match before {
             Stage::Parked => {
                 self.parked.remove(&(group, id));
@@ -183,7 +183,7 @@ impl Errands {
             | Stage::Backoff
             | Stage::Proposed
             | Stage::Appended(_)
-            | Stage::Asked
+            | Stage::AwaitsReadIndex
             | Stage::AwaitsApply(_)
             | Stage::Reading
             | Stage::AwaitsTick => {}
@@ -206,7 +206,7 @@ impl Errands {
     }
 
     /// Marks it as on its way to `to`; returns the new token.
-    pub(crate) fn forward(&mut self, id: ErrandId, to: NodeId) -> u64 {
+    pub(crate) fn forward(&mut self, id: PendingId, to: NodeId) -> u64 {
         self.next_token += 1;
         let token = self.next_token;
         self.set_stage(id, Stage::Forwarded { to, token });
@@ -214,25 +214,25 @@ impl Errands {
         token
     }
 
-    pub(crate) fn by_token(&self, token: u64) -> Option<ErrandId> {
+    pub(crate) fn by_token(&self, token: u64) -> Option<PendingId> {
         self.tokens.get(&token).copied()
     }
 
-    pub(crate) fn remove(&mut self, id: ErrandId) -> Option<Errand> {
+    pub(crate) fn remove(&mut self, id: PendingId) -> Option<PendingRequest> {
         self.set_stage(id, Stage::New);
         self.progress.remove(&id);
-        let errand = self.by_id.remove(&id)?;
-        self.deadlines.remove(&(errand.deadline, id));
-        Some(errand)
+        let pending = self.by_id.remove(&id)?;
+        self.deadlines.remove(&(pending.deadline, id));
+        Some(pending)
     }
 
     /// Looks at it again at `at`.
-    pub(crate) fn alarm(&mut self, at: Mono, id: ErrandId) {
-        self.alarms.insert((at, id));
+    pub(crate) fn set_timer(&mut self, at: Mono, id: PendingId) {
+        self.timers.insert((at, id));
     }
 
     /// An errand whose deadline has come.
-    pub(crate) fn expired(&self, now: Mono) -> Option<ErrandId> {
+    pub(crate) fn expired(&self, now: Mono) -> Option<PendingId> {
         self.deadlines
             .first()
             .filter(|(deadline, _)| *deadline <= now)
@@ -240,85 +240,85 @@ impl Errands {
     }
 
     /// An errand that is to be looked at again.
-    pub(crate) fn rings(&mut self, now: Mono) -> Option<ErrandId> {
-        let (at, id) = *self.alarms.first()?;
+    pub(crate) fn pop_due_timer(&mut self, now: Mono) -> Option<PendingId> {
+        let (at, id) = *self.timers.first()?;
         (at <= now).then(|| {
-            self.alarms.remove(&(at, id));
+            self.timers.remove(&(at, id));
             id
         })
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {
         let deadline = self.deadlines.first().map(|(at, _)| *at);
-        let alarm = self.alarms.first().map(|(at, _)| *at);
-        [deadline, alarm].into_iter().flatten().min()
+        let timer = self.timers.first().map(|(at, _)| *at);
+        [deadline, timer].into_iter().flatten().min()
     }
 
-    pub(crate) fn parked(&self, group: GroupId) -> alloc::vec::Vec<ErrandId> {
+    pub(crate) fn parked(&self, group: GroupId) -> alloc::vec::Vec<PendingId> {
         self.parked
-            .range((group, ErrandId(0))..=(group, ErrandId(u64::MAX)))
+            .range((group, PendingId(0))..=(group, PendingId(u64::MAX)))
             .map(|(_, id)| *id)
             .collect()
     }
 
     /// Changes of a group under way here.
-    pub(crate) fn changing(&self, group: GroupId) -> alloc::vec::Vec<ErrandId> {
+    pub(crate) fn changing(&self, group: GroupId) -> alloc::vec::Vec<PendingId> {
         self.changing
-            .range((group, ErrandId(0))..=(group, ErrandId(u64::MAX)))
+            .range((group, PendingId(0))..=(group, PendingId(u64::MAX)))
             .map(|(_, id)| *id)
             .collect()
     }
 
     /// Says how far a change is.
-    pub(crate) fn set_progress(&mut self, id: ErrandId, how_far: String) {
+    pub(crate) fn set_progress(&mut self, id: PendingId, how_far: String) {
         self.progress.insert(id, how_far);
     }
 
     /// How far a change is.
-    pub(crate) fn progress(&self, id: ErrandId) -> Option<&String> {
+    pub(crate) fn progress(&self, id: PendingId) -> Option<&String> {
         self.progress.get(&id)
     }
 
     /// Whether the node itself has the same under way.
-    pub(crate) fn same_for_nobody(&self, group: GroupId, work: &Work) -> bool {
-        self.by_id.values().any(|errand| {
-            errand.client == Client::Nobody && errand.group == group && errand.work == *work
+    pub(crate) fn has_internal(&self, group: GroupId, work: &Work) -> bool {
+        self.by_id.values().any(|pending| {
+            pending.client == Client::Internal && pending.group == group && pending.work == *work
         })
     }
 
     /// Whether a client's change that is under way here adds one of the nodes.
     pub(crate) fn is_added_by_client(&self, group: GroupId, nodes: &[NodeId]) -> bool {
-        let adds = |errand: &Errand| match &errand.work {
+        let adds = |pending: &PendingRequest| match &pending.work {
             Work::Change { add, .. } => add.iter().any(|node| nodes.contains(node)),
             _ => false,
         };
         let changing = self.changing(group);
         let mut changing = changing.iter().filter_map(|id| self.by_id.get(id));
-        changing.any(|errand| errand.client != Client::Nobody && adds(errand))
+        changing.any(|pending| pending.client != Client::Internal && adds(pending))
     }
 
     /// Errands of a group that wait for its replica here, other than for a lookup under way.
-    pub(crate) fn of_group_here(&self, group: GroupId) -> alloc::vec::Vec<ErrandId> {
-        let here = |errand: &Errand| {
-            errand.group == group
-                && !matches!(errand.stage, Stage::Forwarded { .. } | Stage::Reading)
+    pub(crate) fn of_group_here(&self, group: GroupId) -> alloc::vec::Vec<PendingId> {
+        let here = |pending: &PendingRequest| {
+            pending.group == group
+                && !matches!(pending.stage, Stage::Forwarded { .. } | Stage::Reading)
         };
         self.by_id
             .iter()
-            .filter(|(_, errand)| here(errand))
+            .filter(|(_, pending)| here(pending))
             .map(|(id, _)| *id)
             .collect()
     }
 
     /// Lookups under way in a group.
-    pub(crate) fn reading(&self, group: GroupId) -> impl Iterator<Item = ErrandId> {
-        let reads = move |errand: &Errand| {
-            let watches = matches!(errand.work, Work::Watch { .. });
-            errand.group == group && errand.stage == Stage::Reading && !watches
+    pub(crate) fn reading(&self, group: GroupId) -> impl Iterator<Item = PendingId> {
+        let reads = move |pending: &PendingRequest| {
+            let watches = matches!(pending.work, Work::Watch { .. });
+            pending.group == group && pending.stage == Stage::Reading && !watches
         };
         self.by_id
             .iter()
-            .filter(move |(_, errand)| reads(errand))
+            .filter(move |(_, pending)| reads(pending))
             .map(|(id, _)| *id)
     }
 
@@ -327,33 +327,33 @@ impl Errands {
         &self,
         group: GroupId,
         leader: NodeId,
-    ) -> alloc::vec::Vec<ErrandId> {
-        let elsewhere = |id: &ErrandId| {
+    ) -> alloc::vec::Vec<PendingId> {
+        let elsewhere = |id: &PendingId| {
             self.by_id.get(id).is_some_and(
-                |errand| matches!(errand.stage, Stage::Forwarded { to, .. } if to != leader),
+                |pending| matches!(pending.stage, Stage::Forwarded { to, .. } if to != leader),
             )
         };
         self.forwarded
-            .range((group, ErrandId(0))..=(group, ErrandId(u64::MAX)))
+            .range((group, PendingId(0))..=(group, PendingId(u64::MAX)))
             .map(|(_, id)| *id)
             .filter(elsewhere)
             .collect()
     }
 
     /// Errands that are with `node`.
-    pub(crate) fn forwarded_to(&self, node: NodeId) -> alloc::vec::Vec<ErrandId> {
+    pub(crate) fn forwarded_to(&self, node: NodeId) -> alloc::vec::Vec<PendingId> {
         self.tokens
             .values()
             .copied()
             .filter(|id| {
                 self.by_id.get(id).is_some_and(
-                    |errand| matches!(errand.stage, Stage::Forwarded { to, .. } if to == node),
+                    |pending| matches!(pending.stage, Stage::Forwarded { to, .. } if to == node),
                 )
             })
             .collect()
     }
 
-    pub(crate) fn ids(&self) -> alloc::vec::Vec<ErrandId> {
+    pub(crate) fn ids(&self) -> alloc::vec::Vec<PendingId> {
         self.by_id.keys().copied().collect()
     }
 }

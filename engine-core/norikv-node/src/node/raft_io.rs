@@ -12,7 +12,7 @@ use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono, Mutant, NodeId, 
 use super::Node;
 use super::lifecycle::{Belonging, Given};
 use super::local_replica::Group;
-use super::pending::{ErrandId, Stage};
+use super::pending::{PendingId, Stage};
 use super::replicated_time::{GroupTime, newest_stamp};
 use super::retention::Retention;
 use super::time_history::Past;
@@ -189,9 +189,9 @@ impl Node {
             raft::Output::Appended { proposal, version } => self.appended(id, proposal, version),
             raft::Output::Dropped {
                 proposal, reason, ..
-            } => self.refused(ErrandId(proposal.0), reason),
+            } => self.refused(PendingId(proposal.0), reason),
             // The transfer is done once this replica hears of the new leader.
-            raft::Output::Transferred { proposal } => self.drive(ErrandId(proposal.0)),
+            raft::Output::Transferred { proposal } => self.drive(PendingId(proposal.0)),
             raft::Output::ReadReady { read, index } => {
                 if !self.leadership_confirmed(read) {
                     self.read_ready(read, index);
@@ -225,19 +225,19 @@ impl Node {
     }
 
     fn appended(&mut self, id: GroupId, proposal: raft::ProposalId, version: Version) {
-        let errand = ErrandId(proposal.0);
-        let Some(errand_of) = self.errands.get(errand) else {
+        let request = PendingId(proposal.0);
+        let Some(pending) = self.requests.get(request) else {
             return;
         };
-        if errand_of.work.is_admin() {
+        if pending.work.is_admin() {
             // The change goes on once its configuration is applied.
             return;
         }
         if let Some(group) = self.groups.get_mut(&id) {
-            self.errands.set_stage(errand, Stage::Appended(version));
+            self.requests.set_stage(request, Stage::Appended(version));
             let before = group
                 .proposals
-                .insert((version.index, version.term), errand);
+                .insert((version.index, version.term), request);
             assert!(before.is_none(), "one (term, index) holds one proposal");
         }
     }
@@ -262,7 +262,7 @@ impl Node {
                 if led && role != raft::Role::Leader {
                     self.abandon_offers(id);
                 }
-                self.wake(id);
+                self.resume_parked(id);
                 self.promote_learners(id);
                 self.give_back(id);
             }
@@ -275,10 +275,10 @@ impl Node {
                 group.term = term;
                 self.leader_changed(id, leader);
                 if let Some(leader) = leader {
-                    self.wake(id);
+                    self.resume_parked(id);
                     self.ask_new_leader(id, leader);
                     // Transfers may be done now; other changes go on at the new leader.
-                    for change in self.errands.changing(id) {
+                    for change in self.requests.changing(id) {
                         self.drive(change);
                     }
                 } else {
@@ -323,7 +323,7 @@ impl Node {
             version: last.version,
         });
         self.raft_input(id, raft::Input::Applied(last.version.index));
-        for ((index, term), errand) in settled {
+        for ((index, term), request) in settled {
             let offset = index.0.checked_sub(first.version.index.0);
             let decided = offset
                 .and_then(|offset| results.get(usize::try_from(offset).unwrap_or(usize::MAX)));
@@ -331,17 +331,17 @@ impl Node {
                 Some(decided)
                     if decided.version.term == term || breaks(Mutant::OutcomeByIndexAlone) =>
                 {
-                    self.finish(errand, outcome_of(&decided.outcome));
+                    self.finish(request, outcome_of(&decided.outcome));
                 }
-                Some(_) => self.retry(errand),
-                None => self.lost(
-                    errand,
+                Some(_) => self.retry(request),
+                None => self.handle_lost_attempt(
+                    request,
                     "a snapshot took the place of the write's log position",
                 ),
             }
         }
-        for errand in readable {
-            self.start_read(errand);
+        for request in readable {
+            self.start_read(request);
         }
         self.wake_watchers_of(id, &entries);
         if reconfigured {
@@ -370,26 +370,26 @@ impl Node {
         group.applied = at;
         let settled = group.settled(at.index);
         let readable = group.readable();
-        for errand in settled.into_values() {
-            self.lost(
-                errand,
+        for request in settled.into_values() {
+            self.handle_lost_attempt(
+                request,
                 "a snapshot took the place of the write's log position",
             );
         }
-        for errand in readable {
-            self.start_read(errand);
+        for request in readable {
+            self.start_read(request);
         }
         self.wake_watches(id);
     }
 
     /// What became of an attempt cannot be known any more.
-    pub(super) fn lost(&mut self, id: ErrandId, why: &str) {
-        let Some(errand) = self.errands.get_mut(id) else {
+    pub(super) fn handle_lost_attempt(&mut self, id: PendingId, why: &str) {
+        let Some(pending) = self.requests.get_mut(id) else {
             return;
         };
-        let again = match &errand.work {
+        let again = match &pending.work {
             Work::Write { repeatable, .. } => {
-                errand.uncertain = true;
+                pending.uncertain = true;
                 *repeatable || breaks(Mutant::LostWriteProposedAgain)
             }
             Work::Get { .. }

@@ -8,7 +8,7 @@ use nori_raft as raft;
 use norikv_types::{ErrorKind, LogIndex, Mutant, breaks};
 
 use super::Node;
-use super::pending::{ErrandId, Stage};
+use super::pending::{PendingId, Stage};
 use super::scans::share_bytes;
 use super::watches::WatchId;
 use crate::wire::Work;
@@ -16,28 +16,28 @@ use crate::{Answer, Failure, Output, PortError, Query, ReadToken};
 
 impl Node {
     pub(super) fn read_ready(&mut self, read: raft::ReadId, index: LogIndex) {
-        let id = ErrandId(read.0);
-        let Some(errand) = self.errands.get(id) else {
+        let id = PendingId(read.0);
+        let Some(pending) = self.requests.get(id) else {
             return;
         };
-        let Some(group) = self.groups.get_mut(&errand.group) else {
+        let Some(group) = self.groups.get_mut(&pending.group) else {
             return;
         };
         if group.applied.index >= index || breaks(Mutant::ReadsBeforeApplied) {
             self.start_read(id);
         } else {
             group.reads.insert((index, id));
-            self.errands.set_stage(id, Stage::AwaitsApply(index));
+            self.requests.set_stage(id, Stage::AwaitsApply(index));
         }
     }
 
-    pub(super) fn start_read(&mut self, id: ErrandId) {
-        let Some(errand) = self.errands.get(id) else {
+    pub(super) fn start_read(&mut self, id: PendingId) {
+        let Some(pending) = self.requests.get(id) else {
             return;
         };
-        let query = match &errand.work {
+        let query = match &pending.work {
             Work::Get { key, .. } => Query::Get {
-                group: errand.group,
+                group: pending.group,
                 key: key.clone(),
             },
             Work::Scan {
@@ -46,7 +46,7 @@ impl Node {
                 limit,
                 ..
             } => Query::Scan {
-                group: errand.group,
+                group: pending.group,
                 prefix: prefix.clone(),
                 after: after.clone(),
                 limit: (*limit).clamp(1, self.config.limits.scan_items_max),
@@ -59,7 +59,7 @@ impl Node {
                 limit,
                 ..
             } => Query::ScanShards {
-                group: errand.group,
+                group: pending.group,
                 shard: *shard,
                 prefix: prefix.clone(),
                 after: after.clone(),
@@ -67,12 +67,12 @@ impl Node {
                 bytes_max: self.config.limits.scan_bytes_max,
             },
             Work::Watch { .. } => {
-                self.errands.set_stage(id, Stage::Reading);
+                self.requests.set_stage(id, Stage::Reading);
                 return self.watch_for_peer(id);
             }
             Work::Write { .. } | Work::Change { .. } | Work::Transfer { .. } => return,
         };
-        self.errands.set_stage(id, Stage::Reading);
+        self.requests.set_stage(id, Stage::Reading);
         self.outbox.push_back(Output::Read {
             read: ReadToken(id.0),
             query,
@@ -84,7 +84,7 @@ impl Node {
             return self.watch_read(watch, result);
         }
         if let Ok(answer) = &result
-            && self.awaits_tick(ErrandId(read.0), answer)
+            && self.awaits_tick(PendingId(read.0), answer)
         {
             return;
         }
@@ -92,18 +92,18 @@ impl Node {
             let message = alloc::format!("reading failed: {error}");
             Failure::refused(error.error_kind(), message)
         });
-        self.finish(ErrandId(read.0), result);
+        self.finish(PendingId(read.0), result);
         self.read_drained(read);
     }
 
     pub(super) fn read_refused(&mut self, read: raft::ReadId, reason: raft::Refusal) {
-        self.refused(ErrandId(read.0), reason);
+        self.refused(PendingId(read.0), reason);
     }
 
     /// Raft did not take a proposal or a read, and kept nothing of it.
-    pub(super) fn refused(&mut self, id: ErrandId, reason: raft::Refusal) {
-        let admin = |errand: &super::pending::Errand| errand.work.is_admin();
-        if self.errands.get(id).is_some_and(admin) {
+    pub(super) fn refused(&mut self, id: PendingId, reason: raft::Refusal) {
+        let admin = |pending: &super::pending::PendingRequest| pending.work.is_admin();
+        if self.requests.get(id).is_some_and(admin) {
             return self.change_refused(id, reason);
         }
         match reason {
@@ -114,8 +114,8 @@ impl Node {
             // Another node leads in a moment, or this one again. A witness never serves reads.
             raft::Refusal::Transferring | raft::Refusal::Witness => self.retry_later(id),
             _ => {
-                if let Some(errand) = self.errands.get(id)
-                    && let Some(group) = self.groups.get_mut(&errand.group)
+                if let Some(pending) = self.requests.get(id)
+                    && let Some(group) = self.groups.get_mut(&pending.group)
                 {
                     group.refresh();
                 }

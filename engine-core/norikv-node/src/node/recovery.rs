@@ -32,7 +32,7 @@ impl Node {
             return self.reply_to_host(request, CallKind::Admin, self.now, Err(failure));
         }
         let client = Client::Host(request, CallKind::Admin);
-        self.errand(group, Work::no_change(), client, deadline);
+        self.start_request(group, Work::no_change(), client, deadline);
     }
 
     fn begin_recovery(

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use norikv_types::{GroupId, Mono, NodeId};
 
 use super::Node;
-use super::pending::{Client, Errand, ErrandId};
+use super::pending::{Client, PendingId, PendingRequest};
 use crate::wire::Work;
 
 /// Groups whose replica here has no leader that can be reached.
@@ -45,7 +45,7 @@ impl Node {
     }
 
     /// Passes a parked errand to a node that knows the leader, or looks for such a node.
-    pub(super) fn take_detour(&mut self, id: ErrandId, group: GroupId) {
+    pub(super) fn take_detour(&mut self, id: PendingId, group: GroupId) {
         if !self.groups.contains_key(&group) {
             // Every node that can be reached was considered.
             return;
@@ -57,13 +57,13 @@ impl Node {
             .entry(group)
             .or_insert_with(|| Detour::new(next));
         if let Some(via) = detour.via.filter(|via| !self.down.contains(via)) {
-            return self.pass_on(id, via);
+            return self.forward(id, via);
         }
         let asks = detour.ask_at <= self.now;
         if asks {
             detour.ask_at = next;
         }
-        self.errands.alarm(detour.ask_at, id);
+        self.requests.set_timer(detour.ask_at, id);
         if asks {
             self.ask_who_leads(group, next);
         }
@@ -77,7 +77,7 @@ impl Node {
         let knows = leader.is_some_and(|leader| leader != self.config.id);
         if knows && detour.via.is_none() {
             detour.via = Some(via);
-            self.wake(group);
+            self.resume_parked(group);
         } else if !knows && detour.via == Some(via) {
             detour.via = None;
         }
@@ -97,9 +97,9 @@ impl Node {
                 after: None,
                 limit: 1,
             };
-            let errand = Errand::new(group, work, Client::Nobody, self.now, deadline, 1);
-            let id = self.errands.insert(errand);
-            self.pass_on(id, node);
+            let pending = PendingRequest::new(group, work, Client::Internal, self.now, deadline, 1);
+            let id = self.requests.insert(pending);
+            self.forward(id, node);
         }
     }
 }

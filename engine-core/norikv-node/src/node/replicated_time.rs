@@ -16,7 +16,7 @@ use nori_raft::{Entry, Payload};
 use norikv_types::{GroupId, Mono, Mutant, WallMs, breaks};
 
 use super::Node;
-use super::pending::{Client, ErrandId, Stage};
+use super::pending::{Client, PendingId, Stage};
 use crate::wire::Work;
 use crate::{Answer, Command, Consistency, Failure, Operation};
 
@@ -103,7 +103,7 @@ impl Node {
     }
 
     /// Whether the read has to wait until the replicated time has gone on.
-    pub(super) fn awaits_tick(&mut self, id: ErrandId, answer: &Answer) -> bool {
+    pub(super) fn awaits_tick(&mut self, id: PendingId, answer: &Answer) -> bool {
         let ends = match answer {
             Answer::Value { expires_at, .. } => *expires_at,
             Answer::Page(page) => page.items.iter().filter_map(|item| item.expires_at).min(),
@@ -112,19 +112,19 @@ impl Node {
         let Some(ends) = ends else {
             return false;
         };
-        let group = self.errands.get(id).map(|errand| errand.group);
+        let group = self.requests.get(id).map(|pending| pending.group);
         if group.is_none_or(|group| ends > self.time_of(group)) {
             return false;
         }
-        let Some(errand) = self.errands.get_mut(id) else {
+        let Some(pending) = self.requests.get_mut(id) else {
             return false;
         };
-        if errand.ticked || errand.work.consistency() == Some(Consistency::StaleOk) {
+        if pending.ticked || pending.work.consistency() == Some(Consistency::StaleOk) {
             return false;
         }
-        errand.ticked = true;
-        let (group, deadline) = (errand.group, errand.deadline);
-        self.errands.set_stage(id, Stage::AwaitsTick);
+        pending.ticked = true;
+        let (group, deadline) = (pending.group, pending.deadline);
+        self.requests.set_stage(id, Stage::AwaitsTick);
         let waiting = self.ticks.entry(group).or_default();
         waiting.push(id);
         if waiting.len() == 1 {
@@ -132,16 +132,16 @@ impl Node {
                 command: Command::new(Operation::Tick, None).encode(),
                 repeatable: true,
             };
-            self.errand(group, work, Client::Tick, deadline);
+            self.start_request(group, work, Client::Tick, deadline);
         }
         true
     }
 
     /// The replicated time of a group has gone on, or could not.
     pub(super) fn ticked(&mut self, group: GroupId, result: Result<Answer, Failure>) {
-        let waiting: Vec<ErrandId> = self.ticks.remove(&group).unwrap_or_default();
+        let waiting: Vec<PendingId> = self.ticks.remove(&group).unwrap_or_default();
         for id in waiting {
-            let waits = self.errands.get(id).map(|errand| errand.stage);
+            let waits = self.requests.get(id).map(|pending| pending.stage);
             if waits != Some(Stage::AwaitsTick) {
                 continue;
             }

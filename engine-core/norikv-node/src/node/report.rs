@@ -37,7 +37,7 @@ impl Node {
             boot: self.config.boot,
             ready: self.ready(),
             halted: self.halted.is_some(),
-            calls: u32::try_from(self.errands.len()).unwrap_or(u32::MAX),
+            calls: u32::try_from(self.requests.len()).unwrap_or(u32::MAX),
             groups,
             members: self.members(),
             map: self.map_status(),

@@ -13,13 +13,13 @@ use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
 use super::Node;
 use super::metrics::CallKind;
-use super::pending::{Client, FanId};
+use super::pending::{Client, ScanId};
 use crate::wire::Work;
 use crate::{Answer, Failure, Item, Page, RequestId};
 
 /// A scan that waits for its groups.
 #[derive(Debug)]
-pub(crate) struct Fan {
+pub(crate) struct ScatterGather {
     request: RequestId,
     started: Mono,
     limit: u32,
@@ -31,7 +31,7 @@ pub(crate) struct Fan {
 
 impl Node {
     /// Asks every group for a part of so many items.
-    pub(super) fn fan_out(
+    pub(super) fn scatter_scan(
         &mut self,
         request: RequestId,
         deadline: Mono,
@@ -39,13 +39,13 @@ impl Node {
         cursor: Vec<(GroupId, LogIndex)>,
         part: impl Fn(u32) -> Work,
     ) {
-        self.fans_next += 1;
-        let fan = FanId(self.fans_next);
+        self.scans_next += 1;
+        let id = ScanId(self.scans_next);
         let limit = limit.min(self.config.limits.scan_items_max);
         let groups = self.router.groups();
-        self.fans.insert(
-            fan,
-            Fan {
+        self.scans.insert(
+            id,
+            ScatterGather {
                 request,
                 started: self.now,
                 limit,
@@ -56,25 +56,30 @@ impl Node {
         );
         for group in (0..groups).map(GroupId) {
             let work = part(share(limit, groups));
-            self.errand(group, work, Client::Fan(fan), deadline);
+            self.start_request(group, work, Client::Scan(id), deadline);
         }
     }
 
     /// A group has sent its part. The first failure fails the scan.
-    pub(super) fn fan_in(&mut self, id: FanId, group: GroupId, result: Result<Answer, Failure>) {
-        let Some(fan) = self.fans.get_mut(&id) else {
+    pub(super) fn gather_scan(
+        &mut self,
+        id: ScanId,
+        group: GroupId,
+        result: Result<Answer, Failure>,
+    ) {
+        let Some(scan) = self.scans.get_mut(&id) else {
             return;
         };
         let result = match result {
             Ok(Answer::Page(page)) => {
-                fan.parts.insert(group, page);
-                fan.missing -= 1;
-                if fan.missing > 0 {
+                scan.parts.insert(group, page);
+                scan.missing -= 1;
+                if scan.missing > 0 {
                     return;
                 }
-                let parts = core::mem::take(&mut fan.parts);
-                let mut page = merge(parts.into_values(), fan.limit);
-                lower(&mut page.cursor, &fan.cursor);
+                let parts = core::mem::take(&mut scan.parts);
+                let mut page = merge(parts.into_values(), scan.limit);
+                lower(&mut page.cursor, &scan.cursor);
                 Ok(Answer::Page(page))
             }
             Ok(_) => Err(Failure::refused(
@@ -83,8 +88,8 @@ impl Node {
             )),
             Err(failure) => Err(failure),
         };
-        if let Some(fan) = self.fans.remove(&id) {
-            self.reply_to_host(fan.request, CallKind::Scan, fan.started, result);
+        if let Some(scan) = self.scans.remove(&id) {
+            self.reply_to_host(scan.request, CallKind::Scan, scan.started, result);
         }
     }
 }

@@ -13,7 +13,7 @@ use core::time::Duration;
 use norikv_types::{Mono, WallMs};
 
 use super::Node;
-use super::pending::ErrandId;
+use super::pending::PendingId;
 
 /// Which stamps this replica knew to be committed, and since when.
 #[derive(Debug)]
@@ -114,14 +114,14 @@ impl Earlier {
 impl Node {
     /// The replicated time since which the idempotency key of a write exists: no write with this
     /// key has a lower stamp. `None`: the client did not tell the key's age.
-    pub(super) fn name_exists_since(&self, id: ErrandId) -> Option<WallMs> {
-        let errand = self.errands.get(id)?;
-        let age_ms = errand.name_age_ms(self.now)?;
+    pub(super) fn name_exists_since(&self, id: PendingId) -> Option<WallMs> {
+        let pending = self.requests.get(id)?;
+        let age_ms = pending.name_age_ms(self.now)?;
         if age_ms == 0 {
             // No other attempt can have come before this one.
             return Some(WallMs(u64::MAX));
         }
-        let replica = self.groups.get(&errand.group)?;
+        let replica = self.groups.get(&pending.group)?;
         // The client's clock may be slower than this one.
         let drift = age_ms.saturating_mul(self.config.raft.clock_drift_ppm.into());
         let age = Duration::from_millis(age_ms.saturating_add(drift.div_ceil(1_000_000)));

@@ -24,7 +24,7 @@ use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono, Mutant, breaks};
 use self::interest::Interest;
 use super::Node;
 use super::metrics::CallKind;
-use super::pending::{Client, ErrandId};
+use super::pending::{Client, PendingId};
 use crate::wire::Work;
 use crate::{
     Answer, Failure, Output, PortError, Query, ReadToken, RequestId, WatchEvent, WatchPage,
@@ -69,7 +69,7 @@ struct Watch {
 enum WatchClient {
     Host(RequestId),
     /// Another node.
-    Errand(ErrandId),
+    Peer(PendingId),
 }
 
 impl WatchId {
@@ -145,7 +145,7 @@ impl Watch {
     fn only_group(&self) -> Option<GroupId> {
         match self.client {
             WatchClient::Host(_) => None,
-            WatchClient::Errand(_) => self.cursor.keys().next().copied(),
+            WatchClient::Peer(_) => self.cursor.keys().next().copied(),
         }
     }
 
@@ -183,21 +183,21 @@ impl Node {
     }
 
     /// Another node watches one group of which there is a replica here.
-    pub(super) fn watch_for_peer(&mut self, id: ErrandId) {
-        let Some(errand) = self.errands.get(id) else {
+    pub(super) fn watch_for_peer(&mut self, id: PendingId) {
+        let Some(pending) = self.requests.get(id) else {
             return;
         };
         let Work::Watch {
             prefix,
             after,
             limit,
-        } = &errand.work
+        } = &pending.work
         else {
             return;
         };
-        let positions = [(errand.group, *after)].into();
+        let positions = [(pending.group, *after)].into();
         let (prefix, limit, at_once) = (prefix.clone(), *limit, after.is_none());
-        let (client, deadline) = (WatchClient::Errand(id), errand.deadline);
+        let (client, deadline) = (WatchClient::Peer(id), pending.deadline);
         self.watch_groups(client, deadline, prefix, positions, limit, at_once);
     }
 
@@ -254,7 +254,7 @@ impl Node {
             limit: watch.limit,
         };
         let deadline = watch.deadline.min(self.now + ELSEWHERE);
-        self.errand(group, work, Client::Watch(id), deadline);
+        self.start_request(group, work, Client::Watch(id), deadline);
     }
 
     /// Answers or reads, if there is a reason to.
@@ -406,7 +406,7 @@ impl Node {
             WatchClient::Host(request) => {
                 self.reply_to_host(request, CallKind::Watch, watch.started, result);
             }
-            WatchClient::Errand(errand) => self.finish(errand, result),
+            WatchClient::Peer(request) => self.finish(request, result),
         }
     }
 

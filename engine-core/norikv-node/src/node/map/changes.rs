@@ -139,7 +139,7 @@ impl Node {
         };
         let key = Bytes::from_static(MAP_KEY);
         let work = Work::Get { key, consistency };
-        self.errand(GroupId::MAP, work, Client::Map(id), deadline);
+        self.start_request(GroupId::MAP, work, Client::Map(id), deadline);
     }
 
     /// The map's group answered.
@@ -233,7 +233,7 @@ impl Node {
             repeatable: true,
         };
         let deadline = task.deadline;
-        self.errand(GroupId::MAP, work, Client::Map(id), deadline);
+        self.start_request(GroupId::MAP, work, Client::Map(id), deadline);
     }
 
     fn end_map_task(&mut self, id: MapTaskId, result: Result<ClusterMap, Failure>) {
@@ -261,7 +261,7 @@ impl Node {
             }
             (Asker::Admin(request, group, work), Ok(_)) => {
                 let client = Client::Host(request, CallKind::Admin);
-                self.errand(group, work, client, task.deadline);
+                self.start_request(group, work, client, task.deadline);
             }
             (Asker::Admin(request, ..), Err(failure)) => {
                 self.reply_to_host(request, CallKind::Admin, task.started, Err(failure));

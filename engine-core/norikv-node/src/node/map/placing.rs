@@ -72,7 +72,7 @@ impl Node {
         }
         self.map.placing.groups.insert(id);
         let deadline = self.now + FOREVER;
-        self.errand(id, Work::no_change(), Client::Placing, deadline);
+        self.start_request(id, Work::no_change(), Client::Placing, deadline);
     }
 
     /// The next step that brings a group led here to where the map has it.

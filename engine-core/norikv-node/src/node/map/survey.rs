@@ -28,7 +28,7 @@ impl Node {
         self.map.planner.survey.0 = groups.iter().map(|group| (*group, None)).collect();
         for group in groups {
             let deadline = self.now + PATIENCE;
-            self.errand(group, Work::no_change(), Client::Survey, deadline);
+            self.start_request(group, Work::no_change(), Client::Survey, deadline);
         }
     }
 
