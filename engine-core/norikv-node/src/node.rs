@@ -2,7 +2,7 @@
 //!
 //! **Invariant: everything the node does follows from an input, and drains through
 //! [`Node::poll_output`].** Each concern has its own file and its own state. They share two types:
-//! `PendingRequest`, a pending request, and `Group`, a replica on this node.
+//! `PendingRequest`, a pending request, and `LocalReplica`, a replica on this node.
 //!
 //! | file | concern |
 //! |---|---|
@@ -62,9 +62,9 @@ use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, WallMs};
 
 use self::forwarding::Seen;
 use self::founding::Founding;
-use self::lifecycle::{Given, Replicas};
+use self::lifecycle::{Given, Lifecycle};
 use self::liveness::Liveness;
-use self::local_replica::Group;
+use self::local_replica::LocalReplica;
 use self::map::MapCopy;
 use self::metrics::NodeMetrics;
 use self::pending::{PendingId, PendingRequests, ScanId};
@@ -103,7 +103,7 @@ pub struct Node {
     now: Mono,
     router: Box<dyn Router>,
     membership: Box<dyn Membership>,
-    groups: BTreeMap<GroupId, Box<Group>>,
+    replicas: BTreeMap<GroupId, Box<LocalReplica>>,
     /// What all replicas have in common.
     common: Arc<raft::Common>,
     /// Groups whose Raft may have outputs.
@@ -127,7 +127,7 @@ pub struct Node {
     scrub: Scrub,
     /// Bytes of log not yet flushed, over all groups.
     unflushed_bytes: u64,
-    replicas: Replicas,
+    lifecycle: Lifecycle,
     founding: Founding,
     map: MapCopy,
     frames: FrameWriter,
@@ -175,7 +175,7 @@ impl Node {
             return Err(Error::Groups);
         }
         let metrics = NodeMetrics::register(meter)?;
-        let mut groups = BTreeMap::new();
+        let mut replicas = BTreeMap::new();
         let first = restored.keys().next().copied();
         let common = raft_io::common_of(&config, first.map_or(&[], |id| router.replicas(id)));
         for (id, restored) in restored {
@@ -188,26 +188,27 @@ impl Node {
             if founders.is_empty() && (raft.fresh || never_asked) {
                 continue;
             }
-            let mut group = Group::new(&config, &common, id, founders, restored.raft, now)?;
-            group.goes_on_from(restored.time, now);
-            let belonging = group.belonging_mut();
-            belonging.member_since = belonging.member_since.max(restored.since.index);
-            groups.insert(id, group.into());
+            let mut replica =
+                LocalReplica::new(&config, &common, id, founders, restored.raft, now)?;
+            replica.restore_time(restored.time, now);
+            let bookkeeping = replica.bookkeeping_mut();
+            bookkeeping.member_since = bookkeeping.member_since.max(restored.since.index);
+            replicas.insert(id, replica.into());
         }
-        if groups.is_empty() {
+        if replicas.is_empty() {
             // Replicas may be added later, but invalid settings are reported now.
-            let replica = raft::Restored {
+            let empty = raft::Restored {
                 fresh: false,
                 ..raft::Restored::fresh()
             };
-            Group::new(&config, &common, GroupId(0), &[], replica, now)?;
+            LocalReplica::new(&config, &common, GroupId(0), &[], empty, now)?;
         }
         let mut node = Self {
             now,
             router,
             membership,
-            dirty: groups.keys().copied().collect(),
-            groups,
+            dirty: replicas.keys().copied().collect(),
+            replicas,
             requests: PendingRequests::default(),
             scans: BTreeMap::new(),
             scans_next: 0,
@@ -222,7 +223,7 @@ impl Node {
             liveness: Liveness::new(&config.raft, now),
             scrub: Scrub::new(&config.scrub, now),
             unflushed_bytes: 0,
-            replicas: Replicas::default(),
+            lifecycle: Lifecycle::default(),
             founding: Founding::new(&config, now),
             map: MapCopy::new(&config, now),
             common,
@@ -236,13 +237,14 @@ impl Node {
         };
         let others = node.map.nodes.iter().filter(|id| **id != node.config.id);
         node.down = others.copied().collect();
-        for group in node.groups.values() {
-            node.metrics.starts_at(group.id, group.raft.commit_index());
+        for replica in node.replicas.values() {
+            node.metrics
+                .starts_at(replica.id, replica.raft.commit_index());
         }
-        if !node.groups.is_empty() {
+        if !node.replicas.is_empty() {
             node.ask_later();
         }
-        let ids: alloc::vec::Vec<GroupId> = node.groups.keys().copied().collect();
+        let ids: alloc::vec::Vec<GroupId> = node.replicas.keys().copied().collect();
         ids.into_iter().for_each(|id| node.count_unflushed(id));
         node.metrics.members(&node.members());
         node.drain_membership();
@@ -263,7 +265,7 @@ impl Node {
     pub fn handle_input(&mut self, now: Mono, input: Input) {
         if now < self.now {
             // `self.now` never goes back, so the groups would not notice the jump by themselves.
-            let groups: alloc::vec::Vec<GroupId> = self.groups.keys().copied().collect();
+            let groups: alloc::vec::Vec<GroupId> = self.replicas.keys().copied().collect();
             for group in groups {
                 self.raft_input(group, raft::Input::ClockJumped);
             }
@@ -300,9 +302,9 @@ impl Node {
                 if self.drained(group, Given::Persist) {
                     return;
                 }
-                if let Some(replica) = self.groups.get_mut(&group) {
-                    let belonging = replica.belonging_mut();
-                    belonging.persisting = belonging.persisting.saturating_sub(1);
+                if let Some(replica) = self.replicas.get_mut(&group) {
+                    let bookkeeping = replica.bookkeeping_mut();
+                    bookkeeping.persisting = bookkeeping.persisting.saturating_sub(1);
                 }
                 self.raft_input(group, raft::Input::Durable(write));
             }
@@ -377,7 +379,7 @@ impl Node {
             self.requests.poll_timeout(),
             self.watches.poll_timeout(),
             self.snapshots.poll_timeout(&self.config.snapshot),
-            self.replicas.poll_timeout(),
+            self.lifecycle.poll_timeout(),
             self.founding.poll_timeout(),
             self.map.poll_timeout(),
             self.scrub.poll_timeout(),

@@ -15,7 +15,7 @@ use norikv_placement::ClusterMap;
 use norikv_types::{ErrorKind, GroupId, NodeId};
 
 use super::Node;
-use super::local_replica::Group;
+use super::local_replica::LocalReplica;
 use super::metrics::CallKind;
 use super::pending::{Client, PendingId, Stage};
 use crate::wire::Work;
@@ -92,7 +92,7 @@ impl Node {
             return;
         };
         let group = pending.group;
-        let Some(replica) = self.groups.get(&group) else {
+        let Some(replica) = self.replicas.get(&group) else {
             return self.retry(id);
         };
         let leader = replica.raft.leader();
@@ -160,7 +160,7 @@ impl Node {
     }
 
     /// The next step that makes learners voters; none for a node that an operator removed meanwhile.
-    fn next_promotion(&self, replica: &Group, nodes: &[NodeId]) -> Step {
+    fn next_promotion(&self, replica: &LocalReplica, nodes: &[NodeId]) -> Step {
         let own = replica.raft.configuration();
         let learns = |node: &NodeId| own.is_some_and(|own| own.is_learner(*node));
         if !nodes.iter().all(learns) {
@@ -204,11 +204,11 @@ impl Node {
 }
 
 /// The next step that makes `add` voters of the group and removes `remove` from its members.
-pub(super) fn next_step(replica: &Group, add: &[NodeId], remove: &[NodeId]) -> Step {
+pub(super) fn next_step(replica: &LocalReplica, add: &[NodeId], remove: &[NodeId]) -> Step {
     let Some(configuration) = replica.raft.configuration() else {
         return Step::Wait(String::from("its configuration is not known yet"));
     };
-    if !replica.is_settled() || configuration.is_joint() {
+    if !replica.is_configuration_applied() || configuration.is_joint() {
         return Step::Wait(String::from("a configuration waits for its majority"));
     }
     let strangers = add.iter().filter(|node| !configuration.contains(**node));
@@ -223,7 +223,7 @@ pub(super) fn next_step(replica: &Group, add: &[NodeId], remove: &[NodeId]) -> S
             (peer.match_index, Some(peer.state))
         });
         let behind = status.last.index.0.saturating_sub(matched.0);
-        let knows_itself = matched >= replica.belonging().configuration_index;
+        let knows_itself = matched >= replica.bookkeeping().configuration_index;
         if !knows_itself || behind > LAG_MAX || state != Some(PeerState::Replicate) {
             let how = match state {
                 Some(PeerState::Snapshot) => "gets a snapshot",
@@ -256,7 +256,7 @@ fn leads_by(map: &ClusterMap, group: GroupId, node: NodeId) -> bool {
 }
 
 /// Who holds the group.
-pub(super) fn replicas_of(replica: &Group) -> Replicas {
+pub(super) fn replicas_of(replica: &LocalReplica) -> Replicas {
     let Some(configuration) = replica.raft.configuration() else {
         return Replicas::default();
     };

@@ -199,7 +199,7 @@ impl Node {
             return;
         }
         let leads = self
-            .groups
+            .replicas
             .get(&group)
             .is_some_and(|replica| replica.leads());
         if matches!(pending.client, Client::Internal | Client::Placing) && !leads {
@@ -207,7 +207,7 @@ impl Node {
             let failure = Failure::refused(ErrorKind::NotLeader, String::new());
             return self.finish(id, Err(failure));
         }
-        match self.groups.get(&group) {
+        match self.replicas.get(&group) {
             Some(_) if stale_ok => self.start_read(id),
             Some(replica) if replica.leads() => self.submit(id),
             Some(replica) if follower && replica.leader.is_some() => self.submit(id),
@@ -251,7 +251,7 @@ impl Node {
                     *command = stamped(core::mem::take(command));
                     command.clone()
                 };
-                if let Some(replica) = self.groups.get_mut(&group) {
+                if let Some(replica) = self.replicas.get_mut(&group) {
                     // The next command may come before this one is in the log.
                     replica.time.note(time, self.now);
                 }
@@ -395,13 +395,13 @@ impl Node {
         let Some(pending) = self.requests.get(id) else {
             return;
         };
-        if let Some(group) = self.groups.get_mut(&pending.group) {
+        if let Some(replica) = self.replicas.get_mut(&pending.group) {
             match pending.stage {
                 Stage::Appended(version) => {
-                    group.proposals.remove(&(version.index, version.term));
+                    replica.proposals.remove(&(version.index, version.term));
                 }
                 Stage::AwaitsApply(index) => {
-                    group.reads.remove(&(index, id));
+                    replica.reads.remove(&(index, id));
                 }
                 _ => {}
             }
@@ -462,7 +462,7 @@ impl Node {
 
     /// Who leads a group, as far as is known here.
     pub(super) fn leader_of(&self, group: GroupId) -> Option<NodeId> {
-        match self.groups.get(&group) {
+        match self.replicas.get(&group) {
             Some(replica) => replica.leader,
             None => self.hints.get(&group).copied(),
         }

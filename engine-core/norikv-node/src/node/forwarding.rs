@@ -112,8 +112,8 @@ impl Node {
             return self.item_while_undecided(from, item);
         }
         match item {
-            Item::Raft { group, message } if self.replicas.is_vote_for_earlier(group, &message) => {
-            }
+            Item::Raft { group, message }
+                if self.lifecycle.is_vote_for_earlier(group, &message) => {}
             Item::Raft { group, message } => {
                 if !self.promises(group) {
                     self.lacks(from, group, &message);
@@ -278,7 +278,7 @@ impl Node {
             return;
         }
         let group = pending.group;
-        if !self.groups.contains_key(&group) {
+        if !self.replicas.contains_key(&group) {
             match reply.leader {
                 Some(leader) => self.hints.insert(group, leader),
                 None => self.hints.remove(&group),

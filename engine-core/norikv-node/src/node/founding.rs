@@ -33,7 +33,7 @@ use nori_raft as raft;
 use norikv_types::{ErrorKind, GroupId, Mono, Mutant, NodeId, WallMs, breaks};
 
 use super::Node;
-use super::local_replica::Group;
+use super::local_replica::LocalReplica;
 use crate::config::VERSION;
 use crate::mismatch::Ids;
 use crate::wire::{Introduction, Item, Reply, Request};
@@ -389,12 +389,12 @@ impl Node {
             }
             // The host has stored the same.
             let beginning = self.config.beginning.filter(|_| id != GroupId::MAP);
-            let replica = beginning.map_or_else(raft::Restored::fresh, Beginning::replica);
-            match Group::new(&self.config, &self.common, id, plan, replica, now) {
-                Ok(mut group) => {
-                    group.goes_on_from(beginning.map_or(WallMs(0), |begun| begun.time), now);
-                    self.metrics.starts_at(id, group.raft.commit_index());
-                    self.groups.insert(id, group.into());
+            let restored = beginning.map_or_else(raft::Restored::fresh, Beginning::replica);
+            match LocalReplica::new(&self.config, &self.common, id, plan, restored, now) {
+                Ok(mut replica) => {
+                    replica.restore_time(beginning.map_or(WallMs(0), |begun| begun.time), now);
+                    self.metrics.starts_at(id, replica.raft.commit_index());
+                    self.replicas.insert(id, replica.into());
                     self.dirty.insert(id);
                 }
                 Err(error) => unreachable!("the settings were tried at the start: {error}"),

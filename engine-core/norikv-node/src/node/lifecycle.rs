@@ -24,7 +24,7 @@ use nori_raft::{self as raft, Change, MembershipChange};
 use norikv_types::{GroupId, LogIndex, Mono, Mutant, NodeId, Term, Version, breaks};
 
 use super::Node;
-use super::local_replica::Group;
+use super::local_replica::LocalReplica;
 use super::pending::{Client, PendingRequest};
 use crate::driver::{grow_to, nothing};
 use crate::wire::{Item, Work};
@@ -32,7 +32,7 @@ use crate::{Event, Lane, Origin, Output, PortError, ReadToken};
 
 /// Replicas that are being created or removed.
 #[derive(Debug, Default)]
-pub(crate) struct Replicas {
+pub(crate) struct Lifecycle {
     transitions: BTreeMap<GroupId, Transition>,
     /// Invitations that wait until a quorum confirms this leader, by the read that asks for it.
     invitations: BTreeMap<raft::ReadId, Invitation>,
@@ -75,7 +75,7 @@ struct Invitation {
     boot: u64,
 }
 
-impl Replicas {
+impl Lifecycle {
     /// When to ask on behalf of replicas that may have been removed.
     pub(super) const fn poll_timeout(&self) -> Option<Mono> {
         self.ask_at
@@ -98,7 +98,7 @@ impl Replicas {
 
 /// What is known of a replica's belonging to its group.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Belonging {
+pub(crate) struct Bookkeeping {
     /// Writes to the log under way.
     pub(super) persisting: u32,
     /// Applies under way.
@@ -118,39 +118,39 @@ pub(crate) struct Belonging {
     pub(super) led_since: LogIndex,
 }
 
-impl Belonging {
+impl Bookkeeping {
     /// Whether the configuration in force is applied, and so committed.
-    fn is_settled(&self) -> bool {
+    fn is_configuration_applied(&self) -> bool {
         self.configuration_index > LogIndex(0) && self.in_force_index <= self.configuration_index
     }
 
     /// Whether nothing is under way, so that all fields can be derived from what is applied.
-    pub(super) fn is_usual(&self) -> bool {
+    pub(super) fn is_derivable(&self) -> bool {
         let idle = self.persisting == 0 && self.applying == 0 && self.configurations.is_empty();
-        self.is_settled() && self.member && idle
+        self.is_configuration_applied() && self.member && idle
     }
 }
 
-impl Group {
+impl LocalReplica {
     /// The replica's membership. After sleep it is derived from what is applied.
-    pub(super) fn belonging(&self) -> Belonging {
-        match &self.belonging {
-            Some(belonging) => Belonging::clone(belonging),
-            None => Belonging {
+    pub(super) fn bookkeeping(&self) -> Bookkeeping {
+        match &self.bookkeeping {
+            Some(bookkeeping) => Bookkeeping::clone(bookkeeping),
+            None => Bookkeeping {
                 configuration_index: self.applied.index,
                 in_force_index: self.applied.index,
                 member: true,
                 member_since: self.applied.index,
-                ..Belonging::default()
+                ..Bookkeeping::default()
             },
         }
     }
 
-    pub(super) fn belonging_mut(&mut self) -> &mut Belonging {
-        if self.belonging.is_none() {
-            self.belonging = Some(self.belonging().into());
+    pub(super) fn bookkeeping_mut(&mut self) -> &mut Bookkeeping {
+        if self.bookkeeping.is_none() {
+            self.bookkeeping = Some(self.bookkeeping().into());
         }
-        self.belonging.get_or_insert_default()
+        self.bookkeeping.get_or_insert_default()
     }
 
     /// Notes the configurations among entries that are handed out for application.
@@ -158,7 +158,7 @@ impl Group {
         for entry in entries {
             if let raft::Payload::Configuration(configuration) = &entry.payload {
                 let member = configuration.contains(own);
-                let noted = &mut self.belonging_mut().configurations;
+                let noted = &mut self.bookkeeping_mut().configurations;
                 noted.push((entry.index, member));
             }
         }
@@ -167,12 +167,12 @@ impl Group {
     /// Entries were applied. Returns whether another configuration was, and whether it removes this
     /// replica, that of node `id`. The replica stays if a later configuration in its log adds it
     /// again: the leader that added it counts on its data.
-    pub(super) fn configured(&mut self, id: NodeId) -> (bool, bool) {
+    pub(super) fn apply_configurations(&mut self, id: NodeId) -> (bool, bool) {
         let applied = self.applied.index;
         let in_force = self.raft.configuration();
         let is_back = in_force.is_some_and(|configuration| configuration.contains(id))
             && !breaks(Mutant::OldRemovalCounts);
-        let Some(own) = &mut self.belonging else {
+        let Some(own) = &mut self.bookkeeping else {
             return (false, false);
         };
         let noted = own.configurations.iter();
@@ -190,8 +190,8 @@ impl Group {
     }
 
     /// A snapshot replaced the state. `member`: whether its configuration contains this replica.
-    pub(super) fn installed(&mut self, index: LogIndex, member: Option<bool>) {
-        let own = self.belonging_mut();
+    pub(super) fn note_snapshot(&mut self, index: LogIndex, member: Option<bool>) {
+        let own = self.bookkeeping_mut();
         own.configurations.retain(|(at, _)| *at > index);
         if let Some(member) = member {
             own.member = member;
@@ -200,15 +200,15 @@ impl Group {
     }
 
     /// Whether the configuration in force is applied, and so committed.
-    pub(super) fn is_settled(&self) -> bool {
-        self.belonging().is_settled()
+    pub(super) fn is_configuration_applied(&self) -> bool {
+        self.bookkeeping().is_configuration_applied()
     }
 }
 
 impl Node {
     /// Whether there is a replica here whose vote is not in doubt.
     pub(super) fn promises(&self, group: GroupId) -> bool {
-        let replica = self.groups.get(&group);
+        let replica = self.replicas.get(&group);
         replica.is_some_and(|replica| !replica.is_in_doubt())
     }
 
@@ -216,7 +216,7 @@ impl Node {
     /// doubt.
     pub(super) fn lacks(&mut self, from: NodeId, group: GroupId, message: &raft::Message) {
         let leads = matches!(message.body, raft::Body::Append(_) | raft::Body::Quiesce(_));
-        if leads && self.has_group(group) && !self.replicas.is_in_transition(group) {
+        if leads && self.has_group(group) && !self.lifecycle.is_in_transition(group) {
             let boot = self.config.boot;
             let item = Item::NoReplica { group, boot };
             self.frames.push(from, Lane::Control, &item);
@@ -233,31 +233,31 @@ impl Node {
     /// two reports without an acknowledgement in between. A single report may be a late frame from
     /// before the replica began.
     pub(super) fn no_replica(&mut self, from: NodeId, group: GroupId, boot: u64) {
-        let Some(replica) = self.groups.get(&group).filter(|replica| replica.leads()) else {
+        let Some(replica) = self.replicas.get(&group).filter(|replica| replica.leads()) else {
             return;
         };
         let Some(configuration) = replica.raft.configuration().cloned() else {
             return;
         };
-        let is_settled = replica.is_settled();
+        let is_configuration_applied = replica.is_configuration_applied();
         self.raft_input(group, raft::Input::PeerForgot(from));
-        if configuration.is_learner(from) && is_settled {
+        if configuration.is_learner(from) && is_configuration_applied {
             let invitation = Invitation {
                 group,
                 node: from,
                 boot,
             };
-            let mut under_way = self.replicas.invitations.values();
+            let mut under_way = self.lifecycle.invitations.values();
             if under_way.any(|other| *other == invitation) {
                 return;
             }
-            let read = raft::ReadId(OWN | self.replicas.invitations_next);
-            self.replicas.invitations_next += 1;
-            self.replicas.invitations.insert(read, invitation);
+            let read = raft::ReadId(OWN | self.lifecycle.invitations_next);
+            self.lifecycle.invitations_next += 1;
+            self.lifecycle.invitations.insert(read, invitation);
             let mode = raft::ReadMode::Linearizable;
             self.raft_input(group, raft::Input::Read { read, mode });
         } else if configuration.is_voter(from)
-            && is_settled
+            && is_configuration_applied
             && !configuration.is_joint()
             && self.said_so_before(group, from)
         {
@@ -272,7 +272,7 @@ impl Node {
     /// earlier, and has acknowledged nothing since. [`raft::Input::PeerForgot`] sets `last_contact`
     /// at the first such report, and again only after an acknowledgement.
     fn said_so_before(&self, group: GroupId, node: NodeId) -> bool {
-        let Some(replica) = self.groups.get(&group) else {
+        let Some(replica) = self.replicas.get(&group) else {
             return false;
         };
         let peers = replica.raft.status().peers;
@@ -290,7 +290,7 @@ impl Node {
         if self.map().is_some() {
             return self.place(group);
         }
-        let leads = self.groups.get(&group).filter(|replica| replica.leads());
+        let leads = self.replicas.get(&group).filter(|replica| replica.leads());
         let configuration = leads.and_then(|replica| replica.raft.configuration());
         let learners = configuration.map(|own| own.learners().to_vec());
         for node in learners.unwrap_or_default() {
@@ -314,15 +314,16 @@ impl Node {
 
     /// A quorum confirmed this leader. Returns whether that was asked for an invitation.
     pub(super) fn leadership_confirmed(&mut self, read: raft::ReadId) -> bool {
-        let Some(Invitation { group, node, boot }) = self.replicas.invitations.remove(&read) else {
+        let Some(Invitation { group, node, boot }) = self.lifecycle.invitations.remove(&read)
+        else {
             return read.0 & OWN != 0;
         };
-        let Some(replica) = self.groups.get(&group).filter(|replica| replica.leads()) else {
+        let Some(replica) = self.replicas.get(&group).filter(|replica| replica.leads()) else {
             return true;
         };
         let configuration = replica.raft.configuration();
         let learns = configuration.is_some_and(|members| members.is_learner(node));
-        if learns && replica.is_settled() {
+        if learns && replica.is_configuration_applied() {
             let status = replica.raft.status();
             let (term, index) = (status.term, status.last.index);
             let knows = self.founding.understands_maps(node) && self.config.directory.has_map();
@@ -341,7 +342,7 @@ impl Node {
 
     /// No quorum confirmed this leader. Returns whether that was asked for an invitation.
     pub(super) fn leadership_unconfirmed(&mut self, read: raft::ReadId) -> bool {
-        self.replicas.invitations.remove(&read);
+        self.lifecycle.invitations.remove(&read);
         read.0 & OWN != 0
     }
 
@@ -349,13 +350,13 @@ impl Node {
     /// erased first; then the leader hears that there is none, and invites again.
     pub(super) fn join(&mut self, group: GroupId, since: Version, boot: u64) {
         let outdated = boot != self.config.boot || !self.has_group(group);
-        if outdated || self.promises(group) || self.replicas.is_in_transition(group) {
+        if outdated || self.promises(group) || self.lifecycle.is_in_transition(group) {
             return;
         }
-        if self.groups.contains_key(&group) {
+        if self.replicas.contains_key(&group) {
             return self.leave(group);
         }
-        self.replicas
+        self.lifecycle
             .transitions
             .insert(group, Transition::Joining { since });
         let origin = match since.term {
@@ -380,19 +381,22 @@ impl Node {
     /// Plans to ask whether replicas here were removed.
     pub(super) fn ask_later(&mut self) {
         let at = self.now + ASK_AGAIN;
-        self.replicas.ask_at.get_or_insert(at);
+        self.lifecycle.ask_at.get_or_insert(at);
     }
 
     /// A replica without a leader may have been removed while this node was away. The members that
     /// it knows may have left, too, and ignore its campaigns, so this node asks all nodes.
     pub(super) fn ask_whether_member(&mut self) {
-        if self.replicas.ask_at.is_none_or(|at| self.now < at) {
+        if self.lifecycle.ask_at.is_none_or(|at| self.now < at) {
             return;
         }
-        self.replicas.ask_at = None;
+        self.lifecycle.ask_at = None;
         let own = self.config.id;
-        let strays = self.groups.values().filter(|group| group.leader.is_none());
-        let strays: Vec<GroupId> = strays.map(|group| group.id).collect();
+        let strays = self
+            .replicas
+            .values()
+            .filter(|replica| replica.leader.is_none());
+        let strays: Vec<GroupId> = strays.map(|replica| replica.id).collect();
         if !strays.is_empty() {
             self.ask_later();
         }
@@ -406,13 +410,13 @@ impl Node {
 
     /// Tells a node that it is not a member of a group, if that is certain.
     pub(super) fn tell_whether_member(&mut self, from: NodeId, id: GroupId) {
-        let Some(group) = self.groups.get(&id) else {
+        let Some(replica) = self.replicas.get(&id) else {
             return;
         };
-        let in_force = group.raft.configuration();
+        let in_force = replica.raft.configuration();
         let known = in_force.is_none_or(|configuration| configuration.contains(from));
-        if !known && group.is_settled() {
-            let index = group.belonging().configuration_index;
+        if !known && replica.is_configuration_applied() {
+            let index = replica.bookkeeping().configuration_index;
             let item = Item::Gone { group: id, index };
             self.frames.push(from, Lane::Control, &item);
         }
@@ -421,18 +425,18 @@ impl Node {
     /// A member says that this node is not one, by a configuration committed at `index`.
     pub(super) fn gone(&mut self, id: GroupId, index: LogIndex) {
         let own = self.config.id;
-        let Some(group) = self.groups.get(&id) else {
+        let Some(replica) = self.replicas.get(&id) else {
             return;
         };
-        let belonging = group.belonging();
-        let known_until = match belonging.member {
-            true => group.applied.index.max(belonging.member_since),
-            false => belonging.member_since,
+        let bookkeeping = replica.bookkeeping();
+        let known_until = match bookkeeping.member {
+            true => replica.applied.index.max(bookkeeping.member_since),
+            false => bookkeeping.member_since,
         };
         // A newer configuration in the log may have added this node again.
-        let in_force = group.raft.configuration();
+        let in_force = replica.raft.configuration();
         let newer = in_force.is_some_and(|configuration| configuration.contains(own))
-            && belonging.in_force_index > index;
+            && bookkeeping.in_force_index > index;
         if index > known_until && !newer {
             self.leave(id);
         }
@@ -443,25 +447,25 @@ impl Node {
         let installing = self.abandon_inbound(id);
         self.abandon_offers(id);
         self.abandon_exports(id);
-        let Some(group) = self.groups.remove(&id) else {
+        let Some(replica) = self.replicas.remove(&id) else {
             return;
         };
         self.dirty.remove(&id);
-        let term = group.raft.status().term;
-        self.replicas.earlier.insert(id, term);
-        self.forget_clock(&group);
-        self.unflushed_bytes -= group.unflushed_bytes;
-        if group.leads() {
+        let term = replica.raft.status().term;
+        self.lifecycle.earlier.insert(id, term);
+        self.forget_clock(&replica);
+        self.unflushed_bytes -= replica.unflushed_bytes;
+        if replica.leads() {
             self.metrics.groups_led.add(-1);
         }
-        if let Some(leader) = group.leader.filter(|leader| *leader != self.config.id) {
+        if let Some(leader) = replica.leader.filter(|leader| *leader != self.config.id) {
             self.hints.insert(id, leader);
         }
-        self.replicas.transitions.insert(
+        self.lifecycle.transitions.insert(
             id,
             Transition::Draining(Draining {
-                persisting: group.belonging().persisting,
-                applying: group.belonging().applying,
+                persisting: replica.bookkeeping().persisting,
+                applying: replica.bookkeeping().applying,
                 installing,
                 reading: self
                     .requests
@@ -481,7 +485,7 @@ impl Node {
     /// A write, an apply or an install is done. Returns whether it belongs to a replica that is
     /// being created or removed.
     pub(super) fn drained(&mut self, id: GroupId, what: Given) -> bool {
-        let Some(transition) = self.replicas.transitions.get_mut(&id) else {
+        let Some(transition) = self.lifecycle.transitions.get_mut(&id) else {
             return false;
         };
         match (transition, what) {
@@ -490,7 +494,7 @@ impl Node {
             (Transition::Draining(draining), Given::Install) => draining.installing = false,
             (Transition::Starting { since }, Given::Persist) => {
                 let since = *since;
-                self.replicas.transitions.remove(&id);
+                self.lifecycle.transitions.remove(&id);
                 self.begin_empty(id, since);
             }
             (transition @ Transition::Forgetting, Given::Persist) => {
@@ -506,9 +510,9 @@ impl Node {
 
     /// A lookup is done.
     pub(super) fn read_drained(&mut self, read: ReadToken) {
-        let groups: Vec<GroupId> = self.replicas.transitions.keys().copied().collect();
+        let groups: Vec<GroupId> = self.lifecycle.transitions.keys().copied().collect();
         for id in groups {
-            if let Some(Transition::Draining(draining)) = self.replicas.transitions.get_mut(&id)
+            if let Some(Transition::Draining(draining)) = self.lifecycle.transitions.get_mut(&id)
                 && draining.reading.remove(&read)
             {
                 self.erase_if_drained(id);
@@ -517,7 +521,7 @@ impl Node {
     }
 
     fn erase_if_drained(&mut self, id: GroupId) {
-        if let Some(transition) = self.replicas.transitions.get_mut(&id)
+        if let Some(transition) = self.lifecycle.transitions.get_mut(&id)
             && matches!(transition, Transition::Draining(draining) if *draining == Draining::default())
         {
             *transition = Transition::Clearing;
@@ -530,9 +534,11 @@ impl Node {
         if let Err(error) = result {
             return self.halt(error);
         }
-        match self.replicas.transitions.remove(&id) {
+        match self.lifecycle.transitions.remove(&id) {
             Some(Transition::Clearing) => {
-                self.replicas.transitions.insert(id, Transition::Forgetting);
+                self.lifecycle
+                    .transitions
+                    .insert(id, Transition::Forgetting);
                 let (hard_state, _) = nothing();
                 self.persist_state(id, hard_state, Some(raft::SnapshotMeta::default()));
             }
@@ -552,7 +558,7 @@ impl Node {
     /// An empty replica begins in the term of the leader that invited it. It must not follow an
     /// earlier leader, which may count on promises of the replica before.
     fn start_in(&mut self, id: GroupId, term: Term, since: Version) {
-        self.replicas
+        self.lifecycle
             .transitions
             .insert(id, Transition::Starting { since });
         let hard_state = raft::HardState {
@@ -592,10 +598,10 @@ impl Node {
         if since.term > Term(0) {
             grow_to(&mut restored, since);
         }
-        match Group::new(&self.config, &self.common, id, &[], restored, self.now) {
-            Ok(mut group) => {
-                group.belonging_mut().member_since = since.index;
-                self.groups.insert(id, group.into());
+        match LocalReplica::new(&self.config, &self.common, id, &[], restored, self.now) {
+            Ok(mut replica) => {
+                replica.bookkeeping_mut().member_since = since.index;
+                self.replicas.insert(id, replica.into());
                 self.dirty.insert(id);
                 self.hints.remove(&id);
                 self.metrics.starts_at(id, LogIndex(0));

@@ -120,7 +120,7 @@ impl Node {
             let message = "the storage of the leader is behind with its work; slow down";
             return Err(Failure::refused(ErrorKind::Overloaded, message));
         }
-        let replica = self.groups.get(&group);
+        let replica = self.replicas.get(&group);
         let bytes = replica.map_or(0, |replica| replica.unapplied_bytes());
         if bytes > self.config.raft.uncommitted_bytes_max {
             let message = format!(

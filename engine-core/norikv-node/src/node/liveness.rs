@@ -15,7 +15,7 @@ use nori_raft as raft;
 use norikv_types::{GroupId, Mono, Mutant, NodeId, breaks};
 
 use super::Node;
-use super::local_replica::Group;
+use super::local_replica::LocalReplica;
 use crate::wire::Item;
 use crate::{Lane, RaftOptions};
 
@@ -170,49 +170,49 @@ impl Node {
 
     /// Notes a drained Raft's deadline, and the leader that a sleeping group relies on.
     pub(super) fn note_clock(&mut self, id: GroupId) {
-        let Some(group) = self.groups.get_mut(&id) else {
+        let Some(replica) = self.replicas.get_mut(&id) else {
             return;
         };
-        let deadline = group.raft.poll_timeout().unwrap_or(Mono::MAX);
-        let before = core::mem::replace(&mut group.deadline, deadline);
+        let deadline = replica.raft.poll_timeout().unwrap_or(Mono::MAX);
+        let before = core::mem::replace(&mut replica.deadline, deadline);
         self.liveness.reschedule(id, before, deadline);
-        let asleep = group.raft.is_quiescent();
-        if asleep != group.asleep {
-            group.asleep = asleep;
-            group.trim();
+        let asleep = replica.raft.is_quiescent();
+        if asleep != replica.asleep {
+            replica.asleep = asleep;
+            replica.trim();
             self.metrics.groups_asleep.add(if asleep { 1 } else { -1 });
         }
         let own = self.config.id;
-        let leader = group.raft.leader().filter(|leader| *leader != own);
-        let watches = leader.filter(|_| asleep).unwrap_or(NodeId(0));
-        let before = core::mem::replace(&mut group.watches, watches);
-        if before != watches {
+        let leader = replica.raft.leader().filter(|leader| *leader != own);
+        let watched = leader.filter(|_| asleep).unwrap_or(NodeId(0));
+        let before = core::mem::replace(&mut replica.watched_leader, watched);
+        if before != watched {
             if before != NodeId(0) {
                 self.liveness.woke_under(before);
             }
-            if watches != NodeId(0) {
-                self.liveness.sleeps_under(watches, self.now);
+            if watched != NodeId(0) {
+                self.liveness.sleeps_under(watched, self.now);
             }
         }
     }
 
     /// The replica is removed: nothing of its clock remains.
-    pub(super) fn forget_clock(&mut self, group: &Group) {
+    pub(super) fn forget_clock(&mut self, replica: &LocalReplica) {
         self.liveness
-            .reschedule(group.id, group.deadline, Mono::MAX);
-        if group.asleep {
+            .reschedule(replica.id, replica.deadline, Mono::MAX);
+        if replica.asleep {
             self.metrics.groups_asleep.add(-1);
         }
-        if group.watches != NodeId(0) {
-            self.liveness.woke_under(group.watches);
+        if replica.watched_leader != NodeId(0) {
+            self.liveness.woke_under(replica.watched_leader);
         }
     }
 
     /// Times out every Raft whose deadline has come, and wakes groups whose leader is silent.
     pub(super) fn tick_groups(&mut self) {
         while let Some(group) = self.liveness.due(self.now) {
-            if let Some(group) = self.groups.get_mut(&group) {
-                group.deadline = Mono::MAX;
+            if let Some(replica) = self.replicas.get_mut(&group) {
+                replica.deadline = Mono::MAX;
             }
             self.raft_input(group, raft::Input::Timeout);
         }
@@ -249,9 +249,9 @@ impl Node {
     }
 
     fn wake_groups_led_by(&mut self, node: NodeId, heard: Mono) {
-        let watching = self.groups.values();
-        let watching = watching.filter(|group| group.watches == node);
-        let groups: Vec<GroupId> = watching.map(|group| group.id).collect();
+        let watching = self.replicas.values();
+        let watching = watching.filter(|replica| replica.watched_leader == node);
+        let groups: Vec<GroupId> = watching.map(|replica| replica.id).collect();
         for group in groups {
             self.raft_input(group, raft::Input::Wake { heard });
         }
@@ -260,14 +260,14 @@ impl Node {
     /// A node restarted: groups that it led need a leader, and sleeping groups led here must wake
     /// before it campaigns in them.
     fn wake_groups_with(&mut self, node: NodeId) {
-        let concerned = self.groups.values().filter(|group| {
+        let concerned = self.replicas.values().filter(|replica| {
             let holds = || {
-                let configuration = group.raft.configuration();
+                let configuration = replica.raft.configuration();
                 configuration.is_some_and(|members| members.contains(node))
             };
-            group.watches == node || (group.asleep && group.leads() && holds())
+            replica.watched_leader == node || (replica.asleep && replica.leads() && holds())
         });
-        let groups: Vec<GroupId> = concerned.map(|group| group.id).collect();
+        let groups: Vec<GroupId> = concerned.map(|replica| replica.id).collect();
         for group in groups {
             let heard = self.now;
             self.raft_input(group, raft::Input::Wake { heard });

@@ -7,15 +7,15 @@ use alloc::vec::Vec;
 use nori_raft::{Replica, Role};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version, WallMs};
 
-use super::lifecycle::Belonging;
+use super::lifecycle::Bookkeeping;
 use super::pending::PendingId;
 use super::replicated_time::GroupTime;
 use super::retention::Retention;
-use super::time_history::Past;
+use super::time_history::TimeHistory;
 
 /// A replica of a group on this node.
 #[derive(Debug)]
-pub(crate) struct Group {
+pub(crate) struct LocalReplica {
     pub(crate) id: GroupId,
     pub(crate) raft: Replica,
     /// From Raft's last event. It may lag within one drain; a refusal by Raft then corrects it.
@@ -25,7 +25,7 @@ pub(crate) struct Group {
     /// The last entry applied.
     pub(crate) applied: Version,
     /// Its membership in the group. `None` for most sleeping groups: derived from `applied`.
-    pub(crate) belonging: Option<Box<Belonging>>,
+    pub(crate) bookkeeping: Option<Box<Bookkeeping>>,
     /// Proposals in the log, by where they stand. One index may have several, of different terms.
     pub(crate) proposals: BTreeMap<(LogIndex, Term), PendingId>,
     /// Reads that wait until an index is applied.
@@ -37,12 +37,12 @@ pub(crate) struct Group {
     pub(crate) deadline: Mono,
     pub(crate) asleep: bool,
     pub(crate) time: GroupTime,
-    pub(crate) past: Past,
+    pub(crate) time_history: TimeHistory,
     /// The leader that this node watches while the group sleeps; node 0: none.
-    pub(crate) watches: NodeId,
+    pub(crate) watched_leader: NodeId,
 }
 
-impl Group {
+impl LocalReplica {
     pub(crate) fn leads(&self) -> bool {
         self.role == Role::Leader
     }
@@ -61,15 +61,15 @@ impl Group {
 
     /// Bytes of the entries that it took as the leader and has not applied: their clients wait.
     pub(crate) fn unapplied_bytes(&self) -> u64 {
-        let led_since = self.belonging.as_ref().map(|own| own.led_since);
+        let led_since = self.bookkeeping.as_ref().map(|own| own.led_since);
         let from = self.applied.index.max(led_since.unwrap_or_default());
         self.retention.bytes_behind(from)
     }
 
     /// The group's replicated time is at least `time`, as restored at the start.
-    pub(crate) fn goes_on_from(&mut self, time: WallMs, now: Mono) {
+    pub(crate) fn restore_time(&mut self, time: WallMs, now: Mono) {
         self.time.note(time, now);
-        self.past.note(time, now);
+        self.time_history.note(time, now);
     }
 
     /// Gives back the room that nothing needs while it sleeps.
@@ -81,14 +81,14 @@ impl Group {
             self.reads = BTreeSet::new();
         }
         self.retention.trim();
-        self.past.trim();
-        if self.belonging().is_usual() {
-            self.belonging = None;
+        self.time_history.trim();
+        if self.bookkeeping().is_derivable() {
+            self.bookkeeping = None;
         }
     }
 
     /// Reads that may be served now, in the order of their indexes.
-    pub(crate) fn readable(&mut self) -> Vec<PendingId> {
+    pub(crate) fn take_ready_reads(&mut self) -> Vec<PendingId> {
         let next = (self.applied.index.next(), PendingId(0));
         let rest = match self.reads.last() {
             Some(last) if *last >= next => self.reads.split_off(&next),
@@ -102,7 +102,10 @@ impl Group {
     }
 
     /// Proposals at or below `index`, with where they stood.
-    pub(crate) fn settled(&mut self, index: LogIndex) -> BTreeMap<(LogIndex, Term), PendingId> {
+    pub(crate) fn take_proposals(
+        &mut self,
+        index: LogIndex,
+    ) -> BTreeMap<(LogIndex, Term), PendingId> {
         let next = (index.next(), Term(0));
         let rest = match self.proposals.last_key_value() {
             Some((last, _)) if *last >= next => self.proposals.split_off(&next),

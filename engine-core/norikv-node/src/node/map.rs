@@ -160,7 +160,7 @@ impl Node {
             self.map.look_at = None;
             return;
         }
-        let own = self.groups.get(&GroupId::MAP);
+        let own = self.replicas.get(&GroupId::MAP);
         if own.is_some_and(|own| own.leads()) {
             self.tell_map();
             self.plan_map();
@@ -170,7 +170,7 @@ impl Node {
 
     /// The replica here may have applied a newer map.
     fn look_up_map(&mut self) {
-        let Some(own) = self.groups.get(&GroupId::MAP) else {
+        let Some(own) = self.replicas.get(&GroupId::MAP) else {
             return;
         };
         if own.applied.index != self.map.seen {

@@ -61,13 +61,13 @@ impl Node {
     fn unreachable(&mut self, peer: NodeId) {
         self.leader_lost(peer);
         let groups: alloc::vec::Vec<GroupId> = self
-            .groups
+            .replicas
             .values()
-            .filter(|group| {
-                let configuration = group.raft.configuration();
+            .filter(|replica| {
+                let configuration = replica.raft.configuration();
                 configuration.is_some_and(|members| members.contains(peer))
             })
-            .map(|group| group.id)
+            .map(|replica| replica.id)
             .collect();
         for group in groups {
             self.raft_input(group, raft::Input::Unreachable(peer));

@@ -10,16 +10,16 @@ use nori_raft::{self as raft, Body, Replica};
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono, Mutant, NodeId, Version, breaks};
 
 use super::Node;
-use super::lifecycle::{Belonging, Given};
-use super::local_replica::Group;
+use super::lifecycle::{Bookkeeping, Given};
+use super::local_replica::LocalReplica;
 use super::pending::{PendingId, Stage};
 use super::replicated_time::{GroupTime, newest_stamp};
 use super::retention::Retention;
-use super::time_history::Past;
+use super::time_history::TimeHistory;
 use crate::wire::{Item, Work};
 use crate::{Answer, Decided, Error, Event, Failure, Lane, NodeConfig, Outcome, Output};
 
-impl Group {
+impl LocalReplica {
     pub(super) fn new(
         config: &NodeConfig,
         common: &Arc<raft::Common>,
@@ -49,7 +49,7 @@ impl Group {
         let in_force_index = newest.map(|(index, _)| index);
         let mut newest_first = newest.into_iter().chain(configurations);
         let member_since = newest_first.find_map(|(index, member)| member.then_some(index));
-        let belonging = Belonging {
+        let bookkeeping = Bookkeeping {
             persisting: 0,
             applying: 0,
             configuration_index,
@@ -65,14 +65,14 @@ impl Group {
         time.note(newest_stamp(&restored.entries), now);
         let raft = Replica::new(common, settings, restored, now)
             .map_err(|error| Error::Raft { group: id, error })?;
-        let mut group = Self {
+        let mut replica = Self {
             id,
             role: raft::Role::Follower,
             term: applied.term,
             leader: None,
             raft,
             applied,
-            belonging: Some(belonging.into()),
+            bookkeeping: Some(bookkeeping.into()),
             proposals: alloc::collections::BTreeMap::new(),
             reads: alloc::collections::BTreeSet::new(),
             retention,
@@ -80,11 +80,11 @@ impl Group {
             deadline: Mono::MAX,
             asleep: false,
             time,
-            past: Past::new(now),
-            watches: NodeId(0),
+            time_history: TimeHistory::new(now),
+            watched_leader: NodeId(0),
         };
-        group.refresh();
-        Ok(group)
+        replica.refresh();
+        Ok(replica)
     }
 
     /// Copies role, term and leader from Raft.
@@ -127,7 +127,7 @@ fn settings(config: &NodeConfig, founders: &[NodeId], seed: u64) -> raft::Config
 
 impl Node {
     pub(super) fn raft_input(&mut self, group: GroupId, input: raft::Input) {
-        let Some(replica) = self.groups.get_mut(&group) else {
+        let Some(replica) = self.replicas.get_mut(&group) else {
             return;
         };
         let from = match &input {
@@ -148,7 +148,7 @@ impl Node {
 
     pub(super) fn drain_raft(&mut self, group: GroupId) {
         while let Some(output) = self
-            .groups
+            .replicas
             .get_mut(&group)
             .and_then(|replica| replica.raft.poll_output())
         {
@@ -166,10 +166,10 @@ impl Node {
                     .push(to, lane, &Item::Raft { group: id, message });
             }
             raft::Output::Apply { entries } => {
-                if let Some(group) = self.groups.get_mut(&id) {
-                    group.belonging_mut().applying += 1;
-                    group.past.note(newest_stamp(&entries), self.now);
-                    group.note_configurations(&entries, self.config.id);
+                if let Some(replica) = self.replicas.get_mut(&id) {
+                    replica.bookkeeping_mut().applying += 1;
+                    replica.time_history.note(newest_stamp(&entries), self.now);
+                    replica.note_configurations(&entries, self.config.id);
                 }
                 self.watches.handed_out(id, &entries);
                 self.outbox.push_back(Output::Apply { group: id, entries });
@@ -209,14 +209,14 @@ impl Node {
     }
 
     fn persist(&mut self, id: GroupId, persist: raft::Persist) {
-        if let Some(group) = self.groups.get_mut(&id) {
-            group.belonging_mut().persisting += 1;
+        if let Some(replica) = self.replicas.get_mut(&id) {
+            replica.bookkeeping_mut().persisting += 1;
             if let Some(reset) = persist.reset {
-                group.retention.reset(reset.version());
+                replica.retention.reset(reset.version());
             }
-            group.retention.append(&persist.entries);
-            group.time.note(newest_stamp(&persist.entries), self.now);
-            group.time.note(newest_stamp(&persist.rewrites), self.now);
+            replica.retention.append(&persist.entries);
+            replica.time.note(newest_stamp(&persist.entries), self.now);
+            replica.time.note(newest_stamp(&persist.rewrites), self.now);
         }
         self.count_unflushed(id);
         self.outbox
@@ -233,9 +233,9 @@ impl Node {
             // The change goes on once its configuration is applied.
             return;
         }
-        if let Some(group) = self.groups.get_mut(&id) {
+        if let Some(replica) = self.replicas.get_mut(&id) {
             self.requests.set_stage(request, Stage::Appended(version));
-            let before = group
+            let before = replica
                 .proposals
                 .insert((version.index, version.term), request);
             assert!(before.is_none(), "one (term, index) holds one proposal");
@@ -244,19 +244,19 @@ impl Node {
 
     fn raft_event(&mut self, id: GroupId, event: raft::Event) {
         self.event(Event::Raft { group: id, event });
-        let Some(group) = self.groups.get_mut(&id) else {
+        let Some(replica) = self.replicas.get_mut(&id) else {
             return;
         };
         match event {
             raft::Event::RoleChanged { role, term } => {
-                let led = group.leads();
-                group.role = role;
-                group.term = term;
-                if group.leads() {
-                    group.time.step();
-                    group.belonging_mut().led_since = group.retention.last_index();
+                let led = replica.leads();
+                replica.role = role;
+                replica.term = term;
+                if replica.leads() {
+                    replica.time.step();
+                    replica.bookkeeping_mut().led_since = replica.retention.last_index();
                 }
-                if led != group.leads() {
+                if led != replica.leads() {
                     self.metrics.groups_led.add(if led { -1 } else { 1 });
                 }
                 if led && role != raft::Role::Leader {
@@ -266,13 +266,13 @@ impl Node {
                 self.promote_learners(id);
                 self.give_back(id);
             }
-            raft::Event::TermChanged { term } => group.term = term,
+            raft::Event::TermChanged { term } => replica.term = term,
             raft::Event::ConfigurationChanged { index } => {
-                group.belonging_mut().in_force_index = index;
+                replica.bookkeeping_mut().in_force_index = index;
             }
             raft::Event::LeaderChanged { leader, term } => {
-                group.leader = leader;
-                group.term = term;
+                replica.leader = leader;
+                replica.term = term;
                 self.leader_changed(id, leader);
                 if let Some(leader) = leader {
                     self.resume_parked(id);
@@ -302,21 +302,21 @@ impl Node {
         if self.drained(id, Given::Apply) {
             return;
         }
-        let Some(group) = self.groups.get_mut(&id) else {
+        let Some(replica) = self.replicas.get_mut(&id) else {
             return;
         };
-        let belonging = group.belonging_mut();
-        belonging.applying = belonging.applying.saturating_sub(1);
+        let bookkeeping = replica.bookkeeping_mut();
+        bookkeeping.applying = bookkeeping.applying.saturating_sub(1);
         assert!(
-            group.applied.index.next() == first.version.index,
+            replica.applied.index.next() == first.version.index,
             "{id} applied {} after {}",
             first.version,
-            group.applied
+            replica.applied
         );
-        group.applied = last.version;
-        let (reconfigured, removed) = group.configured(self.config.id);
-        let settled = group.settled(last.version.index);
-        let readable = group.readable();
+        replica.applied = last.version;
+        let (reconfigured, removed) = replica.apply_configurations(self.config.id);
+        let settled = replica.take_proposals(last.version.index);
+        let readable = replica.take_ready_reads();
         self.metrics.applied.add(results.len() as u64);
         self.event(Event::Applied {
             group: id,
@@ -360,16 +360,16 @@ impl Node {
 
     /// A snapshot replaced everything up to `at`, so the outcome of proposals there is unknown.
     pub(super) fn skipped_to(&mut self, id: GroupId, at: Version) {
-        let Some(group) = self.groups.get_mut(&id) else {
+        let Some(replica) = self.replicas.get_mut(&id) else {
             return;
         };
         assert!(
-            group.applied.index <= at.index,
+            replica.applied.index <= at.index,
             "the applied index never goes back"
         );
-        group.applied = at;
-        let settled = group.settled(at.index);
-        let readable = group.readable();
+        replica.applied = at;
+        let settled = replica.take_proposals(at.index);
+        let readable = replica.take_ready_reads();
         for request in settled.into_values() {
             self.handle_lost_attempt(
                 request,

@@ -20,13 +20,13 @@ impl Node {
         let Some(pending) = self.requests.get(id) else {
             return;
         };
-        let Some(group) = self.groups.get_mut(&pending.group) else {
+        let Some(replica) = self.replicas.get_mut(&pending.group) else {
             return;
         };
-        if group.applied.index >= index || breaks(Mutant::ReadsBeforeApplied) {
+        if replica.applied.index >= index || breaks(Mutant::ReadsBeforeApplied) {
             self.start_read(id);
         } else {
-            group.reads.insert((index, id));
+            replica.reads.insert((index, id));
             self.requests.set_stage(id, Stage::AwaitsApply(index));
         }
     }
@@ -115,9 +115,9 @@ impl Node {
             raft::Refusal::Transferring | raft::Refusal::Witness => self.retry_later(id),
             _ => {
                 if let Some(pending) = self.requests.get(id)
-                    && let Some(group) = self.groups.get_mut(&pending.group)
+                    && let Some(replica) = self.replicas.get_mut(&pending.group)
                 {
-                    group.refresh();
+                    replica.refresh();
                 }
                 self.retry(id);
             }

@@ -53,7 +53,7 @@ impl Node {
             return Err(Failure::refused(ErrorKind::Invalid, message));
         }
         self.check_gone(&recovery.gone)?;
-        let Some(replica) = self.groups.get(&group) else {
+        let Some(replica) = self.replicas.get(&group) else {
             if !empty {
                 let message = format!("{own} holds no replica of {group}; name a node that does");
                 return Err(Failure::refused(ErrorKind::Invalid, message));
@@ -83,7 +83,7 @@ impl Node {
         // A sleeping replica does not notice that its leader is gone.
         let heard = self.now;
         self.raft_input(group, raft::Input::Wake { heard });
-        let Some(replica) = self.groups.get_mut(&group) else {
+        let Some(replica) = self.replicas.get_mut(&group) else {
             unreachable!("nothing removed it")
         };
         let input = raft::Input::Recover(recovery);

@@ -46,7 +46,7 @@ impl Node {
 
     /// Passes a parked errand to a node that knows the leader, or looks for such a node.
     pub(super) fn take_detour(&mut self, id: PendingId, group: GroupId) {
-        if !self.groups.contains_key(&group) {
+        if !self.replicas.contains_key(&group) {
             // Every node that can be reached was considered.
             return;
         }
@@ -85,7 +85,7 @@ impl Node {
 
     /// Asks the other members for their position in the group, since every answer names the leader.
     fn ask_who_leads(&mut self, group: GroupId, deadline: Mono) {
-        let replica = self.groups.get(&group);
+        let replica = self.replicas.get(&group);
         let configuration = replica.and_then(|replica| replica.raft.configuration());
         let members = configuration.map_or_else(Vec::new, |members| members.members());
         for node in members {

@@ -12,8 +12,8 @@ use crate::{Answer, Event, Failure, Output};
 impl Node {
     pub(super) fn flushed(&mut self, id: GroupId, index: LogIndex) {
         self.flush_asked = false;
-        if let Some(group) = self.groups.get_mut(&id) {
-            group.retention.flush(index);
+        if let Some(replica) = self.replicas.get_mut(&id) {
+            replica.retention.flush(index);
         }
         self.count_unflushed(id);
         self.release(id);
@@ -28,10 +28,10 @@ impl Node {
     /// once they are applied and flushed, as after a restart. Until then a leader would apply
     /// nothing more.
     pub(super) fn release_unrepaired(&mut self, id: GroupId) {
-        let Some(group) = self.groups.get(&id) else {
+        let Some(replica) = self.replicas.get(&id) else {
             return;
         };
-        if group.retention.flushed() < group.applied.index && !self.flush_asked {
+        if replica.retention.flushed() < replica.applied.index && !self.flush_asked {
             self.flush_asked = true;
             self.outbox.push_back(Output::Flush);
         }
@@ -40,17 +40,17 @@ impl Node {
 
     fn release_but(&mut self, id: GroupId, keep_bytes: u64, keep_entries: u64) {
         let hold = self.snapshots.oldest_needed(id, self.now);
-        let Some(group) = self.groups.get_mut(&id) else {
+        let Some(replica) = self.replicas.get_mut(&id) else {
             return;
         };
         let Some(index) =
-            group
+            replica
                 .retention
-                .releasable(group.applied.index, keep_bytes, keep_entries, hold)
+                .releasable(replica.applied.index, keep_bytes, keep_entries, hold)
         else {
             return;
         };
-        group.retention.release(index);
+        replica.retention.release(index);
         self.raft_input(id, raft::Input::Compact(index));
         self.outbox.push_back(Output::ReleaseLog {
             group: id,
@@ -61,11 +61,11 @@ impl Node {
 
     /// Counts the unflushed bytes of a group anew.
     pub(super) fn count_unflushed(&mut self, id: GroupId) {
-        let Some(group) = self.groups.get_mut(&id) else {
+        let Some(replica) = self.replicas.get_mut(&id) else {
             return;
         };
-        let bytes = group.retention.unflushed_bytes();
-        let before = core::mem::replace(&mut group.unflushed_bytes, bytes);
+        let bytes = replica.retention.unflushed_bytes();
+        let before = core::mem::replace(&mut replica.unflushed_bytes, bytes);
         self.unflushed_bytes = self.unflushed_bytes - before + bytes;
     }
 
@@ -81,7 +81,7 @@ impl Node {
     }
     /// Begins a flush, since a client asks for one.
     pub(super) fn flush_for_client(&mut self, group: GroupId) -> Result<Answer, Failure> {
-        let Some(replica) = self.groups.get(&group) else {
+        let Some(replica) = self.replicas.get(&group) else {
             let message = format!("{} has no replica of {group}", self.config.id);
             return Err(Failure::refused(ErrorKind::Invalid, message));
         };

@@ -83,7 +83,7 @@ const UNKNOWN: i64 = i64::MIN;
 impl Node {
     /// What a leader here would stamp a command of the group with.
     pub(super) fn time_of(&self, group: GroupId) -> WallMs {
-        let replica = self.groups.get(&group);
+        let replica = self.replicas.get(&group);
         let replicated = replica.map_or(WallMs(0), |replica| replica.time.at(self.now));
         match breaks(Mutant::StampsByWallClock) {
             true => self.wall(),

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use norikv_types::{GroupId, NodeId};
 
 use super::Node;
-use super::local_replica::Group;
+use super::local_replica::LocalReplica;
 use crate::{GroupStatus, Member, MemberState, NodeConfig, NodeStatus, ReplicaStatus};
 
 impl Node {
@@ -16,14 +16,14 @@ impl Node {
     #[must_use]
     pub fn ready(&self) -> bool {
         let takes_part = self.halted.is_none() && !self.is_undecided() && !self.map.dismissed;
-        let mut groups = self.groups.values();
-        takes_part && groups.all(|group| group.id == GroupId::MAP || group.ready())
+        let mut replicas = self.replicas.values();
+        takes_part && replicas.all(|replica| replica.id == GroupId::MAP || replica.ready())
     }
 
     /// Whether it has a replica of a group.
     #[must_use]
     pub fn holds(&self, group: GroupId) -> bool {
-        self.groups.contains_key(&group)
+        self.replicas.contains_key(&group)
     }
 
     /// The node's view of itself and its cluster.
@@ -50,13 +50,16 @@ impl Node {
             group,
             replicas: self.members_of(group),
             leader: self.leader_of(group),
-            replica: self.groups.get(&group).map(|group| replica_status(group)),
+            replica: self
+                .replicas
+                .get(&group)
+                .map(|replica| replica_status(replica)),
         }
     }
 
     /// The nodes that hold a group: by the replica here where it knows, else by the plan.
     fn members_of(&self, group: GroupId) -> Vec<NodeId> {
-        let replica = self.groups.get(&group);
+        let replica = self.replicas.get(&group);
         match replica.and_then(|replica| replica.raft.configuration()) {
             Some(configuration) => configuration.members(),
             None => self.plan_of(group).to_vec(),
@@ -90,8 +93,8 @@ impl Node {
     }
 }
 
-fn replica_status(group: &Group) -> ReplicaStatus {
-    let status = group.raft.status();
+fn replica_status(replica: &LocalReplica) -> ReplicaStatus {
+    let status = replica.raft.status();
     ReplicaStatus {
         role: status.role,
         term: status.term,
@@ -99,12 +102,12 @@ fn replica_status(group: &Group) -> ReplicaStatus {
         last_term: status.last.term,
         commit_index: status.commit_index,
         commit_term: status.commit_term,
-        applied_index: group.applied.index,
-        flushed_index: group.retention.flushed(),
-        released_index: group.retention.released(),
-        ready: group.ready(),
-        in_doubt: group.is_in_doubt(),
-        asleep: group.asleep,
+        applied_index: replica.applied.index,
+        flushed_index: replica.retention.flushed(),
+        released_index: replica.retention.released(),
+        ready: replica.ready(),
+        in_doubt: replica.is_in_doubt(),
+        asleep: replica.asleep,
         configuration: status.configuration,
         lease_until: status.lease_until,
         peers: status.peers,

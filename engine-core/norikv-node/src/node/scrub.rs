@@ -46,14 +46,14 @@ impl Node {
         if self.scrub.due.is_none_or(|due| due > self.now) {
             return;
         }
-        while let Some((&id, group)) = self.groups.range(self.scrub.group..).next() {
+        while let Some((&id, replica)) = self.replicas.range(self.scrub.group..).next() {
             let from = match id == self.scrub.group {
-                true => self.scrub.next.max(group.retention.released().next()),
-                false => group.retention.released().next(),
+                true => self.scrub.next.max(replica.retention.released().next()),
+                false => replica.retention.released().next(),
             };
-            let up_to = group.raft.commit_index();
+            let up_to = replica.raft.commit_index();
             // What is known to be damaged is being repaired.
-            if from > up_to || group.raft.is_damaged() {
+            if from > up_to || replica.raft.is_damaged() {
                 self.scrub.pass(id);
                 continue;
             }

@@ -1,7 +1,7 @@
 //! What the replicated time of a group was at earlier moments.
 //!
 //! **Invariant: an entry that a leader appends after a moment has a stamp at or above the time that
-//! [`Past::at`] gives for that moment.** The entry comes after everything that was committed by
+//! [`TimeHistory::at`] gives for that moment.** The entry comes after everything that was committed by
 //! then, and a leader stamps above what it found in its log. The age of an idempotency key is
 //! measured by its client's clock alone; `at` turns it into a time that every replica can compare
 //! with the keys that it has forgotten.
@@ -17,7 +17,7 @@ use super::pending::PendingId;
 
 /// Which stamps this replica knew to be committed, and since when.
 #[derive(Debug)]
-pub(crate) struct Past {
+pub(crate) struct TimeHistory {
     newest: Sample,
     /// What was committed [`NAP`] before the newest.
     floor: WallMs,
@@ -35,7 +35,7 @@ struct Sample {
     stamp: WallMs,
 }
 
-impl Past {
+impl TimeHistory {
     /// That of a replica that has applied nothing.
     pub(crate) const fn new(now: Mono) -> Self {
         let stamp = WallMs(0);
@@ -121,11 +121,11 @@ impl Node {
             // No other attempt can have come before this one.
             return Some(WallMs(u64::MAX));
         }
-        let replica = self.groups.get(&pending.group)?;
+        let replica = self.replicas.get(&pending.group)?;
         // The client's clock may be slower than this one.
         let drift = age_ms.saturating_mul(self.config.raft.clock_drift_ppm.into());
         let age = Duration::from_millis(age_ms.saturating_add(drift.div_ceil(1_000_000)));
-        Some(replica.past.at(self.now - age))
+        Some(replica.time_history.at(self.now - age))
     }
 }
 

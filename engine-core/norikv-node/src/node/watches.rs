@@ -213,7 +213,7 @@ impl Node {
         let mut elsewhere = Vec::new();
         let mut stale = BTreeSet::new();
         for (group, seen) in &mut cursor {
-            match self.groups.get(group) {
+            match self.replicas.get(group) {
                 Some(replica) => {
                     seen.get_or_insert(replica.applied.index);
                     stale.insert(*group);
@@ -272,7 +272,7 @@ impl Node {
         let mut moved = Vec::new();
         for group in core::mem::take(&mut watch.stale) {
             match watch.cursor.get(&group).copied().flatten() {
-                Some(seen) if self.groups.contains_key(&group) => positions.push((group, seen)),
+                Some(seen) if self.replicas.contains_key(&group) => positions.push((group, seen)),
                 _ => moved.push(group),
             }
         }
@@ -321,9 +321,9 @@ impl Node {
 
     /// Moves the cursor to the applied index in groups without events that the watch may see.
     fn catch_up(&mut self, id: WatchId) {
-        let groups = &self.groups;
+        let replicas = &self.replicas;
         if let Some(watch) = self.watches.by_id.get_mut(&id) {
-            watch.catch_up(|group| Some(groups.get(&group)?.applied.index));
+            watch.catch_up(|group| Some(replicas.get(&group)?.applied.index));
         }
     }
 

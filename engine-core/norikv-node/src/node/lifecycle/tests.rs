@@ -9,17 +9,17 @@ const OWN: NodeId = NodeId(1);
 
 #[test]
 fn a_vote_for_the_replica_before_does_not_count_for_the_new_one() {
-    let mut replicas = Replicas::default();
+    let mut lifecycle = Lifecycle::default();
     let vote = |term| raft::Message {
         term: Term(term),
         body: raft::Body::VoteReply { granted: true },
     };
-    assert!(!replicas.is_vote_for_earlier(GROUP, &vote(7)));
-    replicas.earlier.insert(GROUP, Term(7));
-    assert!(replicas.is_vote_for_earlier(GROUP, &vote(7)));
-    assert!(!replicas.is_vote_for_earlier(GROUP, &vote(8)));
+    assert!(!lifecycle.is_vote_for_earlier(GROUP, &vote(7)));
+    lifecycle.earlier.insert(GROUP, Term(7));
+    assert!(lifecycle.is_vote_for_earlier(GROUP, &vote(7)));
+    assert!(!lifecycle.is_vote_for_earlier(GROUP, &vote(8)));
     let _planted = Mutant::LateVoteCounts.plant();
-    assert!(!replicas.is_vote_for_earlier(GROUP, &vote(7)));
+    assert!(!lifecycle.is_vote_for_earlier(GROUP, &vote(7)));
 }
 
 /// Whether a replica gives up when it applies its removal. If it `comes_back`, a later entry in its
@@ -47,12 +47,12 @@ fn gives_up(comes_back: bool) -> bool {
         ..raft::Restored::fresh()
     };
     let (common, now) = (common_of(&config, &config.nodes), Mono::ZERO);
-    let mut group = Group::new(&config, &common, GROUP, &[], restored, now).unwrap();
-    group.time.note(WallMs(1), now);
-    group.belonging_mut().member_since = LogIndex(1);
-    group.note_configurations(&entries[..2], OWN);
-    group.applied.index = LogIndex(2);
-    let (reconfigured, removed) = group.configured(OWN);
+    let mut replica = LocalReplica::new(&config, &common, GROUP, &[], restored, now).unwrap();
+    replica.time.note(WallMs(1), now);
+    replica.bookkeeping_mut().member_since = LogIndex(1);
+    replica.note_configurations(&entries[..2], OWN);
+    replica.applied.index = LogIndex(2);
+    let (reconfigured, removed) = replica.apply_configurations(OWN);
     assert!(reconfigured);
     removed
 }

@@ -14,7 +14,7 @@ use norikv_types::{GroupId, Mono, NodeId};
 use super::Node;
 use crate::MemberState;
 use crate::node::admin::{Step, next_step};
-use crate::node::local_replica::Group;
+use crate::node::local_replica::LocalReplica;
 use crate::node::pending::Client;
 use crate::wire::Work;
 
@@ -47,8 +47,8 @@ impl Node {
         if self.map().is_none() {
             return;
         }
-        let led = self.groups.values().filter(|group| group.leads());
-        let led: Vec<GroupId> = led.map(|group| group.id).collect();
+        let led = self.replicas.values().filter(|replica| replica.leads());
+        let led: Vec<GroupId> = led.map(|replica| replica.id).collect();
         for group in led {
             self.place(group);
         }
@@ -56,14 +56,14 @@ impl Node {
 
     /// Begins to bring a group led here to where the map has it, unless that is under way.
     pub(in crate::node) fn place(&mut self, id: GroupId) {
-        let Some(group) = self.groups.get(&id).filter(|group| group.leads()) else {
+        let Some(replica) = self.replicas.get(&id).filter(|replica| replica.leads()) else {
             return;
         };
         let under_way = &self.map.placing.groups;
         if under_way.contains(&id) {
             return;
         }
-        match self.next_placement(group) {
+        match self.next_placement(replica) {
             Step::Done => return,
             // That is done at once; replicas take time and bandwidth.
             Step::HandOver(_) => {}
@@ -76,9 +76,9 @@ impl Node {
     }
 
     /// The next step that brings a group led here to where the map has it.
-    pub(in crate::node) fn next_placement(&self, group: &Group) -> Step {
-        let (own, plan) = (self.config.id, self.plan_of(group.id));
-        let Some(configuration) = group.raft.configuration() else {
+    pub(in crate::node) fn next_placement(&self, replica: &LocalReplica) -> Step {
+        let (own, plan) = (self.config.id, self.plan_of(replica.id));
+        let Some(configuration) = replica.raft.configuration() else {
             return Step::Done;
         };
         if plan.is_empty() {
@@ -86,25 +86,25 @@ impl Node {
         }
         if self.map.placing.leaves {
             let mut others = plan.iter().filter(|node| **node != own);
-            let next = others.find(|node| self.can_lead(group, **node));
+            let next = others.find(|node| self.can_lead(replica, **node));
             return next.map_or(Step::Done, |node| Step::HandOver(*node));
         }
         let members = configuration.members().into_iter();
         let extra = members.filter(|node| !plan.contains(node) && *node != own);
         let extra: Vec<NodeId> = extra.collect();
-        match next_step(group, plan, &extra) {
+        match next_step(replica, plan, &extra) {
             Step::Done => {}
             step => return step,
         }
         let leads_best = plan.first() == Some(&own);
-        let tried = self.map.placing.handed.get(&group.id);
+        let tried = self.map.placing.handed.get(&replica.id);
         if leads_best || tried.is_some_and(|until| self.now < *until) {
             return Step::Done;
         }
         let mut stay = plan.iter();
         let next = match plan.contains(&own) {
-            true => stay.next().filter(|node| self.can_lead(group, **node)),
-            false => stay.find(|node| self.can_lead(group, **node)),
+            true => stay.next().filter(|node| self.can_lead(replica, **node)),
+            false => stay.find(|node| self.can_lead(replica, **node)),
         };
         next.map_or(Step::Done, |node| Step::HandOver(*node))
     }
@@ -119,8 +119,8 @@ impl Node {
     }
 
     /// Whether a node can take over at once.
-    fn can_lead(&self, group: &Group, node: NodeId) -> bool {
-        let status = group.raft.status();
+    fn can_lead(&self, replica: &LocalReplica, node: NodeId) -> bool {
+        let status = replica.raft.status();
         let peer = status.peers.iter().find(|peer| peer.id == node);
         let caught_up = peer.is_some_and(|peer| {
             let behind = status.last.index.0.saturating_sub(peer.match_index.0);

@@ -118,7 +118,7 @@ impl Node {
     /// A leader says that this replica needs a snapshot.
     pub(in crate::node) fn offered(&mut self, from: NodeId, offer: SnapshotOffer) {
         let group = offer.group;
-        let term = self.groups.get(&group).map(|replica| replica.term);
+        let term = self.replicas.get(&group).map(|replica| replica.term);
         if term.is_none_or(|term| offer.term < term) || offer.source == self.config.id {
             return;
         }

@@ -18,7 +18,7 @@ impl Node {
         let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
             return;
         };
-        let term = self.groups.get(&group).map(|replica| replica.term);
+        let term = self.replicas.get(&group).map(|replica| replica.term);
         let fits = term.is_some_and(|term| inbound.term >= term);
         if inbound.phase != Phase::Complete || !fits || inbound.at().term > inbound.term {
             return;
@@ -52,13 +52,13 @@ impl Node {
 
     /// Installs what is wanted once no apply of the group is under way.
     pub(in crate::node) fn install_if_drained(&mut self, group: GroupId) {
-        let Some(replica) = self.groups.get(&group) else {
+        let Some(replica) = self.replicas.get(&group) else {
             return;
         };
         let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
             return;
         };
-        if inbound.phase == Phase::Wanted && replica.belonging().applying == 0 {
+        if inbound.phase == Phase::Wanted && replica.bookkeeping().applying == 0 {
             inbound.phase = Phase::Installing;
             self.outbox.push_back(Output::Install {
                 session: inbound.session,
@@ -89,13 +89,13 @@ impl Node {
             return;
         }
         let at = inbound.at();
-        if let Some(replica) = self.groups.get_mut(&group) {
+        if let Some(replica) = self.replicas.get_mut(&group) {
             replica.retention.flush(at.index);
             replica.time.note(time, self.now);
-            replica.past.note(time, self.now);
+            replica.time_history.note(time, self.now);
             let own = self.config.id;
             let members = configuration.as_ref();
-            replica.installed(at.index, members.map(|members| members.contains(own)));
+            replica.note_snapshot(at.index, members.map(|members| members.contains(own)));
         }
         self.count_unflushed(group);
         self.event(Event::SnapshotInstalled {

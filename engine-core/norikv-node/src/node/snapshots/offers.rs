@@ -87,7 +87,7 @@ impl Node {
     /// Raft wants a follower to get a snapshot. It asks anew only when it no longer counts on the
     /// offer before.
     pub(in crate::node) fn offer_snapshot(&mut self, group: GroupId, to: NodeId) {
-        let Some(replica) = self.groups.get(&group) else {
+        let Some(replica) = self.replicas.get(&group) else {
             return;
         };
         let offer = Offer {
@@ -112,7 +112,7 @@ impl Node {
         let own = self.config.id;
         let held = self.snapshots.held.get(&(group, to));
         let blamed = held.and_then(|held| held.blamed);
-        let Some(replica) = self.groups.get(&group) else {
+        let Some(replica) = self.replicas.get(&group) else {
             return own;
         };
         if blamed.is_some_and(|node| node != own) {
@@ -170,7 +170,7 @@ impl Node {
 
     fn announce_offer(&mut self, key: (GroupId, NodeId)) {
         let (group, to) = key;
-        let applied = self.groups.get(&group).map(|replica| replica.applied);
+        let applied = self.replicas.get(&group).map(|replica| replica.applied);
         let Some(offer) = self.snapshots.offers.get_mut(&key) else {
             return;
         };
@@ -263,7 +263,10 @@ impl Node {
         if !self.snapshots.held.contains_key(&(group, peer)) {
             return;
         }
-        let status = self.groups.get(&group).map(|replica| replica.raft.status());
+        let status = self
+            .replicas
+            .get(&group)
+            .map(|replica| replica.raft.status());
         let goes_on = status.is_some_and(|status| {
             let start = status.log_start.index;
             let mut peers = status.peers.iter();

@@ -8,9 +8,9 @@ fn at(millis: u64) -> Mono {
 
 #[test]
 fn a_moment_has_the_newest_time_that_was_committed_before_it() {
-    let mut past = Past::new(at(1_000));
+    let mut time_history = TimeHistory::new(at(1_000));
     for (stamp, now) in [(500, 1_000), (700, 101_000), (600, 101_100), (900, 111_000)] {
-        past.note(WallMs(stamp), at(now));
+        time_history.note(WallMs(stamp), at(now));
     }
     let expected = [
         (1_001, 1),
@@ -22,34 +22,38 @@ fn a_moment_has_the_newest_time_that_was_committed_before_it() {
         (999_999, 901),
     ];
     for (moment, time) in expected {
-        assert_eq!(past.at(at(moment)), WallMs(time), "at {moment}");
+        assert_eq!(time_history.at(at(moment)), WallMs(time), "at {moment}");
     }
-    past.trim();
-    let asleep = |past: &Past| {
+    time_history.trim();
+    let asleep = |time_history: &TimeHistory| {
         for (moment, time) in [(51_001, 1), (51_002, 501), (111_001, 501), (111_002, 901)] {
-            assert_eq!(past.at(at(moment)), WallMs(time), "at {moment}, asleep");
+            assert_eq!(
+                time_history.at(at(moment)),
+                WallMs(time),
+                "at {moment}, asleep"
+            );
         }
     };
-    asleep(&past);
+    asleep(&time_history);
     // After it has woken, the older samples are still there.
-    past.note(WallMs(1_000), at(120_000));
-    asleep(&past);
-    assert_eq!(past.at(at(120_002)), WallMs(1_001));
+    time_history.note(WallMs(1_000), at(120_000));
+    asleep(&time_history);
+    assert_eq!(time_history.at(at(120_002)), WallMs(1_001));
 }
 
 #[test]
 fn what_is_kept_of_a_busy_hour_is_little_and_near_enough() {
     let mut prng = Prng::new(1);
-    let mut past = Past::new(at(0));
+    let mut time_history = TimeHistory::new(at(0));
     let mut now = 0;
     while now < 3_600_000 {
         now += 1 + prng.below(15);
-        past.note(WallMs(now), at(now));
-        let kept = past.earlier.as_ref().unwrap().0.len();
+        time_history.note(WallMs(now), at(now));
+        let kept = time_history.earlier.as_ref().unwrap().0.len();
         assert!(kept < 200, "{kept} samples");
     }
     for age in [0, 5, 100, 3_000, 60_000, 600_000] {
-        let found = past.at(at(now - age)).0;
+        let found = time_history.at(at(now - age)).0;
         let exact = now - age;
         assert!(found < exact, "{age} ms ago");
         assert!(found + age / 8 + 40 > exact, "{age} ms ago: {found}");
