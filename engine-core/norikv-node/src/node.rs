@@ -60,15 +60,15 @@ use nori_observe::Meter;
 use nori_raft as raft;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, WallMs};
 
-use self::forwarding::Seen;
+use self::forwarding::SeenRequests;
 use self::founding::Founding;
-use self::lifecycle::{Given, Lifecycle};
+use self::lifecycle::{Completed, Lifecycle};
 use self::liveness::Liveness;
 use self::local_replica::LocalReplica;
 use self::map::MapCopy;
 use self::metrics::NodeMetrics;
 use self::pending::{PendingId, PendingRequests, ScanId};
-use self::relays::Detours;
+use self::relays::Relays;
 use self::scans::ScatterGather;
 use self::scrub::Scrub;
 use self::snapshots::Snapshots;
@@ -117,11 +117,11 @@ pub struct Node {
     /// Reads that wait for a group's replicated time to go on.
     ticks: BTreeMap<GroupId, alloc::vec::Vec<PendingId>>,
     /// Who leads groups that have no replica here, as last heard.
-    hints: BTreeMap<GroupId, NodeId>,
-    detours: Detours,
+    leader_hints: BTreeMap<GroupId, NodeId>,
+    relays: Relays,
     /// Peers to which there is no connection.
     down: BTreeSet<NodeId>,
-    seen: Seen,
+    seen: SeenRequests,
     snapshots: Snapshots,
     liveness: Liveness,
     scrub: Scrub,
@@ -215,10 +215,10 @@ impl Node {
             watches: Watches::default(),
             wall: None,
             ticks: BTreeMap::new(),
-            hints: BTreeMap::new(),
-            detours: Detours::default(),
+            leader_hints: BTreeMap::new(),
+            relays: Relays::default(),
             down: BTreeSet::new(),
-            seen: Seen::default(),
+            seen: SeenRequests::default(),
             snapshots: Snapshots::default(),
             liveness: Liveness::new(&config.raft, now),
             scrub: Scrub::new(&config.scrub, now),
@@ -242,7 +242,7 @@ impl Node {
                 .starts_at(replica.id, replica.raft.commit_index());
         }
         if !node.replicas.is_empty() {
-            node.ask_later();
+            node.schedule_member_queries();
         }
         let ids: alloc::vec::Vec<GroupId> = node.replicas.keys().copied().collect();
         ids.into_iter().for_each(|id| node.count_unflushed(id));
@@ -289,9 +289,9 @@ impl Node {
                 request,
                 call,
                 deadline,
-            } => self.call(request, call, deadline),
-            Input::Frame { from, bytes, .. } => self.frame(from, &bytes),
-            Input::Datagram { from, .. } if !self.hears(from) => {}
+            } => self.handle_call(request, call, deadline),
+            Input::Frame { from, bytes, .. } => self.handle_frame(from, &bytes),
+            Input::Datagram { from, .. } if !self.accepts_peer(from) => {}
             Input::Datagram { from, bytes } => {
                 self.membership.handle_packet(self.now, from, bytes);
                 self.drain_membership();
@@ -299,7 +299,7 @@ impl Node {
             Input::PeerUp { peer, introduction } => self.peer_up(peer, introduction.as_ref()),
             Input::PeerDown(peer) => self.peer_down(peer),
             Input::Durable { group, write } => {
-                if self.drained(group, Given::Persist) {
+                if self.note_completed(group, Completed::Persist) {
                     return;
                 }
                 if let Some(replica) = self.replicas.get_mut(&group) {
@@ -308,8 +308,8 @@ impl Node {
                 }
                 self.raft_input(group, raft::Input::Durable(write));
             }
-            Input::Cleared { group, result } => self.cleared(group, result),
-            Input::Applied { group, results } => self.applied(group, &results),
+            Input::Cleared { group, result } => self.handle_cleared(group, result),
+            Input::Applied { group, results } => self.handle_applied(group, &results),
             Input::EntriesFetched {
                 group,
                 reader,
@@ -331,18 +331,18 @@ impl Node {
                 group,
                 from,
                 result,
-            } => self.scrubbed(group, from, result),
-            Input::ReadDone { read, result } => self.read_done(read, result),
-            Input::Flushed { group, index } => self.flushed(group, index),
-            Input::Exported { session, result } => self.exported(session, result),
-            Input::ExportedChunk { session, result } => self.exported_chunk(session, result),
-            Input::Staged { session, result } => self.staged(session, result),
+            } => self.handle_scrubbed(group, from, result),
+            Input::ReadDone { read, result } => self.handle_read_done(read, result),
+            Input::Flushed { group, index } => self.handle_flushed(group, index),
+            Input::Exported { session, result } => self.handle_exported(session, result),
+            Input::ExportedChunk { session, result } => self.handle_exported_chunk(session, result),
+            Input::Staged { session, result } => self.handle_staged(session, result),
             Input::Installed {
                 session,
                 result,
                 time,
-            } => self.installed(session, result, time),
-            Input::Settled => self.settled(),
+            } => self.handle_installed(session, result, time),
+            Input::Settled => self.handle_settled(),
             Input::Pressure(pressure) => self.pressure = pressure,
             Input::LogFailed(error) | Input::StorageFailed(error) => self.halt(error),
             Input::Leave => {
@@ -350,7 +350,7 @@ impl Node {
                 self.drain_membership();
                 self.hand_over_all();
             }
-            Input::Timeout => self.timeout(),
+            Input::Timeout => self.handle_timeout(),
             Input::Wall(wall) => self.wall = Some((self.now, wall)),
         }
     }
@@ -358,7 +358,7 @@ impl Node {
     /// The next output; drain until `None`.
     pub fn poll_output(&mut self) -> Option<Output> {
         if self.outbox.is_empty() {
-            self.settle();
+            self.drain_replicas();
         }
         let output = self.outbox.pop_front();
         if output.is_none() && self.outbox.capacity() > OUTBOX_KEPT {
@@ -389,7 +389,7 @@ impl Node {
         .min()
     }
 
-    fn timeout(&mut self) {
+    fn handle_timeout(&mut self) {
         self.tick_groups();
         if self
             .membership
@@ -402,20 +402,20 @@ impl Node {
         self.expire_requests();
         self.expire_watches();
         self.tick_snapshots();
-        self.ask_whether_member();
+        self.send_member_queries();
         self.ask_whether_cluster_exists();
-        self.look_at_map();
+        self.poll_map();
         self.scrub();
     }
 
     /// Drains the outputs of every Raft, then closes the frames.
-    fn settle(&mut self) {
+    fn drain_replicas(&mut self) {
         if self.halted.is_none() {
             while let Some(group) = self.dirty.pop_first() {
                 self.drain_raft(group);
-                self.note_clock(group);
+                self.update_timers(group);
             }
-            self.beat();
+            self.send_alive();
         }
         for (to, lane, frame) in self.frames.take() {
             if !self.founding.refuses(to) {
@@ -429,14 +429,14 @@ impl Node {
 
     /// Stops for good: what cannot be made durable must never be acknowledged.
     fn halt(&mut self, error: PortError) {
-        self.event(Event::Halted(error.clone()));
+        self.emit_event(Event::Halted(error.clone()));
         self.metrics.halted.set(1);
         self.dirty.clear();
         self.halted = Some(error);
         self.fail_all();
     }
 
-    fn event(&mut self, event: Event) {
+    fn emit_event(&mut self, event: Event) {
         self.metrics.observe(&event);
         self.outbox.push_back(Output::Event(event));
     }

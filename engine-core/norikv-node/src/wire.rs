@@ -21,7 +21,8 @@ use crate::{Answer, Command, Consistency, Failure, FrameRefusal, Lane};
 
 pub(crate) use self::introduction::Introduction;
 pub(crate) use self::snapshot::{
-    NoExport, SnapshotChunk, SnapshotFetch, SnapshotOffer, SnapshotProgress, SnapshotState, Stream,
+    NoExport, SnapshotChunk, SnapshotFetch, SnapshotOffer, SnapshotProgress, SnapshotState,
+    StreamId,
 };
 
 /// The protocol version. Frames of another version are refused.
@@ -74,7 +75,7 @@ pub(crate) enum Item {
         boot: u64,
     },
     /// "You are no member": by the configuration committed at `index`.
-    Gone { group: GroupId, index: LogIndex },
+    NotMember { group: GroupId, index: LogIndex },
     /// "You need a snapshot", from a leader.
     Offer(SnapshotOffer),
     /// "That export is not, or no longer, here."
@@ -82,7 +83,7 @@ pub(crate) enum Item {
     /// How far the transfer of the offered snapshot is.
     Progress(SnapshotProgress),
     /// "Am I a member?" From a replica without a leader.
-    Belongs { group: GroupId },
+    MemberQuery { group: GroupId },
     /// The sender's current [`Introduction`], encoded. Only for nodes that introduced themselves
     /// when they connected; older ones do not know this item.
     Introduction {
@@ -192,7 +193,7 @@ impl Work {
 
     /// The age of the idempotency key of a write that comes from a client or another node, in
     /// milliseconds, if it has one.
-    pub(crate) fn name_age_ms(&self) -> Option<u64> {
+    pub(crate) fn key_age_ms(&self) -> Option<u64> {
         match self {
             Self::Write { command, .. } => Command::since_of(command),
             _ => None,

@@ -35,7 +35,12 @@ pub(super) enum Step {
 }
 
 impl Node {
-    pub(super) fn admin(&mut self, request: RequestId, admin: Admin, deadline: norikv_types::Mono) {
+    pub(super) fn handle_admin(
+        &mut self,
+        request: RequestId,
+        admin: Admin,
+        deadline: norikv_types::Mono,
+    ) {
         let kind = CallKind::Admin;
         let (group, work) = match admin {
             Admin::ChangeReplicas { group, add, remove } => (group, Work::Change { add, remove }),
@@ -87,7 +92,7 @@ impl Node {
     }
 
     /// Takes the next step of a change at the leader, or waits for the one under way.
-    pub(super) fn drive(&mut self, id: PendingId) {
+    pub(super) fn advance_change(&mut self, id: PendingId) {
         let Some(pending) = self.requests.get(id) else {
             return;
         };
@@ -105,7 +110,7 @@ impl Node {
                 }
                 Work::Transfer { .. } if leader.is_none() => {
                     self.requests.set_stage(id, Stage::Changing);
-                    self.requests.set_timer(self.now + LOOK_AGAIN, id);
+                    self.requests.set_timer(self.now + POLL_INTERVAL, id);
                 }
                 // Raft has stepped down since its last event.
                 _ if replica.leads() => self.retry_later(id),
@@ -113,7 +118,11 @@ impl Node {
             };
         }
         let own = pending.client == Client::Internal;
-        let look_again = if own { LOOK_AGAIN * 10 } else { LOOK_AGAIN };
+        let poll_interval = if own {
+            POLL_INTERVAL * 10
+        } else {
+            POLL_INTERVAL
+        };
         let step = match &pending.work {
             Work::Change { .. } if pending.client == Client::Placing => {
                 self.next_placement(replica)
@@ -140,17 +149,17 @@ impl Node {
             Step::Wait(how_far) => {
                 self.requests.set_stage(id, Stage::Changing);
                 self.requests.set_progress(id, how_far);
-                self.requests.set_timer(self.now + look_again, id);
+                self.requests.set_timer(self.now + poll_interval, id);
             }
             Step::Propose(change) => {
                 self.requests.set_stage(id, Stage::Changing);
-                self.requests.set_timer(self.now + LOOK_AGAIN, id);
+                self.requests.set_timer(self.now + POLL_INTERVAL, id);
                 let proposal = raft::ProposalId(id.0);
                 self.raft_input(group, raft::Input::ChangeMembership { proposal, change });
             }
             Step::HandOver(to) => {
                 if pending.client == Client::Placing {
-                    self.hands_over(group);
+                    self.note_hand_over(group);
                 }
                 self.requests.set_stage(id, Stage::Changing);
                 let proposal = raft::ProposalId(id.0);
@@ -173,10 +182,10 @@ impl Node {
     }
 
     /// Another configuration is applied: changes that wait for it go on.
-    pub(super) fn drive_changes(&mut self, group: GroupId) {
+    pub(super) fn advance_changes(&mut self, group: GroupId) {
         self.promote_learners(group);
         for id in self.requests.changing(group) {
-            self.drive(id);
+            self.advance_change(id);
         }
     }
 
@@ -196,7 +205,7 @@ impl Node {
                 let message = "the node did not take over in time; the leader leads on";
                 self.finish(id, Err(Failure::refused(ErrorKind::TimedOut, message)));
             }
-            raft::Refusal::Transferring => self.requests.set_timer(self.now + LOOK_AGAIN, id),
+            raft::Refusal::Transferring => self.requests.set_timer(self.now + POLL_INTERVAL, id),
             // The alarm is set.
             _ => {}
         }
@@ -270,6 +279,6 @@ pub(super) fn replicas_of(replica: &LocalReplica) -> Replicas {
 }
 
 /// How often a change under way is looked at.
-const LOOK_AGAIN: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Entries that a learner may be behind when it becomes a voter.
 const LAG_MAX: u64 = 256;

@@ -27,7 +27,7 @@ const HOPS: u8 = 3;
 const AGES_SINCE: u16 = 2;
 
 impl Node {
-    pub(super) fn call(&mut self, request: RequestId, call: Call, deadline: Mono) {
+    pub(super) fn handle_call(&mut self, request: RequestId, call: Call, deadline: Mono) {
         let kind = CallKind::of(&call);
         if let Err(failure) = self.check(&call) {
             self.reply_to_host(request, kind, self.now, Err(failure));
@@ -39,7 +39,7 @@ impl Node {
         };
         match call {
             Call::Aged { .. } => unreachable!("a checked age is that of a write"),
-            Call::Admin(admin) => self.admin(request, admin, deadline),
+            Call::Admin(admin) => self.handle_admin(request, admin, deadline),
             Call::Map => {
                 let map = self.map_answer();
                 self.reply_to_host(request, kind, self.now, map);
@@ -107,7 +107,7 @@ impl Node {
                 prefix,
                 cursor,
                 limit,
-            } => self.watch(request, deadline, prefix, &cursor, limit),
+            } => self.start_watch(request, deadline, prefix, &cursor, limit),
             Call::Get { key, consistency } => {
                 let group = self.group_of(&key);
                 let work = Work::Get { key, consistency };
@@ -233,7 +233,7 @@ impl Node {
             return self.finish(id, Err(failure));
         }
         let time = self.time_of(group);
-        let since = self.name_exists_since(id);
+        let since = self.idempotency_key_since(id);
         let Some(pending) = self.requests.get_mut(id) else {
             return;
         };
@@ -263,7 +263,7 @@ impl Node {
                 self.requests.set_stage(id, Stage::Proposed);
                 self.raft_input(group, input);
             }
-            Work::Change { .. } | Work::Transfer { .. } => self.drive(id),
+            Work::Change { .. } | Work::Transfer { .. } => self.advance_change(id),
             Work::Get { consistency, .. }
             | Work::Scan { consistency, .. }
             | Work::ScanShards { consistency, .. } => {
@@ -293,7 +293,7 @@ impl Node {
             let at = self.now + self.config.raft.election_timeout_max * 2;
             self.requests.set_timer(at, id);
         } else {
-            self.take_detour(id, pending.group);
+            self.forward_by_relay(id, pending.group);
         }
     }
 
@@ -343,7 +343,7 @@ impl Node {
                 .map(|pending| (pending.stage, pending.client))
             {
                 Some((Stage::Backoff, _)) => self.dispatch(id),
-                Some((Stage::Changing, _)) => self.drive(id),
+                Some((Stage::Changing, _)) => self.advance_change(id),
                 Some((Stage::Parked, Client::Peer { .. })) => {
                     let message = "no leader is known here";
                     self.finish(id, Err(Failure::refused(ErrorKind::NoLeader, message)));
@@ -435,11 +435,11 @@ impl Node {
                 self.frames.push(node, Lane::Forward, &item);
             }
             Client::Scan(scan) => self.gather_scan(scan, pending.group, result),
-            Client::Tick => self.ticked(pending.group, result),
-            Client::Watch(watch) => self.watched_elsewhere(watch, pending.group, result),
-            Client::Map(task) => self.map_answered(task, result),
-            Client::Survey => self.survey_heard(pending.group, result),
-            Client::Placing => self.placed(pending.group, result.is_ok()),
+            Client::Tick => self.finish_tick(pending.group, result),
+            Client::Watch(watch) => self.handle_remote_watch_answer(watch, pending.group, result),
+            Client::Map(task) => self.handle_map_answer(task, result),
+            Client::Survey => self.handle_survey_answer(pending.group, result),
+            Client::Placing => self.finish_placement(pending.group, result.is_ok()),
             Client::Internal => {}
         }
     }
@@ -464,7 +464,7 @@ impl Node {
     pub(super) fn leader_of(&self, group: GroupId) -> Option<NodeId> {
         match self.replicas.get(&group) {
             Some(replica) => replica.leader,
-            None => self.hints.get(&group).copied(),
+            None => self.leader_hints.get(&group).copied(),
         }
     }
 
@@ -476,7 +476,7 @@ impl Node {
         let up = |node: &NodeId| *node != self.config.id && !self.down.contains(node);
         let hint = if any { attempts == 1 } else { attempts < 2 };
         let speaks = |node: &NodeId| !self.liveness.is_silent(*node);
-        let leader = self.hints.get(&group).copied();
+        let leader = self.leader_hints.get(&group).copied();
         if hint && let Some(hint) = leader.filter(up).filter(speaks) {
             return Some(hint);
         }

@@ -16,7 +16,7 @@ use crate::{Command, Event, Failure, FrameRefusal, Lane};
 
 /// Requests that came in lately, by the start of the node that sent them.
 #[derive(Debug, Default)]
-pub(crate) struct Seen {
+pub(crate) struct SeenRequests {
     starts: BTreeMap<(NodeId, u64), Window>,
     order: VecDeque<(NodeId, u64)>,
 }
@@ -28,7 +28,7 @@ struct Window {
     tokens: BTreeSet<u64>,
 }
 
-impl Seen {
+impl SeenRequests {
     /// Whether it is the first time.
     fn first_time(&mut self, from: NodeId, boot: u64, token: u64) -> bool {
         if !self.starts.contains_key(&(from, boot)) {
@@ -58,8 +58,8 @@ const STARTS_MAX: usize = 256;
 const TOKENS_MAX: usize = 16_384;
 
 impl Node {
-    pub(super) fn frame(&mut self, from: NodeId, bytes: &[u8]) {
-        if !self.hears(from) {
+    pub(super) fn handle_frame(&mut self, from: NodeId, bytes: &[u8]) {
+        if !self.accepts_peer(from) {
             if !self.founding.refuses(from) {
                 self.refuse_frame(from, FrameRefusal::Stranger);
             }
@@ -74,7 +74,7 @@ impl Node {
         loop {
             match reader.next() {
                 Ok(Some(item)) if removed && !matches!(item, Item::MapRevision { .. }) => {}
-                Ok(Some(item)) => self.item(from, item),
+                Ok(Some(item)) => self.handle_item(from, item),
                 Ok(None) => return,
                 Err(reason) => return self.refuse_frame(from, reason),
             }
@@ -104,10 +104,10 @@ impl Node {
     }
 
     fn refuse_frame(&mut self, from: NodeId, reason: FrameRefusal) {
-        self.event(Event::FrameRefused { from, reason });
+        self.emit_event(Event::FrameRefused { from, reason });
     }
 
-    fn item(&mut self, from: NodeId, item: Item) {
+    fn handle_item(&mut self, from: NodeId, item: Item) {
         if self.is_undecided() {
             return self.item_while_undecided(from, item);
         }
@@ -115,31 +115,31 @@ impl Node {
             Item::Raft { group, message }
                 if self.lifecycle.is_vote_for_earlier(group, &message) => {}
             Item::Raft { group, message } => {
-                if !self.promises(group) {
-                    self.lacks(from, group, &message);
+                if !self.has_intact_replica(group) {
+                    self.report_no_replica(from, group, &message);
                 }
-                self.tell_stranger(from, group, &message);
+                self.tell_removed_candidate(from, group, &message);
                 self.raft_input(group, raft::Input::Receive { from, message });
             }
-            Item::Request(request) => self.request(from, request),
-            Item::Reply(reply) => self.reply(from, reply),
-            Item::Chunk(chunk) => self.chunk(from, chunk),
-            Item::Fetch(fetch) => self.fetch(from, &fetch),
-            Item::Alive { boot } => self.alive(from, boot),
-            Item::NoReplica { group, boot } => self.no_replica(from, group, boot),
+            Item::Request(request) => self.handle_request(from, request),
+            Item::Reply(reply) => self.handle_reply(from, reply),
+            Item::Chunk(chunk) => self.handle_chunk(from, chunk),
+            Item::Fetch(fetch) => self.handle_fetch(from, &fetch),
+            Item::Alive { boot } => self.handle_alive(from, boot),
+            Item::NoReplica { group, boot } => self.handle_no_replica(from, group, boot),
             Item::Join { group, index, boot } => {
                 let term = Term(0);
-                self.join(group, Version { term, index }, boot);
+                self.create_replica(group, Version { term, index }, boot);
             }
-            Item::Invite { group, at, boot } => self.join(group, at, boot),
-            Item::Gone { group, index } => self.gone(group, index),
-            Item::Offer(offer) => self.offered(from, offer),
-            Item::NoExport(refusal) => self.no_export(from, refusal),
-            Item::Progress(progress) => self.snapshot_progress(from, progress),
-            Item::Belongs { group } => self.tell_whether_member(from, group),
-            Item::Introduction { bytes, asks } => self.introduced_again(from, &bytes, asks),
-            Item::MapRevision { revision } => self.map_revision(from, revision),
-            Item::Map { bytes } => self.map_received(from, &bytes),
+            Item::Invite { group, at, boot } => self.create_replica(group, at, boot),
+            Item::NotMember { group, index } => self.handle_not_member(group, index),
+            Item::Offer(offer) => self.handle_offer(from, offer),
+            Item::NoExport(refusal) => self.handle_no_export(from, refusal),
+            Item::Progress(progress) => self.handle_progress(from, progress),
+            Item::MemberQuery { group } => self.answer_member_query(from, group),
+            Item::Introduction { bytes, asks } => self.handle_reintroduction(from, &bytes, asks),
+            Item::MapRevision { revision } => self.handle_map_revision(from, revision),
+            Item::Map { bytes } => self.handle_map(from, &bytes),
         }
     }
 
@@ -166,7 +166,7 @@ impl Node {
             return self.finish(id, Err(failure));
         };
         let remaining = pending.deadline.since(self.now).as_nanos();
-        let age_ms = pending.name_age_ms(self.now);
+        let age_ms = pending.key_age_ms(self.now);
         if let (Work::Write { command, .. }, Some(age_ms)) = (&mut pending.work, age_ms) {
             *command = Command::with_since(core::mem::take(command), age_ms);
         }
@@ -187,7 +187,7 @@ impl Node {
     /// The group has a new leader. Another node may never answer what was forwarded to it: it may
     /// have died, and its connection is given up much later. Errands that may be repeated go to the
     /// new leader; the others wait for the answer that may still come.
-    pub(super) fn ask_new_leader(&mut self, group: GroupId, leader: NodeId) {
+    pub(super) fn reroute_to_leader(&mut self, group: GroupId, leader: NodeId) {
         for id in self.requests.forwarded_elsewhere(group, leader) {
             let repeatable = self
                 .requests
@@ -209,7 +209,7 @@ impl Node {
     }
 
     /// A node is silent: its errands go to another one, except writes that must not be repeated.
-    pub(super) fn ask_others_than(&mut self, silent: NodeId) {
+    pub(super) fn reroute_from(&mut self, silent: NodeId) {
         for id in self.requests.forwarded_to(silent) {
             let work = self.requests.get(id).map(|pending| &pending.work);
             let once = matches!(
@@ -225,7 +225,7 @@ impl Node {
         }
     }
 
-    fn request(&mut self, from: NodeId, request: Request) {
+    fn handle_request(&mut self, from: NodeId, request: Request) {
         let Request {
             token,
             boot,
@@ -264,7 +264,7 @@ impl Node {
         self.dispatch(id);
     }
 
-    fn reply(&mut self, from: NodeId, reply: Reply) {
+    fn handle_reply(&mut self, from: NodeId, reply: Reply) {
         if reply.boot != self.config.boot {
             return;
         }
@@ -280,11 +280,11 @@ impl Node {
         let group = pending.group;
         if !self.replicas.contains_key(&group) {
             match reply.leader {
-                Some(leader) => self.hints.insert(group, leader),
-                None => self.hints.remove(&group),
+                Some(leader) => self.leader_hints.insert(group, leader),
+                None => self.leader_hints.remove(&group),
             };
         }
-        self.note_detour(group, from, reply.leader);
+        self.note_relay(group, from, reply.leader);
         match reply.result {
             Err(failure)
                 if failure.applied == Applied::No

@@ -60,7 +60,7 @@ pub(crate) struct Founding {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Peer {
     /// It runs the first release, which has no introductions. It founded the cluster, or joined.
-    Silent,
+    Legacy,
     /// It belongs to this node's cluster.
     Known(Introduction),
     /// It was refused because of this mismatch.
@@ -87,7 +87,7 @@ impl Founding {
     pub(super) fn version_of(&self, peer: NodeId) -> u16 {
         match self.peers.get(&peer) {
             Some(Peer::Known(introduction)) => introduction.version_max,
-            Some(Peer::Silent) => 1,
+            Some(Peer::Legacy) => 1,
             Some(Peer::Refused(_)) | None => 0,
         }
     }
@@ -110,26 +110,30 @@ impl Node {
     }
 
     /// A peer introduced itself; `None`: it runs the first release. Returns whether it is accepted.
-    pub(super) fn introduced(&mut self, from: NodeId, introduction: Option<&Bytes>) -> bool {
+    pub(super) fn handle_introduction(
+        &mut self,
+        from: NodeId,
+        introduction: Option<&Bytes>,
+    ) -> bool {
         let peer = match introduction.map(|bytes| Introduction::decode(bytes)) {
             None => match self.too_old(1) {
                 Some(setting) => Peer::Refused(self.refusal(from, setting, None)),
-                None => Peer::Silent,
+                None => Peer::Legacy,
             },
             Some(introduction) => match self.mismatch(from, introduction.as_ref()) {
                 Some(mismatch) => Peer::Refused(mismatch),
-                None => introduction.map_or(Peer::Silent, Peer::Known),
+                None => introduction.map_or(Peer::Legacy, Peer::Known),
             },
         };
         let before = self.founding.peers.insert(from, peer.clone());
         match peer {
             Peer::Refused(mismatch) => {
                 if before != Some(Peer::Refused(mismatch.clone())) {
-                    self.event(Event::PeerRefused(mismatch));
+                    self.emit_event(Event::PeerRefused(mismatch));
                 }
                 false
             }
-            Peer::Silent | Peer::Known(_) => {
+            Peer::Legacy | Peer::Known(_) => {
                 self.decide();
                 true
             }
@@ -206,15 +210,15 @@ impl Node {
     }
 
     /// Whether frames and packets of a peer are heard.
-    pub(super) fn hears(&self, from: NodeId) -> bool {
+    pub(super) fn accepts_peer(&self, from: NodeId) -> bool {
         let peer = self.founding.peers.get(&from);
-        matches!(peer, Some(Peer::Silent | Peer::Known(_)))
+        matches!(peer, Some(Peer::Legacy | Peer::Known(_)))
     }
 
     /// Handles an item while this node is undecided. Peers that have decided may send any kind.
     pub(super) fn item_while_undecided(&mut self, from: NodeId, item: Item) {
         match item {
-            Item::Introduction { bytes, asks } => self.introduced_again(from, &bytes, asks),
+            Item::Introduction { bytes, asks } => self.handle_reintroduction(from, &bytes, asks),
             Item::Request(Request { token, boot, .. }) => {
                 let item = Item::Reply(Reply {
                     token,
@@ -229,8 +233,8 @@ impl Node {
     }
 
     /// A peer introduces itself again, with its present state.
-    pub(super) fn introduced_again(&mut self, from: NodeId, bytes: &Bytes, asks: bool) {
-        if self.introduced(from, Some(bytes)) && asks {
+    pub(super) fn handle_reintroduction(&mut self, from: NodeId, bytes: &Bytes, asks: bool) {
+        if self.handle_introduction(from, Some(bytes)) && asks {
             self.introduce_to(from, false);
         }
     }
@@ -273,7 +277,7 @@ impl Node {
         for (peer, said) in &self.founding.peers {
             let directory = match said {
                 Peer::Refused(_) => continue,
-                Peer::Silent => {
+                Peer::Legacy => {
                     exists_without = true;
                     continue;
                 }
@@ -346,7 +350,7 @@ impl Node {
     }
 
     /// The decision is durable: from now on it holds, and a founder has its replicas.
-    pub(super) fn settled(&mut self) {
+    pub(super) fn handle_settled(&mut self) {
         let Some(directory) = self.founding.settling.take() else {
             unreachable!("nothing was to be settled");
         };
@@ -354,7 +358,7 @@ impl Node {
         let before = core::mem::replace(&mut self.config.directory, directory);
         if before.standing == Standing::Undecided {
             self.founding.ask_at = None;
-            self.event(Event::Settled(standing));
+            self.emit_event(Event::Settled(standing));
             if standing == Standing::Founder {
                 self.begin_founding_replicas((0..self.router.groups()).map(GroupId));
             }
@@ -371,10 +375,10 @@ impl Node {
             id, map_founders, ..
         } = &self.config.directory;
         if map_founders.contains(&(self.config.id, *id)) {
-            self.event(Event::MapFounded);
+            self.emit_event(Event::MapFounded);
             self.begin_founding_replicas([GroupId::MAP]);
         }
-        self.look_at_map_soon();
+        self.poll_map_soon();
     }
 
     fn begin_founding_replicas(&mut self, groups: impl IntoIterator<Item = GroupId>) {
@@ -421,14 +425,14 @@ impl Node {
         let patient = self.now.since(self.founding.since) < TELL_AFTER;
         if !patient && awaited != self.founding.awaited {
             self.founding.awaited.clone_from(&awaited);
-            self.event(Event::AwaitsPeers(awaited));
+            self.emit_event(Event::AwaitsPeers(awaited));
         }
     }
 
     /// The nodes whose answers are missing.
     fn awaited(&self) -> Vec<NodeId> {
         let nodes = self.config.nodes.iter().copied();
-        let answers = |node: &NodeId| *node == self.config.id || self.hears(*node);
+        let answers = |node: &NodeId| *node == self.config.id || self.accepts_peer(*node);
         nodes.filter(|node| !answers(node)).collect()
     }
 

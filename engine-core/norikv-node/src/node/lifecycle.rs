@@ -38,9 +38,9 @@ pub(crate) struct Lifecycle {
     invitations: BTreeMap<raft::ReadId, Invitation>,
     invitations_next: u64,
     /// When to ask again on behalf of replicas that may have been removed.
-    ask_at: Option<Mono>,
+    query_at: Option<Mono>,
     /// The last terms of replicas that were removed since this node started.
-    earlier: BTreeMap<GroupId, Term>,
+    removed_terms: BTreeMap<GroupId, Term>,
 }
 
 #[derive(Debug)]
@@ -78,15 +78,15 @@ struct Invitation {
 impl Lifecycle {
     /// When to ask on behalf of replicas that may have been removed.
     pub(super) const fn poll_timeout(&self) -> Option<Mono> {
-        self.ask_at
+        self.query_at
     }
 
     /// Whether a message is a vote that an earlier replica here may have requested. The present one
     /// may campaign in the same term, but with less log, so it must ask again in the next term.
     pub(super) fn is_vote_for_earlier(&self, group: GroupId, message: &raft::Message) -> bool {
-        let earlier = self.earlier.get(&group);
+        let removed = self.removed_terms.get(&group);
         matches!(message.body, raft::Body::VoteReply { .. })
-            && earlier.is_some_and(|term| message.term <= *term)
+            && removed.is_some_and(|term| message.term <= *term)
             && !breaks(Mutant::LateVoteCounts)
     }
 
@@ -207,21 +207,26 @@ impl LocalReplica {
 
 impl Node {
     /// Whether there is a replica here whose vote is not in doubt.
-    pub(super) fn promises(&self, group: GroupId) -> bool {
+    pub(super) fn has_intact_replica(&self, group: GroupId) -> bool {
         let replica = self.replicas.get(&group);
         replica.is_some_and(|replica| !replica.is_in_doubt())
     }
 
     /// Tells a leader that the group of its message has no replica here, or one whose vote is in
     /// doubt.
-    pub(super) fn lacks(&mut self, from: NodeId, group: GroupId, message: &raft::Message) {
+    pub(super) fn report_no_replica(
+        &mut self,
+        from: NodeId,
+        group: GroupId,
+        message: &raft::Message,
+    ) {
         let leads = matches!(message.body, raft::Body::Append(_) | raft::Body::Quiesce(_));
         if leads && self.has_group(group) && !self.lifecycle.is_in_transition(group) {
             let boot = self.config.boot;
             let item = Item::NoReplica { group, boot };
             self.frames.push(from, Lane::Control, &item);
             if breaks(Mutant::ErasesVoterInDoubt) {
-                self.leave(group);
+                self.remove_replica(group);
             }
         }
     }
@@ -232,7 +237,7 @@ impl Node {
     /// the peer is a voter, it has lost its promises and is made a learner first, but only after
     /// two reports without an acknowledgement in between. A single report may be a late frame from
     /// before the replica began.
-    pub(super) fn no_replica(&mut self, from: NodeId, group: GroupId, boot: u64) {
+    pub(super) fn handle_no_replica(&mut self, from: NodeId, group: GroupId, boot: u64) {
         let Some(replica) = self.replicas.get(&group).filter(|replica| replica.leads()) else {
             return;
         };
@@ -251,7 +256,7 @@ impl Node {
             if under_way.any(|other| *other == invitation) {
                 return;
             }
-            let read = raft::ReadId(OWN | self.lifecycle.invitations_next);
+            let read = raft::ReadId(INTERNAL | self.lifecycle.invitations_next);
             self.lifecycle.invitations_next += 1;
             self.lifecycle.invitations.insert(read, invitation);
             let mode = raft::ReadMode::Linearizable;
@@ -259,11 +264,11 @@ impl Node {
         } else if configuration.is_voter(from)
             && is_configuration_applied
             && !configuration.is_joint()
-            && self.said_so_before(group, from)
+            && self.reported_before(group, from)
         {
-            self.event(Event::ReplicaLost { group, node: from });
+            self.emit_event(Event::ReplicaLost { group, node: from });
             let change = MembershipChange::Auto(vec![Change::AddLearner(from)]);
-            let proposal = raft::ProposalId(OWN);
+            let proposal = raft::ProposalId(INTERNAL);
             self.raft_input(group, raft::Input::ChangeMembership { proposal, change });
         }
     }
@@ -271,7 +276,7 @@ impl Node {
     /// Whether a peer that now reports no replica already did so a heartbeat interval ago or
     /// earlier, and has acknowledged nothing since. [`raft::Input::PeerForgot`] sets `last_contact`
     /// at the first such report, and again only after an acknowledgement.
-    fn said_so_before(&self, group: GroupId, node: NodeId) -> bool {
+    fn reported_before(&self, group: GroupId, node: NodeId) -> bool {
         let Some(replica) = self.replicas.get(&group) else {
             return false;
         };
@@ -316,7 +321,7 @@ impl Node {
     pub(super) fn leadership_confirmed(&mut self, read: raft::ReadId) -> bool {
         let Some(Invitation { group, node, boot }) = self.lifecycle.invitations.remove(&read)
         else {
-            return read.0 & OWN != 0;
+            return read.0 & INTERNAL != 0;
         };
         let Some(replica) = self.replicas.get(&group).filter(|replica| replica.leads()) else {
             return true;
@@ -343,18 +348,18 @@ impl Node {
     /// No quorum confirmed this leader. Returns whether that was asked for an invitation.
     pub(super) fn leadership_unconfirmed(&mut self, read: raft::ReadId) -> bool {
         self.lifecycle.invitations.remove(&read);
-        read.0 & OWN != 0
+        read.0 & INTERNAL != 0
     }
 
     /// A confirmed leader invites this node to hold a replica. A replica whose vote is in doubt is
     /// erased first; then the leader hears that there is none, and invites again.
-    pub(super) fn join(&mut self, group: GroupId, since: Version, boot: u64) {
+    pub(super) fn create_replica(&mut self, group: GroupId, since: Version, boot: u64) {
         let outdated = boot != self.config.boot || !self.has_group(group);
-        if outdated || self.promises(group) || self.lifecycle.is_in_transition(group) {
+        if outdated || self.has_intact_replica(group) || self.lifecycle.is_in_transition(group) {
             return;
         }
         if self.replicas.contains_key(&group) {
-            return self.leave(group);
+            return self.remove_replica(group);
         }
         self.lifecycle
             .transitions
@@ -368,48 +373,53 @@ impl Node {
     }
 
     /// Tells a node that campaigns in a group if it is no longer a member.
-    pub(super) fn tell_stranger(&mut self, from: NodeId, id: GroupId, message: &raft::Message) {
+    pub(super) fn tell_removed_candidate(
+        &mut self,
+        from: NodeId,
+        id: GroupId,
+        message: &raft::Message,
+    ) {
         let campaigns = matches!(
             message.body,
             raft::Body::PreVote { .. } | raft::Body::Vote { .. }
         );
         if campaigns {
-            self.tell_whether_member(from, id);
+            self.answer_member_query(from, id);
         }
     }
 
     /// Plans to ask whether replicas here were removed.
-    pub(super) fn ask_later(&mut self) {
-        let at = self.now + ASK_AGAIN;
-        self.lifecycle.ask_at.get_or_insert(at);
+    pub(super) fn schedule_member_queries(&mut self) {
+        let at = self.now + QUERY_INTERVAL;
+        self.lifecycle.query_at.get_or_insert(at);
     }
 
     /// A replica without a leader may have been removed while this node was away. The members that
     /// it knows may have left, too, and ignore its campaigns, so this node asks all nodes.
-    pub(super) fn ask_whether_member(&mut self) {
-        if self.lifecycle.ask_at.is_none_or(|at| self.now < at) {
+    pub(super) fn send_member_queries(&mut self) {
+        if self.lifecycle.query_at.is_none_or(|at| self.now < at) {
             return;
         }
-        self.lifecycle.ask_at = None;
+        self.lifecycle.query_at = None;
         let own = self.config.id;
-        let strays = self
+        let leaderless = self
             .replicas
             .values()
             .filter(|replica| replica.leader.is_none());
-        let strays: Vec<GroupId> = strays.map(|replica| replica.id).collect();
-        if !strays.is_empty() {
-            self.ask_later();
+        let leaderless: Vec<GroupId> = leaderless.map(|replica| replica.id).collect();
+        if !leaderless.is_empty() {
+            self.schedule_member_queries();
         }
-        for group in strays {
+        for group in leaderless {
             for node in self.map.nodes.iter().filter(|node| **node != own) {
-                let item = Item::Belongs { group };
+                let item = Item::MemberQuery { group };
                 self.frames.push(*node, Lane::Control, &item);
             }
         }
     }
 
     /// Tells a node that it is not a member of a group, if that is certain.
-    pub(super) fn tell_whether_member(&mut self, from: NodeId, id: GroupId) {
+    pub(super) fn answer_member_query(&mut self, from: NodeId, id: GroupId) {
         let Some(replica) = self.replicas.get(&id) else {
             return;
         };
@@ -417,13 +427,13 @@ impl Node {
         let known = in_force.is_none_or(|configuration| configuration.contains(from));
         if !known && replica.is_configuration_applied() {
             let index = replica.bookkeeping().configuration_index;
-            let item = Item::Gone { group: id, index };
+            let item = Item::NotMember { group: id, index };
             self.frames.push(from, Lane::Control, &item);
         }
     }
 
     /// A member says that this node is not one, by a configuration committed at `index`.
-    pub(super) fn gone(&mut self, id: GroupId, index: LogIndex) {
+    pub(super) fn handle_not_member(&mut self, id: GroupId, index: LogIndex) {
         let own = self.config.id;
         let Some(replica) = self.replicas.get(&id) else {
             return;
@@ -438,12 +448,12 @@ impl Node {
         let newer = in_force.is_some_and(|configuration| configuration.contains(own))
             && bookkeeping.in_force_index > index;
         if index > known_until && !newer {
-            self.leave(id);
+            self.remove_replica(id);
         }
     }
 
     /// This node's replica is removed: from here on there is none, and what is left is erased.
-    pub(super) fn leave(&mut self, id: GroupId) {
+    pub(super) fn remove_replica(&mut self, id: GroupId) {
         let installing = self.abandon_inbound(id);
         self.abandon_offers(id);
         self.abandon_exports(id);
@@ -452,14 +462,14 @@ impl Node {
         };
         self.dirty.remove(&id);
         let term = replica.raft.status().term;
-        self.lifecycle.earlier.insert(id, term);
-        self.forget_clock(&replica);
+        self.lifecycle.removed_terms.insert(id, term);
+        self.remove_timers(&replica);
         self.unflushed_bytes -= replica.unflushed_bytes;
         if replica.leads() {
             self.metrics.groups_led.add(-1);
         }
         if let Some(leader) = replica.leader.filter(|leader| *leader != self.config.id) {
-            self.hints.insert(id, leader);
+            self.leader_hints.insert(id, leader);
         }
         self.lifecycle.transitions.insert(
             id,
@@ -478,26 +488,26 @@ impl Node {
         for request in self.requests.of_group_here(id) {
             self.handle_lost_attempt(request, "the replica that had it was removed");
         }
-        self.event(Event::ReplicaRemoved { group: id });
+        self.emit_event(Event::ReplicaRemoved { group: id });
         self.erase_if_drained(id);
     }
 
     /// A write, an apply or an install is done. Returns whether it belongs to a replica that is
     /// being created or removed.
-    pub(super) fn drained(&mut self, id: GroupId, what: Given) -> bool {
+    pub(super) fn note_completed(&mut self, id: GroupId, what: Completed) -> bool {
         let Some(transition) = self.lifecycle.transitions.get_mut(&id) else {
             return false;
         };
         match (transition, what) {
-            (Transition::Draining(draining), Given::Persist) => draining.persisting -= 1,
-            (Transition::Draining(draining), Given::Apply) => draining.applying -= 1,
-            (Transition::Draining(draining), Given::Install) => draining.installing = false,
-            (Transition::Starting { since }, Given::Persist) => {
+            (Transition::Draining(draining), Completed::Persist) => draining.persisting -= 1,
+            (Transition::Draining(draining), Completed::Apply) => draining.applying -= 1,
+            (Transition::Draining(draining), Completed::Install) => draining.installing = false,
+            (Transition::Starting { since }, Completed::Persist) => {
                 let since = *since;
                 self.lifecycle.transitions.remove(&id);
-                self.begin_empty(id, since);
+                self.start_empty(id, since);
             }
-            (transition @ Transition::Forgetting, Given::Persist) => {
+            (transition @ Transition::Forgetting, Completed::Persist) => {
                 *transition = Transition::Finishing;
                 let origin = Origin::Invited;
                 self.outbox.push_back(Output::Clear { group: id, origin });
@@ -509,7 +519,7 @@ impl Node {
     }
 
     /// A lookup is done.
-    pub(super) fn read_drained(&mut self, read: ReadToken) {
+    pub(super) fn note_read_completed(&mut self, read: ReadToken) {
         let groups: Vec<GroupId> = self.lifecycle.transitions.keys().copied().collect();
         for id in groups {
             if let Some(Transition::Draining(draining)) = self.lifecycle.transitions.get_mut(&id)
@@ -530,7 +540,7 @@ impl Node {
         }
     }
 
-    pub(super) fn cleared(&mut self, id: GroupId, result: Result<(), PortError>) {
+    pub(super) fn handle_cleared(&mut self, id: GroupId, result: Result<(), PortError>) {
         if let Err(error) = result {
             return self.halt(error);
         }
@@ -544,10 +554,10 @@ impl Node {
             }
             Some(Transition::Finishing) => {}
             Some(Transition::Joining { since }) => {
-                self.event(Event::ReplicaBegun { group: id });
+                self.emit_event(Event::ReplicaBegun { group: id });
                 match since.term {
-                    Term(0) => self.begin_empty(id, since),
-                    term => self.start_in(id, term, since),
+                    Term(0) => self.start_empty(id, since),
+                    term => self.persist_invitation_term(id, term, since),
                 }
             }
             Some(other) => unreachable!("nothing is cleared while {other:?}"),
@@ -557,7 +567,7 @@ impl Node {
 
     /// An empty replica begins in the term of the leader that invited it. It must not follow an
     /// earlier leader, which may count on promises of the replica before.
-    fn start_in(&mut self, id: GroupId, term: Term, since: Version) {
+    fn persist_invitation_term(&mut self, id: GroupId, term: Term, since: Version) {
         self.lifecycle
             .transitions
             .insert(id, Transition::Starting { since });
@@ -589,7 +599,7 @@ impl Node {
     }
 
     /// Begins a replica without history.
-    fn begin_empty(&mut self, id: GroupId, since: Version) {
+    fn start_empty(&mut self, id: GroupId, since: Version) {
         // Not fresh: it must not vote at once.
         let mut restored = raft::Restored {
             fresh: false,
@@ -603,9 +613,9 @@ impl Node {
                 replica.bookkeeping_mut().member_since = since.index;
                 self.replicas.insert(id, replica.into());
                 self.dirty.insert(id);
-                self.hints.remove(&id);
+                self.leader_hints.remove(&id);
                 self.metrics.starts_at(id, LogIndex(0));
-                self.ask_later();
+                self.schedule_member_queries();
             }
             Err(error) => unreachable!("a replica begins like any other: {error}"),
         }
@@ -614,16 +624,16 @@ impl Node {
 
 /// What was given out to the host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Given {
+pub(super) enum Completed {
     Persist,
     Apply,
     Install,
 }
 
 /// Marks proposals and reads that no errand waits for.
-const OWN: u64 = 1 << 63;
+const INTERNAL: u64 = 1 << 63;
 /// How often a replica without a leader asks whether it was removed. Elections take less time.
-const ASK_AGAIN: core::time::Duration = core::time::Duration::from_secs(3);
+const QUERY_INTERVAL: core::time::Duration = core::time::Duration::from_secs(3);
 /// Longer than any node leads.
 const FOREVER: core::time::Duration = core::time::Duration::from_secs(100 * 365 * 86_400);
 

@@ -30,7 +30,7 @@ impl Node {
                 self.check_key(key)?;
                 self.check_value(value)?;
                 check_ttl(*ttl_ms)?;
-                self.check_name(idempotency.as_ref())?;
+                self.check_idempotency_key(idempotency.as_ref())?;
             }
             Call::PutUntil {
                 key,
@@ -45,7 +45,7 @@ impl Node {
                     let message = format!("an end {} ms after 1970 is too late", expires_at.0);
                     return Err(Failure::refused(ErrorKind::Invalid, message));
                 }
-                self.check_name(idempotency.as_ref())?;
+                self.check_idempotency_key(idempotency.as_ref())?;
             }
             Call::Delete {
                 key, idempotency, ..
@@ -54,14 +54,14 @@ impl Node {
                 key, idempotency, ..
             } => {
                 self.check_key(key)?;
-                self.check_name(idempotency.as_ref())?;
+                self.check_idempotency_key(idempotency.as_ref())?;
             }
             Call::Transaction {
                 transaction,
                 idempotency,
             } => {
                 self.check_transaction(transaction)?;
-                self.check_name(idempotency.as_ref())?;
+                self.check_idempotency_key(idempotency.as_ref())?;
             }
             Call::Get { key, .. } => self.check_key(key)?,
             Call::Scan { limit: 0, .. }
@@ -144,7 +144,7 @@ impl Node {
         within("a value", value.len(), self.config.limits.value_bytes_max)
     }
 
-    fn check_name(&self, name: Option<&Bytes>) -> Result<(), Failure> {
+    fn check_idempotency_key(&self, name: Option<&Bytes>) -> Result<(), Failure> {
         let Some(name) = name else { return Ok(()) };
         if name.is_empty() {
             let message = "the idempotency key is empty";
@@ -175,11 +175,11 @@ impl Node {
             }
         }
         within("a transaction", transaction.bytes(), TRANSACTION_BYTES_MAX)?;
-        self.check_together(transaction)
+        self.check_one_group(transaction)
     }
 
     /// Whether one group has all the keys.
-    fn check_together(&self, transaction: &Transaction) -> Result<(), Failure> {
+    fn check_one_group(&self, transaction: &Transaction) -> Result<(), Failure> {
         let mut keys = transaction.keys();
         let first = keys.next().map(|key| self.group_of(key));
         if keys.all(|key| Some(self.group_of(key)) == first) {

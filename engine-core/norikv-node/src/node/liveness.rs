@@ -22,7 +22,7 @@ use crate::{Lane, RaftOptions};
 /// When this node last heard from its peers, and when it next says that it is alive.
 #[derive(Debug)]
 pub(crate) struct Liveness {
-    heard: BTreeMap<NodeId, Heard>,
+    heard: BTreeMap<NodeId, PeerLiveness>,
     /// When to say next that this node is alive; `None` where no group ever sleeps.
     beat_at: Option<Mono>,
     /// The next frames are to say that this node is alive.
@@ -33,7 +33,7 @@ pub(crate) struct Liveness {
 
 /// Another node.
 #[derive(Debug)]
-struct Heard {
+struct PeerLiveness {
     /// Its start, as it last said.
     boot: Option<u64>,
     at: Mono,
@@ -46,7 +46,7 @@ struct Heard {
     sleeping: u32,
 }
 
-impl Heard {
+impl PeerLiveness {
     const fn new(now: Mono) -> Self {
         Self {
             boot: None,
@@ -62,7 +62,7 @@ impl Heard {
         let speaks = self.sleeping > 0 || self.boot.is_some();
         (speaks && !self.silent).then(|| match self.doubted {
             Some(at) => at + options.heartbeat_interval / 8,
-            None => self.at + patience(options),
+            None => self.at + silence_timeout(options),
         })
     }
 
@@ -134,7 +134,10 @@ impl Liveness {
     }
 
     fn sleeps_under(&mut self, leader: NodeId, now: Mono) {
-        let heard = self.heard.entry(leader).or_insert_with(|| Heard::new(now));
+        let heard = self
+            .heard
+            .entry(leader)
+            .or_insert_with(|| PeerLiveness::new(now));
         heard.sleeping += 1;
         // It spoke of this group just now.
         heard.spoke(now);
@@ -149,19 +152,19 @@ impl Liveness {
 
 /// How long a node may be silent before the groups that it leads are woken. Their election timeouts
 /// then count from its last message, so sleep delays no election.
-const fn patience(options: &RaftOptions) -> core::time::Duration {
+const fn silence_timeout(options: &RaftOptions) -> core::time::Duration {
     options.election_timeout_min
 }
 
 impl Node {
     /// A node said that it is alive.
-    pub(super) fn alive(&mut self, from: NodeId, boot: u64) {
+    pub(super) fn handle_alive(&mut self, from: NodeId, boot: u64) {
         let now = self.now;
         let heard = self
             .liveness
             .heard
             .entry(from)
-            .or_insert_with(|| Heard::new(now));
+            .or_insert_with(|| PeerLiveness::new(now));
         heard.spoke(now);
         if heard.boot.replace(boot) != Some(boot) && !breaks(Mutant::NewStartUnnoticed) {
             self.wake_groups_with(from);
@@ -169,7 +172,7 @@ impl Node {
     }
 
     /// Notes a drained Raft's deadline, and the leader that a sleeping group relies on.
-    pub(super) fn note_clock(&mut self, id: GroupId) {
+    pub(super) fn update_timers(&mut self, id: GroupId) {
         let Some(replica) = self.replicas.get_mut(&id) else {
             return;
         };
@@ -197,7 +200,7 @@ impl Node {
     }
 
     /// The replica is removed: nothing of its clock remains.
-    pub(super) fn forget_clock(&mut self, replica: &LocalReplica) {
+    pub(super) fn remove_timers(&mut self, replica: &LocalReplica) {
         self.liveness
             .reschedule(replica.id, replica.deadline, Mono::MAX);
         if replica.asleep {
@@ -223,12 +226,12 @@ impl Node {
         }
         for (node, heard) in self.liveness.fall_silent(&self.config.raft, self.now) {
             self.wake_groups_led_by(node, heard);
-            self.ask_others_than(node);
+            self.reroute_from(node);
         }
     }
 
     /// Says to all that this node is alive, behind everything else that is said now.
-    pub(super) fn beat(&mut self) {
+    pub(super) fn send_alive(&mut self) {
         if !core::mem::take(&mut self.liveness.beat_due) {
             return;
         }

@@ -63,7 +63,7 @@ impl LocalReplica {
     pub(crate) fn unapplied_bytes(&self) -> u64 {
         let led_since = self.bookkeeping.as_ref().map(|own| own.led_since);
         let from = self.applied.index.max(led_since.unwrap_or_default());
-        self.retention.bytes_behind(from)
+        self.retention.bytes_after(from)
     }
 
     /// The group's replicated time is at least `time`, as restored at the start.

@@ -29,9 +29,9 @@ use norikv_placement::{ClusterMap, NodeEntry};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId};
 
 pub(crate) use self::changes::MapTaskId;
-use self::changes::{Asker, MapTasks, Want};
+use self::changes::{MapGoal, MapTasks, Requester};
 use self::placing::Placing;
-use self::planner::{Planner, Rest};
+use self::planner::{PlanCache, Planner};
 use super::Node;
 use crate::mismatch::Ids;
 use crate::wire::Item;
@@ -46,7 +46,7 @@ pub(crate) struct MapCopy {
     /// The revisions that connected peers have.
     known: BTreeMap<NodeId, Option<u64>>,
     /// When to look whether there is anything to do; `None` while the cluster has no map.
-    look_at: Option<Mono>,
+    poll_at: Option<Mono>,
     /// The applied index of the map's group when the map was last looked up here.
     seen: LogIndex,
     /// This node was removed from the cluster: it serves no more.
@@ -62,7 +62,7 @@ impl MapCopy {
             map: None,
             nodes: config.nodes.clone(),
             known: BTreeMap::new(),
-            look_at: config.directory.has_map().then_some(now),
+            poll_at: config.directory.has_map().then_some(now),
             seen: LogIndex(0),
             dismissed: false,
             tasks: MapTasks::default(),
@@ -74,7 +74,7 @@ impl MapCopy {
     }
 
     pub(super) const fn poll_timeout(&self) -> Option<Mono> {
-        self.look_at
+        self.poll_at
     }
 
     fn put(&mut self, map: Option<Box<ClusterMap>>) {
@@ -82,7 +82,7 @@ impl MapCopy {
             self.nodes = map.members.iter().map(|member| member.node).collect();
         }
         self.map = map;
-        self.planner.rest = Rest::default();
+        self.planner.cache = PlanCache::default();
     }
 
     fn revision(&self) -> Option<u64> {
@@ -134,35 +134,35 @@ impl Node {
         group.0 < self.router.groups() || is_map
     }
 
-    pub(super) const fn look_at_map_soon(&mut self) {
-        self.map.look_at = Some(self.now);
+    pub(super) const fn poll_map_soon(&mut self) {
+        self.map.poll_at = Some(self.now);
     }
 
     /// Does the regular work on the map.
-    pub(super) fn look_at_map(&mut self) {
-        if self.map.look_at.is_none_or(|at| self.now < at) {
+    pub(super) fn poll_map(&mut self) {
+        if self.map.poll_at.is_none_or(|at| self.now < at) {
             return;
         }
         if !self.config.directory.has_map() {
-            self.map.look_at = None;
+            self.map.poll_at = None;
             return;
         }
-        self.map.look_at = Some(self.now + LOOK_AGAIN);
+        self.map.poll_at = Some(self.now + POLL_INTERVAL);
         if self.map().is_none() {
             // A member that is connected sends it.
             let peers: Vec<NodeId> = self.map.known.keys().copied().collect();
-            peers.into_iter().for_each(|peer| self.tell_revision(peer));
+            peers.into_iter().for_each(|peer| self.send_revision(peer));
         }
         self.look_up_map();
         self.note_gone();
-        self.introduce_for_map();
+        self.update_own_entry();
         if self.map.dismissed {
-            self.map.look_at = None;
+            self.map.poll_at = None;
             return;
         }
         let own = self.replicas.get(&GroupId::MAP);
         if own.is_some_and(|own| own.leads()) {
-            self.tell_map();
+            self.broadcast_map();
             self.plan_map();
         }
         self.place_all();
@@ -175,18 +175,18 @@ impl Node {
         };
         if own.applied.index != self.map.seen {
             self.map.seen = own.applied.index;
-            self.map_task(Want::Look, Asker::Nobody, self.now + PATIENCE);
+            self.start_map_task(MapGoal::Look, Requester::Internal, self.now + MAP_TIMEOUT);
         }
     }
 
     /// Updates this node's map entry: the node may be new, or have another directory or address.
-    fn introduce_for_map(&mut self) {
+    fn update_own_entry(&mut self) {
         let Some(map) = self.map() else { return };
         let own = self.config.id;
         let Some(known) = map.member(own) else {
             // A copy from before this node was invited does not know it either.
             if map.was_removed(own) && !core::mem::replace(&mut self.map.dismissed, true) {
-                self.event(Event::Dismissed);
+                self.emit_event(Event::Dismissed);
                 self.fail_all();
             }
             return;
@@ -200,7 +200,7 @@ impl Node {
         let invited = matches!(known.role, norikv_placement::NodeRole::Invited { .. });
         if invited || entry != *known {
             let change = norikv_placement::MapChange::Introduce(entry);
-            self.map_task_once(Want::Change(change));
+            self.start_map_task_once(MapGoal::Change(change));
         }
     }
 
@@ -215,57 +215,57 @@ impl Node {
         let nodes = self.map.nodes.clone();
         let own = self.config.id;
         for node in nodes.iter().filter(|node| **node != own) {
-            if !self.map.known.contains_key(node) && !self.hears(*node) {
+            if !self.map.known.contains_key(node) && !self.accepts_peer(*node) {
                 self.down.insert(*node);
             }
         }
         self.membership.meet(self.now, &nodes);
         self.drain_membership();
-        self.event(Event::MapLearnt { revision });
-        self.look_at_map_soon();
+        self.emit_event(Event::MapLearnt { revision });
+        self.poll_map_soon();
         self.resume_all_parked();
     }
 
     /// A peer is connected. If it supports maps, it is told the revision of the copy here.
-    pub(super) fn meet_for_map(&mut self, peer: NodeId) {
+    pub(super) fn map_peer_up(&mut self, peer: NodeId) {
         if self.config.version_max > 1 && self.founding.understands_maps(peer) {
             self.map.known.insert(peer, None);
             if self.map().is_some() {
-                self.tell_revision(peer);
+                self.send_revision(peer);
             }
         }
     }
 
-    pub(super) fn part_for_map(&mut self, peer: NodeId) {
+    pub(super) fn map_peer_down(&mut self, peer: NodeId) {
         self.map.known.remove(&peer);
     }
 
-    fn tell_revision(&mut self, to: NodeId) {
+    fn send_revision(&mut self, to: NodeId) {
         let revision = self.map.revision();
         let item = Item::MapRevision { revision };
         self.frames.push(to, Lane::Control, &item);
     }
 
     /// A peer says which map it has.
-    pub(super) fn map_revision(&mut self, from: NodeId, revision: Option<u64>) {
+    pub(super) fn handle_map_revision(&mut self, from: NodeId, revision: Option<u64>) {
         self.map.known.insert(from, revision);
         let own = self.map.revision();
         if own > revision {
             self.send_map(from);
         } else if own < revision {
-            self.tell_revision(from);
+            self.send_revision(from);
         }
     }
 
     /// A peer sends its map.
-    pub(super) fn map_received(&mut self, from: NodeId, bytes: &Bytes) {
+    pub(super) fn handle_map(&mut self, from: NodeId, bytes: &Bytes) {
         match ClusterMap::try_decode(bytes) {
             Ok(map) => {
                 self.map.known.insert(from, Some(map.revision));
                 self.learn_map(map);
-                self.tell_revision(from);
+                self.send_revision(from);
             }
-            Err(error) => self.event(Event::Misuse {
+            Err(error) => self.emit_event(Event::Misuse {
                 group: GroupId::MAP,
                 from,
                 detail: format!("{error}"),
@@ -274,7 +274,7 @@ impl Node {
     }
 
     /// Sends the map to every peer that is behind.
-    fn tell_map(&mut self) {
+    fn broadcast_map(&mut self) {
         let own = self.map.revision();
         let known = self.map.known.iter();
         let behind = known.filter(|(_, revision)| **revision < own);
@@ -338,8 +338,8 @@ impl Node {
 }
 
 /// How often a node looks whether there is anything to do about the map.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long the node itself waits for a change of the map.
-const PATIENCE: Duration = Duration::from_secs(5);
+const MAP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The key that holds the map, in the map's group.
 const MAP_KEY: &[u8] = b"map";

@@ -23,32 +23,32 @@ impl Node {
     fn member_changed(&mut self, member: Member) {
         let node = member.node;
         match member.state {
-            MemberState::Faulty | MemberState::Left => self.unreachable(node),
+            MemberState::Faulty | MemberState::Left => self.mark_unreachable(node),
             MemberState::Alive => self.resume_all_parked(),
             MemberState::Suspect | MemberState::Unknown => {}
         }
-        self.event(Event::Member(member));
+        self.emit_event(Event::Member(member));
         let members = self.members();
         self.metrics.members(&members);
     }
 
     pub(super) fn peer_up(&mut self, peer: NodeId, introduction: Option<&Bytes>) {
-        if !self.introduced(peer, introduction) {
+        if !self.handle_introduction(peer, introduction) {
             self.down.insert(peer);
             return;
         }
         if self.down.remove(&peer) {
             self.resume_all_parked();
         }
-        self.meet_for_map(peer);
+        self.map_peer_up(peer);
         self.peer_back_for_snapshots(peer);
     }
 
     /// The connection is lost: errands that were forwarded to that node may never be answered.
     pub(super) fn peer_down(&mut self, peer: NodeId) {
         self.down.insert(peer);
-        self.part_for_map(peer);
-        self.unreachable(peer);
+        self.map_peer_down(peer);
+        self.mark_unreachable(peer);
         for id in self.requests.forwarded_to(peer) {
             self.handle_lost_attempt(
                 id,
@@ -58,7 +58,7 @@ impl Node {
         self.peer_lost_for_snapshots(peer);
     }
 
-    fn unreachable(&mut self, peer: NodeId) {
+    fn mark_unreachable(&mut self, peer: NodeId) {
         self.leader_lost(peer);
         let groups: alloc::vec::Vec<GroupId> = self
             .replicas

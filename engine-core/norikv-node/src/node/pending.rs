@@ -30,7 +30,7 @@ pub(crate) struct PendingRequest {
     pub(crate) client: Client,
     pub(crate) started: Mono,
     /// The age of the write's idempotency key at `started`, in milliseconds, if the client told it.
-    pub(crate) name_age_ms: Option<u64>,
+    pub(crate) key_age_ms: Option<u64>,
     pub(crate) deadline: Mono,
     /// How often it may still be passed on to another node.
     pub(crate) hops: u8,
@@ -55,7 +55,7 @@ impl PendingRequest {
     ) -> Self {
         Self {
             group,
-            name_age_ms: work.name_age_ms(),
+            key_age_ms: work.key_age_ms(),
             work,
             client,
             started,
@@ -69,10 +69,10 @@ impl PendingRequest {
     }
 
     /// The present age of the write's idempotency key, in milliseconds, if the client told it.
-    pub(crate) fn name_age_ms(&self, now: Mono) -> Option<u64> {
+    pub(crate) fn key_age_ms(&self, now: Mono) -> Option<u64> {
         let waited = now.since(self.started).as_nanos().div_ceil(1_000_000);
         let waited = u64::try_from(waited).unwrap_or(u64::MAX);
-        Some(self.name_age_ms?.saturating_add(waited))
+        Some(self.key_age_ms?.saturating_add(waited))
     }
 }
 

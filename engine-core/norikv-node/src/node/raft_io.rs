@@ -10,7 +10,7 @@ use nori_raft::{self as raft, Body, Replica};
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono, Mutant, NodeId, Version, breaks};
 
 use super::Node;
-use super::lifecycle::{Bookkeeping, Given};
+use super::lifecycle::{Bookkeeping, Completed};
 use super::local_replica::LocalReplica;
 use super::pending::{PendingId, Stage};
 use super::replicated_time::{GroupTime, newest_stamp};
@@ -137,7 +137,7 @@ impl Node {
         if let Err(error) = replica.raft.handle_input(self.now, input) {
             let from = from.unwrap_or(self.config.id);
             let detail = error.to_string();
-            self.event(Event::Misuse {
+            self.emit_event(Event::Misuse {
                 group,
                 from,
                 detail,
@@ -171,7 +171,7 @@ impl Node {
                     replica.time_history.note(newest_stamp(&entries), self.now);
                     replica.note_configurations(&entries, self.config.id);
                 }
-                self.watches.handed_out(id, &entries);
+                self.watches.begin_apply(id, &entries);
                 self.outbox.push_back(Output::Apply { group: id, entries });
             }
             raft::Output::FetchEntries {
@@ -186,12 +186,14 @@ impl Node {
                 up_to,
                 bytes_max,
             }),
-            raft::Output::Appended { proposal, version } => self.appended(id, proposal, version),
+            raft::Output::Appended { proposal, version } => {
+                self.handle_appended(id, proposal, version);
+            }
             raft::Output::Dropped {
                 proposal, reason, ..
-            } => self.refused(PendingId(proposal.0), reason),
+            } => self.handle_refusal(PendingId(proposal.0), reason),
             // The transfer is done once this replica hears of the new leader.
-            raft::Output::Transferred { proposal } => self.drive(PendingId(proposal.0)),
+            raft::Output::Transferred { proposal } => self.advance_change(PendingId(proposal.0)),
             raft::Output::ReadReady { read, index } => {
                 if !self.leadership_confirmed(read) {
                     self.read_ready(read, index);
@@ -224,7 +226,7 @@ impl Node {
         self.ask_for_flush();
     }
 
-    fn appended(&mut self, id: GroupId, proposal: raft::ProposalId, version: Version) {
+    fn handle_appended(&mut self, id: GroupId, proposal: raft::ProposalId, version: Version) {
         let request = PendingId(proposal.0);
         let Some(pending) = self.requests.get(request) else {
             return;
@@ -243,7 +245,7 @@ impl Node {
     }
 
     fn raft_event(&mut self, id: GroupId, event: raft::Event) {
-        self.event(Event::Raft { group: id, event });
+        self.emit_event(Event::Raft { group: id, event });
         let Some(replica) = self.replicas.get_mut(&id) else {
             return;
         };
@@ -264,7 +266,7 @@ impl Node {
                 }
                 self.resume_parked(id);
                 self.promote_learners(id);
-                self.give_back(id);
+                self.hand_over_if_leaving(id);
             }
             raft::Event::TermChanged { term } => replica.term = term,
             raft::Event::ConfigurationChanged { index } => {
@@ -276,13 +278,13 @@ impl Node {
                 self.leader_changed(id, leader);
                 if let Some(leader) = leader {
                     self.resume_parked(id);
-                    self.ask_new_leader(id, leader);
+                    self.reroute_to_leader(id, leader);
                     // Transfers may be done now; other changes go on at the new leader.
                     for change in self.requests.changing(id) {
-                        self.drive(change);
+                        self.advance_change(change);
                     }
                 } else {
-                    self.ask_later();
+                    self.schedule_member_queries();
                 }
             }
             raft::Event::PeerStateChanged {
@@ -294,12 +296,12 @@ impl Node {
         }
     }
 
-    pub(super) fn applied(&mut self, id: GroupId, results: &[Decided]) {
+    pub(super) fn handle_applied(&mut self, id: GroupId, results: &[Decided]) {
         let (Some(first), Some(last)) = (results.first(), results.last()) else {
             unreachable!("an apply has entries and tells of each");
         };
-        let entries = self.watches.taken_back(id);
-        if self.drained(id, Given::Apply) {
+        let entries = self.watches.end_apply(id);
+        if self.note_completed(id, Completed::Apply) {
             return;
         }
         let Some(replica) = self.replicas.get_mut(&id) else {
@@ -318,7 +320,7 @@ impl Node {
         let settled = replica.take_proposals(last.version.index);
         let readable = replica.take_ready_reads();
         self.metrics.applied.add(results.len() as u64);
-        self.event(Event::Applied {
+        self.emit_event(Event::Applied {
             group: id,
             version: last.version,
         });
@@ -345,13 +347,13 @@ impl Node {
         }
         self.wake_watchers_of(id, &entries);
         if reconfigured {
-            self.drive_changes(id);
+            self.advance_changes(id);
         }
         if removed {
-            return self.leave(id);
+            return self.remove_replica(id);
         }
         if id == GroupId::MAP {
-            self.look_at_map_soon();
+            self.poll_map_soon();
         }
         self.install_if_drained(id);
         self.announce_offers(id);
@@ -359,7 +361,7 @@ impl Node {
     }
 
     /// A snapshot replaced everything up to `at`, so the outcome of proposals there is unknown.
-    pub(super) fn skipped_to(&mut self, id: GroupId, at: Version) {
+    pub(super) fn skip_to_snapshot(&mut self, id: GroupId, at: Version) {
         let Some(replica) = self.replicas.get_mut(&id) else {
             return;
         };

@@ -79,7 +79,7 @@ impl Node {
         });
     }
 
-    pub(super) fn read_done(&mut self, read: ReadToken, result: Result<Answer, PortError>) {
+    pub(super) fn handle_read_done(&mut self, read: ReadToken, result: Result<Answer, PortError>) {
         if let Some(watch) = WatchId::of(read) {
             return self.watch_read(watch, result);
         }
@@ -93,15 +93,15 @@ impl Node {
             Failure::refused(error.error_kind(), message)
         });
         self.finish(PendingId(read.0), result);
-        self.read_drained(read);
+        self.note_read_completed(read);
     }
 
     pub(super) fn read_refused(&mut self, read: raft::ReadId, reason: raft::Refusal) {
-        self.refused(PendingId(read.0), reason);
+        self.handle_refusal(PendingId(read.0), reason);
     }
 
     /// Raft did not take a proposal or a read, and kept nothing of it.
-    pub(super) fn refused(&mut self, id: PendingId, reason: raft::Refusal) {
+    pub(super) fn handle_refusal(&mut self, id: PendingId, reason: raft::Refusal) {
         let admin = |pending: &super::pending::PendingRequest| pending.work.is_admin();
         if self.requests.get(id).is_some_and(admin) {
             return self.change_refused(id, reason);

@@ -67,7 +67,7 @@ impl Node {
                 term: Term(recovery.term.0.max(1)),
                 index: LogIndex(0),
             };
-            self.join(group, since, self.config.boot);
+            self.create_replica(group, since, self.config.boot);
             let message = format!("an empty replica of {group} begins on {own}");
             return Err(Failure::refused(ErrorKind::NoLeader, message));
         };

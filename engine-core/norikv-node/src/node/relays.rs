@@ -18,17 +18,17 @@ use crate::wire::Work;
 
 /// Groups whose replica here has no leader that can be reached.
 #[derive(Debug, Default)]
-pub(crate) struct Detours(BTreeMap<GroupId, Detour>);
+pub(crate) struct Relays(BTreeMap<GroupId, Relay>);
 
 #[derive(Debug, Clone, Copy)]
-struct Detour {
+struct Relay {
     /// When to ask the other members who leads.
     ask_at: Mono,
     /// A node that knows the leader, as last heard.
     via: Option<NodeId>,
 }
 
-impl Detour {
+impl Relay {
     const fn new(ask_at: Mono) -> Self {
         Self { ask_at, via: None }
     }
@@ -39,47 +39,47 @@ impl Node {
     pub(super) fn leader_changed(&mut self, group: GroupId, leader: Option<NodeId>) {
         let ask_at = self.now + self.config.raft.election_timeout_max;
         match leader {
-            Some(_) => self.detours.0.remove(&group),
-            None => self.detours.0.insert(group, Detour::new(ask_at)),
+            Some(_) => self.relays.0.remove(&group),
+            None => self.relays.0.insert(group, Relay::new(ask_at)),
         };
     }
 
     /// Passes a parked errand to a node that knows the leader, or looks for such a node.
-    pub(super) fn take_detour(&mut self, id: PendingId, group: GroupId) {
+    pub(super) fn forward_by_relay(&mut self, id: PendingId, group: GroupId) {
         if !self.replicas.contains_key(&group) {
             // Every node that can be reached was considered.
             return;
         }
         let next = self.now + self.config.raft.election_timeout_max;
-        let detour = self
-            .detours
+        let relay = self
+            .relays
             .0
             .entry(group)
-            .or_insert_with(|| Detour::new(next));
-        if let Some(via) = detour.via.filter(|via| !self.down.contains(via)) {
+            .or_insert_with(|| Relay::new(next));
+        if let Some(via) = relay.via.filter(|via| !self.down.contains(via)) {
             return self.forward(id, via);
         }
-        let asks = detour.ask_at <= self.now;
+        let asks = relay.ask_at <= self.now;
         if asks {
-            detour.ask_at = next;
+            relay.ask_at = next;
         }
-        self.requests.set_timer(detour.ask_at, id);
+        self.requests.set_timer(relay.ask_at, id);
         if asks {
             self.ask_who_leads(group, next);
         }
     }
 
     /// A node has answered, and said who leads the group.
-    pub(super) fn note_detour(&mut self, group: GroupId, via: NodeId, leader: Option<NodeId>) {
-        let Some(detour) = self.detours.0.get_mut(&group) else {
+    pub(super) fn note_relay(&mut self, group: GroupId, via: NodeId, leader: Option<NodeId>) {
+        let Some(relay) = self.relays.0.get_mut(&group) else {
             return;
         };
         let knows = leader.is_some_and(|leader| leader != self.config.id);
-        if knows && detour.via.is_none() {
-            detour.via = Some(via);
+        if knows && relay.via.is_none() {
+            relay.via = Some(via);
             self.resume_parked(group);
-        } else if !knows && detour.via == Some(via) {
-            detour.via = None;
+        } else if !knows && relay.via == Some(via) {
+            relay.via = None;
         }
     }
 

@@ -10,7 +10,7 @@ use super::admin::replicas_of;
 use crate::{Answer, Event, Failure, Output};
 
 impl Node {
-    pub(super) fn flushed(&mut self, id: GroupId, index: LogIndex) {
+    pub(super) fn handle_flushed(&mut self, id: GroupId, index: LogIndex) {
         self.flush_asked = false;
         if let Some(replica) = self.replicas.get_mut(&id) {
             replica.retention.flush(index);
@@ -21,7 +21,7 @@ impl Node {
 
     /// Releases what is applied, flushed and not kept for a follower or a snapshot on its way.
     pub(super) fn release(&mut self, id: GroupId) {
-        self.release_but(id, self.config.keep_log_bytes, self.config.keep_log_entries);
+        self.release_keeping(id, self.config.keep_log_bytes, self.config.keep_log_entries);
     }
 
     /// Peers have released the entries that the log here has lost. The log can release them, too,
@@ -35,10 +35,10 @@ impl Node {
             self.flush_asked = true;
             self.outbox.push_back(Output::Flush);
         }
-        self.release_but(id, 0, 0);
+        self.release_keeping(id, 0, 0);
     }
 
-    fn release_but(&mut self, id: GroupId, keep_bytes: u64, keep_entries: u64) {
+    fn release_keeping(&mut self, id: GroupId, keep_bytes: u64, keep_entries: u64) {
         let hold = self.snapshots.oldest_needed(id, self.now);
         let Some(replica) = self.replicas.get_mut(&id) else {
             return;
@@ -56,7 +56,7 @@ impl Node {
             group: id,
             up_to: index,
         });
-        self.event(Event::Released { group: id, index });
+        self.emit_event(Event::Released { group: id, index });
     }
 
     /// Counts the unflushed bytes of a group anew.

@@ -138,7 +138,7 @@ impl Node {
     }
 
     /// The replicated time of a group has gone on, or could not.
-    pub(super) fn ticked(&mut self, group: GroupId, result: Result<Answer, Failure>) {
+    pub(super) fn finish_tick(&mut self, group: GroupId, result: Result<Answer, Failure>) {
         let waiting: Vec<PendingId> = self.ticks.remove(&group).unwrap_or_default();
         for id in waiting {
             let waits = self.requests.get(id).map(|pending| pending.stage);

@@ -87,11 +87,11 @@ impl Retention {
 
     /// Bytes of entries that are not flushed.
     pub(crate) fn unflushed_bytes(&self) -> u64 {
-        self.bytes_behind(self.flushed)
+        self.bytes_after(self.flushed)
     }
 
     /// Bytes of entries after `index`.
-    pub(crate) fn bytes_behind(&self, index: LogIndex) -> u64 {
+    pub(crate) fn bytes_after(&self, index: LogIndex) -> u64 {
         let last = self.ends.back().copied().unwrap_or(self.base);
         last.saturating_sub(self.end_of(index))
     }

@@ -72,7 +72,7 @@ impl Node {
     }
 
     /// A piece was read.
-    pub(super) fn scrubbed(
+    pub(super) fn handle_scrubbed(
         &mut self,
         group: GroupId,
         from: LogIndex,

@@ -31,10 +31,10 @@ use alloc::collections::BTreeMap;
 use norikv_types::{GroupId, Mono, NodeId};
 
 use self::inbound::Inbound;
-use self::offers::{Held, Offer};
+use self::offers::{EndedOffer, Offer};
 use self::outbound::Outbound;
-use self::queue::Line;
-use self::rate_limit::Pace;
+use self::queue::TransferQueue;
+use self::rate_limit::RateLimiter;
 use super::Node;
 use crate::{SessionId, SnapshotOptions};
 
@@ -45,13 +45,13 @@ pub(crate) struct Snapshots {
     /// By group and follower.
     offers: BTreeMap<(GroupId, NodeId), Offer>,
     /// What is remembered of offers that ended.
-    held: BTreeMap<(GroupId, NodeId), Held>,
+    ended_offers: BTreeMap<(GroupId, NodeId), EndedOffer>,
     inbound: BTreeMap<GroupId, Inbound>,
-    line_in: Line<GroupId>,
+    queue_in: TransferQueue<GroupId>,
     /// By export.
     outbound: BTreeMap<SessionId, Outbound>,
-    line_out: Line<SessionId>,
-    pace: Pace,
+    queue_out: TransferQueue<SessionId>,
+    rate_limiter: RateLimiter,
 }
 
 impl Snapshots {
@@ -63,13 +63,17 @@ impl Snapshots {
     pub(crate) fn poll_timeout(&self, options: &SnapshotOptions) -> Option<Mono> {
         let offers = self.offers.values().map(|offer| offer.deadline(options));
         let inbound = self.inbound.iter().filter_map(|(group, inbound)| {
-            inbound.deadline(options, self.line_in.is_streaming(*group))
+            inbound.deadline(options, self.queue_in.is_streaming(*group))
         });
         let outbound = self.outbound.iter().map(|(session, outbound)| {
-            outbound.deadline(options, self.line_out.is_streaming(*session))
+            outbound.deadline(options, self.queue_out.is_streaming(*session))
         });
-        let pace = self.pace.poll_timeout();
-        offers.chain(inbound).chain(outbound).chain(pace).min()
+        let rate_limiter = self.rate_limiter.poll_timeout();
+        offers
+            .chain(inbound)
+            .chain(outbound)
+            .chain(rate_limiter)
+            .min()
     }
 }
 

@@ -19,7 +19,7 @@ use super::pending::PendingId;
 #[derive(Debug)]
 pub(crate) struct TimeHistory {
     newest: Sample,
-    /// What was committed [`NAP`] before the newest.
+    /// What was committed [`SLEEP_SAMPLE_AGE`] before the newest.
     floor: WallMs,
     /// What was between; `None` while the group sleeps.
     earlier: Option<Box<Earlier>>,
@@ -72,7 +72,7 @@ impl TimeHistory {
     /// Gives back the room that a sleeping group does not need.
     pub(crate) fn trim(&mut self) {
         if let Some(earlier) = self.earlier.take() {
-            let at = self.newest.at - NAP;
+            let at = self.newest.at - SLEEP_SAMPLE_AGE;
             let before = earlier.0.iter().rfind(|own| own.at <= at);
             self.floor = before.map_or(WallMs(0), |own| own.stamp);
         }
@@ -80,7 +80,7 @@ impl TimeHistory {
 
     fn floor(&self) -> Sample {
         Sample {
-            at: self.newest.at - NAP,
+            at: self.newest.at - SLEEP_SAMPLE_AGE,
             stamp: self.floor,
         }
     }
@@ -114,9 +114,9 @@ impl Earlier {
 impl Node {
     /// The replicated time since which the idempotency key of a write exists: no write with this
     /// key has a lower stamp. `None`: the client did not tell the key's age.
-    pub(super) fn name_exists_since(&self, id: PendingId) -> Option<WallMs> {
+    pub(super) fn idempotency_key_since(&self, id: PendingId) -> Option<WallMs> {
         let pending = self.requests.get(id)?;
-        let age_ms = pending.name_age_ms(self.now)?;
+        let age_ms = pending.key_age_ms(self.now)?;
         if age_ms == 0 {
             // No other attempt can have come before this one.
             return Some(WallMs(u64::MAX));
@@ -130,7 +130,7 @@ impl Node {
 }
 
 /// A sleeping group keeps its newest sample, and one from this long before it.
-const NAP: Duration = Duration::from_secs(60);
+const SLEEP_SAMPLE_AGE: Duration = Duration::from_secs(60);
 /// Of three successive samples the outer two are at least this far apart.
 const STEP: Duration = Duration::from_millis(10);
 /// How long samples are kept: as long as a group remembers an idempotency key.

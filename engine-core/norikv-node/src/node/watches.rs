@@ -42,7 +42,7 @@ pub(crate) struct Watches {
     deadlines: BTreeSet<(Mono, WatchId)>,
     interest: Interest,
     /// Entries that the storage is applying. Their keys wake watches once they are applied.
-    in_hand: VecDeque<(GroupId, Entries)>,
+    applying: VecDeque<(GroupId, Entries)>,
 }
 
 #[derive(Debug)]
@@ -59,7 +59,7 @@ struct Watch {
     /// Groups that the storage is reading for it.
     reading: BTreeSet<GroupId>,
     /// Groups that another node watches for it.
-    elsewhere: BTreeSet<GroupId>,
+    remote: BTreeSet<GroupId>,
     /// It is answered as soon as every group's position is known.
     at_once: bool,
 }
@@ -84,7 +84,7 @@ impl WatchId {
 }
 
 /// Batches for which room is kept.
-const IN_HAND_KEPT: usize = 32;
+const APPLYING_KEPT: usize = 32;
 
 impl Watches {
     pub(crate) fn len(&self) -> usize {
@@ -112,17 +112,17 @@ impl Watches {
     }
 
     /// Entries go to the storage.
-    pub(super) fn handed_out(&mut self, group: GroupId, entries: &Entries) {
-        self.in_hand.push_back((group, entries.clone()));
+    pub(super) fn begin_apply(&mut self, group: GroupId, entries: &Entries) {
+        self.applying.push_back((group, entries.clone()));
     }
 
     /// The storage has applied the oldest entries that it has of a group. Returns them.
-    pub(super) fn taken_back(&mut self, group: GroupId) -> Entries {
-        let first = self.in_hand.iter().position(|(own, _)| *own == group);
-        let taken = first.and_then(|first| self.in_hand.remove(first));
-        if self.in_hand.is_empty() {
+    pub(super) fn end_apply(&mut self, group: GroupId) -> Entries {
+        let first = self.applying.iter().position(|(own, _)| *own == group);
+        let taken = first.and_then(|first| self.applying.remove(first));
+        if self.applying.is_empty() {
             // A start applies something to every group at once.
-            self.in_hand.shrink_to(IN_HAND_KEPT);
+            self.applying.shrink_to(APPLYING_KEPT);
         }
         taken.map(|(_, entries)| entries).unwrap_or_default()
     }
@@ -154,7 +154,7 @@ impl Watch {
         for (group, seen) in &mut self.cursor {
             let unread = self.stale.contains(group) || self.reading.contains(group);
             let quiet = !unread || breaks(Mutant::WatchSkipsUnread);
-            if quiet && !self.elsewhere.contains(group) {
+            if quiet && !self.remote.contains(group) {
                 *seen = (*seen).max(applied(*group));
             }
         }
@@ -163,7 +163,7 @@ impl Watch {
 
 impl Node {
     /// A host's caller watches every group.
-    pub(super) fn watch(
+    pub(super) fn start_watch(
         &mut self,
         request: RequestId,
         deadline: Mono,
@@ -210,7 +210,7 @@ impl Node {
         limit: u32,
         at_once: bool,
     ) {
-        let mut elsewhere = Vec::new();
+        let mut remote = Vec::new();
         let mut stale = BTreeSet::new();
         for (group, seen) in &mut cursor {
             match self.replicas.get(group) {
@@ -218,7 +218,7 @@ impl Node {
                     seen.get_or_insert(replica.applied.index);
                     stale.insert(*group);
                 }
-                None => elsewhere.push(*group),
+                None => remote.push(*group),
             }
         }
         let id = self.watches.insert(Watch {
@@ -230,21 +230,21 @@ impl Node {
             cursor,
             stale,
             reading: BTreeSet::new(),
-            elsewhere: BTreeSet::new(),
+            remote: BTreeSet::new(),
             at_once,
         });
-        for group in elsewhere {
-            self.watch_elsewhere(id, group);
+        for group in remote {
+            self.watch_remotely(id, group);
         }
-        self.go_on_watching(id);
+        self.poll_watch(id);
     }
 
     /// Asks a node that has a replica of the group.
-    fn watch_elsewhere(&mut self, id: WatchId, group: GroupId) {
+    fn watch_remotely(&mut self, id: WatchId, group: GroupId) {
         let Some(watch) = self.watches.by_id.get_mut(&id) else {
             return;
         };
-        watch.elsewhere.insert(group);
+        watch.remote.insert(group);
         if watch.deadline <= self.now {
             return;
         }
@@ -253,12 +253,12 @@ impl Node {
             after: watch.cursor.get(&group).copied().flatten(),
             limit: watch.limit,
         };
-        let deadline = watch.deadline.min(self.now + ELSEWHERE);
+        let deadline = watch.deadline.min(self.now + REMOTE_WAIT);
         self.start_request(group, work, Client::Watch(id), deadline);
     }
 
     /// Answers or reads, if there is a reason to.
-    fn go_on_watching(&mut self, id: WatchId) {
+    fn poll_watch(&mut self, id: WatchId) {
         let Some(watch) = self.watches.by_id.get_mut(&id) else {
             return;
         };
@@ -290,7 +290,7 @@ impl Node {
             });
         }
         for group in moved {
-            self.watch_elsewhere(id, group);
+            self.watch_remotely(id, group);
         }
     }
 
@@ -312,10 +312,10 @@ impl Node {
     fn wake_watch(&mut self, id: WatchId, group: GroupId) {
         if let Some(watch) = self.watches.by_id.get_mut(&id)
             && watch.cursor.contains_key(&group)
-            && !watch.elsewhere.contains(&group)
+            && !watch.remote.contains(&group)
         {
             watch.stale.insert(group);
-            self.go_on_watching(id);
+            self.poll_watch(id);
         }
     }
 
@@ -336,12 +336,12 @@ impl Node {
                 let message = format!("reading failed: {error}");
                 Failure::refused(error.error_kind(), message)
             });
-            self.watched(id, result);
+            self.handle_watch_answer(id, result);
         }
     }
 
     /// The storage here or another node has answered a watch.
-    pub(super) fn watched(&mut self, id: WatchId, result: Result<Answer, Failure>) {
+    pub(super) fn handle_watch_answer(&mut self, id: WatchId, result: Result<Answer, Failure>) {
         let Some(watch) = self.watches.by_id.get_mut(&id) else {
             return;
         };
@@ -352,7 +352,7 @@ impl Node {
                     *known = (*known).max(Some(seen));
                 }
                 match page.events.is_empty() {
-                    true => self.go_on_watching(id),
+                    true => self.poll_watch(id),
                     false => self.answer_watch(id, page.events),
                 }
             }
@@ -371,7 +371,7 @@ impl Node {
     }
 
     /// A node elsewhere has answered for a group.
-    pub(super) fn watched_elsewhere(
+    pub(super) fn handle_remote_watch_answer(
         &mut self,
         id: WatchId,
         group: GroupId,
@@ -384,10 +384,10 @@ impl Node {
             Ok(_) => false,
         };
         if result.is_ok() || !quiet {
-            self.watched(id, result);
+            self.handle_watch_answer(id, result);
         }
         if quiet {
-            self.watch_elsewhere(id, group);
+            self.watch_remotely(id, group);
         }
     }
 
@@ -438,4 +438,4 @@ impl Node {
 /// Set in the read tokens of watches. The ids of errands never get this high.
 const WATCH: u64 = 1 << 63;
 /// How long a node elsewhere is asked to wait for events.
-const ELSEWHERE: Duration = Duration::from_secs(1);
+const REMOTE_WAIT: Duration = Duration::from_secs(1);

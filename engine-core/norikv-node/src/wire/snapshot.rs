@@ -11,7 +11,7 @@ use crate::SessionId;
 
 /// The id of a transfer (its receiver's) or of an export (its sender's). Ids of one start grow.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Stream {
+pub(crate) struct StreamId {
     /// The start of the node that named it.
     pub(crate) boot: u64,
     /// Its id there.
@@ -37,9 +37,9 @@ pub(crate) struct SnapshotFetch {
     /// The group.
     pub(crate) group: GroupId,
     /// The transfer.
-    pub(crate) stream: Stream,
+    pub(crate) stream: StreamId,
     /// The export of which it has the first chunks; without it any export will do.
-    pub(crate) export: Option<Stream>,
+    pub(crate) export: Option<StreamId>,
     /// The first chunk that it lacks.
     pub(crate) next: u32,
     /// It has room for the chunks before this one. Only ever grows.
@@ -56,9 +56,9 @@ pub(crate) struct SnapshotChunk {
     /// The group.
     pub(crate) group: GroupId,
     /// The transfer.
-    pub(crate) stream: Stream,
+    pub(crate) stream: StreamId,
     /// The export.
-    pub(crate) export: Stream,
+    pub(crate) export: StreamId,
     /// The (term, index) that the export shows.
     pub(crate) at: Version,
     /// Counts from 0.
@@ -75,7 +75,7 @@ pub(crate) struct NoExport {
     /// The group.
     pub(crate) group: GroupId,
     /// The transfer.
-    pub(crate) stream: Stream,
+    pub(crate) stream: StreamId,
 }
 
 /// From a receiver to the leader that offered.

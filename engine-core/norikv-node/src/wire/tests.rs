@@ -110,11 +110,11 @@ fn the_layout_of_protocol_1_is_as_written_in_docs() {
     let mut writer = FrameWriter::new(77, NodeId(1));
     let fetch = Item::Fetch(SnapshotFetch {
         group: GroupId(6),
-        stream: Stream {
+        stream: StreamId {
             boot: 9,
             session: SessionId(5),
         },
-        export: Some(Stream {
+        export: Some(StreamId {
             boot: 8,
             session: SessionId(4),
         }),

@@ -15,7 +15,7 @@ fn a_vote_for_the_replica_before_does_not_count_for_the_new_one() {
         body: raft::Body::VoteReply { granted: true },
     };
     assert!(!lifecycle.is_vote_for_earlier(GROUP, &vote(7)));
-    lifecycle.earlier.insert(GROUP, Term(7));
+    lifecycle.removed_terms.insert(GROUP, Term(7));
     assert!(lifecycle.is_vote_for_earlier(GROUP, &vote(7)));
     assert!(!lifecycle.is_vote_for_earlier(GROUP, &vote(8)));
     let _planted = Mutant::LateVoteCounts.plant();

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use norikv_placement::{ClusterMap, MapChange};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, Version};
 
-use super::{MAP_KEY, PATIENCE};
+use super::{MAP_KEY, MAP_TIMEOUT};
 use crate::node::Node;
 use crate::node::metrics::CallKind;
 use crate::node::pending::Client;
@@ -31,8 +31,8 @@ pub(super) struct MapTasks {
 
 #[derive(Debug)]
 struct MapTask {
-    want: Want,
-    asker: Asker,
+    goal: MapGoal,
+    requester: Requester,
     started: Mono,
     deadline: Mono,
     /// How often a map was proposed.
@@ -43,7 +43,7 @@ struct MapTask {
 
 /// What a task is to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Want {
+pub(super) enum MapGoal {
     /// Look up the map in the replica here.
     Look,
     /// Make this change.
@@ -56,8 +56,8 @@ pub(super) enum Want {
 
 /// Who waits for it.
 #[derive(Debug)]
-pub(super) enum Asker {
-    Nobody,
+pub(super) enum Requester {
+    Internal,
     /// The host's caller.
     Host(RequestId),
     /// The host's caller, who wants to hear when the group is as the map has it.
@@ -79,7 +79,7 @@ impl Node {
         if let Err(failure) = self.check_map_change(&change) {
             return self.reply_to_host(request, CallKind::Admin, self.now, Err(failure));
         }
-        self.map_task(Want::Change(change), Asker::Host(request), deadline);
+        self.start_map_task(MapGoal::Change(change), Requester::Host(request), deadline);
     }
 
     /// Somebody asks for replicas or a leader elsewhere: the map has them there from now on.
@@ -99,25 +99,25 @@ impl Node {
             },
             _ => return,
         };
-        let asker = Asker::Admin(request, group, work);
-        self.map_task(Want::Change(change), asker, deadline);
+        let requester = Requester::Admin(request, group, work);
+        self.start_map_task(MapGoal::Change(change), requester, deadline);
     }
 
     /// Begins a task of the node itself, unless the same one is under way.
-    pub(super) fn map_task_once(&mut self, want: Want) {
+    pub(super) fn start_map_task_once(&mut self, goal: MapGoal) {
         let mut tasks = self.map.tasks.by_id.values();
-        if !tasks.any(|task| task.want == want && matches!(task.asker, Asker::Nobody)) {
-            self.map_task(want, Asker::Nobody, self.now + PATIENCE);
+        if !tasks.any(|task| task.goal == goal && matches!(task.requester, Requester::Internal)) {
+            self.start_map_task(goal, Requester::Internal, self.now + MAP_TIMEOUT);
         }
     }
 
-    pub(super) fn map_task(&mut self, want: Want, asker: Asker, deadline: Mono) {
+    pub(super) fn start_map_task(&mut self, goal: MapGoal, requester: Requester, deadline: Mono) {
         let tasks = &mut self.map.tasks;
         tasks.next += 1;
         let id = MapTaskId(tasks.next);
         let task = MapTask {
-            want,
-            asker,
+            goal,
+            requester,
             started: self.now,
             deadline,
             attempts: 0,
@@ -133,8 +133,8 @@ impl Node {
         };
         task.proposed = None;
         let deadline = task.deadline;
-        let consistency = match task.want {
-            Want::Look => Consistency::StaleOk,
+        let consistency = match task.goal {
+            MapGoal::Look => Consistency::StaleOk,
             _ => Consistency::Linearizable,
         };
         let key = Bytes::from_static(MAP_KEY);
@@ -143,23 +143,29 @@ impl Node {
     }
 
     /// The map's group answered.
-    pub(in crate::node) fn map_answered(&mut self, id: MapTaskId, result: Result<Answer, Failure>) {
+    pub(in crate::node) fn handle_map_answer(
+        &mut self,
+        id: MapTaskId,
+        result: Result<Answer, Failure>,
+    ) {
         let Some(task) = self.map.tasks.by_id.get_mut(&id) else {
             return;
         };
         match (result, task.proposed.take()) {
             (Ok(Answer::Written { .. }), Some(map)) => self.end_map_task(id, Ok(*map)),
-            (Ok(Answer::Value { value, version, .. }), _) => self.map_read(id, &value, version),
+            (Ok(Answer::Value { value, version, .. }), _) => {
+                self.handle_map_value(id, &value, version);
+            }
             (Ok(Answer::Absent), _) => {
-                if let Want::Found(map) = &task.want {
+                if let MapGoal::Found(map) = &task.goal {
                     let map = map.clone();
                     self.propose_map(id, map, Expect::Absent);
-                } else if let (Want::Change(MapChange::GiveUp(_)), Some(copy)) =
-                    (&task.want, self.map.map.as_deref())
+                } else if let (MapGoal::Change(MapChange::GiveUp(_)), Some(copy)) =
+                    (&task.goal, self.map.map.as_deref())
                 {
                     // The map's group lost every replica and is empty now. This node's copy becomes the map.
                     let copy = copy.clone();
-                    self.map_decided(id, &copy, Expect::Absent);
+                    self.apply_map_goal(id, &copy, Expect::Absent);
                 } else {
                     let failure = self.no_map();
                     self.end_map_task(id, Err(failure));
@@ -178,7 +184,7 @@ impl Node {
         }
     }
 
-    fn map_read(&mut self, id: MapTaskId, value: &Bytes, version: Version) {
+    fn handle_map_value(&mut self, id: MapTaskId, value: &Bytes, version: Version) {
         let map = match ClusterMap::try_decode(value) {
             Ok(map) => map,
             Err(error) => {
@@ -187,18 +193,18 @@ impl Node {
             }
         };
         self.learn_map(map.clone());
-        self.map_decided(id, &map, Expect::Version(version));
+        self.apply_map_goal(id, &map, Expect::Version(version));
     }
 
     /// Applies the task's change to `map`, and stores the result if `map` is still the newest one.
-    fn map_decided(&mut self, id: MapTaskId, map: &ClusterMap, expect: Expect) {
+    fn apply_map_goal(&mut self, id: MapTaskId, map: &ClusterMap, expect: Expect) {
         let Some(task) = self.map.tasks.by_id.get(&id) else {
             return;
         };
-        let next = match &task.want {
-            Want::Look | Want::Found(_) => Ok(map.clone()),
-            Want::Change(change) => map.change(change),
-            Want::Plan => Ok(self.planned(map)),
+        let next = match &task.goal {
+            MapGoal::Look | MapGoal::Found(_) => Ok(map.clone()),
+            MapGoal::Change(change) => map.change(change),
+            MapGoal::Plan => Ok(self.planned(map)),
         };
         match next {
             Ok(next) if next == *map && expect != Expect::Absent => {
@@ -243,27 +249,27 @@ impl Node {
         match &result {
             Ok(map) => self.learn_map(map.clone()),
             // It is looked up again.
-            Err(_) if task.want == Want::Look => self.map.seen = LogIndex(0),
+            Err(_) if task.goal == MapGoal::Look => self.map.seen = LogIndex(0),
             Err(_) => {}
         }
-        if let Want::Change(
+        if let MapGoal::Change(
             MapChange::CreateToken(_) | MapChange::RevokeToken(_) | MapChange::SetAccess(_),
-        ) = task.want
+        ) = task.goal
         {
             // Tell the peers now: until then they refuse a new token and accept a revoked one.
-            self.tell_map();
+            self.broadcast_map();
         }
-        match (task.asker, result) {
-            (Asker::Nobody, _) => {}
-            (Asker::Host(request), result) => {
+        match (task.requester, result) {
+            (Requester::Internal, _) => {}
+            (Requester::Host(request), result) => {
                 let result = result.map(|map| Answer::Map(Box::new(map)));
                 self.reply_to_host(request, CallKind::Admin, task.started, result);
             }
-            (Asker::Admin(request, group, work), Ok(_)) => {
+            (Requester::Admin(request, group, work), Ok(_)) => {
                 let client = Client::Host(request, CallKind::Admin);
                 self.start_request(group, work, client, task.deadline);
             }
-            (Asker::Admin(request, ..), Err(failure)) => {
+            (Requester::Admin(request, ..), Err(failure)) => {
                 self.reply_to_host(request, CallKind::Admin, task.started, Err(failure));
             }
         }

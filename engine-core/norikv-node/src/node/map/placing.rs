@@ -36,7 +36,7 @@ impl Node {
     }
 
     /// Hands a group over again if this node became its leader while it is about to stop.
-    pub(in crate::node) fn give_back(&mut self, group: GroupId) {
+    pub(in crate::node) fn hand_over_if_leaving(&mut self, group: GroupId) {
         if self.map.placing.leaves {
             self.place(group);
         }
@@ -110,11 +110,11 @@ impl Node {
     }
 
     /// A group is as the map has it, or this node leads it no more.
-    pub(in crate::node) fn placed(&mut self, group: GroupId, done: bool) {
+    pub(in crate::node) fn finish_placement(&mut self, group: GroupId, done: bool) {
         self.map.placing.groups.remove(&group);
         if done {
             // There is room for another one.
-            self.look_at_map_soon();
+            self.poll_map_soon();
         }
     }
 
@@ -134,7 +134,7 @@ impl Node {
     }
 
     /// Notes that a group is handed over, so that this is not tried again too soon.
-    pub(in crate::node) fn hands_over(&mut self, group: GroupId) {
+    pub(in crate::node) fn note_hand_over(&mut self, group: GroupId) {
         let again = self.now + HAND_OVER_AGAIN;
         self.map.placing.handed.insert(group, again);
     }

@@ -10,9 +10,9 @@ use alloc::vec::Vec;
 use norikv_placement::{ClusterMap, NodeRole};
 use norikv_types::{GroupId, Mono, NodeId};
 
-use super::changes::{Asker, Want};
+use super::changes::{MapGoal, Requester};
 use super::survey::Survey;
-use super::{Node, PATIENCE};
+use super::{MAP_TIMEOUT, Node};
 use crate::MemberState;
 use crate::config::VERSION;
 
@@ -24,18 +24,18 @@ pub(super) struct Planner {
     /// Members that held no replica in the last survey.
     pub(super) empty: BTreeSet<NodeId>,
     pub(super) survey: Survey,
-    pub(super) rest: Rest,
+    pub(super) cache: PlanCache,
 }
 
 /// Remembers that the current map needs no moves. Planning a thousand groups takes tens of
 /// milliseconds, and its result depends only on the map and on the members that are away.
 #[derive(Debug, Default)]
-pub(super) struct Rest {
+pub(super) struct PlanCache {
     /// The members that were away when the map was found to be as planned.
     away: Option<BTreeSet<NodeId>>,
 }
 
-impl Rest {
+impl PlanCache {
     /// Whether the map needs no moves without `away`. Calls `is_placed` only if that is not known.
     fn holds(&mut self, away: BTreeSet<NodeId>, is_placed: impl FnOnce() -> bool) -> bool {
         if self.away.as_ref() != Some(&away) {
@@ -67,43 +67,43 @@ impl Node {
     /// Changes the map if it is not as planned.
     pub(super) fn plan_map(&mut self) {
         let Some(map) = self.map() else {
-            return self.survey();
+            return self.start_survey();
         };
         let leaving = |member: &norikv_placement::NodeEntry| member.role == NodeRole::Leaving;
         let mut members = map.members.iter();
         let lingers = members.any(|member| leaving(member) && !map.places_on(member.node));
         if !self.is_as_planned() {
-            self.map_task_once(Want::Plan);
+            self.start_map_task_once(MapGoal::Plan);
         } else if lingers {
-            self.survey();
+            self.start_survey();
         }
     }
 
     /// Whether [`planned`](Self::planned) would leave this node's map as it is.
     fn is_as_planned(&mut self) -> bool {
-        let mut rest = core::mem::take(&mut self.map.planner.rest);
+        let mut cache = core::mem::take(&mut self.map.planner.cache);
         let is_as_planned = self.map().is_some_and(|map| {
             let is_placed = || self.planned(map) == *map;
-            if self.tidied(map) == *map && self.awaited_by_planner(map).is_empty() {
-                rest.holds(self.away(map), is_placed)
+            if self.pruned(map) == *map && self.awaited_by_planner(map).is_empty() {
+                cache.holds(self.away(map), is_placed)
             } else {
                 is_placed()
             }
         });
-        self.map.planner.rest = rest;
+        self.map.planner.cache = cache;
         is_as_planned
     }
 
     /// The map without expired and dismissed entries, and with the version that all understand.
-    fn tidied(&self, map: &ClusterMap) -> ClusterMap {
+    fn pruned(&self, map: &ClusterMap) -> ClusterMap {
         let mut next = map.expire(self.wall()).dismiss(&self.map.planner.empty);
-        next.version = next.version.max(self.understood(map));
+        next.version = next.version.max(self.common_version(map));
         next
     }
 
     /// The map as it should be: without expired entries, and with every replica where it belongs.
     pub(super) fn planned(&self, map: &ClusterMap) -> ClusterMap {
-        let mut next = self.tidied(map);
+        let mut next = self.pruned(map);
         if self.awaited_by_planner(&next).is_empty() {
             let placed = next.replan(&self.away(&next));
             let plans = next.groups.iter_mut().zip(placed.groups);
@@ -120,7 +120,7 @@ impl Node {
     }
 
     /// The highest cluster version that every member supports; 0 if one has not said.
-    fn understood(&self, map: &ClusterMap) -> u16 {
+    fn common_version(&self, map: &ClusterMap) -> u16 {
         let joined = |role: &NodeRole| !matches!(role, NodeRole::Invited { .. });
         let members = map.members.iter().filter(|member| joined(&member.role));
         let versions = members.map(|member| match member.node == self.config.id {
@@ -132,12 +132,12 @@ impl Node {
 
     /// The nodes that the planner waits for: missing nodes with replicas, if there are several.
     pub(super) fn awaited_by_planner(&self, map: &ClusterMap) -> Vec<NodeId> {
-        let gone = self.burdened(map);
+        let gone = self.missing_with_replicas(map);
         if gone.len() > 1 { gone } else { Vec::new() }
     }
 
     /// Members that are gone, and on which the map has replicas.
-    fn burdened(&self, map: &ClusterMap) -> Vec<NodeId> {
+    fn missing_with_replicas(&self, map: &ClusterMap) -> Vec<NodeId> {
         let active = |node: &NodeId| {
             let member = map.member(*node);
             member.is_some_and(|member| member.role == NodeRole::Active)
@@ -150,27 +150,31 @@ impl Node {
 
     /// Members that get no replica: those that are gone and hold none, or are gone for too long.
     fn away(&self, map: &ClusterMap) -> BTreeSet<NodeId> {
-        let burdened = self.burdened(map);
+        let missing_with_replicas = self.missing_with_replicas(map);
         let gone = self.map.planner.gone.iter();
         let away = gone.filter(|(node, since)| {
             let long = self.now.since(**since) >= self.config.replace_after;
-            long || !burdened.contains(node)
+            long || !missing_with_replicas.contains(node)
         });
         away.map(|(node, _)| *node).collect()
     }
 
     /// Every group said who holds it.
-    pub(super) fn surveyed(&mut self, held: &BTreeMap<GroupId, Vec<NodeId>>) {
+    pub(super) fn finish_survey(&mut self, held: &BTreeMap<GroupId, Vec<NodeId>>) {
         match self.map() {
             Some(map) => {
                 let members = map.members.iter().map(|member| member.node);
                 let holds = |node: &NodeId| held.values().any(|nodes| nodes.contains(node));
                 self.map.planner.empty = members.filter(|node| !holds(node)).collect();
-                self.map_task_once(Want::Plan);
+                self.start_map_task_once(MapGoal::Plan);
             }
             None => {
                 let map = self.first_map(held).into();
-                self.map_task(Want::Found(map), Asker::Nobody, self.now + PATIENCE);
+                self.start_map_task(
+                    MapGoal::Found(map),
+                    Requester::Internal,
+                    self.now + MAP_TIMEOUT,
+                );
             }
         }
     }
@@ -183,7 +187,7 @@ impl Node {
         let Ok(mut map) = founding else {
             unreachable!("the router was made of the same");
         };
-        map.version = VERSION.max(self.understood(&map));
+        map.version = VERSION.max(self.common_version(&map));
         map.access = config.access.clone().unwrap_or_default();
         for token in &mut map.access.tokens {
             token.created = self.wall();

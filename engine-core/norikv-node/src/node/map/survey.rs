@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use norikv_types::{GroupId, NodeId};
 
-use super::{Node, PATIENCE};
+use super::{MAP_TIMEOUT, Node};
 use crate::node::pending::Client;
 use crate::wire::Work;
 use crate::{Answer, Failure, Replicas};
@@ -19,7 +19,7 @@ pub(super) struct Survey(BTreeMap<GroupId, Option<Vec<NodeId>>>);
 
 impl Node {
     /// Begins a survey unless one is under way.
-    pub(super) fn survey(&mut self) {
+    pub(super) fn start_survey(&mut self) {
         if !self.map.planner.survey.0.is_empty() {
             return;
         }
@@ -27,13 +27,13 @@ impl Node {
         let groups: Vec<GroupId> = groups.chain([GroupId::MAP]).collect();
         self.map.planner.survey.0 = groups.iter().map(|group| (*group, None)).collect();
         for group in groups {
-            let deadline = self.now + PATIENCE;
+            let deadline = self.now + MAP_TIMEOUT;
             self.start_request(group, Work::no_change(), Client::Survey, deadline);
         }
     }
 
     /// A group answered. Without an answer the survey is over; there will be another.
-    pub(in crate::node) fn survey_heard(
+    pub(in crate::node) fn handle_survey_answer(
         &mut self,
         group: GroupId,
         result: Result<Answer, Failure>,
@@ -49,7 +49,7 @@ impl Node {
         if answers.values().all(Option::is_some) {
             let held = core::mem::take(answers).into_iter();
             let held = held.filter_map(|(group, nodes)| Some((group, nodes?)));
-            self.surveyed(&held.collect());
+            self.finish_survey(&held.collect());
         }
     }
 }

@@ -13,7 +13,7 @@ use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version};
 use crate::node::Node;
 use crate::wire::{
     Item, NoExport, SnapshotChunk, SnapshotFetch, SnapshotOffer, SnapshotProgress, SnapshotState,
-    Stream,
+    StreamId,
 };
 use crate::{Event, Lane, Output, PortError, SessionId, SnapshotOptions};
 
@@ -31,7 +31,7 @@ pub(super) struct Inbound {
     /// Another source that the newest offer names. It is used once the present source stalls.
     other: Option<NodeId>,
     /// The export that comes in, and its position.
-    export: Option<(Stream, Version)>,
+    export: Option<(StreamId, Version)>,
     /// The chunk that comes next.
     next: u32,
     /// Chunks that the storage keeps.
@@ -44,9 +44,9 @@ pub(super) struct Inbound {
     again: u32,
     asked: Mono,
     /// When a chunk last came or was saved, or the transfer last got a place.
-    stepped: Mono,
-    /// As `stepped`, or when it was allowed to stall because no other transfer waited.
-    looked: Mono,
+    progressed: Mono,
+    /// As `progressed`, or when it was allowed to stall because no other transfer waited.
+    stall_checked: Mono,
     pub(super) phase: Phase,
 }
 
@@ -82,19 +82,23 @@ impl Inbound {
             count: None,
             again: 0,
             asked: now,
-            stepped: now,
-            looked: now,
+            progressed: now,
+            stall_checked: now,
             phase: Phase::Coming,
         }
     }
 
     pub(super) fn deadline(&self, options: &SnapshotOptions, is_streaming: bool) -> Option<Mono> {
-        let forget = self.stepped + options.keep_for;
+        let forget = self.progressed + options.keep_for;
         match self.phase {
             Phase::Coming if is_streaming => {
                 // Asking a slow source often would make it slower.
                 let again = self.asked + options.resend_after * (1 << self.again.min(BACK_OFF_MAX));
-                Some(forget.min(again).min(self.looked + options.stall_after))
+                Some(
+                    forget
+                        .min(again)
+                        .min(self.stall_checked + options.stall_after),
+                )
             }
             Phase::Coming if self.next == 0 => None,
             Phase::Coming | Phase::Complete => Some(forget),
@@ -116,7 +120,7 @@ impl Inbound {
 
 impl Node {
     /// A leader says that this replica needs a snapshot.
-    pub(in crate::node) fn offered(&mut self, from: NodeId, offer: SnapshotOffer) {
+    pub(in crate::node) fn handle_offer(&mut self, from: NodeId, offer: SnapshotOffer) {
         let group = offer.group;
         let term = self.replicas.get(&group).map(|replica| replica.term);
         if term.is_none_or(|term| offer.term < term) || offer.source == self.config.id {
@@ -128,27 +132,27 @@ impl Node {
             inbound.term = offer.term;
             if !matches!(inbound.phase, Phase::Coming | Phase::Complete) {
                 // A snapshot that Raft was offered cannot be withdrawn.
-                return self.tell_leader(group, SnapshotState::Received);
+                return self.report_progress(group, SnapshotState::Received);
             }
             inbound.at_least = offer.at_least;
             inbound.other = (offer.source != inbound.source).then_some(offer.source);
             let useless = inbound.export.is_some() && inbound.at().index < offer.at_least;
-            if useless || (inbound.other.is_some() && inbound.stepped <= stalled) {
-                self.start_anew(group, offer.source);
+            if useless || (inbound.other.is_some() && inbound.progressed <= stalled) {
+                self.restart_inbound(group, offer.source);
             }
         } else {
             let session = self.snapshots.next_session();
             let inbound = Inbound::new(session, from, &offer, self.now);
             self.snapshots.inbound.insert(group, inbound);
-            self.snapshots.line_in.enter(group);
+            self.snapshots.queue_in.enter(group);
         }
         self.admit_inbound();
-        self.tell_leader(group, SnapshotState::Coming);
-        self.tell_raft(group);
+        self.report_progress(group, SnapshotState::Coming);
+        self.offer_to_raft(group);
     }
 
     /// Drops the chunks that have come and fetches another snapshot.
-    fn start_anew(&mut self, group: GroupId, source: NodeId) {
+    fn restart_inbound(&mut self, group: GroupId, source: NodeId) {
         let session = self.snapshots.next_session();
         let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
             return;
@@ -162,28 +166,28 @@ impl Node {
         };
         *inbound = Inbound::new(session, inbound.leader, &offer, self.now);
         self.outbox.push_back(Output::Abandon { session: before });
-        self.snapshots.line_in.enter(group);
-        if self.snapshots.line_in.is_streaming(group) {
-            self.ask(group, false);
+        self.snapshots.queue_in.enter(group);
+        if self.snapshots.queue_in.is_streaming(group) {
+            self.request_chunks(group, false);
         }
     }
 
     /// Lets those who wait begin while there are places.
     fn admit_inbound(&mut self) {
         let max = self.config.snapshot.streams_max;
-        while let Some(group) = self.snapshots.line_in.admit(max) {
+        while let Some(group) = self.snapshots.queue_in.admit(max) {
             if let Some(inbound) = self.snapshots.inbound.get_mut(&group) {
-                (inbound.stepped, inbound.looked) = (self.now, self.now);
+                (inbound.progressed, inbound.stall_checked) = (self.now, self.now);
                 let again = inbound.next > 0;
-                self.ask(group, again);
+                self.request_chunks(group, again);
             } else {
-                self.snapshots.line_in.leave(group);
+                self.snapshots.queue_in.leave(group);
             }
         }
     }
 
     /// Asks the source for as much as there is room for.
-    fn ask(&mut self, group: GroupId, again: bool) {
+    fn request_chunks(&mut self, group: GroupId, again: bool) {
         let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
             return;
         };
@@ -192,7 +196,7 @@ impl Node {
         inbound.up_to = inbound.kept + self.config.snapshot.window.max(1);
         let item = Item::Fetch(SnapshotFetch {
             group,
-            stream: Stream {
+            stream: StreamId {
                 boot: self.config.boot,
                 session: inbound.session,
             },
@@ -211,22 +215,22 @@ impl Node {
             .filter(|(group, inbound)| {
                 inbound.source == peer
                     && inbound.phase == Phase::Coming
-                    && self.snapshots.line_in.is_streaming(**group)
+                    && self.snapshots.queue_in.is_streaming(**group)
             })
             .map(|(group, _)| *group)
             .collect();
         for group in from_it {
-            self.ask(group, true);
+            self.request_chunks(group, true);
         }
     }
 
     /// A chunk came in.
-    pub(in crate::node) fn chunk(&mut self, from: NodeId, chunk: SnapshotChunk) {
+    pub(in crate::node) fn handle_chunk(&mut self, from: NodeId, chunk: SnapshotChunk) {
         let group = chunk.group;
         let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
             return;
         };
-        let own = Stream {
+        let own = StreamId {
             boot: self.config.boot,
             session: inbound.session,
         };
@@ -244,7 +248,7 @@ impl Node {
         inbound.export = Some((chunk.export, chunk.at));
         inbound.next += 1;
         inbound.count = chunk.last.then_some(inbound.next);
-        (inbound.asked, inbound.stepped, inbound.looked) = (self.now, self.now, self.now);
+        (inbound.asked, inbound.progressed, inbound.stall_checked) = (self.now, self.now, self.now);
         let resumed = core::mem::take(&mut inbound.again) > 0 && chunk.seq > 0;
         self.outbox.push_back(Output::Stage {
             session: inbound.session,
@@ -252,7 +256,7 @@ impl Node {
             bytes: chunk.bytes,
         });
         if resumed {
-            self.event(Event::SnapshotResumed {
+            self.emit_event(Event::SnapshotResumed {
                 group,
                 from,
                 chunk: chunk.seq,
@@ -261,7 +265,11 @@ impl Node {
     }
 
     /// The storage keeps a chunk, or does not.
-    pub(in crate::node) fn staged(&mut self, session: SessionId, result: Result<(), PortError>) {
+    pub(in crate::node) fn handle_staged(
+        &mut self,
+        session: SessionId,
+        result: Result<(), PortError>,
+    ) {
         let now = self.now;
         let Some((group, inbound)) = self.inbound_of(session) else {
             return;
@@ -270,24 +278,24 @@ impl Node {
             return self.fail_inbound(group);
         }
         inbound.kept += 1;
-        (inbound.stepped, inbound.looked) = (now, now);
+        (inbound.progressed, inbound.stall_checked) = (now, now);
         if inbound.count == Some(inbound.kept) {
             inbound.phase = Phase::Complete;
         }
         let is_complete = inbound.phase == Phase::Complete;
-        if is_complete || self.snapshots.line_in.is_streaming(group) {
+        if is_complete || self.snapshots.queue_in.is_streaming(group) {
             // The last of these requests tells the source that it may forget the export.
-            self.ask(group, false);
+            self.request_chunks(group, false);
         }
         if is_complete {
-            self.snapshots.line_in.leave(group);
+            self.snapshots.queue_in.leave(group);
             self.admit_inbound();
         }
-        self.tell_leader(group, SnapshotState::Coming);
-        self.tell_raft(group);
+        self.report_progress(group, SnapshotState::Coming);
+        self.offer_to_raft(group);
     }
 
-    pub(super) fn tell_leader(&mut self, group: GroupId, state: SnapshotState) {
+    pub(super) fn report_progress(&mut self, group: GroupId, state: SnapshotState) {
         if let Some(inbound) = self.snapshots.inbound.get(&group) {
             let item = Item::Progress(SnapshotProgress {
                 group,
@@ -300,7 +308,7 @@ impl Node {
     }
 
     /// The source does not have the export, or no longer has it.
-    pub(in crate::node) fn no_export(&mut self, from: NodeId, refusal: NoExport) {
+    pub(in crate::node) fn handle_no_export(&mut self, from: NodeId, refusal: NoExport) {
         let own = self.config.boot;
         let Some(inbound) = self.snapshots.inbound.get_mut(&refusal.group) else {
             return;
@@ -310,9 +318,9 @@ impl Node {
             return;
         }
         match (inbound.other, inbound.export) {
-            (Some(other), _) => self.start_anew(refusal.group, other),
+            (Some(other), _) => self.restart_inbound(refusal.group, other),
             // Another export of its own.
-            (None, Some(_)) => self.start_anew(refusal.group, from),
+            (None, Some(_)) => self.restart_inbound(refusal.group, from),
             (None, None) => self.fail_inbound(refusal.group),
         }
     }
@@ -321,7 +329,7 @@ impl Node {
         let options = self.config.snapshot.clone();
         let due: Vec<GroupId> = (self.snapshots.inbound.iter())
             .filter(|(group, inbound)| {
-                let is_streaming = self.snapshots.line_in.is_streaming(**group);
+                let is_streaming = self.snapshots.queue_in.is_streaming(**group);
                 let deadline = inbound.deadline(&options, is_streaming);
                 deadline.is_some_and(|at| at <= self.now)
             })
@@ -331,17 +339,17 @@ impl Node {
             let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
                 continue;
             };
-            if self.now >= inbound.stepped + options.keep_for {
+            if self.now >= inbound.progressed + options.keep_for {
                 self.fail_inbound(group);
-            } else if self.now < inbound.looked + options.stall_after {
-                self.ask(group, true);
+            } else if self.now < inbound.stall_checked + options.stall_after {
+                self.request_chunks(group, true);
             } else if let Some(other) = inbound.other {
-                self.start_anew(group, other);
+                self.restart_inbound(group, other);
             } else {
-                inbound.looked = self.now;
-                if self.snapshots.line_in.has_waiting() {
-                    self.snapshots.line_in.leave(group);
-                    self.snapshots.line_in.enter(group);
+                inbound.stall_checked = self.now;
+                if self.snapshots.queue_in.has_waiting() {
+                    self.snapshots.queue_in.leave(group);
+                    self.snapshots.queue_in.enter(group);
                 }
             }
         }
@@ -350,7 +358,7 @@ impl Node {
 
     /// Gives up and tells the leader, which thinks of another source.
     fn fail_inbound(&mut self, group: GroupId) {
-        self.tell_leader(group, SnapshotState::Failed);
+        self.report_progress(group, SnapshotState::Failed);
         self.drop_inbound(group);
     }
 
@@ -358,7 +366,7 @@ impl Node {
         if let Some(inbound) = self.snapshots.inbound.remove(&group) {
             let session = inbound.session;
             self.outbox.push_back(Output::Abandon { session });
-            self.snapshots.line_in.leave(group);
+            self.snapshots.queue_in.leave(group);
             self.admit_inbound();
         }
     }

@@ -8,13 +8,13 @@ use norikv_types::{GroupId, WallMs};
 
 use super::inbound::Phase;
 use crate::node::Node;
-use crate::node::lifecycle::Given;
+use crate::node::lifecycle::Completed;
 use crate::wire::SnapshotState;
 use crate::{Event, Output, PortError, SessionId};
 
 impl Node {
     /// Offers Raft a complete snapshot, in the name of a leader whose term Raft accepts.
-    pub(super) fn tell_raft(&mut self, group: GroupId) {
+    pub(super) fn offer_to_raft(&mut self, group: GroupId) {
         let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
             return;
         };
@@ -30,7 +30,7 @@ impl Node {
             snapshot: inbound.meta(),
         };
         self.raft_input(group, input);
-        self.tell_leader(group, SnapshotState::Received);
+        self.report_progress(group, SnapshotState::Received);
     }
 
     /// Raft wants what it was offered.
@@ -68,7 +68,7 @@ impl Node {
         }
     }
 
-    pub(in crate::node) fn installed(
+    pub(in crate::node) fn handle_installed(
         &mut self,
         session: SessionId,
         result: Result<Option<raft::Configuration>, PortError>,
@@ -85,7 +85,7 @@ impl Node {
             // The replica can neither go on without it nor ask for another one.
             Err(error) => return self.halt(error),
         };
-        if self.drained(group, Given::Install) {
+        if self.note_completed(group, Completed::Install) {
             return;
         }
         let at = inbound.at();
@@ -98,12 +98,12 @@ impl Node {
             replica.note_snapshot(at.index, members.map(|members| members.contains(own)));
         }
         self.count_unflushed(group);
-        self.event(Event::SnapshotInstalled {
+        self.emit_event(Event::SnapshotInstalled {
             group,
             from: inbound.source,
             version: at,
         });
-        self.skipped_to(group, at);
+        self.skip_to_snapshot(group, at);
         let input = raft::Input::SnapshotInstalled {
             snapshot: inbound.meta(),
             configuration,

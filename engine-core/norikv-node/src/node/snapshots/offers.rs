@@ -34,7 +34,7 @@ pub(super) struct Offer {
 
 /// What is remembered of an offer that ended.
 #[derive(Debug)]
-pub(super) struct Held {
+pub(super) struct EndedOffer {
     /// The log after this index is needed until the follower goes on from it, or until `until`.
     index: Option<LogIndex>,
     until: Mono,
@@ -77,9 +77,9 @@ impl Snapshots {
     pub(crate) fn oldest_needed(&self, group: GroupId, now: Mono) -> Option<LogIndex> {
         let all = (group, NodeId(0))..=(group, NodeId(u64::MAX));
         let sending = (self.offers.range(all.clone())).filter_map(|(_, offer)| offer.at);
-        let held = (self.held.range(all)).filter(|(_, held)| held.until > now);
-        let held = held.filter_map(|(_, held)| held.index);
-        sending.map(|at| at.index).chain(held).min()
+        let ended = (self.ended_offers.range(all)).filter(|(_, ended)| ended.until > now);
+        let ended = ended.filter_map(|(_, ended)| ended.index);
+        sending.map(|at| at.index).chain(ended).min()
     }
 }
 
@@ -110,8 +110,8 @@ impl Node {
     /// failed.
     fn choose_source(&self, group: GroupId, to: NodeId) -> NodeId {
         let own = self.config.id;
-        let held = self.snapshots.held.get(&(group, to));
-        let blamed = held.and_then(|held| held.blamed);
+        let ended = self.snapshots.ended_offers.get(&(group, to));
+        let blamed = ended.and_then(|ended| ended.blamed);
         let Some(replica) = self.replicas.get(&group) else {
             return own;
         };
@@ -136,7 +136,7 @@ impl Node {
     }
 
     /// A follower says how far the snapshot is.
-    pub(in crate::node) fn snapshot_progress(&mut self, from: NodeId, progress: SnapshotProgress) {
+    pub(in crate::node) fn handle_progress(&mut self, from: NodeId, progress: SnapshotProgress) {
         let key = (progress.group, from);
         let offer = self.snapshots.offers.get_mut(&key);
         let Some(offer) = offer.filter(|offer| offer.term == progress.term) else {
@@ -202,11 +202,15 @@ impl Node {
         let blamed = match ending {
             Ending::Received => None,
             Ending::Failed => Some(offer.source),
-            Ending::Lost => self.snapshots.held.get(&key).and_then(|held| held.blamed),
+            Ending::Lost => self
+                .snapshots
+                .ended_offers
+                .get(&key)
+                .and_then(|ended| ended.blamed),
         };
-        self.snapshots.held.insert(
+        self.snapshots.ended_offers.insert(
             key,
-            Held {
+            EndedOffer {
                 index: offer.at.map(|at| at.index),
                 until: self.now + self.config.snapshot.keep_for,
                 blamed,
@@ -240,7 +244,9 @@ impl Node {
             let (group, to) = key;
             self.frames.push(to, Lane::Snapshot, &offer.item(group));
         }
-        self.snapshots.held.retain(|_, held| held.until > self.now);
+        self.snapshots
+            .ended_offers
+            .retain(|_, ended| ended.until > self.now);
     }
 
     pub(super) fn peer_lost_for_offers(&mut self, peer: NodeId) {
@@ -260,7 +266,7 @@ impl Node {
     /// Raft sends entries to a follower. If the follower can go on with them, the log is no longer
     /// kept for it. Raft also tries this with followers that then need a snapshot.
     pub(in crate::node) fn caught_up(&mut self, group: GroupId, peer: NodeId) {
-        if !self.snapshots.held.contains_key(&(group, peer)) {
+        if !self.snapshots.ended_offers.contains_key(&(group, peer)) {
             return;
         }
         let status = self
@@ -273,13 +279,15 @@ impl Node {
             peers.any(|of| of.id == peer && of.match_index >= start)
         });
         if goes_on {
-            self.snapshots.held.remove(&(group, peer));
+            self.snapshots.ended_offers.remove(&(group, peer));
         }
     }
 
     /// This replica no longer leads. The new leader makes its own offers.
     pub(in crate::node) fn abandon_offers(&mut self, group: GroupId) {
         self.snapshots.offers.retain(|(of, _), _| *of != group);
-        self.snapshots.held.retain(|(of, _), _| *of != group);
+        self.snapshots
+            .ended_offers
+            .retain(|(of, _), _| *of != group);
     }
 }

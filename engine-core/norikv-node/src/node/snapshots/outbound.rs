@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Version};
 
 use crate::node::Node;
-use crate::wire::{Item, NoExport, SnapshotChunk, SnapshotFetch, Stream};
+use crate::wire::{Item, NoExport, SnapshotChunk, SnapshotFetch, StreamId};
 use crate::{Chunk, Event, Lane, Output, PortError, SessionId, SnapshotOptions};
 
 /// An export and its one receiver.
@@ -18,7 +18,7 @@ pub(super) struct Outbound {
     group: GroupId,
     to: NodeId,
     /// The receiver's name for the transfer.
-    stream: Stream,
+    stream: StreamId,
     at_least: LogIndex,
     state: State,
     /// Chunks that were read and not yet confirmed; the first of them is number `kept`.
@@ -33,7 +33,7 @@ pub(super) struct Outbound {
     /// When the receiver last asked.
     heard: Mono,
     /// When it last made progress, or was allowed to stall because no other transfer waited.
-    looked: Mono,
+    stall_checked: Mono,
 }
 
 /// What the storage does for an export.
@@ -53,7 +53,7 @@ impl Outbound {
     pub(super) fn deadline(&self, options: &SnapshotOptions, is_streaming: bool) -> Mono {
         let forget = self.heard + options.keep_for;
         match is_streaming {
-            true => forget.min(self.looked + options.stall_after),
+            true => forget.min(self.stall_checked + options.stall_after),
             false => forget,
         }
     }
@@ -78,13 +78,13 @@ impl Outbound {
 
 impl Node {
     /// A receiver asks for chunks.
-    pub(in crate::node) fn fetch(&mut self, from: NodeId, fetch: &SnapshotFetch) {
+    pub(in crate::node) fn handle_fetch(&mut self, from: NodeId, fetch: &SnapshotFetch) {
         let known = (self.snapshots.outbound.iter())
             .find(|(_, outbound)| outbound.to == from && outbound.group == fetch.group)
             .map(|(session, outbound)| (*session, outbound.stream));
         let session = match (known, fetch.export) {
             (Some((session, stream)), export) if stream == fetch.stream => {
-                let own = Stream {
+                let own = StreamId {
                     boot: self.config.boot,
                     session,
                 };
@@ -110,7 +110,7 @@ impl Node {
                 self.begin_export(from, fetch)
             }
         };
-        self.credit(session, fetch);
+        self.grant_credit(session, fetch);
     }
 
     fn begin_export(&mut self, to: NodeId, fetch: &SnapshotFetch) -> SessionId {
@@ -129,14 +129,14 @@ impl Node {
                 up_to: 0,
                 ended: false,
                 heard: self.now,
-                looked: self.now,
+                stall_checked: self.now,
             },
         );
         session
     }
 
     /// The receiver has what comes before `next`, and room for what comes before `up_to`.
-    fn credit(&mut self, session: SessionId, fetch: &SnapshotFetch) {
+    fn grant_credit(&mut self, session: SessionId, fetch: &SnapshotFetch) {
         let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
             return;
         };
@@ -146,7 +146,7 @@ impl Node {
         }
         outbound.heard = self.now;
         if fetch.next > outbound.kept {
-            outbound.looked = self.now;
+            outbound.stall_checked = self.now;
         }
         outbound.at_least = outbound.at_least.max(fetch.at_least);
         let useless = (outbound.at()).is_some_and(|at| at.index < outbound.at_least);
@@ -164,7 +164,7 @@ impl Node {
         if outbound.ended && outbound.chunks.is_empty() {
             return self.end_export(session, true);
         }
-        self.snapshots.line_out.enter(session);
+        self.snapshots.queue_out.enter(session);
         self.admit_outbound();
         self.send_chunks(session);
     }
@@ -172,17 +172,17 @@ impl Node {
     /// Lets those who wait begin while there are places.
     fn admit_outbound(&mut self) {
         let max = self.config.snapshot.streams_max;
-        while let Some(session) = self.snapshots.line_out.admit(max) {
+        while let Some(session) = self.snapshots.queue_out.admit(max) {
             let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
-                self.snapshots.line_out.leave(session);
+                self.snapshots.queue_out.leave(session);
                 continue;
             };
             if self.now >= outbound.heard + self.config.snapshot.stall_after {
                 // The receiver is gone, or busy with others. It will ask again.
-                self.snapshots.line_out.leave(session);
+                self.snapshots.queue_out.leave(session);
                 continue;
             }
-            outbound.looked = self.now;
+            outbound.stall_checked = self.now;
             if outbound.state == State::New {
                 outbound.state = State::Opening;
                 let group = outbound.group;
@@ -193,7 +193,7 @@ impl Node {
         }
     }
 
-    pub(in crate::node) fn exported(
+    pub(in crate::node) fn handle_exported(
         &mut self,
         session: SessionId,
         result: Result<Version, PortError>,
@@ -214,7 +214,7 @@ impl Node {
     /// Sends what was read, as far as there is room for it, and has the next chunk read.
     fn send_chunks(&mut self, session: SessionId) {
         let options = &self.config.snapshot;
-        if !self.snapshots.line_out.is_streaming(session) {
+        if !self.snapshots.queue_out.is_streaming(session) {
             return;
         }
         let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
@@ -232,7 +232,7 @@ impl Node {
             let item = Item::Chunk(SnapshotChunk {
                 group: outbound.group,
                 stream: outbound.stream,
-                export: Stream {
+                export: StreamId {
                     boot: self.config.boot,
                     session,
                 },
@@ -244,15 +244,15 @@ impl Node {
             outbound.sent += 1;
             self.frames.push(outbound.to, Lane::Snapshot, &item);
         }
-        self.snapshots.pace.enter(session);
+        self.snapshots.rate_limiter.enter(session);
         self.read_chunks();
     }
 
     /// Reads the next chunk of each transfer that has room for it, as far as the rate limit allows.
     pub(super) fn read_chunks(&mut self) {
         let options = &self.config.snapshot;
-        while let Some(session) = self.snapshots.pace.turn(self.now) {
-            let is_streaming = self.snapshots.line_out.is_streaming(session);
+        while let Some(session) = self.snapshots.rate_limiter.turn(self.now) {
+            let is_streaming = self.snapshots.queue_out.is_streaming(session);
             let outbound = self.snapshots.outbound.get_mut(&session);
             let Some(outbound) = outbound.filter(|_| is_streaming) else {
                 continue;
@@ -267,13 +267,13 @@ impl Node {
             outbound.state = State::Reading(at);
             let bytes_max = options.chunk_bytes;
             let rate = options.bytes_per_second;
-            self.snapshots.pace.count(self.now, bytes_max, rate);
+            self.snapshots.rate_limiter.count(self.now, bytes_max, rate);
             self.outbox
                 .push_back(Output::ExportChunk { session, bytes_max });
         }
     }
 
-    pub(in crate::node) fn exported_chunk(
+    pub(in crate::node) fn handle_exported_chunk(
         &mut self,
         session: SessionId,
         result: Result<Chunk, PortError>,
@@ -293,16 +293,16 @@ impl Node {
     pub(super) fn tick_outbound(&mut self) {
         let options = self.config.snapshot.clone();
         for session in self.exports_of(|_| true) {
-            let is_streaming = self.snapshots.line_out.is_streaming(session);
+            let is_streaming = self.snapshots.queue_out.is_streaming(session);
             let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
                 continue;
             };
             if self.now >= outbound.heard + options.keep_for {
                 self.end_export(session, false);
-            } else if is_streaming && self.now >= outbound.looked + options.stall_after {
-                outbound.looked = self.now;
-                if self.snapshots.line_out.has_waiting() {
-                    self.snapshots.line_out.leave(session);
+            } else if is_streaming && self.now >= outbound.stall_checked + options.stall_after {
+                outbound.stall_checked = self.now;
+                if self.snapshots.queue_out.has_waiting() {
+                    self.snapshots.queue_out.leave(session);
                 }
             }
         }
@@ -313,7 +313,7 @@ impl Node {
     /// The receiver is out of reach: it will ask again.
     pub(super) fn park_outbound(&mut self, peer: NodeId) {
         for session in self.exports_of(|outbound| outbound.to == peer) {
-            self.snapshots.line_out.leave(session);
+            self.snapshots.queue_out.leave(session);
         }
         self.admit_outbound();
     }
@@ -327,7 +327,7 @@ impl Node {
 
     fn end_export(&mut self, session: SessionId, ok: bool) {
         if let Some(Outbound { group, to, .. }) = self.forget_export(session) {
-            self.event(Event::SnapshotSent { group, to, ok });
+            self.emit_event(Event::SnapshotSent { group, to, ok });
         }
         self.admit_outbound();
     }
@@ -340,14 +340,14 @@ impl Node {
         self.end_export(session, false);
     }
 
-    fn refuse_fetch(&mut self, to: NodeId, group: GroupId, stream: Stream) {
+    fn refuse_fetch(&mut self, to: NodeId, group: GroupId, stream: StreamId) {
         let item = Item::NoExport(NoExport { group, stream });
         self.frames.push(to, Lane::Snapshot, &item);
     }
 
     fn forget_export(&mut self, session: SessionId) -> Option<Outbound> {
         let outbound = self.snapshots.outbound.remove(&session)?;
-        self.snapshots.line_out.leave(session);
+        self.snapshots.queue_out.leave(session);
         self.outbox.push_back(Output::Abandon { session });
         Some(outbound)
     }

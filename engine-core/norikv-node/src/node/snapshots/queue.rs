@@ -7,12 +7,12 @@ use alloc::collections::{BTreeSet, VecDeque};
 
 /// Transfers in one direction.
 #[derive(Debug)]
-pub(super) struct Line<K> {
+pub(super) struct TransferQueue<K> {
     streaming: BTreeSet<K>,
     waiting: VecDeque<K>,
 }
 
-impl<K: Copy + Ord> Line<K> {
+impl<K: Copy + Ord> TransferQueue<K> {
     /// Puts a transfer behind those that wait, unless it is in line already.
     pub(super) fn enter(&mut self, key: K) {
         if !self.streaming.contains(&key) && !self.waiting.contains(&key) {
@@ -47,7 +47,7 @@ impl<K: Copy + Ord> Line<K> {
     }
 }
 
-impl<K> Default for Line<K> {
+impl<K> Default for TransferQueue<K> {
     fn default() -> Self {
         Self {
             streaming: BTreeSet::new(),

@@ -12,13 +12,13 @@ use crate::SessionId;
 
 /// The transfers that want their next chunk.
 #[derive(Debug, Default)]
-pub(super) struct Pace {
+pub(super) struct RateLimiter {
     waiting: VecDeque<SessionId>,
     /// When the next chunk may be read.
     next: Mono,
 }
 
-impl Pace {
+impl RateLimiter {
     /// Puts a transfer behind those that want a chunk, unless it is among them.
     pub(super) fn enter(&mut self, session: SessionId) {
         if !self.waiting.contains(&session) {

@@ -3,7 +3,7 @@ use core::time::Duration;
 
 use norikv_types::Mono;
 
-use super::{AHEAD, Pace};
+use super::{AHEAD, RateLimiter};
 use crate::SessionId;
 
 const CHUNK: u32 = 1_000;
@@ -12,20 +12,20 @@ const RATE: u64 = 100_000;
 #[test]
 fn transfers_take_turns_and_keep_to_the_rate() {
     let transfers = [1, 2, 3].map(SessionId);
-    let mut pace = Pace::default();
+    let mut rate_limiter = RateLimiter::default();
     let begin = Mono::ZERO + Duration::from_secs(60);
     let seconds = 2;
     let (mut now, mut turns) = (begin, Vec::new());
     while now < begin + Duration::from_secs(seconds) {
         transfers
             .into_iter()
-            .for_each(|session| pace.enter(session));
-        match pace.turn(now) {
+            .for_each(|session| rate_limiter.enter(session));
+        match rate_limiter.turn(now) {
             Some(session) => {
                 turns.push(session);
-                pace.count(now, CHUNK, RATE);
+                rate_limiter.count(now, CHUNK, RATE);
             }
-            None => now = pace.poll_timeout().expect("transfers wait"),
+            None => now = rate_limiter.poll_timeout().expect("transfers wait"),
         }
     }
     let bytes = turns.len() as u64 * u64::from(CHUNK);
