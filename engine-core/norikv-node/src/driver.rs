@@ -20,6 +20,6 @@ pub use job_worker::JobWorker;
 pub use log_worker::LogWorker;
 pub use read_worker::ReadWorker;
 pub use restore::{Stored, restore};
-pub(crate) use restore::{grow_to, nothing};
+pub(crate) use restore::{empty_log_state, mark_missing_up_to};
 pub use snapshot_worker::SnapshotWorker;
 pub use task::{ApplyTask, JobTask, LogTask, ReadTask, SnapshotTask, Task, route};

@@ -23,7 +23,9 @@ pub(crate) use keys::{
     configuration_key, data_range, group_key, metadata_range, shard_in, slots_range,
 };
 pub(crate) use reads::reads_only_cached;
-pub(crate) use records::{GroupRecord, decode_configuration, decode_group, encode_group, ends_at};
+pub(crate) use records::{
+    GroupRecord, decode_configuration, decode_group, encode_group, expiry_of,
+};
 pub(crate) use scan::{ScanQuery, get, group_record, scan, scan_shards};
 pub(crate) use sessions::{SESSION_AGE_MS, Sessions};
 pub(crate) use view::{Cursor, StateView};
@@ -34,7 +36,7 @@ pub(crate) const KEY_BYTES_MAX: u32 = 32 << 10;
 /// Longest value of a command, bytes.
 pub(crate) const VALUE_BYTES_MAX: u32 = 4 << 20;
 /// Longest idempotency key of a command, bytes.
-pub(crate) const NAME_BYTES_MAX: u32 = 32 << 10;
+pub(crate) const IDEMPOTENCY_BYTES_MAX: u32 = 32 << 10;
 /// Most bytes of all values that a transaction reads.
 pub(crate) const ANSWER_BYTES_MAX: u32 = 1 << 20;
 

@@ -314,9 +314,9 @@ impl<'a> FrameReader<'a> {
 }
 
 /// Appends to a buffer in place.
-struct End<'a>(&'a mut Vec<u8>);
+struct AppendTo<'a>(&'a mut Vec<u8>);
 
-impl Flavor for End<'_> {
+impl Flavor for AppendTo<'_> {
     type Output = ();
 
     fn try_push(&mut self, byte: u8) -> postcard::Result<()> {
@@ -335,7 +335,7 @@ impl Flavor for End<'_> {
 }
 
 fn append<T: Serialize>(buffer: &mut Vec<u8>, value: &T) {
-    if let Err(error) = postcard::serialize_with_flavor(value, End(buffer)) {
+    if let Err(error) = postcard::serialize_with_flavor(value, AppendTo(buffer)) {
         unreachable!("a growing buffer takes every item: {error}");
     }
 }

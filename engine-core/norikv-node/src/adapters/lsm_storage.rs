@@ -40,8 +40,8 @@ use crate::{
     Storage, WatchPage,
 };
 
-use self::errors::{fold, fold_io};
-use self::expiry_filter::Ended;
+use self::errors::{from_io, from_lsm};
+use self::expiry_filter::ExpiryFilter;
 use self::export::LsmExport;
 use self::history::History;
 use self::lsm_view::LsmView;
@@ -62,15 +62,15 @@ struct Inner {
     entropy: Arc<dyn Entropy>,
     clock: Arc<dyn Clock>,
     placement: Placement,
-    ended: Arc<Ended>,
-    replicas: BTreeMap<GroupId, Replica>,
+    expiry_filter: Arc<ExpiryFilter>,
+    replicas: BTreeMap<GroupId, GroupMemory>,
     /// The background work under way.
     job: Mutex<Option<Job>>,
 }
 
 /// What is kept in memory for a group.
 #[derive(Debug)]
-struct Replica {
+struct GroupMemory {
     positions: Mutex<Positions>,
     sessions: Mutex<Sessions>,
     history: Mutex<History>,
@@ -100,19 +100,19 @@ impl LsmStorage {
             log: Log::External,
             ..options
         };
-        let ended = Arc::new(Ended::new(placement.clone()));
+        let expiry_filter = Arc::new(ExpiryFilter::new(placement.clone()));
         let keyspace = options.keyspaces.entry(DEFAULT_KEYSPACE.into());
-        keyspace.or_default().compaction_filter = Some(Arc::<Ended>::clone(&ended));
+        keyspace.or_default().compaction_filter = Some(Arc::<ExpiryFilter>::clone(&expiry_filter));
         let lsm = Lsm::open_in(
             Arc::clone(&store),
             Arc::clone(&clock),
             Arc::clone(&entropy),
             options,
         )
-        .map_err(fold)?;
-        for id in store.list().map_err(fold_io)? {
+        .map_err(from_lsm)?;
+        for id in store.list().map_err(from_io)? {
             if id.kind == ObjectKind::Incoming {
-                store.delete(id).map_err(fold_io)?;
+                store.delete(id).map_err(from_io)?;
             }
         }
         let view = LsmView::new(&lsm);
@@ -123,8 +123,8 @@ impl LsmStorage {
         let replicas = all
             .map(|group| {
                 let record = group_record(&view, group)?;
-                ended.flushed(group, record.stamp);
-                let replica = Replica {
+                expiry_filter.flushed(group, record.stamp);
+                let replica = GroupMemory {
                     positions: Mutex::new(Positions::opened(record)),
                     sessions: Mutex::new(Sessions::new(sessions_max)),
                     history: Mutex::new(History::new(record.applied.index, history_bytes)),
@@ -139,7 +139,7 @@ impl LsmStorage {
                 entropy,
                 clock,
                 placement,
-                ended,
+                expiry_filter,
                 replicas,
                 job: Mutex::new(None),
             }),
@@ -173,7 +173,7 @@ impl Inner {
         [metadata_range(group), data_range(&self.shards(group))]
     }
 
-    fn replica(&self, group: GroupId) -> &Replica {
+    fn replica(&self, group: GroupId) -> &GroupMemory {
         match self.replicas.get(&group) {
             Some(replica) => replica,
             None => panic!("{group} is not of this plan"),
@@ -225,7 +225,7 @@ impl Inner {
                 None => batch.delete(key),
             };
         }
-        let seqno = self.lsm.write(batch).map_err(fold)?;
+        let seqno = self.lsm.write(batch).map_err(from_lsm)?;
         replica.positions.lock().applied(seqno, record);
         replica.history.lock().add(events, record.applied.index);
         Ok(())
@@ -249,7 +249,7 @@ impl Inner {
             }
             let history = self.replica(group).history.lock();
             let left = limit - page.events.len();
-            match history.behind(after, prefix, left, u64::from(bytes_max)) {
+            match history.events_after(after, prefix, left, u64::from(bytes_max)) {
                 Ok(seen) => {
                     page.events.extend(seen.events);
                     page.cursor.push((group, seen.up_to));
@@ -371,7 +371,7 @@ impl Storage for LsmStorage {
     fn flushed(&self, group: GroupId) -> LogIndex {
         let flushed = self.inner.lsm.flushed_seqno();
         let record = self.inner.replica(group).positions.lock().flushed(flushed);
-        self.inner.ended.flushed(group, record.stamp);
+        self.inner.expiry_filter.flushed(group, record.stamp);
         record.applied.index
     }
 
@@ -394,7 +394,7 @@ impl Storage for LsmStorage {
         let Some(mut job) = kept.take().or_else(|| self.inner.lsm.next_job()) else {
             return Ok(Maintenance::Idle);
         };
-        match job.step(budget_bytes).map_err(fold)? {
+        match job.step(budget_bytes).map_err(from_lsm)? {
             JobState::More => *kept = Some(job),
             JobState::Done => {}
         }
@@ -426,10 +426,10 @@ impl Storage for LsmStorage {
         self.inner
             .lsm
             .replace_ranges(&ranges, &mut || Ok(entry.take()))
-            .map_err(fold)?;
+            .map_err(from_lsm)?;
         let record = group_record(&LsmView::new(&self.inner.lsm), group)?;
         self.inner.replaced(group, record);
-        self.inner.ended.forget(group);
+        self.inner.expiry_filter.forget(group);
         Ok(())
     }
 
@@ -445,10 +445,10 @@ impl Storage for LsmStorage {
         self.inner
             .lsm
             .replace_ranges(&ranges, &mut || Ok(records.next()))
-            .map_err(fold)?;
+            .map_err(from_lsm)?;
         for group in groups {
             self.inner.replaced(*group, record);
-            self.inner.ended.flushed(*group, record.stamp);
+            self.inner.expiry_filter.flushed(*group, record.stamp);
         }
         Ok(())
     }

@@ -54,13 +54,13 @@ struct State {
     /// What opening read back, until the group is appended to.
     restored: BTreeMap<GroupId, GroupLog>,
     /// Segments that open with a table: only those may become the oldest.
-    tabled: BTreeSet<u64>,
+    opened_with_table: BTreeSet<u64>,
     /// Records of groups that are not known may have been lost to damage.
     is_partial: bool,
     /// The end of the last table.
-    stated_to: Lsn,
+    table_end: Lsn,
     /// Whether nothing was staged since that table.
-    is_stated: bool,
+    ends_with_table: bool,
     /// A segment that could not be emptied because entries in it cannot be read, and how many
     /// entries counted in it then.
     unreadable: Option<(u64, u64)>,
@@ -129,14 +129,14 @@ impl WalLog {
                 .map(|range| (range.object.to_string(), range.start, range.end))
                 .collect(),
         };
-        let tabled = BTreeSet::from([active_segment(&wal)]);
+        let opened_with_table = BTreeSet::from([active_segment(&wal)]);
         let state = State {
             groups,
             restored,
-            tabled,
+            opened_with_table,
             is_partial,
-            stated_to: wal.end_lsn(),
-            is_stated: true,
+            table_end: wal.end_lsn(),
+            ends_with_table: true,
             unreadable: None,
             scratch: Vec::new(),
         };
@@ -174,7 +174,7 @@ impl WalLog {
     /// # Errors
     /// As [`append`](ReplicatedLog::append).
     pub fn seal(&self) -> Result<(), PortError> {
-        self.state_groups_if_changed()?;
+        self.write_table_if_changed()?;
         self.wal.commit().map_err(port_error)?;
         self.wal.seal().map_err(port_error)
     }
@@ -200,7 +200,7 @@ impl WalLog {
     /// # Errors
     /// As [`append`](ReplicatedLog::append).
     pub fn close(&self) -> Result<(), PortError> {
-        self.state_groups_if_changed()?;
+        self.write_table_if_changed()?;
         self.wal.close().map_err(port_error)
     }
 
@@ -227,14 +227,14 @@ impl WalLog {
     fn stage(&self, state: &mut State, records: &[Record<'_>]) -> Result<Place, PortError> {
         let State {
             groups,
-            tabled,
+            opened_with_table,
             scratch,
             is_partial,
-            stated_to,
-            is_stated,
+            table_end,
+            ends_with_table,
             ..
         } = state;
-        *is_stated = false;
+        *ends_with_table = false;
         scratch.clear();
         let mut ends = Vec::with_capacity(records.len());
         for record in records {
@@ -247,8 +247,8 @@ impl WalLog {
             let rows = groups.iter().map(|(&group, held)| held.row(group));
             let table = table::encode(rows, *is_partial);
             self.wal.rotate(&table).map_err(port_error)?;
-            *stated_to = self.wal.end_lsn();
-            tabled.insert(active_segment(&self.wal));
+            *table_end = self.wal.end_lsn();
+            opened_with_table.insert(active_segment(&self.wal));
         }
         let lsn = self.wal.end_lsn();
         let mut start = 0;
@@ -262,21 +262,21 @@ impl WalLog {
         Ok(Place { segment, lsn })
     }
 
-    fn state_groups_if_changed(&self) -> Result<(), PortError> {
+    fn write_table_if_changed(&self) -> Result<(), PortError> {
         let mut state = self.state.lock();
-        match state.is_stated {
+        match state.ends_with_table {
             true => Ok(()),
-            false => self.state_groups(&mut state),
+            false => self.write_table(&mut state),
         }
     }
 
     /// Writes a table of all groups, so that damage before it does not put them in doubt.
-    fn state_groups(&self, state: &mut State) -> Result<(), PortError> {
+    fn write_table(&self, state: &mut State) -> Result<(), PortError> {
         let rows = state.groups.iter().map(|(&group, held)| held.row(group));
         let table = table::encode(rows, state.is_partial);
         self.stage(state, &[Record::State { table: &table }])?;
-        state.stated_to = self.wal.end_lsn();
-        state.is_stated = true;
+        state.table_end = self.wal.end_lsn();
+        state.ends_with_table = true;
         Ok(())
     }
 
@@ -338,7 +338,7 @@ impl WalLog {
         };
         // The releases must be in the log before the segments are deleted.
         let releases: Vec<Record<'_>> = (state.groups.iter())
-            .filter(|(_, held)| held.start != held.stated_start)
+            .filter(|(_, held)| held.start != held.logged_start)
             .map(|(&group, held)| Record::Release {
                 group,
                 up_to: held.start,
@@ -360,7 +360,10 @@ impl WalLog {
             .segments()
             .first()
             .map_or(0, |segment| segment.number);
-        self.state.lock().tabled.retain(|number| *number >= oldest);
+        self.state
+            .lock()
+            .opened_with_table
+            .retain(|number| *number >= oldest);
         Ok(())
     }
 
@@ -376,7 +379,7 @@ impl WalLog {
         let keep = segments
             .iter()
             .filter(|segment| pinned.is_none_or(|pinned| segment.number <= pinned))
-            .rfind(|segment| state.tabled.contains(&segment.number))?;
+            .rfind(|segment| state.opened_with_table.contains(&segment.number))?;
         let oldest = segments.first()?;
         (keep.number > oldest.number).then_some(keep.base)
     }
@@ -389,9 +392,9 @@ impl ReplicatedLog for WalLog {
             self.append_one(&mut state, record)?;
         }
         let row_bytes = STATE_PART * ROW_BYTES * state.groups.len() as u64;
-        let due = state.stated_to.0 + row_bytes.max(STATE_BYTES);
+        let due = state.table_end.0 + row_bytes.max(STATE_BYTES);
         if self.wal.end_lsn().0 >= due {
-            self.state_groups(&mut state)?;
+            self.write_table(&mut state)?;
         }
         drop(state);
         self.wal.commit().map_err(port_error)?;

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use norikv_types::{GroupId, LogIndex};
 
-use super::restore::kept;
+use super::restore::read_group_log;
 use crate::node::router_of;
 use crate::{
     LogRecord, NodeConfig, Origin, PortError, ReplicatedLog, Router as _, Standing, Storage,
@@ -37,7 +37,7 @@ pub fn begin(
         if router.replicas(group).contains(&config.id)
             && storage.applied(group)?.index == LogIndex(0)
             && storage.origin(group)? == Origin::Plan
-            && kept(log, group)?.is_none()
+            && read_group_log(log, group)?.is_none()
         {
             groups.push(group);
         }

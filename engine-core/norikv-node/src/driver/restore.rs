@@ -93,7 +93,7 @@ pub fn restore(
             Origin::Plan | Origin::Cleared | Origin::Invited => Version::default(),
         };
         if !raft.fresh {
-            grow_to(&mut raft, since);
+            mark_missing_up_to(&mut raft, since);
         }
         let stored = Stored {
             raft,
@@ -109,7 +109,7 @@ pub fn restore(
 /// Treats an empty replica as one whose log is lost, until it has all that its leader had when it
 /// began: it neither votes nor campaigns. Other nodes may still count on votes and acknowledgements
 /// of an earlier replica here.
-pub(crate) fn grow_to(replica: &mut raft::Restored, since: Version) {
+pub(crate) fn mark_missing_up_to(replica: &mut raft::Restored, since: Version) {
     let state = &mut replica.hard_state;
     if state.term < since.term {
         state.term = since.term;
@@ -129,12 +129,12 @@ pub(crate) fn grow_to(replica: &mut raft::Restored, since: Version) {
 }
 
 /// The hard state and the start of a group that the log has forgotten.
-pub(crate) fn nothing() -> (raft::HardState, Version) {
+pub(crate) fn empty_log_state() -> (raft::HardState, Version) {
     (raft::HardState::default(), Version::default())
 }
 
 fn forget(log: &dyn ReplicatedLog, group: GroupId) -> Result<(), PortError> {
-    let (hard_state, at) = nothing();
+    let (hard_state, at) = empty_log_state();
     log.append(&[LogRecord {
         group,
         hard_state: Some(&hard_state),
@@ -145,10 +145,13 @@ fn forget(log: &dyn ReplicatedLog, group: GroupId) -> Result<(), PortError> {
 }
 
 /// What the log holds of a group, if anything.
-pub(super) fn kept(log: &dyn ReplicatedLog, group: GroupId) -> Result<Option<GroupLog>, PortError> {
+pub(super) fn read_group_log(
+    log: &dyn ReplicatedLog,
+    group: GroupId,
+) -> Result<Option<GroupLog>, PortError> {
     let kept = log.restore(group)?;
     let is_empty = |kept: &GroupLog| {
-        let read = (kept.hard_state, kept.start) != nothing() || !kept.entries.is_empty();
+        let read = (kept.hard_state, kept.start) != empty_log_state() || !kept.entries.is_empty();
         !read && kept.damaged.is_empty() && !kept.is_doubtful
     };
     Ok(kept.filter(|kept| !is_empty(kept)))
@@ -161,7 +164,7 @@ fn restore_group(
 ) -> Result<raft::Restored, PortError> {
     let applied = storage.applied(group)?;
     let configuration = storage.configuration(group)?;
-    let Some(mut kept) = kept(log, group)? else {
+    let Some(mut kept) = read_group_log(log, group)? else {
         if applied.index == LogIndex(0) {
             return Ok(raft::Restored::fresh());
         }

@@ -26,7 +26,7 @@ use norikv_types::{GroupId, LogIndex, Mono, Mutant, NodeId, Term, Version, break
 use super::Node;
 use super::local_replica::LocalReplica;
 use super::pending::{Client, PendingRequest};
-use crate::driver::{grow_to, nothing};
+use crate::driver::{empty_log_state, mark_missing_up_to};
 use crate::wire::{Item, Work};
 use crate::{Event, Lane, Origin, Output, PortError, ReadToken};
 
@@ -549,7 +549,7 @@ impl Node {
                 self.lifecycle
                     .transitions
                     .insert(id, Transition::Forgetting);
-                let (hard_state, _) = nothing();
+                let (hard_state, _) = empty_log_state();
                 self.persist_state(id, hard_state, Some(raft::SnapshotMeta::default()));
             }
             Some(Transition::Finishing) => {}
@@ -606,7 +606,7 @@ impl Node {
             ..raft::Restored::fresh()
         };
         if since.term > Term(0) {
-            grow_to(&mut restored, since);
+            mark_missing_up_to(&mut restored, since);
         }
         match LocalReplica::new(&self.config, &self.common, id, &[], restored, self.now) {
             Ok(mut replica) => {

@@ -15,7 +15,7 @@ use super::changes::Changes;
 use super::records::{GroupRecord, encode_configuration, encode_group};
 use super::sessions::Sessions;
 use super::view::StateView;
-use super::{KEY_BYTES_MAX, NAME_BYTES_MAX, VALUE_BYTES_MAX, keys};
+use super::{IDEMPOTENCY_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX, keys};
 
 /// Executes entries of a group over a view that does not change meanwhile.
 ///
@@ -149,7 +149,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
         within(
             command.operation.bytes(),
             VALUE_BYTES_MAX.saturating_add(KEY_BYTES_MAX),
-        ) && name.is_none_or(|name| within(name.len(), NAME_BYTES_MAX))
+        ) && name.is_none_or(|name| within(name.len(), IDEMPOTENCY_BYTES_MAX))
             && command.operation.keys().all(|key| {
                 within(key.len(), KEY_BYTES_MAX)
                     && self.shards.contains(&shard_for(self.group, key))

@@ -32,14 +32,14 @@ impl<V: StateView> StateMachine<'_, V> {
                 expect,
                 ttl_ms,
             } => {
-                if let Some(refused) = self.unmet(&key, expect)? {
+                if let Some(refused) = self.check_expectation(&key, expect)? {
                     return Ok(refused);
                 }
-                self.put(key, value, self.ends(ttl_ms));
+                self.put(key, value, self.expiry(ttl_ms));
                 Ok(Outcome::Written { version })
             }
             Operation::Delete { key, expect } => {
-                if let Some(refused) = self.unmet(&key, expect)? {
+                if let Some(refused) = self.check_expectation(&key, expect)? {
                     return Ok(refused);
                 }
                 self.delete(key);
@@ -58,7 +58,7 @@ impl<V: StateView> StateMachine<'_, V> {
             return Ok(None);
         };
         let value = decode_value(&key, &stored)?;
-        Ok(Some(value).filter(|value| !value.has_ended(self.record.stamp)))
+        Ok(Some(value).filter(|value| !value.is_expired(self.record.stamp)))
     }
 
     /// What a step reads: the effects of the steps before it included.
@@ -72,7 +72,7 @@ impl<V: StateView> StateMachine<'_, V> {
     }
 
     /// The refusal, if `expect` does not hold.
-    fn unmet(&self, key: &[u8], expect: Expect) -> Result<Option<Outcome>, PortError> {
+    fn check_expectation(&self, key: &[u8], expect: Expect) -> Result<Option<Outcome>, PortError> {
         if expect == Expect::Any || breaks(Mutant::CasNotDecidedAtApply) {
             return Ok(None);
         }
@@ -86,7 +86,7 @@ impl<V: StateView> StateMachine<'_, V> {
     }
 
     /// When a value that is stored now expires.
-    fn ends(&self, ttl_ms: Option<u64>) -> Option<WallMs> {
+    fn expiry(&self, ttl_ms: Option<u64>) -> Option<WallMs> {
         ttl_ms.map(|ttl| WallMs(self.record.stamp.0.saturating_add(ttl)))
     }
 
@@ -94,17 +94,17 @@ impl<V: StateView> StateMachine<'_, V> {
         let stored = encode_value(self.record.applied, expires_at, &value);
         self.changes
             .put(keys::data_key(shard_for(self.group, &key), &key), stored);
-        self.tell(key, Change::Put { value, expires_at });
+        self.add_event(key, Change::Put { value, expires_at });
     }
 
     fn delete(&mut self, key: Bytes) {
         self.changes
             .delete(keys::data_key(shard_for(self.group, &key), &key));
-        self.tell(key, Change::Delete);
+        self.add_event(key, Change::Delete);
     }
 
     /// Adds an event. Of several events of a key in one entry only the last is kept.
-    fn tell(&mut self, key: Bytes, change: Change) {
+    fn add_event(&mut self, key: Bytes, change: Change) {
         let version = self.record.applied;
         let own = self
             .events
@@ -163,7 +163,7 @@ impl<V: StateView> StateMachine<'_, V> {
         for step in steps {
             answers.push(match step {
                 Step::Put { key, value, ttl_ms } => {
-                    self.put(key, value, self.ends(ttl_ms));
+                    self.put(key, value, self.expiry(ttl_ms));
                     StepAnswer::Done
                 }
                 Step::Delete { key } => {

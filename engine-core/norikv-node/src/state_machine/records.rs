@@ -65,7 +65,7 @@ pub(crate) struct StoredValue {
 
 impl StoredValue {
     /// Whether it has expired at the replicated time `now`.
-    pub(crate) fn has_ended(&self, now: WallMs) -> bool {
+    pub(crate) fn is_expired(&self, now: WallMs) -> bool {
         self.expires_at.is_some_and(|at| at <= now)
     }
 }
@@ -79,7 +79,7 @@ pub(crate) fn encode_value(version: Version, expires_at: Option<WallMs>, value: 
             extend(bytes, &version)
         }
         Some(at) => {
-            bytes.push(ENDING);
+            bytes.push(EXPIRING);
             extend(bytes, &(version, at))
         }
     };
@@ -93,8 +93,8 @@ pub(crate) fn encode_value(version: Version, expires_at: Option<WallMs>, value: 
 /// `Corrupt` when it is no such record.
 pub(crate) fn decode_value(key: &[u8], stored: &Bytes) -> Result<StoredValue, PortError> {
     let (version, expires_at, rest) = match stored.first() {
-        Some(&ENDING) => {
-            let ((version, at), rest) = split::<(Version, WallMs)>(ENDING, key, stored)?;
+        Some(&EXPIRING) => {
+            let ((version, at), rest) = split::<(Version, WallMs)>(EXPIRING, key, stored)?;
             (version, Some(at), rest)
         }
         _ => {
@@ -110,8 +110,8 @@ pub(crate) fn decode_value(key: &[u8], stored: &Bytes) -> Result<StoredValue, Po
 }
 
 /// When the value in a stored record expires, if it does.
-pub(crate) fn ends_at(stored: &[u8]) -> Option<WallMs> {
-    let (&ENDING, body) = stored.split_first()? else {
+pub(crate) fn expiry_of(stored: &[u8]) -> Option<WallMs> {
+    let (&EXPIRING, body) = stored.split_first()? else {
         return None;
     };
     let ((_, at), _) = postcard::take_from_bytes::<(Version, WallMs)>(body).ok()?;
@@ -213,7 +213,7 @@ impl core::fmt::Display for Hex<'_> {
 }
 
 const VALUE: u8 = 1;
-const ENDING: u8 = 2;
+const EXPIRING: u8 = 2;
 const GROUP: u8 = 3;
 const SESSION: u8 = 4;
 const CONFIGURATION: u8 = 5;

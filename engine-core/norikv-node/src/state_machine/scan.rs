@@ -57,7 +57,7 @@ pub(crate) fn get<V: StateView>(view: &V, group: GroupId, key: &[u8]) -> Result<
         return Ok(Answer::Absent);
     };
     let stored = decode_value(&stored_key, &stored)?;
-    if stored.expires_at.is_some() && stored.has_ended(group_record(view, group)?.stamp) {
+    if stored.expires_at.is_some() && stored.is_expired(group_record(view, group)?.stamp) {
         return Ok(Answer::Absent);
     }
     Ok(Answer::Value {
@@ -94,7 +94,7 @@ pub(crate) fn scan<V: StateView>(view: &V, query: &ScanQuery<'_>) -> Result<Page
             heads.push(Reverse(head));
             cursors.push(cursor);
         } else {
-            match cursor.behind().as_deref().and_then(shard_in) {
+            match cursor.key_after_range().as_deref().and_then(shard_in) {
                 Some(behind) => next = next.max(behind.0),
                 None => break,
             }
@@ -153,7 +153,7 @@ pub(crate) fn scan_shards<V: StateView>(
             }
             page.items.push(head.item);
         }
-        match cursor.behind().as_deref().and_then(shard_in) {
+        match cursor.key_after_range().as_deref().and_then(shard_in) {
             Some(behind) => next = next.max(behind.0),
             None => break,
         }
@@ -210,7 +210,7 @@ impl Head {
     ) -> Result<Option<Self>, PortError> {
         while let Some((stored_key, stored)) = cursor.next()? {
             let stored = decode_value(&stored_key, &stored)?;
-            if stored.has_ended(now) {
+            if stored.is_expired(now) {
                 continue;
             }
             let item = Item {

@@ -224,7 +224,11 @@ impl<V: StateView> StateMachine<'_, V> {
             stamp,
             bytes,
         });
-        while self.sessions.known.as_ref().is_some_and(Known::is_heavy)
+        while self
+            .sessions
+            .known
+            .as_ref()
+            .is_some_and(Known::is_over_budget)
             && let Some(oldest) = self.sessions.known.as_mut().and_then(Known::pop)
         {
             let key = keys::slot_key(self.group, self.sessions.slot(oldest.number));
@@ -237,7 +241,7 @@ impl<V: StateView> StateMachine<'_, V> {
 
 impl Known {
     /// Whether it takes too much, and more than its newest write alone.
-    fn is_heavy(&self) -> bool {
+    fn is_over_budget(&self) -> bool {
         self.bytes > SESSION_BYTES_MAX && self.order.len() > 1
     }
 }

@@ -51,7 +51,7 @@ impl Cursor for MapCursor {
         Ok(self.items.next())
     }
 
-    fn behind(&self) -> Option<Bytes> {
+    fn key_after_range(&self) -> Option<Bytes> {
         self.behind.clone()
     }
 }

@@ -23,5 +23,5 @@ pub(crate) trait Cursor {
 
     /// After [`next`](Self::next) has returned `None`: a key after the range, with no stored key
     /// between them; `None` if no stored key follows the range.
-    fn behind(&self) -> Option<Bytes>;
+    fn key_after_range(&self) -> Option<Bytes>;
 }

@@ -12,7 +12,7 @@ use crate::{PortError, PortErrorKind};
     clippy::needless_pass_by_value,
     reason = "the shape that `map_err` wants"
 )]
-pub(super) fn fold(error: Error) -> PortError {
+pub(super) fn from_lsm(error: Error) -> PortError {
     let kind = match &error {
         Error::Corrupt { .. }
         | Error::Table(nori_sstable::Error::Corrupt { .. })
@@ -31,7 +31,7 @@ pub(super) fn fold(error: Error) -> PortError {
     clippy::needless_pass_by_value,
     reason = "the shape that `map_err` wants"
 )]
-pub(super) fn fold_io(error: IoError) -> PortError {
+pub(super) fn from_io(error: IoError) -> PortError {
     PortError::new(kind_of(error.kind), error.to_string())
 }
 

@@ -11,16 +11,16 @@ use nori_lsm::{CompactionFilter, FilterDecision};
 use norikv_placement::Placement;
 use norikv_types::{GroupId, WallMs};
 
-use crate::state_machine::{ends_at, shard_in};
+use crate::state_machine::{expiry_of, shard_in};
 
 /// The replicated time of each group, as far as it is flushed.
 #[derive(Debug)]
-pub(super) struct Ended {
+pub(super) struct ExpiryFilter {
     placement: Placement,
     stamps: BTreeMap<GroupId, AtomicU64>,
 }
 
-impl Ended {
+impl ExpiryFilter {
     /// Knows no time yet, so it removes nothing.
     pub(super) fn new(placement: Placement) -> Self {
         let stamps = placement.groups().chain([GroupId::MAP]);
@@ -47,10 +47,10 @@ impl Ended {
     }
 }
 
-impl CompactionFilter for Ended {
+impl CompactionFilter for ExpiryFilter {
     fn filter(&self, key: &[u8], value: &[u8]) -> FilterDecision {
         let gone = || {
-            let at = ends_at(value)?;
+            let at = expiry_of(value)?;
             let stamp = self.of(self.placement.group_of(shard_in(key)?))?;
             Some(at.0 <= stamp.load(Ordering::Acquire))
         };

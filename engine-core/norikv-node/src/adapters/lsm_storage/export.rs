@@ -5,7 +5,7 @@ use core::ops::Range;
 use bytes::Bytes;
 use norikv_types::{GroupId, Mutant, Version, breaks};
 
-use crate::state_machine::{Cursor, GroupRecord, StateView, ends_at, slots_range};
+use crate::state_machine::{Cursor, GroupRecord, StateView, expiry_of, slots_range};
 use crate::{Chunk, Export, PortError, PortErrorKind};
 
 use super::chunk::{ChunkHead, ChunkWriter, item_bytes};
@@ -59,7 +59,7 @@ impl LsmExport {
             }
         }
         while let Some((key, value)) = self.data.next()? {
-            if ends_at(&value).is_none_or(|at| at > self.record.stamp) {
+            if expiry_of(&value).is_none_or(|at| at > self.record.stamp) {
                 return Ok(Some((key, value)));
             }
         }

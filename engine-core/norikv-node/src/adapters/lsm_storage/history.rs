@@ -25,7 +25,7 @@ pub(super) struct History {
 
 /// Events behind a position, as many as were asked for.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Seen {
+pub(super) struct EventPage {
     pub(super) events: Vec<WatchEvent>,
     /// There are no other events up to here.
     pub(super) up_to: LogIndex,
@@ -79,17 +79,17 @@ impl History {
     ///
     /// # Errors
     /// The oldest position that can be asked for, if `after` lies before it.
-    pub(super) fn behind(
+    pub(super) fn events_after(
         &self,
         after: LogIndex,
         prefix: &[u8],
         limit: usize,
         bytes_max: u64,
-    ) -> Result<Seen, LogIndex> {
+    ) -> Result<EventPage, LogIndex> {
         if after < self.floor {
             return Err(self.floor);
         }
-        let mut seen = Seen {
+        let mut page = EventPage {
             events: Vec::new(),
             up_to: after.max(self.seen),
         };
@@ -102,22 +102,22 @@ impl History {
             if !event.key.starts_with(prefix) {
                 continue;
             }
-            let last = seen.events.last().map(|event| event.version.index);
-            let full = seen.events.len() >= limit.max(1) || bytes >= bytes_max;
+            let last = page.events.last().map(|event| event.version.index);
+            let full = page.events.len() >= limit.max(1) || bytes >= bytes_max;
             if full
                 && let Some(last) = last
                 && last != event.version.index
             {
-                seen.up_to = last;
+                page.up_to = last;
                 break;
             }
             bytes += cost(event);
-            seen.events.push(event.clone());
+            page.events.push(event.clone());
         }
-        if breaks(Mutant::WatchSkipsAVersion) && seen.events.len() > 1 {
-            seen.events.pop();
+        if breaks(Mutant::WatchSkipsAVersion) && page.events.len() > 1 {
+            page.events.pop();
         }
-        Ok(seen)
+        Ok(page)
     }
 }
 

@@ -8,7 +8,7 @@ use nori_lsm::{Iter, Lsm, Snapshot};
 use crate::state_machine::{Cursor, StateView};
 use crate::{PortError, PortErrorKind};
 
-use super::errors::fold;
+use super::errors::from_lsm;
 
 /// A snapshot with the store it is of.
 #[derive(Debug)]
@@ -48,7 +48,7 @@ impl StateView for LsmView {
         if !self.reads_disk && !self.lsm.is_cached(key) {
             return Err(PortError::new(PortErrorKind::Other, "not in memory"));
         }
-        self.lsm.get_at(key, &self.snapshot).map_err(fold)
+        self.lsm.get_at(key, &self.snapshot).map_err(from_lsm)
     }
 
     fn range(&self, from: Bytes, to: Bytes) -> LsmCursor {
@@ -58,10 +58,10 @@ impl StateView for LsmView {
 
 impl Cursor for LsmCursor {
     fn next(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError> {
-        self.0.next().map_err(fold)
+        self.0.next().map_err(from_lsm)
     }
 
-    fn behind(&self) -> Option<Bytes> {
+    fn key_after_range(&self) -> Option<Bytes> {
         self.0.behind()
     }
 }

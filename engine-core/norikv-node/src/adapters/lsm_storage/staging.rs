@@ -16,7 +16,7 @@ use crate::{PortError, PortErrorKind, Staging};
 
 use super::Inner;
 use super::chunk::{self, ChunkItems};
-use super::errors::{fold, fold_io};
+use super::errors::{from_io, from_lsm};
 
 /// Chunks of a snapshot, kept in an object of the LSM's store until they are installed.
 ///
@@ -118,7 +118,7 @@ impl LsmStaging {
                     kind: ObjectKind::Incoming,
                     number: self.inner.entropy.draw(),
                 };
-                let object = self.inner.store.create(id, None).map_err(fold_io)?;
+                let object = self.inner.store.create(id, None).map_err(from_io)?;
                 none.insert(Spool {
                     object,
                     chunks: Vec::new(),
@@ -131,7 +131,7 @@ impl LsmStaging {
         spool
             .object
             .append(spool.bytes, &[bytes])
-            .map_err(fold_io)?;
+            .map_err(from_io)?;
         spool.chunks.push(length);
         spool.bytes += u64::from(length);
         Ok(())
@@ -190,11 +190,11 @@ impl Staging for LsmStaging {
         match (replaced, failed) {
             (Ok(_), None) => {
                 self.inner.replaced(self.group, record);
-                self.inner.ended.flushed(self.group, record.stamp);
+                self.inner.expiry_filter.flushed(self.group, record.stamp);
                 Ok(())
             }
             (_, Some(error)) => Err(error),
-            (Err(error), None) => Err(fold(error)),
+            (Err(error), None) => Err(from_lsm(error)),
         }
     }
 }
@@ -233,7 +233,7 @@ impl Items<'_> {
             self.spool
                 .object
                 .read_at(self.offset, &mut bytes)
-                .map_err(fold_io)?;
+                .map_err(from_io)?;
             let (_, items) = chunk::read(&bytes.into())
                 .map_err(|error| corrupt(self.spool, self.offset, error))?;
             self.offset += u64::from(length);

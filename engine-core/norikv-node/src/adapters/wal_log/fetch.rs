@@ -11,7 +11,7 @@ use nori_raft::Entry;
 use norikv_types::{GroupId, LogIndex, Term};
 
 use super::group::Span;
-use super::record::{Owned, Room, group_of};
+use super::record::{Arena, Owned, group_of};
 use super::{WalLog, port_error};
 use crate::{PortError, PortErrorKind};
 
@@ -65,7 +65,7 @@ impl WalLog {
         room: &mut u64,
         entries: &mut Vec<Entry>,
     ) -> Result<(), PortError> {
-        let (last, mut commands) = (up_to.min(span.high), Room::default());
+        let (last, mut commands) = (up_to.min(span.high), Arena::default());
         for record in self.wal.iter_from(span.at).map_err(port_error)? {
             let (_, payload) = record.map_err(port_error)?;
             if group_of(&payload) != Some(group) {

@@ -19,7 +19,7 @@ pub(super) struct GroupState {
     /// Entries at or below are not needed any more.
     pub(super) start: Version,
     /// The `start` that the log itself states last.
-    pub(super) stated_start: Version,
+    pub(super) logged_start: Version,
     spans: Vec<Span>,
     /// How far the log reached, if its end is lost to damage, with the term of the hard state at
     /// that time.
@@ -74,9 +74,9 @@ impl GroupState {
                 self.lost = None;
                 self.is_doubtful &= *at != Version::default();
                 self.start = *at;
-                self.stated_start = *at;
+                self.logged_start = *at;
             }
-            Record::Release { up_to, .. } => self.stated_start = *up_to,
+            Record::Release { up_to, .. } => self.logged_start = *up_to,
             Record::State { .. } => {}
         }
     }
@@ -164,7 +164,7 @@ impl GroupState {
         let first = first.map(|span| span.low.max(at.index.next()));
         let term = first.and_then(|first| self.term_of(first));
         self.start = at;
-        self.stated_start = at;
+        self.logged_start = at;
         self.spans.retain(|span| span.high > at.index);
         if let Some(first) = self.spans.first_mut()
             && first.low <= at.index
@@ -208,7 +208,7 @@ impl GroupState {
     }
 
     /// Whether the entry at `index` counts in `segment`.
-    pub(super) fn counts_in(&self, segment: u64, index: LogIndex) -> bool {
+    pub(super) fn is_live_in(&self, segment: u64, index: LogIndex) -> bool {
         self.spans_in(segment)
             .any(|span| (span.low..=span.high).contains(&index))
     }

@@ -66,7 +66,7 @@ pub(super) enum Owned {
 /// Memory for commands that are read back. Small commands of one group share an allocation: one for
 /// each would take more than the command itself, and they are released in order.
 #[derive(Debug, Default)]
-pub(super) struct Room(BytesMut);
+pub(super) struct Arena(BytesMut);
 
 const APPEND: u8 = 1;
 const REWRITE: u8 = 2;
@@ -79,9 +79,9 @@ const COMMAND: u8 = 1;
 const CONFIGURATION: u8 = 2;
 const ELIDED: u8 = 3;
 /// Bytes that small commands share; all of them stay as long as one of the commands.
-const ROOM_BYTES: usize = 4 << 10;
+const ARENA_BYTES: usize = 4 << 10;
 /// A larger command has memory of its own.
-const SHARED_BYTES_MAX: usize = ROOM_BYTES / 4;
+const SHARED_BYTES_MAX: usize = ARENA_BYTES / 4;
 
 impl Record<'_> {
     pub(super) const fn group(&self) -> GroupId {
@@ -133,19 +133,19 @@ impl Record<'_> {
 }
 
 impl Owned {
-    /// Decodes a record and copies its command into `room`. `None` if the bytes are malformed,
+    /// Decodes a record and copies its command into `arena`. `None` if the bytes are malformed,
     /// although their checksum was right.
-    pub(super) fn decode(bytes: &[u8], room: &mut Room) -> Option<Self> {
+    pub(super) fn decode(bytes: &[u8], arena: &mut Arena) -> Option<Self> {
         let (&kind, mut rest) = bytes.split_first()?;
         let group = GroupId(take_u32(&mut rest)?);
         Some(match kind {
             APPEND => Self::Append {
                 group,
-                entry: take_entry(rest, room)?,
+                entry: take_entry(rest, arena)?,
             },
             REWRITE => Self::Rewrite {
                 group,
-                entry: take_entry(rest, room)?,
+                entry: take_entry(rest, arena)?,
             },
             HARD_STATE => Self::HardState {
                 group,
@@ -167,13 +167,13 @@ impl Owned {
     }
 }
 
-impl Room {
+impl Arena {
     fn copy(&mut self, command: &[u8]) -> Bytes {
         if command.len() > SHARED_BYTES_MAX {
             return Bytes::copy_from_slice(command);
         }
         if self.0.capacity() < command.len() {
-            self.0 = BytesMut::with_capacity(ROOM_BYTES);
+            self.0 = BytesMut::with_capacity(ARENA_BYTES);
         }
         self.0.extend_from_slice(command);
         self.0.split().freeze()
@@ -186,13 +186,13 @@ pub(super) fn group_of(bytes: &[u8]) -> Option<GroupId> {
     take_u32(&mut rest).map(GroupId)
 }
 
-fn take_entry(mut rest: &[u8], room: &mut Room) -> Option<Entry> {
+fn take_entry(mut rest: &[u8], arena: &mut Arena) -> Option<Entry> {
     let Version { term, index } = take_version(&mut rest)?;
     let (&kind, command) = rest.split_first()?;
     let payload = match kind {
         NOOP if command.is_empty() => Payload::Noop,
         ELIDED if command.is_empty() => Payload::Elided,
-        COMMAND => Payload::Command(room.copy(command)),
+        COMMAND => Payload::Command(arena.copy(command)),
         CONFIGURATION => Payload::Configuration(postcard::from_bytes(command).ok()?),
         _ => return None,
     };

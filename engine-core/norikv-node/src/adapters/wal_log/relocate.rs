@@ -12,7 +12,7 @@ use nori_wal::SegmentInfo;
 use norikv_types::{GroupId, LogIndex};
 
 use super::group::Span;
-use super::record::{Owned, Record, Room};
+use super::record::{Arena, Owned, Record};
 use super::{WalLog, port_error};
 use crate::{PortError, PortErrorKind};
 
@@ -33,9 +33,9 @@ impl WalLog {
         let [oldest, .., _active] = segments.as_slice() else {
             return Ok(None);
         };
-        let (wanted, bytes) = self.counting_in(oldest.number);
-        let in_vain = self.state.lock().unreadable == Some((oldest.number, wanted));
-        if bytes > self.segment_bytes / WORTH_PART || in_vain {
+        let (wanted, bytes) = self.live_in(oldest.number);
+        let is_known_unreadable = self.state.lock().unreadable == Some((oldest.number, wanted));
+        if bytes > self.segment_bytes / WORTH_PART || is_known_unreadable {
             return Ok(None);
         }
         let mut found = Found::new();
@@ -51,7 +51,7 @@ impl WalLog {
         }
         self.rewrite(oldest.number, &found)?;
         self.wal.commit().map_err(port_error)?;
-        let (left, _) = self.counting_in(oldest.number);
+        let (left, _) = self.live_in(oldest.number);
         if left == 0 {
             return Ok(Some(Vec::new()));
         }
@@ -78,7 +78,7 @@ impl WalLog {
     /// # Errors
     /// Those of the log. `found` has the entries before the error.
     fn read_through(&self, segment: &SegmentInfo, found: &mut Found) -> Result<(), PortError> {
-        let mut commands = Room::default();
+        let mut commands = Arena::default();
         for record in self.wal.iter_from(segment.base).map_err(port_error)? {
             let (lsn, payload) = record.map_err(port_error)?;
             if lsn >= segment.end {
@@ -127,7 +127,7 @@ impl WalLog {
     }
 
     /// How many entries count in `segment`, and about how many bytes they take.
-    fn counting_in(&self, segment: u64) -> (u64, u64) {
+    fn live_in(&self, segment: u64) -> (u64, u64) {
         let state = self.state.lock();
         state
             .groups
@@ -153,7 +153,7 @@ impl WalLog {
                 let counts = state
                     .groups
                     .get(&group)
-                    .is_some_and(|held| held.counts_in(old, index));
+                    .is_some_and(|held| held.is_live_in(old, index));
                 if counts {
                     bytes += entry.size();
                     batch.push(Record::Rewrite { group, entry });

@@ -21,7 +21,7 @@ use nori_wal::{Lsn, Replayed, SegmentInfo};
 use norikv_types::{GroupId, LogIndex, Mutant, Term, Version, breaks};
 
 use super::group::{GroupState, Place};
-use super::record::{Owned, Record, Room, group_of};
+use super::record::{Arena, Owned, Record, group_of};
 use super::runs::Runs;
 use super::table::{self, Table};
 use crate::{GroupLog, PortError, PortErrorKind};
@@ -29,11 +29,11 @@ use crate::{GroupLog, PortError, PortErrorKind};
 /// What was read so far.
 #[derive(Debug, Default)]
 pub(super) struct Replay {
-    groups: BTreeMap<GroupId, Held>,
+    groups: BTreeMap<GroupId, ReplayedGroup>,
     /// Where the commands of each group are copied to.
-    rooms: BTreeMap<GroupId, Room>,
+    arenas: BTreeMap<GroupId, Arena>,
     /// The first record that passes its checksum and is malformed.
-    nonsense: Option<PortError>,
+    malformed: Option<PortError>,
     /// Where each corrupt range ends.
     damage: Vec<Lsn>,
     /// Records of groups that are not known may have been lost.
@@ -41,7 +41,7 @@ pub(super) struct Replay {
 }
 
 #[derive(Debug, Default)]
-struct Held {
+struct ReplayedGroup {
     hard_state: HardState,
     start: Version,
     /// The last index, by the newest table or record.
@@ -58,14 +58,14 @@ impl Replay {
         match replayed {
             Replayed::Table(bytes) => match table::decode(bytes) {
                 Some(table) => self.state(&table),
-                None => self.make_no_sense(format!("a segment's table of {} bytes", bytes.len())),
+                None => self.note_malformed(format!("a segment's table of {} bytes", bytes.len())),
             },
             Replayed::Record { lsn, payload, .. } => {
                 let group = group_of(payload).unwrap_or(GroupId(0));
-                let room = self.rooms.entry(group).or_default();
-                match Owned::decode(payload, room) {
+                let arena = self.arenas.entry(group).or_default();
+                match Owned::decode(payload, arena) {
                     Some(record) => self.apply(lsn, record),
-                    None => self.make_no_sense(format!("the record at {lsn}")),
+                    None => self.note_malformed(format!("the record at {lsn}")),
                 }
             }
             Replayed::Corrupt(range) => {
@@ -76,7 +76,7 @@ impl Replay {
                 }
             }
             Replayed::End { table } => {
-                self.groups.values_mut().for_each(Held::resolve);
+                self.groups.values_mut().for_each(ReplayedGroup::resolve);
                 // A log that will be refused gets no new table: that would hide the evidence.
                 if self.check().is_ok() {
                     let rows = self.groups.iter().map(|(&group, held)| held.row(group));
@@ -98,7 +98,7 @@ impl Replay {
         let mut groups = BTreeMap::new();
         for (group, held) in self.groups {
             let damaged = held.damaged();
-            let Held {
+            let ReplayedGroup {
                 hard_state,
                 start,
                 entries,
@@ -144,8 +144,8 @@ impl Replay {
     }
 
     fn check(&self) -> Result<(), PortError> {
-        if let Some(nonsense) = &self.nonsense {
-            return Err(nonsense.clone());
+        if let Some(malformed) = &self.malformed {
+            return Err(malformed.clone());
         }
         if !self.damage.is_empty() {
             return Ok(());
@@ -162,7 +162,7 @@ impl Replay {
             let held = self.groups.entry(row.group).or_default();
             held.hard_state = row.hard_state;
             held.release(row.start);
-            held.vouch(row.last);
+            held.prove(row.last);
             held.entries.cut(row.last.index.next());
             held.last = row.last.index;
             held.is_doubtful = row.is_doubtful;
@@ -173,7 +173,7 @@ impl Replay {
         match record {
             Owned::Append { group, entry } => {
                 let held = self.held(group);
-                held.vouch(entry.version());
+                held.prove(entry.version());
                 held.entries.cut(entry.index);
                 held.last = entry.index;
                 held.reach(entry.term);
@@ -186,7 +186,7 @@ impl Replay {
                     held.entries.cut(entry.index);
                 }
                 if entry.index > held.start.index {
-                    held.vouch(entry.version());
+                    held.prove(entry.version());
                     held.reach(entry.term);
                     held.entries.insert(lsn, entry);
                 }
@@ -215,23 +215,23 @@ impl Replay {
     }
 
     /// A group. An unknown one is doubtful if damage may have taken its records.
-    fn held(&mut self, group: GroupId) -> &mut Held {
+    fn held(&mut self, group: GroupId) -> &mut ReplayedGroup {
         let is_doubtful = self.is_partial;
-        self.groups.entry(group).or_insert_with(|| Held {
+        self.groups.entry(group).or_insert_with(|| ReplayedGroup {
             is_doubtful,
-            ..Held::default()
+            ..ReplayedGroup::default()
         })
     }
 
-    fn make_no_sense(&mut self, what: alloc::string::String) {
-        self.nonsense.get_or_insert_with(|| {
+    fn note_malformed(&mut self, what: alloc::string::String) {
+        self.malformed.get_or_insert_with(|| {
             let detail = format!("log: {what} passes its checks but cannot be read; was it written by a later version?");
             PortError::new(PortErrorKind::Corrupt, detail)
         });
     }
 }
 
-impl Held {
+impl ReplayedGroup {
     fn row(&self, group: GroupId) -> table::Row {
         let Self {
             hard_state,
@@ -282,7 +282,7 @@ impl Held {
     }
 
     /// Proves suspect entries: the log is known to hold `at` after the damage.
-    fn vouch(&mut self, at: Version) {
+    fn prove(&mut self, at: Version) {
         let Some(Stretch { from, up_to }) = self.suspect else {
             return;
         };

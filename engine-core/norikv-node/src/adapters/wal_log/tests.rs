@@ -318,7 +318,7 @@ fn a_group_that_was_never_written_is_not_known() {
 }
 
 fn decode(bytes: &[u8]) -> Option<record::Owned> {
-    record::Owned::decode(bytes, &mut record::Room::default())
+    record::Owned::decode(bytes, &mut record::Arena::default())
 }
 
 #[test]

@@ -16,7 +16,7 @@ fn grown(entries: u64) -> raft::Restored {
         fresh: false,
         ..raft::Restored::fresh()
     };
-    grow_to(&mut replica, SINCE);
+    mark_missing_up_to(&mut replica, SINCE);
     replica
 }
 

@@ -82,11 +82,11 @@ fn records_survive_their_bytes() {
                 value: Bytes::copy_from_slice(value),
             };
             assert_eq!(decode_value(b"k", &stored), Ok(expected));
-            assert_eq!(ends_at(&stored), expires_at);
+            assert_eq!(expiry_of(&stored), expires_at);
         }
     }
     assert_eq!(decode_group(b"k", &encode_group(RECORD)), Ok(RECORD));
-    assert_eq!(ends_at(&encode_group(RECORD)), None);
+    assert_eq!(expiry_of(&encode_group(RECORD)), None);
     for session in sessions() {
         assert_eq!(decode_session(b"k", &encode_session(&session)), Ok(session));
     }
@@ -111,7 +111,7 @@ fn a_truncated_or_longer_record_is_refused_with_its_key() {
         assert!(decode_group(b"k", &group.slice(..len)).is_err());
         assert!(decode_value(b"k", &group.slice(..len)).is_err());
         assert!(decode_value(b"k", &ending.slice(..len)).is_err());
-        assert_eq!(ends_at(&ending.slice(..len)), None);
+        assert_eq!(expiry_of(&ending.slice(..len)), None);
     }
 }
 

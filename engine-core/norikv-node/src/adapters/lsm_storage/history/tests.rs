@@ -18,7 +18,7 @@ fn event(index: u64, key: &str) -> WatchEvent {
     }
 }
 
-fn indexes(seen: &Seen) -> Vec<u64> {
+fn indexes(seen: &EventPage) -> Vec<u64> {
     let events = seen.events.iter();
     events.map(|event| event.version.index.0).collect()
 }
@@ -35,7 +35,7 @@ fn events_come_once_and_in_order_whatever_the_page() {
     for limit in [1, 2, 3, 7, 1_000] {
         let (mut after, mut all) = (LogIndex(4), Vec::new());
         while after < LogIndex(104) {
-            let seen = history.behind(after, b"", limit, u64::MAX).unwrap();
+            let seen = history.events_after(after, b"", limit, u64::MAX).unwrap();
             assert!(seen.up_to > after, "a page goes on");
             assert!(seen.events.len() < limit + 3);
             all.extend(indexes(&seen));
@@ -55,11 +55,17 @@ fn a_watch_of_a_prefix_passes_over_the_rest() {
         vec![event(1, "a"), event(2, "b"), event(3, "ab")],
         LogIndex(9),
     );
-    let seen = history.behind(LogIndex(0), b"a", 10, u64::MAX).unwrap();
+    let seen = history
+        .events_after(LogIndex(0), b"a", 10, u64::MAX)
+        .unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![1, 3], LogIndex(9)));
-    let seen = history.behind(LogIndex(0), b"a", 1, u64::MAX).unwrap();
+    let seen = history
+        .events_after(LogIndex(0), b"a", 1, u64::MAX)
+        .unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![1], LogIndex(1)));
-    let seen = history.behind(LogIndex(0), b"c", 10, u64::MAX).unwrap();
+    let seen = history
+        .events_after(LogIndex(0), b"c", 10, u64::MAX)
+        .unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![], LogIndex(9)));
 }
 
@@ -71,10 +77,12 @@ fn what_is_kept_is_bounded_and_the_past_is_refused_with_the_oldest_position() {
         assert!(history.bytes <= history.bytes_max);
     }
     assert_eq!(
-        history.behind(LogIndex(89), b"", 100, u64::MAX),
+        history.events_after(LogIndex(89), b"", 100, u64::MAX),
         Err(LogIndex(90))
     );
-    let seen = history.behind(LogIndex(90), b"", 100, u64::MAX).unwrap();
+    let seen = history
+        .events_after(LogIndex(90), b"", 100, u64::MAX)
+        .unwrap();
     assert_eq!(indexes(&seen), (91..=100).collect::<Vec<u64>>());
     let mut large = event(101, "k");
     large.change = Change::Put {
@@ -82,11 +90,13 @@ fn what_is_kept_is_bounded_and_the_past_is_refused_with_the_oldest_position() {
         expires_at: None,
     };
     history.add(vec![large], LogIndex(101));
-    let seen = history.behind(LogIndex(100), b"", 1, u64::MAX).unwrap();
+    let seen = history
+        .events_after(LogIndex(100), b"", 1, u64::MAX)
+        .unwrap();
     assert_eq!(indexes(&seen), [101], "the newest one is always there");
     history.reset(LogIndex(200));
     assert_eq!(
-        history.behind(LogIndex(199), b"", 1, u64::MAX),
+        history.events_after(LogIndex(199), b"", 1, u64::MAX),
         Err(LogIndex(200))
     );
 }
@@ -94,7 +104,7 @@ fn what_is_kept_is_bounded_and_the_past_is_refused_with_the_oldest_position() {
 #[test]
 fn a_replica_that_is_behind_the_position_has_nothing_and_does_not_go_back() {
     let history = History::new(LogIndex(5), 1_000);
-    let seen = history.behind(LogIndex(8), b"", 1, u64::MAX).unwrap();
+    let seen = history.events_after(LogIndex(8), b"", 1, u64::MAX).unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![], LogIndex(8)));
 }
 
@@ -104,6 +114,6 @@ fn the_mutant_leaves_the_last_event_of_a_page_out() {
     let mut history = History::new(LogIndex(0), 1 << 20);
     history.add(vec![event(1, "a"), event(2, "b")], LogIndex(2));
     let _planted = Mutant::WatchSkipsAVersion.plant();
-    let seen = history.behind(LogIndex(0), b"", 9, u64::MAX).unwrap();
+    let seen = history.events_after(LogIndex(0), b"", 9, u64::MAX).unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![1], LogIndex(2)));
 }
