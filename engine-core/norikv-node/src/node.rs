@@ -177,7 +177,7 @@ impl Node {
         let metrics = NodeMetrics::register(meter)?;
         let mut replicas = BTreeMap::new();
         let first = restored.keys().next().copied();
-        let common = raft_io::common_of(&config, first.map_or(&[], |id| router.replicas(id)));
+        let common = local_replica::common_of(&config, first.map_or(&[], |id| router.replicas(id)));
         for (id, restored) in restored {
             let founders = restored.founders(&config, id, router.replicas(id));
             // A node that was never invited has no replica, even if its log is damaged: an

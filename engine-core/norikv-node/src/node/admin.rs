@@ -7,6 +7,7 @@
 
 use alloc::format;
 use alloc::string::String;
+use alloc::vec;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -17,7 +18,7 @@ use norikv_types::{ErrorKind, GroupId, NodeId};
 use super::Node;
 use super::local_replica::LocalReplica;
 use super::metrics::CallKind;
-use super::pending::{Client, PendingId, Stage};
+use super::pending::{Client, PendingId, PendingRequest, Stage};
 use crate::wire::Work;
 use crate::{Admin, Answer, Failure, Replicas, RequestId};
 
@@ -82,7 +83,7 @@ impl Node {
                 }
                 add.clone()
             }
-            Work::Transfer { to } => alloc::vec![*to],
+            Work::Transfer { to } => vec![*to],
             _ => Vec::new(),
         };
         match named.iter().find(|node| !self.map.nodes.contains(node)) {
@@ -166,6 +167,35 @@ impl Node {
                 self.raft_input(group, raft::Input::Transfer { proposal, to });
             }
         }
+    }
+
+    /// The leader makes every learner a voter once it has caught up. No learner is permanent: it
+    /// had lost its replica, or an operator added it and did not wait. If there is a map, the map
+    /// decides which nodes vote.
+    pub(super) fn promote_learners(&mut self, group: GroupId) {
+        if self.map().is_some() {
+            return self.place(group);
+        }
+        let leads = self.replicas.get(&group).filter(|replica| replica.leads());
+        let configuration = leads.and_then(|replica| replica.raft.configuration());
+        let learners = configuration.map(|own| own.learners().to_vec());
+        for node in learners.unwrap_or_default() {
+            self.promote(group, node);
+        }
+    }
+
+    fn promote(&mut self, group: GroupId, node: NodeId) {
+        let work = Work::Change {
+            add: vec![node],
+            remove: vec![],
+        };
+        if self.requests.has_internal(group, &work) {
+            return;
+        }
+        let deadline = self.now + FOREVER;
+        let pending = PendingRequest::new(group, work, Client::Internal, self.now, deadline, 1);
+        let id = self.requests.insert(pending);
+        self.dispatch(id);
     }
 
     /// The next step that makes learners voters; none for a node that an operator removed meanwhile.
@@ -282,3 +312,5 @@ pub(super) fn replicas_of(replica: &LocalReplica) -> Replicas {
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Entries that a learner may be behind when it becomes a voter.
 const LAG_MAX: u64 = 256;
+/// Longer than any node leads.
+pub(super) const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);

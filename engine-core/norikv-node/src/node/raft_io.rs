@@ -4,126 +4,16 @@
 //! term.** Nothing else decides its answer.
 
 use alloc::string::ToString;
-use alloc::sync::Arc;
 
-use nori_raft::{self as raft, Body, Replica};
-use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono, Mutant, NodeId, Version, breaks};
+use nori_raft::{self as raft, Body};
+use norikv_types::{Applied, ErrorKind, GroupId, Mutant, Version, breaks};
 
 use super::Node;
-use super::lifecycle::{Bookkeeping, Completed};
-use super::local_replica::LocalReplica;
+use super::lifecycle::Completed;
 use super::pending::{PendingId, Stage};
-use super::replicated_time::{GroupTime, newest_stamp};
-use super::retention::Retention;
-use super::time_history::TimeHistory;
+use super::replicated_time::newest_stamp;
 use crate::wire::{Item, Work};
-use crate::{Answer, Decided, Error, Event, Failure, Lane, NodeConfig, Outcome, Output};
-
-impl LocalReplica {
-    pub(super) fn new(
-        config: &NodeConfig,
-        common: &Arc<raft::Common>,
-        id: GroupId,
-        founders: &[NodeId],
-        restored: raft::Restored,
-        now: Mono,
-    ) -> Result<Self, Error> {
-        // Groups and nodes draw their election timeouts independently of each other.
-        let seed = config.seed ^ config.id.0.rotate_left(32) ^ u64::from(id.0).rotate_left(48);
-        let settings = settings(config, founders, seed);
-        let applied = Version {
-            term: term_at(&restored, restored.applied),
-            index: restored.applied,
-        };
-        let stored = restored.configuration.as_ref();
-        let member = stored.is_some_and(|members| members.contains(config.id));
-        let configuration_index = stored.map_or(LogIndex(0), |_| restored.applied);
-        let configuration = |entry: &raft::Entry| match &entry.payload {
-            raft::Payload::Configuration(members) => {
-                Some((entry.index, members.contains(config.id)))
-            }
-            _ => None,
-        };
-        let mut configurations = restored.entries.iter().rev().filter_map(configuration);
-        let newest = configurations.next();
-        let in_force_index = newest.map(|(index, _)| index);
-        let mut newest_first = newest.into_iter().chain(configurations);
-        let member_since = newest_first.find_map(|(index, member)| member.then_some(index));
-        let bookkeeping = Bookkeeping {
-            persisting: 0,
-            applying: 0,
-            configuration_index,
-            in_force_index: in_force_index.unwrap_or(configuration_index),
-            member,
-            configurations: alloc::vec::Vec::new(),
-            led_since: LogIndex(0),
-            member_since: member_since.unwrap_or_default(),
-        };
-        let retention =
-            Retention::new(restored.snapshot.index, restored.applied, &restored.entries);
-        let mut time = GroupTime::unknown();
-        time.note(newest_stamp(&restored.entries), now);
-        let raft = Replica::new(common, settings, restored, now)
-            .map_err(|error| Error::Raft { group: id, error })?;
-        let mut replica = Self {
-            id,
-            role: raft::Role::Follower,
-            term: applied.term,
-            leader: None,
-            raft,
-            applied,
-            bookkeeping: Some(bookkeeping.into()),
-            proposals: alloc::collections::BTreeMap::new(),
-            reads: alloc::collections::BTreeSet::new(),
-            retention,
-            unflushed_bytes: 0,
-            deadline: Mono::MAX,
-            asleep: false,
-            time,
-            time_history: TimeHistory::new(now),
-            watched_leader: NodeId(0),
-        };
-        replica.refresh();
-        Ok(replica)
-    }
-
-    /// Copies role, term and leader from Raft.
-    pub(super) fn refresh(&mut self) {
-        let status = self.raft.status();
-        self.role = status.role;
-        self.term = status.term;
-        self.leader = status.leader;
-    }
-}
-
-/// What the groups of a node share. Most of them have the configuration that `founders` form.
-pub(super) fn common_of(config: &NodeConfig, founders: &[NodeId]) -> Arc<raft::Common> {
-    let founders = founders.iter().copied().chain(
-        // For a plan without groups any configuration will do.
-        founders.is_empty().then_some(config.id),
-    );
-    let configuration = match raft::Configuration::new(founders) {
-        Ok(configuration) => configuration,
-        Err(fault) => unreachable!("a plan names each node once: {fault}"),
-    };
-    raft::Common::new(settings(config, &[], 0), configuration)
-}
-
-fn settings(config: &NodeConfig, founders: &[NodeId], seed: u64) -> raft::Config {
-    let options = &config.raft;
-    let mut settings = raft::Config::new(config.id, founders.iter().copied(), seed);
-    settings.election_timeout_min = options.election_timeout_min;
-    settings.election_timeout_max = options.election_timeout_max;
-    settings.heartbeat_interval = options.heartbeat_interval;
-    settings.clock_drift_ppm = options.clock_drift_ppm;
-    settings.inflight_messages_max = options.inflight_messages_max;
-    settings.append_bytes_max = options.append_bytes_max;
-    settings.uncommitted_bytes_max = options.uncommitted_bytes_max;
-    settings.quiesce_after = options.quiesce_after;
-    let share = UNAPPLIED_BYTES / u64::from(config.groups.max(1));
-    settings.unapplied_bytes_max = share.max(UNAPPLIED_BYTES_MIN);
-    settings
-}
+use crate::{Answer, Decided, Event, Failure, Lane, Outcome, Output};
 
 impl Node {
     pub(super) fn raft_input(&mut self, group: GroupId, input: raft::Input) {
@@ -479,16 +369,3 @@ fn lane_of(message: &raft::Message) -> Lane {
         _ => Lane::Control,
     }
 }
-
-fn term_at(restored: &raft::Restored, index: LogIndex) -> norikv_types::Term {
-    restored
-        .entries
-        .iter()
-        .find(|entry| entry.index == index)
-        .map_or(restored.snapshot.term, |entry| entry.term)
-}
-
-/// Limit of the bytes that the storage has been given and not yet applied, over all groups.
-const UNAPPLIED_BYTES: u64 = 64 << 20;
-/// The least share of these bytes that a group gets.
-const UNAPPLIED_BYTES_MIN: u64 = 256 << 10;

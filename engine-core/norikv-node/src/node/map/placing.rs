@@ -13,7 +13,7 @@ use norikv_types::{GroupId, Mono, NodeId};
 
 use super::Node;
 use crate::MemberState;
-use crate::node::admin::{Step, next_step};
+use crate::node::admin::{FOREVER, Step, next_step};
 use crate::node::local_replica::LocalReplica;
 use crate::node::pending::Client;
 use crate::wire::Work;
@@ -146,5 +146,3 @@ const MOVES_MAX: usize = 4;
 const LAG_MAX: u64 = 64;
 /// The lead of a group is not offered more often: while it is handed over, writes wait.
 const HAND_OVER_AGAIN: Duration = Duration::from_secs(5);
-/// Longer than any node leads.
-const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);

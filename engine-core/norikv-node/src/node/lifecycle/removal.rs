@@ -1,0 +1,172 @@
+//! Finds out that a replica on this node was removed from its group, and starts to erase it.
+//!
+//! **Invariant: erasing starts only after the replica's writes, applies, install and reads are
+//! done.**
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use nori_raft as raft;
+use norikv_types::{GroupId, LogIndex, NodeId};
+
+use super::Transition;
+use crate::node::Node;
+use crate::wire::Item;
+use crate::{Event, Lane, Origin, Output, ReadToken};
+
+/// The outputs of a removed replica that the host has not completed yet.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Draining {
+    pub(super) persisting: u32,
+    pub(super) applying: u32,
+    pub(super) installing: bool,
+    /// Lookups: what they find must not be half erased.
+    reading: BTreeSet<ReadToken>,
+}
+
+impl Node {
+    /// Tells a node that campaigns in a group if it is no longer a member.
+    pub(in crate::node) fn tell_removed_candidate(
+        &mut self,
+        from: NodeId,
+        id: GroupId,
+        message: &raft::Message,
+    ) {
+        let campaigns = matches!(
+            message.body,
+            raft::Body::PreVote { .. } | raft::Body::Vote { .. }
+        );
+        if campaigns {
+            self.answer_member_query(from, id);
+        }
+    }
+
+    /// Plans to ask whether replicas here were removed.
+    pub(in crate::node) fn schedule_member_queries(&mut self) {
+        let at = self.now + QUERY_INTERVAL;
+        self.lifecycle.query_at.get_or_insert(at);
+    }
+
+    /// A replica without a leader may have been removed while this node was away. The members that
+    /// it knows may have left, too, and ignore its campaigns, so this node asks all nodes.
+    pub(in crate::node) fn send_member_queries(&mut self) {
+        if self.lifecycle.query_at.is_none_or(|at| self.now < at) {
+            return;
+        }
+        self.lifecycle.query_at = None;
+        let own = self.config.id;
+        let leaderless = self
+            .replicas
+            .values()
+            .filter(|replica| replica.leader.is_none());
+        let leaderless: Vec<GroupId> = leaderless.map(|replica| replica.id).collect();
+        if !leaderless.is_empty() {
+            self.schedule_member_queries();
+        }
+        for group in leaderless {
+            for node in self.map.nodes.iter().filter(|node| **node != own) {
+                let item = Item::MemberQuery { group };
+                self.frames.push(*node, Lane::Control, &item);
+            }
+        }
+    }
+
+    /// Tells a node that it is not a member of a group, if that is certain.
+    pub(in crate::node) fn answer_member_query(&mut self, from: NodeId, id: GroupId) {
+        let Some(replica) = self.replicas.get(&id) else {
+            return;
+        };
+        let in_force = replica.raft.configuration();
+        let known = in_force.is_none_or(|configuration| configuration.contains(from));
+        if !known && replica.is_configuration_applied() {
+            let index = replica.bookkeeping().configuration_index;
+            let item = Item::NotMember { group: id, index };
+            self.frames.push(from, Lane::Control, &item);
+        }
+    }
+
+    /// A member says that this node is not one, by a configuration committed at `index`.
+    pub(in crate::node) fn handle_not_member(&mut self, id: GroupId, index: LogIndex) {
+        let own = self.config.id;
+        let Some(replica) = self.replicas.get(&id) else {
+            return;
+        };
+        let bookkeeping = replica.bookkeeping();
+        let known_until = match bookkeeping.member {
+            true => replica.applied.index.max(bookkeeping.member_since),
+            false => bookkeeping.member_since,
+        };
+        // A newer configuration in the log may have added this node again.
+        let in_force = replica.raft.configuration();
+        let newer = in_force.is_some_and(|configuration| configuration.contains(own))
+            && bookkeeping.in_force_index > index;
+        if index > known_until && !newer {
+            self.remove_replica(id);
+        }
+    }
+
+    /// This node's replica is removed: from here on there is none, and what is left is erased.
+    pub(in crate::node) fn remove_replica(&mut self, id: GroupId) {
+        let installing = self.abandon_inbound(id);
+        self.abandon_offers(id);
+        self.abandon_exports(id);
+        let Some(replica) = self.replicas.remove(&id) else {
+            return;
+        };
+        self.dirty.remove(&id);
+        let term = replica.raft.status().term;
+        self.lifecycle.removed_terms.insert(id, term);
+        self.remove_timers(&replica);
+        self.unflushed_bytes -= replica.unflushed_bytes;
+        if replica.leads() {
+            self.metrics.groups_led.add(-1);
+        }
+        if let Some(leader) = replica.leader.filter(|leader| *leader != self.config.id) {
+            self.leader_hints.insert(id, leader);
+        }
+        self.lifecycle.transitions.insert(
+            id,
+            Transition::Draining(Draining {
+                persisting: replica.bookkeeping().persisting,
+                applying: replica.bookkeeping().applying,
+                installing,
+                reading: self
+                    .requests
+                    .reading(id)
+                    .map(|id| ReadToken(id.0))
+                    .collect(),
+            }),
+        );
+        self.wake_watches(id);
+        for request in self.requests.of_group_here(id) {
+            self.handle_lost_attempt(request, "the replica that had it was removed");
+        }
+        self.emit_event(Event::ReplicaRemoved { group: id });
+        self.erase_if_drained(id);
+    }
+
+    /// A lookup is done.
+    pub(in crate::node) fn note_read_completed(&mut self, read: ReadToken) {
+        let groups: Vec<GroupId> = self.lifecycle.transitions.keys().copied().collect();
+        for id in groups {
+            if let Some(Transition::Draining(draining)) = self.lifecycle.transitions.get_mut(&id)
+                && draining.reading.remove(&read)
+            {
+                self.erase_if_drained(id);
+            }
+        }
+    }
+
+    pub(super) fn erase_if_drained(&mut self, id: GroupId) {
+        if let Some(transition) = self.lifecycle.transitions.get_mut(&id)
+            && matches!(transition, Transition::Draining(draining) if *draining == Draining::default())
+        {
+            *transition = Transition::Clearing;
+            let origin = Origin::Cleared;
+            self.outbox.push_back(Output::Clear { group: id, origin });
+        }
+    }
+}
+
+/// How often a replica without a leader asks whether it was removed. Elections take less time.
+const QUERY_INTERVAL: core::time::Duration = core::time::Duration::from_secs(3);
