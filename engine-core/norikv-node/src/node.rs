@@ -37,6 +37,8 @@ mod local_replica;
 mod map;
 mod members;
 mod metrics;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod pending;
 mod raft_io;
 mod reads;

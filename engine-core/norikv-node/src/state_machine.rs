@@ -11,6 +11,8 @@
 mod apply;
 mod changes;
 mod keys;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod operate;
 mod reads;
 mod records;
@@ -19,9 +21,9 @@ mod sessions;
 mod view;
 
 pub(crate) use apply::{Executed, StateMachine};
-pub(crate) use keys::{
-    configuration_key, data_range, group_key, metadata_range, shard_in, slots_range,
-};
+#[cfg(feature = "mutants")]
+pub(crate) use keys::slots_range;
+pub(crate) use keys::{configuration_key, data_range, group_key, metadata_range, shard_in};
 pub(crate) use reads::reads_only_cached;
 pub(crate) use records::{
     GroupRecord, decode_configuration, decode_group, encode_group, expiry_of,

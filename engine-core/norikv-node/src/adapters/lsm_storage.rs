@@ -10,6 +10,8 @@ mod expiry_filter;
 mod export;
 mod history;
 mod lsm_view;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod origin;
 mod positions;
 mod staging;
@@ -28,7 +30,7 @@ use nori_lsm::{
 };
 use nori_raft::{Configuration, Entry};
 use norikv_placement::Placement;
-use norikv_types::{GroupId, LogIndex, Mutant, ShardId, Version, WallMs, breaks};
+use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 
 use crate::state_machine::{
     self, ANSWER_BYTES_MAX, Executed, GroupRecord, KEY_BYTES_MAX, ScanQuery, Sessions,
@@ -60,7 +62,9 @@ struct Inner {
     lsm: Lsm,
     store: Arc<dyn BlockStore>,
     entropy: Arc<dyn Entropy>,
-    clock: Arc<dyn Clock>,
+    /// Only a planted bug reads a clock here.
+    #[cfg(feature = "mutants")]
+    local_clock: Arc<dyn Clock>,
     placement: Placement,
     expiry_filter: Arc<ExpiryFilter>,
     replicas: BTreeMap<GroupId, GroupMemory>,
@@ -103,13 +107,10 @@ impl LsmStorage {
         let expiry_filter = Arc::new(ExpiryFilter::new(placement.clone()));
         let keyspace = options.keyspaces.entry(DEFAULT_KEYSPACE.into());
         keyspace.or_default().compaction_filter = Some(Arc::<ExpiryFilter>::clone(&expiry_filter));
-        let lsm = Lsm::open_in(
-            Arc::clone(&store),
-            Arc::clone(&clock),
-            Arc::clone(&entropy),
-            options,
-        )
-        .map_err(from_lsm)?;
+        #[cfg(feature = "mutants")]
+        let local_clock = Arc::clone(&clock);
+        let lsm = Lsm::open_in(Arc::clone(&store), clock, Arc::clone(&entropy), options)
+            .map_err(from_lsm)?;
         for id in store.list().map_err(from_io)? {
             if id.kind == ObjectKind::Incoming {
                 store.delete(id).map_err(from_io)?;
@@ -137,7 +138,8 @@ impl LsmStorage {
                 lsm,
                 store,
                 entropy,
-                clock,
+                #[cfg(feature = "mutants")]
+                local_clock,
                 placement,
                 expiry_filter,
                 replicas,
@@ -197,10 +199,9 @@ impl Inner {
     ) -> Result<(), PortError> {
         let replica = self.replica(group);
         let view = LsmView::new(&self.lsm);
-        let mut before = replica.positions.lock().last();
-        if breaks(Mutant::ExpiryByLocalClock) {
-            before.stamp = self.clock.wall();
-        }
+        let before = replica.positions.lock().last();
+        #[cfg(feature = "mutants")]
+        let before = mutants::at_local_time(before, &*self.local_clock).unwrap_or(before);
         let mut sessions = replica.sessions.lock();
         let mut machine =
             StateMachine::new(&view, group, self.shards(group), before, &mut sessions);

@@ -11,6 +11,8 @@
 
 mod fetch;
 mod group;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod record;
 mod relocate;
 mod replay;

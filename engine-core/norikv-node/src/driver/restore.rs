@@ -1,11 +1,14 @@
 //! Restores the replicas of a node from its log and its storage.
 
+#[cfg(feature = "mutants")]
+mod mutants;
+
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
 use nori_raft as raft;
-use norikv_types::{GroupId, LogIndex, Mutant, NodeId, Version, WallMs, breaks};
+use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 
 use crate::{
     GroupLog, LogRecord, NodeConfig, Origin, PortError, PortErrorKind, ReplicatedLog, Standing,
@@ -116,7 +119,11 @@ pub(crate) fn mark_missing_up_to(replica: &mut raft::Restored, since: Version) {
         state.voted_for = None;
     }
     let (last, up_to) = (replica.last_index(), since.index);
-    if last >= up_to || breaks(Mutant::EmptyReplicaVotes) {
+    #[cfg(feature = "mutants")]
+    if mutants::empty_replica_votes() {
+        return;
+    }
+    if last >= up_to {
         return;
     }
     match replica.damaged.last_mut() {
@@ -194,16 +201,15 @@ fn restore_group(
     }
     // The commit index is a lower bound that may lag behind what was applied.
     kept.hard_state.commit_index = kept.hard_state.commit_index.max(applied.index);
+    #[cfg(feature = "mutants")]
+    let applied = mutants::one_entry_earlier(applied, kept.start).unwrap_or(applied);
     Ok(raft::Restored {
         hard_state: kept.hard_state,
         snapshot: raft::SnapshotMeta {
             index: kept.start.index,
             term: kept.start.term,
         },
-        applied: match breaks(Mutant::RestartAppliesLastAgain) && applied.index > kept.start.index {
-            true => applied.index.prev(),
-            false => applied.index,
-        },
+        applied: applied.index,
         configuration,
         entries: kept.entries,
         damaged: kept.damaged,

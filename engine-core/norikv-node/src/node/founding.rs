@@ -30,10 +30,12 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use nori_raft as raft;
-use norikv_types::{ErrorKind, GroupId, Mono, Mutant, NodeId, WallMs, breaks};
+use norikv_types::{ErrorKind, GroupId, Mono, NodeId, WallMs};
 
 use super::Node;
 use super::local_replica::LocalReplica;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use crate::config::VERSION;
 use crate::mismatch::Ids;
 use crate::wire::{Introduction, Item, Reply, Request};
@@ -142,9 +144,12 @@ impl Node {
 
     /// The first setting in which a peer differs from this node.
     fn mismatch(&self, from: NodeId, theirs: Option<&Introduction>) -> Option<Mismatch> {
+        #[cfg(feature = "mutants")]
+        if mutants::hears_other_clusters() {
+            return None;
+        }
         let ours = Introduction::of(&self.config);
         let setting = match theirs {
-            _ if breaks(Mutant::HearsOtherClusters) => return None,
             None => Setting::Unreadable,
             Some(theirs) if theirs.nodes != ours.nodes => Setting::Nodes {
                 theirs: theirs.nodes.clone(),
@@ -298,7 +303,8 @@ impl Node {
             InitialCluster::New => heard.len() > nodes / 2,
             InitialCluster::Unknown | InitialCluster::Existing => heard.len() == nodes,
         };
-        if breaks(Mutant::FoundsUnasked) {
+        #[cfg(feature = "mutants")]
+        if mutants::founds_unasked() {
             return Some((Standing::Founder, heard.into_iter().collect()));
         }
         if exists_without {

@@ -32,11 +32,13 @@ use alloc::collections::BTreeMap;
 use alloc::vec;
 
 use nori_raft as raft;
-use norikv_types::{GroupId, Mono, Mutant, Term, Version, breaks};
+use norikv_types::{GroupId, Mono, Term, Version};
 
 use self::invitations::Invitations;
 use self::removal::Draining;
 use super::Node;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use crate::driver::empty_log_state;
 use crate::{Event, Origin, Output, PortError};
 
@@ -76,10 +78,13 @@ impl Lifecycle {
     /// Whether a message is a vote that an earlier replica here may have requested. The present one
     /// may campaign in the same term, but with less log, so it must ask again in the next term.
     pub(super) fn is_vote_for_earlier(&self, group: GroupId, message: &raft::Message) -> bool {
+        #[cfg(feature = "mutants")]
+        if mutants::late_vote_counts() {
+            return false;
+        }
         let removed = self.removed_terms.get(&group);
         matches!(message.body, raft::Body::VoteReply { .. })
             && removed.is_some_and(|term| message.term <= *term)
-            && !breaks(Mutant::LateVoteCounts)
     }
 
     /// Whether a replica of the group is being created or removed here.

@@ -12,10 +12,12 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use nori_raft as raft;
-use norikv_types::{GroupId, Mono, Mutant, NodeId, breaks};
+use norikv_types::{GroupId, Mono, NodeId};
 
 use super::Node;
 use super::local_replica::LocalReplica;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use crate::wire::Item;
 use crate::{Lane, RaftOptions};
 
@@ -166,7 +168,10 @@ impl Node {
             .entry(from)
             .or_insert_with(|| PeerLiveness::new(now));
         heard.spoke(now);
-        if heard.boot.replace(boot) != Some(boot) && !breaks(Mutant::NewStartUnnoticed) {
+        let restarted = heard.boot.replace(boot) != Some(boot);
+        #[cfg(feature = "mutants")]
+        let restarted = restarted && !mutants::new_start_unnoticed();
+        if restarted {
             self.wake_groups_with(from);
         }
     }

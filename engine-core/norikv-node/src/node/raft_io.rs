@@ -6,10 +6,12 @@
 use alloc::string::ToString;
 
 use nori_raft::{self as raft, Body};
-use norikv_types::{Applied, ErrorKind, GroupId, Mutant, Version, breaks};
+use norikv_types::{Applied, ErrorKind, GroupId, Version};
 
 use super::Node;
 use super::lifecycle::Completed;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use super::pending::{PendingId, Stage};
 use super::replicated_time::newest_stamp;
 use crate::wire::{Item, Work};
@@ -219,10 +221,10 @@ impl Node {
             let offset = index.0.checked_sub(first.version.index.0);
             let decided = offset
                 .and_then(|offset| results.get(usize::try_from(offset).unwrap_or(usize::MAX)));
+            #[cfg(feature = "mutants")]
+            let term = mutants::term_of_other_entry(decided).unwrap_or(term);
             match decided {
-                Some(decided)
-                    if decided.version.term == term || breaks(Mutant::OutcomeByIndexAlone) =>
-                {
+                Some(decided) if decided.version.term == term => {
                     self.finish(request, outcome_of(&decided.outcome));
                 }
                 Some(_) => self.retry(request),
@@ -282,7 +284,7 @@ impl Node {
         let again = match &pending.work {
             Work::Write { repeatable, .. } => {
                 pending.uncertain = true;
-                *repeatable || breaks(Mutant::LostWriteProposedAgain)
+                *repeatable
             }
             Work::Get { .. }
             | Work::Scan { .. }
@@ -291,6 +293,8 @@ impl Node {
             | Work::Change { .. }
             | Work::Transfer { .. } => true,
         };
+        #[cfg(feature = "mutants")]
+        let again = again || mutants::proposes_lost_write_again();
         if again {
             self.retry(id);
         } else {

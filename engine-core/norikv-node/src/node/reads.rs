@@ -5,9 +5,11 @@
 //! the read has not been answered yet.
 
 use nori_raft as raft;
-use norikv_types::{ErrorKind, LogIndex, Mutant, breaks};
+use norikv_types::{ErrorKind, LogIndex};
 
 use super::Node;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use super::pending::{PendingId, Stage};
 use super::scans::share_bytes;
 use super::watches::WatchId;
@@ -23,7 +25,11 @@ impl Node {
         let Some(replica) = self.replicas.get_mut(&pending.group) else {
             return;
         };
-        if replica.applied.index >= index || breaks(Mutant::ReadsBeforeApplied) {
+        #[cfg(feature = "mutants")]
+        if mutants::reads_before_applied() {
+            return self.start_read(id);
+        }
+        if replica.applied.index >= index {
             self.start_read(id);
         } else {
             replica.reads.insert((index, id));

@@ -13,9 +13,11 @@
 use alloc::vec::Vec;
 
 use nori_raft::{Entry, Payload};
-use norikv_types::{GroupId, Mono, Mutant, WallMs, breaks};
+use norikv_types::{GroupId, Mono, WallMs};
 
 use super::Node;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use super::pending::{Client, PendingId, Stage};
 use crate::wire::Work;
 use crate::{Answer, Command, Consistency, Failure, Operation};
@@ -85,10 +87,11 @@ impl Node {
     pub(super) fn time_of(&self, group: GroupId) -> WallMs {
         let replica = self.replicas.get(&group);
         let replicated = replica.map_or(WallMs(0), |replica| replica.time.at(self.now));
-        match breaks(Mutant::StampsByWallClock) {
-            true => self.wall(),
-            false => self.wall().max(replicated),
+        #[cfg(feature = "mutants")]
+        if mutants::stamps_by_wall_clock() {
+            return self.wall();
         }
+        self.wall().max(replicated)
     }
 
     /// The time of day here; 0 where the host has not told it.

@@ -7,7 +7,10 @@
 use alloc::collections::VecDeque;
 
 use nori_raft::Entry;
-use norikv_types::{LogIndex, Mutant, Version, breaks};
+use norikv_types::{LogIndex, Version};
+
+#[cfg(feature = "mutants")]
+use super::mutants;
 
 /// Sizes of the entries that the log holds of one group.
 #[derive(Debug)]
@@ -111,10 +114,9 @@ impl Retention {
         keep_entries: u64,
         hold: Option<LogIndex>,
     ) -> Option<LogIndex> {
-        let floor = match breaks(Mutant::LogReleasedUnflushed) {
-            true => applied,
-            false => self.flushed.min(applied),
-        };
+        let floor = self.flushed.min(applied);
+        #[cfg(feature = "mutants")]
+        let floor = mutants::unflushed_floor(applied).unwrap_or(floor);
         let floor_end = self.end_of(floor);
         // The first index after which no more than `keep_bytes` follow.
         let by_bytes = if floor_end.saturating_sub(self.base) <= keep_bytes {

@@ -19,11 +19,13 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use nori_raft::Entries;
-use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono, Mutant, breaks};
+use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono};
 
 use self::interest::Interest;
 use super::Node;
 use super::metrics::CallKind;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use super::pending::{Client, PendingId};
 use crate::wire::Work;
 use crate::{
@@ -153,8 +155,9 @@ impl Watch {
     fn catch_up(&mut self, applied: impl Fn(GroupId) -> Option<LogIndex>) {
         for (group, seen) in &mut self.cursor {
             let unread = self.stale.contains(group) || self.reading.contains(group);
-            let quiet = !unread || breaks(Mutant::WatchSkipsUnread);
-            if quiet && !self.remote.contains(group) {
+            #[cfg(feature = "mutants")]
+            let unread = unread && !mutants::watch_skips_unread();
+            if !unread && !self.remote.contains(group) {
                 *seen = (*seen).max(applied(*group));
             }
         }

@@ -7,8 +7,10 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_raft::{Entry, Payload};
 use norikv_placement::shard_for;
-use norikv_types::{GroupId, Mutant, ShardId, WallMs, breaks};
+use norikv_types::{GroupId, ShardId, WallMs};
 
+#[cfg(feature = "mutants")]
+use super::mutants;
 use crate::{Command, Decided, Outcome, PortError, WatchEvent};
 
 use super::changes::Changes;
@@ -77,9 +79,8 @@ impl<'a, V: StateView> StateMachine<'a, V> {
     pub(crate) fn execute(&mut self, entry: &Entry) -> Result<Decided, PortError> {
         let version = entry.version();
         let applied = &mut self.record.applied;
-        if breaks(Mutant::RestartAppliesLastAgain) && version == *applied {
-            applied.index = version.index.prev();
-        }
+        #[cfg(feature = "mutants")]
+        mutants::forget_last_applied(applied, version);
         if version.index <= applied.index {
             return Ok(Decided {
                 version,
@@ -157,36 +158,40 @@ impl<'a, V: StateView> StateMachine<'a, V> {
     }
 
     fn command(&mut self, command: Command, encoded: &Bytes) -> Result<Outcome, PortError> {
-        self.record.stamp = match breaks(Mutant::StampGoesBack) {
-            true => command.stamp,
-            false => self.record.stamp.max(command.stamp),
-        };
+        self.record.stamp = self.record.stamp.max(command.stamp);
+        #[cfg(feature = "mutants")]
+        mutants::let_stamp_go_back(&mut self.record, command.stamp);
         let Some(name) = &command.idempotency else {
             return self.operate(command.operation);
         };
         let name = Sessions::name(name);
         let fingerprint = Command::fingerprint(encoded);
-        if let Some(session) = self.session(name)?
-            && !breaks(Mutant::SessionsIgnored)
-        {
-            if breaks(Mutant::RepeatAnsweredAnew) {
-                let version = self.record.applied;
-                return Ok(Outcome::Written { version });
+        let session = self.session(name)?;
+        #[cfg(feature = "mutants")]
+        let session = session.filter(|_| !mutants::ignores_sessions());
+        if let Some(session) = session {
+            #[cfg(feature = "mutants")]
+            if let Some(outcome) = mutants::new_answer(self.record.applied) {
+                return Ok(outcome);
             }
             // The time to live until a time of day is shorter in each repetition.
             let same = session.fingerprint == fingerprint
-                || command.fingerprint_at(session.stamp) == Some(session.fingerprint)
-                || breaks(Mutant::NameBoundToNoRequest);
+                || command.fingerprint_at(session.stamp) == Some(session.fingerprint);
+            #[cfg(feature = "mutants")]
+            let same = same || mutants::ignores_fingerprint();
             return Ok(if same {
                 session.outcome
             } else {
                 Outcome::IdempotencyMismatch
             });
         }
-        if let Some(since) = Command::since_of(encoded)
-            && self.may_have_forgotten(WallMs(since))?
-            && !breaks(Mutant::NameAgeIgnored)
-        {
+        let expired = match Command::since_of(encoded) {
+            Some(since) => self.may_have_forgotten(WallMs(since))?,
+            None => false,
+        };
+        #[cfg(feature = "mutants")]
+        let expired = expired && !mutants::ignores_key_age();
+        if expired {
             return Ok(Outcome::IdempotencyExpired);
         }
         let outcome = self.operate(command.operation)?;

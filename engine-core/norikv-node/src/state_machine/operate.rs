@@ -8,8 +8,10 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_placement::shard_for;
-use norikv_types::{Mutant, WallMs, breaks};
+use norikv_types::WallMs;
 
+#[cfg(feature = "mutants")]
+use super::mutants;
 use crate::{
     Change, Check, Compare, Expect, Operation, Outcome, PortError, Step, StepAnswer, Transaction,
     WatchEvent,
@@ -61,19 +63,22 @@ impl<V: StateView> StateMachine<'_, V> {
         Ok(Some(value).filter(|value| !value.is_expired(self.record.stamp)))
     }
 
-    /// What a step reads: the effects of the steps before it included.
-    fn read(&self, key: &[u8]) -> Result<Option<StoredValue>, PortError> {
-        if breaks(Mutant::StepsMissEachOther) {
-            let key = keys::data_key(shard_for(self.group, key), key);
-            let stored = self.view.get(&key)?;
-            return stored.map(|stored| decode_value(&key, &stored)).transpose();
+    /// Executes a step that reads. It sees the effects of the steps before it.
+    fn get(&self, key: &[u8]) -> Result<StepAnswer, PortError> {
+        #[cfg(feature = "mutants")]
+        if mutants::steps_miss_each_other() {
+            return mutants::value_before_batch(self, key).map(answer_of);
         }
-        self.value(key)
+        self.value(key).map(answer_of)
     }
 
     /// The refusal, if `expect` does not hold.
     fn check_expectation(&self, key: &[u8], expect: Expect) -> Result<Option<Outcome>, PortError> {
-        if expect == Expect::Any || breaks(Mutant::CasNotDecidedAtApply) {
+        #[cfg(feature = "mutants")]
+        if mutants::skips_comparison() {
+            return Ok(None);
+        }
+        if expect == Expect::Any {
             return Ok(None);
         }
         let actual = self.value(key)?.map(|value| value.version);
@@ -170,14 +175,7 @@ impl<V: StateView> StateMachine<'_, V> {
                     self.delete(key);
                     StepAnswer::Done
                 }
-                Step::Get { key } => match self.read(&key)? {
-                    Some(stored) => StepAnswer::Value {
-                        value: stored.value,
-                        version: stored.version,
-                        expires_at: stored.expires_at,
-                    },
-                    None => StepAnswer::Absent,
-                },
+                Step::Get { key } => self.get(&key)?,
             });
         }
         Ok(Outcome::Transacted {
@@ -216,6 +214,17 @@ impl<V: StateView> StateMachine<'_, V> {
             };
         }
         Ok(bytes)
+    }
+}
+
+fn answer_of(stored: Option<StoredValue>) -> StepAnswer {
+    match stored {
+        Some(stored) => StepAnswer::Value {
+            value: stored.value,
+            version: stored.version,
+            expires_at: stored.expires_at,
+        },
+        None => StepAnswer::Absent,
     }
 }
 

@@ -7,8 +7,10 @@ use alloc::collections::BinaryHeap;
 use alloc::vec::Vec;
 
 use norikv_placement::shard_for;
-use norikv_types::{GroupId, LogIndex, Mutant, ShardId, WallMs, breaks};
+use norikv_types::{GroupId, LogIndex, ShardId, WallMs};
 
+#[cfg(feature = "mutants")]
+use super::mutants;
 use crate::{Answer, Item, Page, PortError};
 
 use super::keys::{data_key, group_key, shard_in, successor, user_key};
@@ -76,10 +78,7 @@ pub(crate) fn get<V: StateView>(view: &V, group: GroupId, key: &[u8]) -> Result<
 pub(crate) fn scan<V: StateView>(view: &V, query: &ScanQuery<'_>) -> Result<Page, PortError> {
     let record = group_record(view, query.group)?;
     let now = record.stamp;
-    let mut page = Page {
-        cursor: alloc::vec![(query.group, position(record.applied.index))],
-        ..Page::default()
-    };
+    let mut page = empty_page(query.group, record.applied.index);
     let Some((from, to)) = bounds(query.prefix, query.after) else {
         return Ok(page);
     };
@@ -131,10 +130,7 @@ pub(crate) fn scan_shards<V: StateView>(
     query: &ScanQuery<'_>,
 ) -> Result<Page, PortError> {
     let record = group_record(view, query.group)?;
-    let mut page = Page {
-        cursor: alloc::vec![(query.group, position(record.applied.index))],
-        ..Page::default()
-    };
+    let mut page = empty_page(query.group, record.applied.index);
     let limit = usize::try_from(query.limit.max(1)).unwrap_or(usize::MAX);
     let (mut bytes, mut next, mut after) = (0, query.shards.start.0, query.after);
     while next < query.shards.end.0 {
@@ -170,11 +166,13 @@ fn range<V: StateView>(view: &V, shard: u16, from: &[u8], to: Option<&[u8]>) -> 
     view.range(data_key(ShardId(shard), from), end)
 }
 
-/// The cursor of a scan that was read at `applied`.
-fn position(applied: LogIndex) -> LogIndex {
-    match breaks(Mutant::ScanCursorAhead) {
-        true => applied.next(),
-        false => applied,
+/// A page without items, read when `group` had applied everything up to `applied`.
+fn empty_page(group: GroupId, applied: LogIndex) -> Page {
+    #[cfg(feature = "mutants")]
+    let applied = mutants::cursor_ahead(applied).unwrap_or(applied);
+    Page {
+        cursor: alloc::vec![(group, applied)],
+        ..Page::default()
     }
 }
 

@@ -3,9 +3,11 @@
 use core::ops::Range;
 
 use bytes::Bytes;
-use norikv_types::{GroupId, Mutant, Version, breaks};
+use norikv_types::{GroupId, Version};
 
-use crate::state_machine::{Cursor, GroupRecord, StateView, expiry_of, slots_range};
+#[cfg(feature = "mutants")]
+use super::mutants;
+use crate::state_machine::{Cursor, GroupRecord, StateView, expiry_of};
 use crate::{Chunk, Export, PortError, PortErrorKind};
 
 use super::chunk::{ChunkHead, ChunkWriter, item_bytes};
@@ -52,11 +54,11 @@ impl LsmExport {
         if let Some(item) = self.waiting.take() {
             return Ok(Some(item));
         }
-        while let Some((key, value)) = self.metadata.next()? {
-            let is_session = slots_range(self.group).contains(&key);
-            if !is_session || !breaks(Mutant::SnapshotWithoutSessions) {
-                return Ok(Some((key, value)));
-            }
+        let metadata = self.metadata.next()?;
+        #[cfg(feature = "mutants")]
+        let metadata = mutants::skip_sessions(metadata, &mut self.metadata, self.group)?;
+        if metadata.is_some() {
+            return Ok(metadata);
         }
         while let Some((key, value)) = self.data.next()? {
             if expiry_of(&value).is_none_or(|at| at > self.record.stamp) {

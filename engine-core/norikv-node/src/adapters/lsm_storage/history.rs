@@ -8,8 +8,10 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use norikv_types::{LogIndex, Mutant, breaks};
+use norikv_types::LogIndex;
 
+#[cfg(feature = "mutants")]
+use super::mutants;
 use crate::WatchEvent;
 
 /// The latest events of one group.
@@ -45,7 +47,8 @@ impl History {
 
     /// Drops everything: a snapshot replaced the entries up to `at`.
     pub(super) fn reset(&mut self, at: LogIndex) {
-        if breaks(Mutant::WatchOverSnapshot) {
+        #[cfg(feature = "mutants")]
+        if mutants::watches_over_snapshot() {
             self.seen = at;
             return;
         }
@@ -94,10 +97,11 @@ impl History {
             up_to: after.max(self.seen),
         };
         let mut bytes = 0;
-        let first = self.events.partition_point(|event| {
-            event.version.index < after
-                || (event.version.index == after && !breaks(Mutant::WatchRepeats))
-        });
+        let first = self
+            .events
+            .partition_point(|event| event.version.index <= after);
+        #[cfg(feature = "mutants")]
+        let first = mutants::first_repeated(&self.events, after).unwrap_or(first);
         for event in self.events.range(first..) {
             if !event.key.starts_with(prefix) {
                 continue;
@@ -114,9 +118,8 @@ impl History {
             bytes += cost(event);
             page.events.push(event.clone());
         }
-        if breaks(Mutant::WatchSkipsAVersion) && page.events.len() > 1 {
-            page.events.pop();
-        }
+        #[cfg(feature = "mutants")]
+        mutants::drop_last_event(&mut page.events);
         Ok(page)
     }
 }

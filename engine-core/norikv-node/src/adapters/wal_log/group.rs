@@ -7,8 +7,10 @@ use alloc::vec::Vec;
 
 use nori_raft::{Entry, HardState};
 use nori_wal::Lsn;
-use norikv_types::{GroupId, LogIndex, Mutant, Term, Version, breaks};
+use norikv_types::{GroupId, LogIndex, Term, Version};
 
+#[cfg(feature = "mutants")]
+use super::mutants;
 use super::record::Record;
 use super::table::Row;
 
@@ -84,13 +86,10 @@ impl GroupState {
     /// The group as a table states it.
     pub(super) fn row(&self, group: GroupId) -> Row {
         let Self {
-            mut hard_state,
-            start,
-            ..
+            hard_state, start, ..
         } = *self;
-        if breaks(Mutant::TableForgetsVote) {
-            hard_state.voted_for = None;
-        }
+        #[cfg(feature = "mutants")]
+        let hard_state = mutants::without_vote(hard_state).unwrap_or(hard_state);
         Row {
             group,
             hard_state,

@@ -18,9 +18,11 @@ use alloc::vec::Vec;
 
 use nori_raft::{HardState, Stretch};
 use nori_wal::{Lsn, Replayed, SegmentInfo};
-use norikv_types::{GroupId, LogIndex, Mutant, Term, Version, breaks};
+use norikv_types::{GroupId, LogIndex, Term, Version};
 
 use super::group::{GroupState, Place};
+#[cfg(feature = "mutants")]
+use super::mutants;
 use super::record::{Arena, Owned, Record, group_of};
 use super::runs::Runs;
 use super::table::{self, Table};
@@ -181,10 +183,8 @@ impl Replay {
             }
             Owned::Rewrite { group, entry } => {
                 let held = self.held(group);
-                if breaks(Mutant::RewriteCuts) {
-                    held.last = entry.index;
-                    held.entries.cut(entry.index);
-                }
+                #[cfg(feature = "mutants")]
+                mutants::truncate_at_rewrite(&mut held.entries, &mut held.last, entry.index);
                 if entry.index > held.start.index {
                     held.prove(entry.version());
                     held.reach(entry.term);

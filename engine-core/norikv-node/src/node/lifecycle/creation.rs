@@ -4,12 +4,14 @@
 //! start the Raft. Each write is durable before the next step.
 
 use nori_raft as raft;
-use norikv_types::{GroupId, LogIndex, Mutant, NodeId, Term, Version, breaks};
+use norikv_types::{GroupId, LogIndex, NodeId, Term, Version};
 
 use super::Transition;
 use crate::driver::mark_missing_up_to;
 use crate::node::Node;
 use crate::node::local_replica::LocalReplica;
+#[cfg(feature = "mutants")]
+use crate::node::mutants;
 use crate::wire::Item;
 use crate::{Lane, Origin, Output};
 
@@ -33,9 +35,8 @@ impl Node {
             let boot = self.config.boot;
             let item = Item::NoReplica { group, boot };
             self.frames.push(from, Lane::Control, &item);
-            if breaks(Mutant::ErasesVoterInDoubt) {
-                self.remove_replica(group);
-            }
+            #[cfg(feature = "mutants")]
+            mutants::erase_voter_in_doubt(self, group);
         }
     }
 

@@ -1,3 +1,5 @@
+use norikv_types::Mutant;
+
 use super::*;
 
 const GROUP: GroupId = GroupId(3);

@@ -6,9 +6,11 @@
 use alloc::vec::Vec;
 
 use nori_raft as raft;
-use norikv_types::{LogIndex, Mutant, NodeId, breaks};
+use norikv_types::{LogIndex, NodeId};
 
 use super::LocalReplica;
+#[cfg(feature = "mutants")]
+use crate::node::mutants;
 
 /// What is known of a replica's belonging to its group.
 #[derive(Debug, Clone, Default)]
@@ -84,8 +86,9 @@ impl LocalReplica {
     pub(in crate::node) fn apply_configurations(&mut self, id: NodeId) -> (bool, bool) {
         let applied = self.applied.index;
         let in_force = self.raft.configuration();
-        let is_back = in_force.is_some_and(|configuration| configuration.contains(id))
-            && !breaks(Mutant::OldRemovalCounts);
+        let is_back = in_force.is_some_and(|configuration| configuration.contains(id));
+        #[cfg(feature = "mutants")]
+        let is_back = is_back && !mutants::old_removal_counts();
         let Some(own) = &mut self.bookkeeping else {
             return (false, false);
         };

@@ -1,5 +1,5 @@
 use bytes::Bytes;
-use norikv_types::{GroupId, Term, Version};
+use norikv_types::{GroupId, Mutant, Term, Version};
 use std::string::ToString;
 use std::vec;
 

@@ -1,5 +1,7 @@
 //! Values that expire by the replicated time.
 
+use norikv_types::Mutant;
+
 use super::*;
 
 fn tick(index: u64, stamp: u64) -> Entry {

@@ -1,4 +1,4 @@
-use norikv_types::{GroupId, Mono, Term, WallMs};
+use norikv_types::{GroupId, Mono, Mutant, Term, WallMs};
 
 use super::*;
 use crate::NodeConfig;

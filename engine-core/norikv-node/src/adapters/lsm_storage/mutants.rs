@@ -1,0 +1,58 @@
+//! Planted bugs of the storage adapter.
+//!
+//! Each hook changes nothing unless its [`Mutant`] is planted.
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use nori_env::Clock;
+use norikv_types::{GroupId, LogIndex, Mutant, breaks};
+
+use super::lsm_view::LsmCursor;
+use crate::state_machine::{Cursor as _, GroupRecord, slots_range};
+use crate::{PortError, WatchEvent};
+
+/// Lets a watch continue over a snapshot, although the events in between are missing.
+pub(super) fn watches_over_snapshot() -> bool {
+    breaks(Mutant::WatchOverSnapshot)
+}
+
+/// Expires values by this replica's clock instead of the replicated time.
+pub(super) fn at_local_time(record: GroupRecord, clock: &dyn Clock) -> Option<GroupRecord> {
+    breaks(Mutant::ExpiryByLocalClock).then(|| GroupRecord {
+        stamp: clock.wall(),
+        ..record
+    })
+}
+
+/// Starts a watch's page with the events at its cursor, which it has seen already.
+pub(super) fn first_repeated(events: &VecDeque<WatchEvent>, after: LogIndex) -> Option<usize> {
+    breaks(Mutant::WatchRepeats)
+        .then(|| events.partition_point(|event| event.version.index < after))
+}
+
+/// Leaves out the last of several events of a page.
+pub(super) fn drop_last_event(events: &mut Vec<WatchEvent>) {
+    if breaks(Mutant::WatchSkipsAVersion) && events.len() > 1 {
+        events.pop();
+    }
+}
+
+/// Leaves the sessions out of an export: advances `metadata` while `item` is one.
+///
+/// # Errors
+/// Those of the cursor.
+pub(super) fn skip_sessions(
+    mut item: Option<(Bytes, Bytes)>,
+    metadata: &mut LsmCursor,
+    group: GroupId,
+) -> Result<Option<(Bytes, Bytes)>, PortError> {
+    while breaks(Mutant::SnapshotWithoutSessions)
+        && let Some((key, _)) = &item
+        && slots_range(group).contains(key)
+    {
+        item = metadata.next()?;
+    }
+    Ok(item)
+}

@@ -1,0 +1,74 @@
+//! Planted bugs of the state machine.
+//!
+//! Each hook changes nothing unless its [`Mutant`] is planted.
+
+use norikv_placement::shard_for;
+use norikv_types::{LogIndex, Mutant, Version, WallMs, breaks};
+
+use super::apply::StateMachine;
+use super::keys::data_key;
+use super::records::{GroupRecord, StoredValue, decode_value};
+use super::view::StateView;
+use crate::{Outcome, PortError};
+
+/// Applies a compare-and-set without comparing.
+pub(super) fn skips_comparison() -> bool {
+    breaks(Mutant::CasNotDecidedAtApply)
+}
+
+/// Executes a write again although its idempotency key is remembered.
+pub(super) fn ignores_sessions() -> bool {
+    breaks(Mutant::SessionsIgnored)
+}
+
+/// Takes another request with the same idempotency key for a repetition.
+pub(super) fn ignores_fingerprint() -> bool {
+    breaks(Mutant::NameBoundToNoRequest)
+}
+
+/// Executes a write although its idempotency key may have been forgotten.
+pub(super) fn ignores_key_age() -> bool {
+    breaks(Mutant::NameAgeIgnored)
+}
+
+/// Answers a transaction's reads by [`value_before_batch`].
+pub(super) fn steps_miss_each_other() -> bool {
+    breaks(Mutant::StepsMissEachOther)
+}
+
+/// The value of `key` in the view, without the changes of the current batch.
+///
+/// # Errors
+/// Those of the view; `Corrupt` if the stored bytes are no value.
+pub(super) fn value_before_batch<V: StateView>(
+    machine: &StateMachine<'_, V>,
+    key: &[u8],
+) -> Result<Option<StoredValue>, PortError> {
+    let key = data_key(shard_for(machine.group, key), key);
+    let stored = machine.view.get(&key)?;
+    stored.map(|stored| decode_value(&key, &stored)).transpose()
+}
+
+/// Executes the last applied entry again if it comes again.
+pub(super) fn forget_last_applied(applied: &mut Version, entry: Version) {
+    if breaks(Mutant::RestartAppliesLastAgain) && entry == *applied {
+        applied.index = entry.index.prev();
+    }
+}
+
+/// Sets the replicated time to a command's stamp, even to an older one.
+pub(super) fn let_stamp_go_back(record: &mut GroupRecord, stamp: WallMs) {
+    if breaks(Mutant::StampGoesBack) {
+        record.stamp = stamp;
+    }
+}
+
+/// Answers a repeated write with the version of the repetition.
+pub(super) fn new_answer(version: Version) -> Option<Outcome> {
+    breaks(Mutant::RepeatAnsweredAnew).then_some(Outcome::Written { version })
+}
+
+/// Gives a scan a cursor one entry after the position at which it was read.
+pub(super) fn cursor_ahead(applied: LogIndex) -> Option<LogIndex> {
+    breaks(Mutant::ScanCursorAhead).then(|| applied.next())
+}
