@@ -16,7 +16,7 @@ use tokio::sync::{Semaphore, watch};
 
 use crate::credentials::{INTRODUCED, certificate_is_for};
 use crate::lane;
-use crate::peer::{LINGER, Peer, Standing, close};
+use crate::peer::{ConnectionState, LINGER, Peer, close};
 use crate::queue::LENGTH_SIZE;
 use crate::transport::Shared;
 use crate::{Credit, DownReason, Hello, Inbound, Lane, Refusal};
@@ -294,7 +294,9 @@ fn run(
     let (shared, peer) = (Arc::clone(shared), Arc::clone(peer));
     tokio::spawn(async move {
         let reason = match connection.closed().await {
-            ConnectionError::LocallyClosed if peer.standing() == Standing::Removed => {
+            ConnectionError::LocallyClosed
+                if peer.connection_state() == ConnectionState::Removed =>
+            {
                 DownReason::Removed
             }
             error => down_reason(&error),

@@ -8,13 +8,13 @@ use std::sync::Arc;
 use tokio::sync::watch;
 
 use crate::connection::{self, Failed};
-use crate::peer::{Peer, Standing};
+use crate::peer::{ConnectionState, Peer};
 use crate::transport::Shared;
 use lookup::Lookup;
 
 /// Runs until the peer is removed or the transport is closed.
 pub(crate) async fn dial_forever(shared: Arc<Shared>, peer: Arc<Peer>) {
-    let mut standing = peer.standing.subscribe();
+    let mut connection_state = peer.connection_state.subscribe();
     let mut lookup = Lookup::default();
     let mut backoff = shared.limits.backoff_min;
     // The lower id dials first, so that a pair that starts together rarely makes two connections.
@@ -25,11 +25,11 @@ pub(crate) async fn dial_forever(shared: Arc<Shared>, peer: Arc<Peer>) {
     };
     let mut wait = head_start;
     loop {
-        if until_not(&mut standing, Standing::Up).await == Standing::Removed {
+        if until_not(&mut connection_state, ConnectionState::Up).await == ConnectionState::Removed {
             return;
         }
         tokio::select! {
-            _ = until_not(&mut standing, Standing::Down) => {
+            _ = until_not(&mut connection_state, ConnectionState::Down) => {
                 backoff = shared.limits.backoff_min;
                 wait = head_start;
                 continue;
@@ -60,7 +60,7 @@ async fn dial(shared: &Arc<Shared>, peer: &Arc<Peer>, lookup: &mut Lookup) -> Re
     let mut refused = None;
     for address in lookup.addresses(peer).await {
         // The peer may have connected during the lookup or an earlier attempt.
-        if peer.standing() != Standing::Down {
+        if peer.connection_state() != ConnectionState::Down {
             return Err(Failed::Duplicate);
         }
         let attempt = connection::dial(shared, peer, address);
@@ -79,11 +79,14 @@ async fn dial(shared: &Arc<Shared>, peer: &Arc<Peer>, lookup: &mut Lookup) -> Re
     Err(Failed::Lost)
 }
 
-/// Waits until the peer's standing differs from `left`, and returns it.
-async fn until_not(standing: &mut watch::Receiver<Standing>, left: Standing) -> Standing {
-    let now = standing.wait_for(|now| *now != left).await;
+/// Waits until the peer's connection state differs from `left`, and returns it.
+async fn until_not(
+    connection_state: &mut watch::Receiver<ConnectionState>,
+    left: ConnectionState,
+) -> ConnectionState {
+    let now = connection_state.wait_for(|now| *now != left).await;
     // The sender lives as long as the peer, which the dialler holds.
-    now.map_or(Standing::Removed, |now| *now)
+    now.map_or(ConnectionState::Removed, |now| *now)
 }
 
 /// Waits for `wait`. Ends early if there is something to send, but not before `least`.

@@ -33,18 +33,18 @@ pub(crate) struct Peer {
     state: Mutex<State>,
     connected: AtomicBool,
     /// For the dialler to wait on. Changes under the lock of `state` only.
-    pub(crate) standing: watch::Sender<Standing>,
+    pub(crate) connection_state: watch::Sender<ConnectionState>,
     /// Notified when there is something to send but no connection.
     pub(crate) wanted: Notify,
     datagram_bytes_max: usize,
 }
 
-/// Whether a peer is to be dialled.
+/// The state of the connection to a peer. The dialler dials while it is `Down`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Standing {
+pub(crate) enum ConnectionState {
     /// There is no connection.
     Down,
-    /// There is one.
+    /// There is a connection.
     Up,
     /// It is no longer a peer of this node. Final.
     Removed,
@@ -84,7 +84,7 @@ impl Peer {
                 .map(|lane| LaneQueue::new(frames_max, bytes_max, lane::drops_oldest(lane))),
             state: Mutex::default(),
             connected: AtomicBool::new(false),
-            standing: watch::Sender::new(Standing::Down),
+            connection_state: watch::Sender::new(ConnectionState::Down),
             wanted: Notify::new(),
             datagram_bytes_max: usize::from(limits.datagram_bytes_max),
         }
@@ -116,8 +116,8 @@ impl Peer {
         }
     }
 
-    pub(crate) fn standing(&self) -> Standing {
-        *self.standing.borrow()
+    pub(crate) fn connection_state(&self) -> ConnectionState {
+        *self.connection_state.borrow()
     }
 
     pub(crate) fn is_up(&self) -> bool {
@@ -179,7 +179,7 @@ impl Peer {
         sink: &Sink,
     ) -> Result<Joined, Failed> {
         let mut state = self.state.lock();
-        if self.standing() == Standing::Removed {
+        if self.connection_state() == ConnectionState::Removed {
             return Err(Failed::Refused(Refusal::UnknownNode(self.id)));
         }
         let lower = own.min(self.id);
@@ -232,7 +232,7 @@ impl Peer {
             }),
         }
         state.refusal = None;
-        self.standing.send_replace(Standing::Up);
+        self.connection_state.send_replace(ConnectionState::Up);
         Ok(Joined { stop: stopped })
     }
 
@@ -245,14 +245,14 @@ impl Peer {
         }
         state.link = None;
         self.tell_down(reason, sink);
-        self.standing.send_replace(Standing::Down);
+        self.connection_state.send_replace(ConnectionState::Down);
     }
 
     /// Closes the connection, if there is one, and refuses all others: this node is no longer a
     /// peer of `own`.
     pub(crate) fn remove(&self, own: NodeId, sink: &Sink) {
         let mut state = self.state.lock();
-        self.standing.send_replace(Standing::Removed);
+        self.connection_state.send_replace(ConnectionState::Removed);
         state.datagram = None;
         if let Some(link) = state.link.take() {
             let words = format!("{} is not among the peers of {own} any more", self.id);
@@ -277,7 +277,9 @@ impl Peer {
     /// Reports a refusal, unless the same reason was reported since the last connection.
     pub(crate) fn refused(&self, address: SocketAddr, dialled: bool, reason: Refusal, sink: &Sink) {
         let mut state = self.state.lock();
-        if self.standing() != Standing::Removed && state.refusal.as_ref() != Some(&reason) {
+        if self.connection_state() != ConnectionState::Removed
+            && state.refusal.as_ref() != Some(&reason)
+        {
             state.refusal = Some(reason.clone());
             tracing::warn!(peer = self.id.0, %address, dialled, %reason, "connection refused");
             sink(Inbound::Refused {

@@ -16,7 +16,7 @@ use crate::cluster::host::Found;
 
 /// Whether there is a replica.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum Presence {
     /// There is none: it never existed, or what it held is erased.
     #[default]
     None,
@@ -31,7 +31,7 @@ pub(super) enum Standing {
 /// One replica's log as it was given out and as it is known to be durable.
 #[derive(Debug, Default)]
 pub(crate) struct Replica {
-    pub(super) standing: Standing,
+    pub(super) presence: Presence,
     /// The newest configuration that was committed when it began; 0: it is one of the first
     /// replicas.
     pub(super) begun_behind: LogIndex,
@@ -69,7 +69,7 @@ impl Replica {
     /// A new replica without data; `begun_behind` is the newest configuration that is committed.
     pub(super) fn empty(begun_behind: LogIndex) -> Self {
         Self {
-            standing: Standing::Present,
+            presence: Presence::Present,
             begun_behind,
             ..Self::default()
         }
@@ -77,12 +77,12 @@ impl Replica {
 
     /// Whether there is a replica that promises something.
     pub(super) const fn is_present(&self) -> bool {
-        matches!(self.standing, Standing::Present)
+        matches!(self.presence, Presence::Present)
     }
 
     /// Whether messages that it made may still be sent.
     pub(super) const fn may_speak(&self) -> bool {
-        matches!(self.standing, Standing::Present | Standing::Erasing)
+        matches!(self.presence, Presence::Present | Presence::Erasing)
     }
 
     /// Whether nothing is left of what it held.
@@ -191,7 +191,7 @@ impl Replica {
             group, restored, ..
         } = found;
         let group = *group;
-        if self.standing == Standing::Lost && !found.exists {
+        if self.presence == Presence::Lost && !found.exists {
             return Ok(());
         }
         let had = self.durable.last();
@@ -222,7 +222,7 @@ impl Replica {
             });
         }
         // A snapshot that was reported installed must be there again.
-        let erasing = self.standing == Standing::Erasing;
+        let erasing = self.presence == Presence::Erasing;
         if restored.applied < self.installed && !erasing {
             return Err(Violation::DurableLost {
                 node,
@@ -238,7 +238,7 @@ impl Replica {
             *self = Self::default();
             return Ok(());
         }
-        self.standing = Standing::Present;
+        self.presence = Presence::Present;
         self.installed = restored.applied;
         self.leads = None;
         self.commits = false;

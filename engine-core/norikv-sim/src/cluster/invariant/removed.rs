@@ -10,7 +10,7 @@ use nori_raft::{Configuration, Entry, HardState, Payload, Persist, SnapshotMeta}
 use norikv_types::{GroupId, LogIndex, NodeId};
 
 use super::Invariants;
-use super::recovered::{Replica, Standing};
+use super::recovered::{Presence, Replica};
 use crate::cluster::Violation;
 
 /// The configurations of a group that are known to be committed, by index; at 0 the first one.
@@ -102,11 +102,11 @@ impl Invariants {
             .filter(|((own, _), _)| *own == node);
         for (_, replica) in own {
             replica.leads = None;
-            replica.standing = match replica.standing {
-                Standing::Present | Standing::Lost => Standing::Lost,
-                Standing::None | Standing::Erasing => Standing::None,
+            replica.presence = match replica.presence {
+                Presence::Present | Presence::Lost => Presence::Lost,
+                Presence::None | Presence::Erasing => Presence::None,
             };
-            if replica.standing == Standing::None {
+            if replica.presence == Presence::None {
                 *replica = Replica::default();
             }
         }
@@ -128,7 +128,7 @@ impl Invariants {
         if !replica.is_present() || !is_spare {
             return Err(Violation::RemovedMember { node, group });
         }
-        replica.standing = Standing::Erasing;
+        replica.presence = Presence::Erasing;
         replica.leads = None;
         Ok(())
     }
@@ -136,7 +136,7 @@ impl Invariants {
     /// The storage of a node holds nothing of a group.
     pub(crate) fn cleared(&mut self, node: NodeId, group: GroupId) {
         if let Some(replica) = self.replicas.get_mut(&(node, group))
-            && replica.standing == Standing::Erasing
+            && replica.presence == Presence::Erasing
         {
             replica.cleared();
         }
@@ -146,10 +146,10 @@ impl Invariants {
     pub(crate) fn begun(&mut self, node: NodeId, group: GroupId) -> Result<(), Violation> {
         let newest = self.settled(group).map(|(at, _)| at);
         let replica = self.replicas.entry((node, group)).or_default();
-        let empty = match replica.standing {
-            Standing::Present => false,
-            Standing::Lost => true,
-            Standing::None | Standing::Erasing => replica.is_erased(),
+        let empty = match replica.presence {
+            Presence::Present => false,
+            Presence::Lost => true,
+            Presence::None | Presence::Erasing => replica.is_erased(),
         };
         if !empty {
             return Err(Violation::BegunOverPast { node, group });

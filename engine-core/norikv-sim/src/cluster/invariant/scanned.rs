@@ -30,7 +30,7 @@ impl Scanned<'_> {
         items: impl Iterator<Item = &'a Item>,
     ) -> Result<(), Violation> {
         let wrong = |index| Violation::ScannedWrong { group, at, index };
-        let mut stands = changes.standing_at(at, self.prefix);
+        let mut stands = changes.values_at(at, self.prefix);
         for item in items {
             let shown = (item.version.index, xxh3_64(&item.value));
             if stands.remove(&item.key) != Some(shown) {

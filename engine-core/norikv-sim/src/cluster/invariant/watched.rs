@@ -37,7 +37,7 @@ impl Changes {
 
     /// The keys that begin with `prefix` when the group is at `at`: where each was written, and a
     /// fingerprint of its value.
-    pub(super) fn standing_at(
+    pub(super) fn values_at(
         &self,
         at: LogIndex,
         prefix: &[u8],
