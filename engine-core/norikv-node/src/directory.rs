@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 pub struct Directory {
     /// Drawn when the directory was made.
     pub id: DirectoryId,
-    /// Its part in the cluster.
-    pub standing: Standing,
+    /// Whether it founded the cluster or joined it.
+    pub standing: FoundingRole,
     /// The directories that founded the cluster, ascending by node. Empty where it is not known:
     /// while undecided, and in clusters that were founded by the first release.
     pub founders: Vec<(NodeId, DirectoryId)>,
@@ -28,9 +28,10 @@ pub struct Directory {
 )]
 pub struct DirectoryId(pub u64);
 
-/// The part of a data directory in its cluster. Once decided it never changes.
+/// Whether a data directory founded its cluster or joined it. Once decided, it never changes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Standing {
+#[serde(rename = "Standing")]
+pub enum FoundingRole {
     /// It is empty, and its node does not know yet whether the cluster exists.
     #[default]
     Undecided,
@@ -40,6 +41,10 @@ pub enum Standing {
     /// anything, is lost: it holds only the replicas that leaders invite it to.
     Joined,
 }
+
+/// The former name of [`FoundingRole`].
+#[deprecated(note = "use `FoundingRole`")]
+pub type Standing = FoundingRole;
 
 /// What the operator says of the cluster to a node whose directory is empty.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,7 +64,7 @@ impl Directory {
     pub const fn new(id: DirectoryId) -> Self {
         Self {
             id,
-            standing: Standing::Undecided,
+            standing: FoundingRole::Undecided,
             founders: Vec::new(),
             map_founders: Vec::new(),
         }

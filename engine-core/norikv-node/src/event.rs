@@ -7,7 +7,7 @@ use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, NodeId, Version};
 use serde::{Deserialize, Serialize};
 
-use crate::{Member, Mismatch, PortError, Standing};
+use crate::{FoundingRole, Member, Mismatch, PortError};
 
 /// Something that happened. A view of the node is a fold over these.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -83,7 +83,7 @@ pub enum Event {
         node: NodeId,
     },
     /// It is decided, durably, whether this node founds the cluster or joins it.
-    Settled(Standing),
+    Settled(FoundingRole),
     /// The cluster has a group for its map from now on, and this node founds it.
     MapFounded,
     /// This node has learnt a newer map of the cluster.

@@ -37,7 +37,9 @@ pub use call::{
 };
 pub use command::{Command, CommandError, Decided, Operation, Outcome};
 pub use config::{Limits, NodeConfig, RaftOptions, ScrubOptions, SnapshotOptions, SwimOptions};
-pub use directory::{Directory, DirectoryId, InitialCluster, Standing};
+#[expect(deprecated, reason = "the former name stays available")]
+pub use directory::Standing;
+pub use directory::{Directory, DirectoryId, FoundingRole, InitialCluster};
 pub use error::Error;
 pub use event::{Event, FrameRefusal};
 pub use io::{Chunk, Input, Lane, Output, ReadToken, RequestId, SessionId};

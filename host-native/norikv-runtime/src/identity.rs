@@ -11,7 +11,7 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
 
-use norikv_node::{Directory, DirectoryId, InitialCluster, NodeConfig, Standing};
+use norikv_node::{Directory, DirectoryId, FoundingRole, InitialCluster, NodeConfig};
 use norikv_types::NodeId;
 
 use crate::Error;
@@ -64,7 +64,7 @@ impl Identity {
             own.compare_owner(stored, path)?;
         }
         match &stored {
-            Some(stored) if stored.directory.standing != Standing::Undecided => {
+            Some(stored) if stored.directory.standing != FoundingRole::Undecided => {
                 own.compare_settings(stored, path)?;
                 if config.initial_cluster == InitialCluster::Existing {
                     stored.expect_joined(path)?;
@@ -114,7 +114,7 @@ impl Identity {
     /// A replacement node must not have voted or acknowledged anything before, so its directory
     /// must have joined, not founded, the cluster.
     fn expect_joined(&self, directory: &Path) -> Result<(), Error> {
-        if self.directory.standing == Standing::Joined {
+        if self.directory.standing == FoundingRole::Joined {
             return Ok(());
         }
         let (stored, configured) = ("with the cluster", "in place of a lost one");
@@ -182,9 +182,9 @@ impl Identity {
         bytes.extend_from_slice(&MAGIC);
         bytes.extend_from_slice(&version.to_le_bytes());
         let standing: u16 = match standing {
-            Standing::Founder => 0,
-            Standing::Joined => 1,
-            Standing::Undecided => 2,
+            FoundingRole::Founder => 0,
+            FoundingRole::Joined => 1,
+            FoundingRole::Undecided => 2,
         };
         bytes.extend_from_slice(&standing.to_le_bytes());
         bytes.extend_from_slice(&self.cluster.to_le_bytes());
@@ -213,9 +213,9 @@ impl Identity {
         let mut fields = Fields(body.strip_prefix(&MAGIC)?);
         let version = fields.u16()?;
         let standing = match (version, fields.u16()?) {
-            (FIRST..=VERSION, 0) => Standing::Founder,
-            (FIRST..=VERSION, 1) => Standing::Joined,
-            (WITHOUT_MAP, 2) => Standing::Undecided,
+            (FIRST..=VERSION, 0) => FoundingRole::Founder,
+            (FIRST..=VERSION, 1) => FoundingRole::Joined,
+            (WITHOUT_MAP, 2) => FoundingRole::Undecided,
             _ => return None,
         };
         let cluster = fields.u64()?;

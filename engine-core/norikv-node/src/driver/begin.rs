@@ -7,7 +7,7 @@ use norikv_types::{GroupId, LogIndex};
 use super::restore::read_group_log;
 use crate::node::router_of;
 use crate::{
-    LogRecord, NodeConfig, Origin, PortError, ReplicatedLog, Router as _, Standing, Storage,
+    FoundingRole, LogRecord, NodeConfig, Origin, PortError, ReplicatedLog, Router as _, Storage,
 };
 
 /// Makes the replicas with which `config.id` founds its cluster begin where
@@ -24,7 +24,7 @@ pub fn begin(
     storage: &dyn Storage,
     config: &NodeConfig,
 ) -> Result<(), PortError> {
-    let founds = config.directory.standing == Standing::Founder;
+    let founds = config.directory.standing == FoundingRole::Founder;
     let Some(beginning) = config.beginning.filter(|_| founds) else {
         return Ok(());
     };

@@ -11,7 +11,7 @@ use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 
 use crate::{
-    GroupLog, LogRecord, NodeConfig, Origin, PortError, PortErrorKind, ReplicatedLog, Standing,
+    FoundingRole, GroupLog, LogRecord, NodeConfig, Origin, PortError, PortErrorKind, ReplicatedLog,
     Storage,
 };
 
@@ -53,7 +53,7 @@ impl Stored {
         let directory = &config.directory;
         let founder = match group {
             GroupId::MAP => directory.map_founders.contains(&(config.id, directory.id)),
-            _ => directory.standing == Standing::Founder,
+            _ => directory.standing == FoundingRole::Founder,
         };
         match founder && !self.invited && plan.contains(&config.id) {
             true => plan,

@@ -40,8 +40,8 @@ use crate::config::VERSION;
 use crate::mismatch::Ids;
 use crate::wire::{Introduction, Item, Reply, Request};
 use crate::{
-    Beginning, Directory, DirectoryId, Event, Failure, InitialCluster, Lane, Mismatch, NodeConfig,
-    Output, Setting, Standing,
+    Beginning, Directory, DirectoryId, Event, Failure, FoundingRole, InitialCluster, Lane,
+    Mismatch, NodeConfig, Output, Setting,
 };
 
 /// What this node knows of the others, and how far its own decision is.
@@ -71,7 +71,7 @@ enum Peer {
 
 impl Founding {
     pub(super) fn new(config: &NodeConfig, now: Mono) -> Self {
-        let undecided = config.directory.standing == Standing::Undecided;
+        let undecided = config.directory.standing == FoundingRole::Undecided;
         Self {
             peers: BTreeMap::new(),
             since: now,
@@ -108,7 +108,7 @@ impl Founding {
 impl Node {
     /// Whether it is not known yet whether this node founds a cluster or joins one.
     pub(super) fn is_undecided(&self) -> bool {
-        self.config.directory.standing == Standing::Undecided
+        self.config.directory.standing == FoundingRole::Undecided
     }
 
     /// A peer introduced itself; `None`: it runs the first release. Returns whether it is accepted.
@@ -170,7 +170,7 @@ impl Node {
             Some(theirs) if self.founded_another(from, &theirs.directory) => Setting::Founding,
             Some(theirs) => self.too_old(theirs.version_max)?,
         };
-        let undecided = theirs.map(|own| own.directory.standing == Standing::Undecided);
+        let undecided = theirs.map(|own| own.directory.standing == FoundingRole::Undecided);
         let wrong = match (undecided, self.is_undecided()) {
             (Some(true), false) => Some(from),
             (Some(false), true) => Some(self.config.id),
@@ -205,7 +205,7 @@ impl Node {
     /// for its counterpart.
     fn founded_another(&self, from: NodeId, theirs: &Directory) -> bool {
         let ours = &self.config.directory;
-        let founders = [ours, theirs].map(|directory| directory.standing == Standing::Founder);
+        let founders = [ours, theirs].map(|directory| directory.standing == FoundingRole::Founder);
         let contradicts = |of: &Directory, node, id| {
             let mut named = of.founders.iter();
             named.any(|(other, named)| *other == node && *named != id)
@@ -258,10 +258,10 @@ impl Node {
         }
         let mut directory = self.config.directory.clone();
         if self.is_undecided() {
-            let Some((standing, founders)) = self.decision() else {
+            let Some((role, founders)) = self.decision() else {
                 return;
             };
-            directory.standing = standing;
+            directory.standing = role;
             directory.founders = founders;
         }
         directory.map_founders = match self.map_founders() {
@@ -273,7 +273,7 @@ impl Node {
         self.outbox.push_back(Output::Settle(directory));
     }
 
-    fn decision(&self) -> Option<(Standing, Vec<(NodeId, DirectoryId)>)> {
+    fn decision(&self) -> Option<(FoundingRole, Vec<(NodeId, DirectoryId)>)> {
         let (own, id) = (self.config.id, self.config.directory.id);
         let mut heard = BTreeMap::from([(own, id)]);
         // The founders, as named by the first peer that names any.
@@ -292,7 +292,7 @@ impl Node {
             if self.config.nodes.contains(peer) {
                 heard.insert(*peer, directory.id);
             }
-            let decided = directory.standing != Standing::Undecided;
+            let decided = directory.standing != FoundingRole::Undecided;
             exists_without |= decided && !directory.names(own, id);
             if told.is_empty() {
                 told.clone_from(&directory.founders);
@@ -305,16 +305,16 @@ impl Node {
         };
         #[cfg(feature = "mutants")]
         if mutants::founds_unasked() {
-            return Some((Standing::Founder, heard.into_iter().collect()));
+            return Some((FoundingRole::Founder, heard.into_iter().collect()));
         }
         if exists_without {
-            return Some((Standing::Joined, told));
+            return Some((FoundingRole::Joined, told));
         }
         let founders = match told.is_empty() {
             true => heard.into_iter().collect(),
             false => told,
         };
-        enough.then_some((Standing::Founder, founders))
+        enough.then_some((FoundingRole::Founder, founders))
     }
 
     /// The directories that found the group of the cluster's map, once that is certain.
@@ -360,12 +360,12 @@ impl Node {
         let Some(directory) = self.founding.settling.take() else {
             unreachable!("nothing was to be settled");
         };
-        let standing = directory.standing;
+        let role = directory.standing;
         let before = core::mem::replace(&mut self.config.directory, directory);
-        if before.standing == Standing::Undecided {
+        if before.standing == FoundingRole::Undecided {
             self.founding.ask_at = None;
-            self.emit_event(Event::Settled(standing));
-            if standing == Standing::Founder {
+            self.emit_event(Event::Settled(role));
+            if role == FoundingRole::Founder {
                 self.begin_founding_replicas((0..self.router.groups()).map(GroupId));
             }
         }

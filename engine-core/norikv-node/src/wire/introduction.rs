@@ -11,7 +11,7 @@ use norikv_types::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::append;
-use crate::{Beginning, Directory, DirectoryId, NodeConfig, Standing};
+use crate::{Beginning, Directory, DirectoryId, FoundingRole, NodeConfig};
 
 /// The settings with which a node was founded, or would be, and the versions that it understands.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,7 +34,7 @@ struct Founding {
     groups: u32,
     replication: u32,
     id: DirectoryId,
-    standing: Standing,
+    standing: FoundingRole,
     founders: Founders,
 }
 

@@ -11,8 +11,8 @@ use norikv_node::driver::{
     SnapshotWorker, Task, begin, restore, route,
 };
 use norikv_node::{
-    Answer, Call, Consistency, Directory, DirectoryId, Event, Expect, Failure, Input, Lane,
-    Maintenance, Node, NodeConfig, NodeStatus, RequestId, Standing,
+    Answer, Call, Consistency, Directory, DirectoryId, Event, Expect, Failure, FoundingRole, Input,
+    Lane, Maintenance, Node, NodeConfig, NodeStatus, RequestId,
 };
 use norikv_types::{GroupId, Mono, NodeId, Prng, Version};
 
@@ -115,7 +115,7 @@ impl Cluster {
             config.address = Bytes::from(format!("127.0.0.1:{}", 7_000 + id.0));
             config.directory = Directory {
                 id: DirectoryId(id.0),
-                standing: Standing::Founder,
+                standing: FoundingRole::Founder,
                 founders: founders.clone(),
                 map_founders: Vec::new(),
             };

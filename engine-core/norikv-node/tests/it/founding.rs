@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use norikv_node::{
-    Call, Consistency, Directory, DirectoryId, Event, InitialCluster, Input, NodeConfig, Setting,
-    Standing,
+    Call, Consistency, Directory, DirectoryId, Event, FoundingRole, InitialCluster, Input,
+    NodeConfig, Setting,
 };
 use norikv_types::{ErrorKind, NodeId};
 
@@ -17,7 +17,7 @@ fn empty(nodes: u64, seed: u64) -> Cluster {
     })
 }
 
-fn standing(cluster: &Cluster, id: NodeId) -> Standing {
+fn standing(cluster: &Cluster, id: NodeId) -> FoundingRole {
     cluster.node(id).config().directory.standing
 }
 
@@ -44,7 +44,7 @@ fn nodes_that_are_all_empty_found_a_cluster_together() {
         cluster.until_ready();
         cluster.put(NodeId(1), "hello", "world");
         for id in ALL {
-            assert_eq!(standing(&cluster, id), Standing::Founder);
+            assert_eq!(standing(&cluster, id), FoundingRole::Founder);
         }
     }
 }
@@ -56,7 +56,7 @@ fn a_node_alone_in_its_cluster_founds_it_at_once() {
         config.directory = Directory::new(DirectoryId(1));
     });
     cluster.run_for(Duration::from_millis(2));
-    assert_eq!(standing(&cluster, NodeId(1)), Standing::Founder);
+    assert_eq!(standing(&cluster, NodeId(1)), FoundingRole::Founder);
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn machines_that_the_cluster_was_not_made_with_do_not_found_it() {
         cluster.start(other);
     }
     cluster.run_for(Duration::from_secs(5));
-    assert_eq!(standing(&cluster, NodeId(2)), Standing::Undecided);
+    assert_eq!(standing(&cluster, NodeId(2)), FoundingRole::Undecided);
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn two_of_three_that_stop_during_the_first_start_go_on_where_they_were() {
         cluster.start(NodeId(3));
         cluster.until_ready();
         for id in ALL {
-            assert_eq!(standing(&cluster, id), Standing::Founder, "seed {seed}");
+            assert_eq!(standing(&cluster, id), FoundingRole::Founder, "seed {seed}");
         }
     }
 }
@@ -150,7 +150,7 @@ fn an_empty_directory_does_not_vote_in_place_of_one_that_did() {
         cluster.until_ready();
         let read = cluster.get(lags, "hello", Consistency::Linearizable);
         assert_eq!(read.as_deref(), Some("acknowledged"), "seed {seed}");
-        assert_eq!(standing(&cluster, wiped), Standing::Joined);
+        assert_eq!(standing(&cluster, wiped), FoundingRole::Joined);
     }
 }
 
@@ -166,7 +166,7 @@ fn a_majority_is_enough_where_the_operator_says_that_the_cluster_is_new() {
     // The third node was not there, so it joins, although its operator calls the cluster new.
     cluster.start(NodeId(3));
     cluster.until_ready();
-    assert_eq!(standing(&cluster, NodeId(3)), Standing::Joined);
+    assert_eq!(standing(&cluster, NodeId(3)), FoundingRole::Joined);
     cluster.run_until(Duration::from_secs(10), "a third replica", |cluster| {
         let replica = &cluster.status(NodeId(3)).groups[2].replica;
         replica.is_some() && voters(cluster) == ALL
@@ -184,7 +184,7 @@ fn a_node_that_joins_by_its_operators_word_asks_nobody() {
     cluster.partition(&[NodeId(2)]);
     cluster.start(NodeId(2));
     cluster.run_for(Duration::from_millis(2));
-    assert_eq!(standing(&cluster, NodeId(2)), Standing::Joined);
+    assert_eq!(standing(&cluster, NodeId(2)), FoundingRole::Joined);
 }
 
 #[test]
@@ -199,7 +199,7 @@ fn a_cluster_of_the_first_release_exists() {
     let peer = NodeId(1);
     cluster.input(NodeId(2), Input::PeerUp { peer, introduction });
     cluster.run_for(Duration::from_millis(2));
-    assert_eq!(standing(&cluster, NodeId(2)), Standing::Joined);
+    assert_eq!(standing(&cluster, NodeId(2)), FoundingRole::Joined);
 }
 
 /// The peers that a node refuses, each with the setting that differs.
@@ -227,7 +227,7 @@ fn nodes_that_were_told_different_numbers_of_groups_do_not_found_a_cluster() {
     let told = refusals(&cluster, NodeId(3));
     assert_eq!(told.len(), 2, "{told:?}");
     for id in ALL {
-        assert_eq!(standing(&cluster, id), Standing::Undecided);
+        assert_eq!(standing(&cluster, id), FoundingRole::Undecided);
     }
     // The operator corrects the setting.
     cluster.kill(NodeId(3));
@@ -275,7 +275,7 @@ fn a_node_with_another_list_of_nodes_is_refused_by_a_cluster_that_works() {
     config.nodes.retain(|id| *id != NodeId(4));
     cluster.start(wrong);
     cluster.run_for(Duration::from_secs(5));
-    assert_eq!(standing(&cluster, wrong), Standing::Undecided);
+    assert_eq!(standing(&cluster, wrong), FoundingRole::Undecided);
     for id in [1, 2, 4].map(NodeId) {
         let told = refusals(&cluster, id);
         let [(peer, Setting::Nodes { theirs, ours }, culprit)] = &told[..] else {

@@ -8,7 +8,7 @@ use nori_observe::Meter;
 use nori_raft::{Entry, HardState, Payload};
 use norikv_node::adapters::WalLog;
 use norikv_node::driver::{ApplyWorker, LogWorker, Task, restore, route};
-use norikv_node::{Input, LogRecord, Node, NodeConfig, ReplicatedLog, Standing};
+use norikv_node::{FoundingRole, Input, LogRecord, Node, NodeConfig, ReplicatedLog};
 use norikv_testkit::SimEntropy;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term};
 
@@ -62,7 +62,7 @@ fn start(disk: &MemStore, storage: &MemoryStorage, groups: u32) {
     let mut config = NodeConfig::new(NodeId(1), vec![NodeId(1)], 7);
     config.groups = groups;
     config.version_max = 1;
-    config.directory.standing = Standing::Founder;
+    config.directory.standing = FoundingRole::Founder;
     let restored = restore(&*log, &*storage, Node::groups_of(&config).unwrap()).unwrap();
     let mut now = Mono::from_nanos(1);
     let mut node = Node::new(config, restored, &Meter::new(), now).unwrap();

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_node::driver::{Task, route};
-use norikv_node::{Directory, Event, Input, Lane, Output, Router as _, Standing};
+use norikv_node::{Directory, Event, FoundingRole, Input, Lane, Output, Router as _};
 use norikv_types::{GroupId, NodeId, Prng};
 
 use crate::cluster::host::{Found, Queues, Worker};
@@ -96,7 +96,7 @@ impl Simulation {
                 self.snapshots_resumed += 1;
                 Ok(())
             }
-            Output::Event(Event::Settled(Standing::Founder)) => {
+            Output::Event(Event::Settled(FoundingRole::Founder)) => {
                 self.founded(node, (0..self.config.groups).map(GroupId))
             }
             Output::Event(Event::MapFounded) => self.founded(node, [GroupId::MAP]),

@@ -23,7 +23,7 @@ fn config() -> NodeConfig {
 fn founder() -> Directory {
     Directory {
         id: DirectoryId(0x99),
-        standing: Standing::Founder,
+        standing: FoundingRole::Founder,
         founders: vec![
             (NodeId(1), DirectoryId(0x55)),
             (NodeId(2), DirectoryId(0x99)),
@@ -74,7 +74,7 @@ fn an_identity_of_the_first_release_opens_and_stays_as_it_is() {
     let path = folder.path().join(FILE);
     fs::write(&path, FIRST_GOLDEN).expect("written");
     let directory = claim(folder.path(), &config()).expect("its own");
-    assert_eq!(directory.standing, Standing::Founder);
+    assert_eq!(directory.standing, FoundingRole::Founder);
     assert_eq!(
         (directory.id, directory.founders.len()),
         (DirectoryId(0), 0)

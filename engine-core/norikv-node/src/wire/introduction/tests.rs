@@ -12,7 +12,7 @@ fn introduction() -> Introduction {
     let mut config = NodeConfig::new(NodeId(2), [3, 1, 2].map(NodeId).to_vec(), 7);
     config.directory = Directory {
         id: DirectoryId(0x99),
-        standing: Standing::Founder,
+        standing: FoundingRole::Founder,
         founders: founders(),
         map_founders: founders(),
     };

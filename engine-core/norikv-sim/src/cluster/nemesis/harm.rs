@@ -9,7 +9,7 @@ use alloc::collections::BTreeSet;
 use alloc::string::ToString;
 
 use nori_env::ObjectKind;
-use norikv_node::{PortError, PortErrorKind, Standing};
+use norikv_node::{FoundingRole, PortError, PortErrorKind};
 use norikv_testkit::{Lie, Scope};
 use norikv_types::NodeId;
 
@@ -34,7 +34,7 @@ impl Simulation {
         without.extend(&self.nemesis.rotten);
         without.extend(&self.operator.incomplete);
         without.extend(self.invariants.demoted(self.config.replication as usize));
-        let undecided = |host: &&Host| host.directory.standing == Standing::Undecided;
+        let undecided = |host: &&Host| host.directory.standing == FoundingRole::Undecided;
         without.extend(self.hosts.iter().filter(undecided).map(|host| host.id));
         without
     }
