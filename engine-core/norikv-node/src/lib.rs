@@ -45,10 +45,12 @@ pub use event::{Event, FrameRefusal};
 pub use io::{Chunk, Input, Lane, Output, ReadToken, RequestId, SessionId};
 pub use mismatch::{Mismatch, Setting};
 pub use node::Node;
+#[expect(deprecated, reason = "the former name stays available")]
+pub use ports::LogRecord;
 pub use ports::{
-    Export, GroupLog, LogRecord, LogReport, Maintenance, Member, MemberState, Membership,
-    MembershipOutput, Origin, PortError, PortErrorKind, Pressure, Query, ReplicatedLog, Router,
-    Staging, Storage,
+    Export, GroupLog, LogReport, Maintenance, Member, MemberState, Membership, MembershipOutput,
+    Origin, PersistRef, PortError, PortErrorKind, Pressure, Query, ReplicatedLog, Router, Staging,
+    Storage,
 };
 pub use status::{GroupStatus, MapStatus, NodeStatus, ReplicaStatus};
 pub use transaction::{Check, Compare, Step, StepAnswer, Transaction};

@@ -13,6 +13,8 @@ mod storage;
 
 pub use error::{PortError, PortErrorKind};
 pub use membership::{Member, MemberState, Membership, MembershipOutput};
-pub use replicated_log::{GroupLog, LogRecord, LogReport, ReplicatedLog};
+#[expect(deprecated, reason = "the former name stays available")]
+pub use replicated_log::LogRecord;
+pub use replicated_log::{GroupLog, LogReport, PersistRef, ReplicatedLog};
 pub use router::Router;
 pub use storage::{Export, Maintenance, Origin, Pressure, Query, Staging, Storage};

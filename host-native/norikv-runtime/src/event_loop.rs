@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use nori_env::Clock;
-use norikv_node::driver::{LogTask, Task, route};
+use norikv_node::driver::{PersistTask, Task, route};
 use norikv_node::{Directory, Event, Input, Lane, Node, Output, RequestId, Storage};
 use norikv_placement::ClusterMap;
 use norikv_transport_quic::{Inbound, SendError, Transport};
@@ -55,7 +55,7 @@ pub(crate) struct EventLoop {
 /// Collected outputs of a turn.
 #[derive(Default)]
 pub(crate) struct Out {
-    log: Vec<LogTask>,
+    log: Vec<PersistTask>,
     frames: Vec<(NodeId, Lane, Bytes)>,
     /// Results of the work that the loop did itself.
     results: Vec<Input>,

@@ -13,7 +13,7 @@ use crossbeam_channel::{Receiver, Sender, TryRecvError, bounded, select, unbound
 use nori_env::Clock;
 use norikv_node::adapters::WalLog;
 use norikv_node::driver::{
-    JobTask, JobWorker, LogTask, LogWorker, ReadTask, ReadWorker, SnapshotTask, SnapshotWorker,
+    JobTask, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker, SnapshotTask, SnapshotWorker,
 };
 use norikv_node::{Input, Maintenance};
 
@@ -27,7 +27,7 @@ use crate::traces::StepKind;
 /// The channels to the workers. Dropping them ends the workers after their queued tasks.
 pub(crate) struct Lines {
     /// The standard channel sleeps at once. Crossbeam's yields first, which each write would pay.
-    log: mpsc::Sender<Vec<LogTask>>,
+    log: mpsc::Sender<Vec<PersistTask>>,
     pub(crate) applies: Applies,
     reader: ReadWorker,
     read: Sender<ReadTask>,
@@ -43,7 +43,7 @@ type Work = Box<dyn FnOnce(&Inbox, &Shared) + Send>;
 pub(crate) struct JobAlarm(Sender<()>);
 
 impl Lines {
-    pub(crate) fn log(&self, tasks: Vec<LogTask>) {
+    pub(crate) fn log(&self, tasks: Vec<PersistTask>) {
         let _ended = self.log.send(tasks);
     }
 
@@ -159,7 +159,7 @@ pub(crate) fn start(
 /// recovery can tell it from a torn tail.
 fn run_log(
     mut worker: LogWorker,
-    tasks: &mpsc::Receiver<Vec<LogTask>>,
+    tasks: &mpsc::Receiver<Vec<PersistTask>>,
     wal: Option<&WalLog>,
     jobs: &JobAlarm,
     clock: &dyn Clock,
@@ -195,7 +195,7 @@ fn run_log(
         let end = clock.now();
         let took = end.since(start);
         if let Some(traces) = &shared.traces {
-            for LogTask { group, persist } in &batch {
+            for PersistTask { group, persist } in &batch {
                 traces.note(StepKind::SyncLog, (*group, &persist.entries), (start, end));
             }
         }

@@ -32,9 +32,9 @@ use nori_raft::{Entry, HardState, Stretch};
 use nori_wal::{Lsn, Wal};
 use norikv_types::{GroupId, LogIndex, Version};
 
-use crate::{GroupLog, LogRecord, LogReport, PortError, PortErrorKind, ReplicatedLog};
+use crate::{GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicatedLog};
 use group::{GroupState, Place};
-use record::Record;
+use record::WalRecordRef;
 use replay::Replay;
 
 /// The log of all groups of a node, over [`nori_wal::Wal`].
@@ -226,7 +226,7 @@ impl WalLog {
 
     /// Stages `records` as one batch, after a table if a new segment is needed. Returns their
     /// place. The caller updates the groups at once.
-    fn stage(&self, state: &mut State, records: &[Record<'_>]) -> Result<Place, PortError> {
+    fn stage(&self, state: &mut State, records: &[WalRecordRef<'_>]) -> Result<Place, PortError> {
         let State {
             groups,
             opened_with_table,
@@ -276,31 +276,31 @@ impl WalLog {
     fn write_table(&self, state: &mut State) -> Result<(), PortError> {
         let rows = state.groups.iter().map(|(&group, held)| held.row(group));
         let table = table::encode(rows, state.is_partial);
-        self.stage(state, &[Record::State { table: &table }])?;
+        self.stage(state, &[WalRecordRef::State { table: &table }])?;
         state.table_end = self.wal.end_lsn();
         state.ends_with_table = true;
         Ok(())
     }
 
-    fn append_one(&self, state: &mut State, record: &LogRecord<'_>) -> Result<(), PortError> {
-        let LogRecord {
+    fn append_one(&self, state: &mut State, persist: &PersistRef<'_>) -> Result<(), PortError> {
+        let PersistRef {
             group,
             hard_state,
             reset,
             rewrites,
             entries,
-        } = *record;
+        } = *persist;
         state.restored.remove(&group);
-        let hard_state = hard_state.map(|hard_state| Record::HardState {
+        let hard_state = hard_state.map(|hard_state| WalRecordRef::HardState {
             group,
             hard_state: *hard_state,
         });
-        let reset = reset.map(|at| Record::Reset { group, at });
+        let reset = reset.map(|at| WalRecordRef::Reset { group, at });
         let heads = hard_state.into_iter().chain(reset);
         let again = rewrites.iter();
-        let again = again.map(|entry| (Record::Rewrite { group, entry }, entry.size()));
+        let again = again.map(|entry| (WalRecordRef::Rewrite { group, entry }, entry.size()));
         let new = entries.iter();
-        let new = new.map(|entry| (Record::Append { group, entry }, entry.size()));
+        let new = new.map(|entry| (WalRecordRef::Append { group, entry }, entry.size()));
         let (mut batch, mut bytes) = (Vec::new(), 0);
         for (record, size) in heads.map(|head| (head, 0)).chain(again).chain(new) {
             batch.push(record);
@@ -318,7 +318,7 @@ impl WalLog {
         &self,
         state: &mut State,
         group: GroupId,
-        batch: &mut Vec<Record<'_>>,
+        batch: &mut Vec<WalRecordRef<'_>>,
     ) -> Result<(), PortError> {
         if batch.is_empty() {
             return Ok(());
@@ -339,9 +339,9 @@ impl WalLog {
             return Ok(());
         };
         // The releases must be in the log before the segments are deleted.
-        let releases: Vec<Record<'_>> = (state.groups.iter())
+        let releases: Vec<WalRecordRef<'_>> = (state.groups.iter())
             .filter(|(_, held)| held.start != held.logged_start)
-            .map(|(&group, held)| Record::Release {
+            .map(|(&group, held)| WalRecordRef::Release {
                 group,
                 up_to: held.start,
             })
@@ -388,10 +388,10 @@ impl WalLog {
 }
 
 impl ReplicatedLog for WalLog {
-    fn append(&self, batch: &[LogRecord<'_>]) -> Result<(), PortError> {
+    fn append(&self, batch: &[PersistRef<'_>]) -> Result<(), PortError> {
         let mut state = self.state.lock();
-        for record in batch {
-            self.append_one(&mut state, record)?;
+        for persist in batch {
+            self.append_one(&mut state, persist)?;
         }
         let row_bytes = STATE_PART * ROW_BYTES * state.groups.len() as u64;
         let due = state.table_end.0 + row_bytes.max(STATE_BYTES);
@@ -459,7 +459,7 @@ impl ReplicatedLog for WalLog {
     fn begin_behind(&self, group: GroupId, at: Version) -> Result<(), PortError> {
         let mut state = self.state.lock();
         state.restored.remove(&group);
-        let _place = self.stage(&mut state, &[Record::Release { group, up_to: at }])?;
+        let _place = self.stage(&mut state, &[WalRecordRef::Release { group, up_to: at }])?;
         if let Some(held) = state.groups.get_mut(&group) {
             held.begin_behind(at);
         }

@@ -7,7 +7,7 @@ use norikv_types::{GroupId, LogIndex};
 use super::restore::read_group_log;
 use crate::node::router_of;
 use crate::{
-    FoundingRole, LogRecord, NodeConfig, Origin, PortError, ReplicatedLog, Router as _, Storage,
+    FoundingRole, NodeConfig, Origin, PersistRef, PortError, ReplicatedLog, Router as _, Storage,
 };
 
 /// Makes the replicas with which `config.id` founds its cluster begin where
@@ -48,12 +48,6 @@ pub fn begin(
     // In this order: a log that is behind its storage is reset at the next start.
     storage.begin(&groups, beginning)?;
     let hard_state = beginning.hard_state();
-    let record = |group: &GroupId| LogRecord {
-        group: *group,
-        hard_state: Some(&hard_state),
-        reset: Some(beginning.at),
-        rewrites: &[],
-        entries: &[],
-    };
-    log.append(&groups.iter().map(record).collect::<Vec<_>>())
+    let reset = |group: &GroupId| PersistRef::reset(*group, &hard_state, beginning.at);
+    log.append(&groups.iter().map(reset).collect::<Vec<_>>())
 }

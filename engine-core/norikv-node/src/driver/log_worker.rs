@@ -3,8 +3,8 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::LogTask;
-use crate::{Input, LogRecord, ReplicatedLog};
+use super::PersistTask;
+use crate::{Input, PersistRef, ReplicatedLog};
 
 /// Runs the log: however many tasks are waiting, one group commit serves them all.
 ///
@@ -24,19 +24,13 @@ impl LogWorker {
 
     /// Appends every task in order and syncs once. Pass all tasks that wait: one sync costs the
     /// same for one as for a thousand.
-    pub fn run(&mut self, tasks: &[LogTask]) -> Vec<Input> {
+    pub fn run(&mut self, tasks: &[PersistTask]) -> Vec<Input> {
         if self.failed || tasks.is_empty() {
             return Vec::new();
         }
-        let batch: Vec<LogRecord<'_>> = tasks
+        let batch: Vec<PersistRef<'_>> = tasks
             .iter()
-            .map(|LogTask { group, persist }| LogRecord {
-                group: *group,
-                hard_state: persist.hard_state.as_ref(),
-                reset: persist.reset.map(|snapshot| snapshot.version()),
-                rewrites: &persist.rewrites,
-                entries: &persist.entries,
-            })
+            .map(|task| PersistRef::new(task.group, &task.persist))
             .collect();
         match self.log.append(&batch) {
             Ok(()) => tasks

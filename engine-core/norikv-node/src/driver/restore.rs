@@ -11,8 +11,8 @@ use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 
 use crate::{
-    FoundingRole, GroupLog, LogRecord, NodeConfig, Origin, PortError, PortErrorKind, ReplicatedLog,
-    Storage,
+    FoundingRole, GroupLog, NodeConfig, Origin, PersistRef, PortError, PortErrorKind,
+    ReplicatedLog, Storage,
 };
 
 /// A replica as the log and the storage have it.
@@ -142,13 +142,7 @@ pub(crate) fn empty_log_state() -> (raft::HardState, Version) {
 
 fn forget(log: &dyn ReplicatedLog, group: GroupId) -> Result<(), PortError> {
     let (hard_state, at) = empty_log_state();
-    log.append(&[LogRecord {
-        group,
-        hard_state: Some(&hard_state),
-        reset: Some(at),
-        rewrites: &[],
-        entries: &[],
-    }])
+    log.append(&[PersistRef::reset(group, &hard_state, at)])
 }
 
 /// What the log holds of a group, if anything.
@@ -231,13 +225,7 @@ fn reset(
         hard_state.voted_for = None;
     }
     hard_state.commit_index = applied.index;
-    log.append(&[LogRecord {
-        group,
-        hard_state: Some(&hard_state),
-        reset: Some(applied),
-        rewrites: &[],
-        entries: &[],
-    }])?;
+    log.append(&[PersistRef::reset(group, &hard_state, applied)])?;
     Ok(raft::Restored {
         hard_state,
         snapshot: raft::SnapshotMeta {

@@ -15,7 +15,7 @@ use crate::{
 #[derive(Debug, Clone, PartialEq)]
 pub enum Task {
     /// For the [`LogWorker`](super::LogWorker).
-    Log(LogTask),
+    Log(PersistTask),
     /// For the [`ApplyWorker`](super::ApplyWorker).
     Apply(ApplyTask),
     /// For a [`ReadWorker`](super::ReadWorker).
@@ -57,12 +57,16 @@ pub enum Task {
 
 /// To be made durable.
 #[derive(Debug, Clone, PartialEq)]
-pub struct LogTask {
+pub struct PersistTask {
     /// The group it belongs to.
     pub group: GroupId,
     /// What to make durable.
     pub persist: raft::Persist,
 }
+
+/// The former name of [`PersistTask`].
+#[deprecated(note = "use `PersistTask`")]
+pub type LogTask = PersistTask;
 
 /// To be applied.
 #[derive(Debug, Clone, PartialEq)]
@@ -176,7 +180,7 @@ pub enum JobTask {
 #[must_use]
 pub fn route(output: Output) -> Task {
     match output {
-        Output::Persist { group, persist } => Task::Log(LogTask { group, persist }),
+        Output::Persist { group, persist } => Task::Log(PersistTask { group, persist }),
         Output::Apply { group, entries } => Task::Apply(ApplyTask { group, entries }),
         Output::Read { read, query } => Task::Read(ReadTask::Query { read, query }),
         Output::FetchEntries {

@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use nori_raft::{Entry, HardState, Stretch};
+use nori_raft::{Entry, HardState, Persist, Stretch};
 use norikv_types::{GroupId, LogIndex, Version};
 
 use crate::PortError;
@@ -20,7 +20,7 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug {
     /// # Errors
     /// `NoSpace`, `SyncFailed`, I/O: nothing of it may be called durable, and the log refuses
     /// everything from then on.
-    fn append(&self, batch: &[LogRecord<'_>]) -> Result<(), PortError>;
+    fn append(&self, batch: &[PersistRef<'_>]) -> Result<(), PortError>;
 
     /// What the log holds of `group`; `None` if it has no record of it.
     ///
@@ -65,9 +65,11 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug {
     fn report(&self) -> LogReport;
 }
 
-/// One record of the log: all of it or nothing. Its parts take effect in the order of the fields.
+/// A group's [`Persist`], borrowed for [`ReplicatedLog::append`]. Its parts take effect in the
+/// order of the fields. It is stored atomically, except that a log may split a long run of
+/// entries: a crash then leaves a prefix of them.
 #[derive(Debug, Clone, Copy)]
-pub struct LogRecord<'a> {
+pub struct PersistRef<'a> {
     /// The group.
     pub group: GroupId,
     /// Replaces the stored one.
@@ -78,6 +80,33 @@ pub struct LogRecord<'a> {
     pub rewrites: &'a [Entry],
     /// Ascending without gaps; the first one truncates the group's log at its index.
     pub entries: &'a [Entry],
+}
+
+/// The former name of [`PersistRef`].
+#[deprecated(note = "use `PersistRef`")]
+pub type LogRecord<'a> = PersistRef<'a>;
+
+impl<'a> PersistRef<'a> {
+    pub(crate) fn new(group: GroupId, persist: &'a Persist) -> Self {
+        Self {
+            group,
+            hard_state: persist.hard_state.as_ref(),
+            reset: persist.reset.map(|snapshot| snapshot.version()),
+            rewrites: &persist.rewrites,
+            entries: &persist.entries,
+        }
+    }
+
+    /// Stores `hard_state`, and restarts the group's log after `at` without entries.
+    pub(crate) const fn reset(group: GroupId, hard_state: &'a HardState, at: Version) -> Self {
+        Self {
+            group,
+            hard_state: Some(hard_state),
+            reset: Some(at),
+            rewrites: &[],
+            entries: &[],
+        }
+    }
 }
 
 /// What the log holds of a group.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use nori_observe::Meter;
 use norikv_node::driver::{
-    ApplyTask, ApplyWorker, JobWorker, LogTask, LogWorker, ReadTask, ReadWorker, SnapshotTask,
+    ApplyTask, ApplyWorker, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker, SnapshotTask,
     SnapshotWorker, Task, begin, restore, route,
 };
 use norikv_node::{
@@ -343,7 +343,7 @@ impl Cluster {
     }
 
     fn drain(&mut self, id: NodeId) {
-        let mut batch: Vec<LogTask> = Vec::new();
+        let mut batch: Vec<PersistTask> = Vec::new();
         let mut inputs: Vec<(u64, Input)> = Vec::new();
         loop {
             let server = self.servers.get_mut(&id).unwrap();

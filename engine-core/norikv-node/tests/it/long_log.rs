@@ -8,7 +8,7 @@ use nori_observe::Meter;
 use nori_raft::{Entry, HardState, Payload};
 use norikv_node::adapters::WalLog;
 use norikv_node::driver::{ApplyWorker, LogWorker, Task, restore, route};
-use norikv_node::{FoundingRole, Input, LogRecord, Node, NodeConfig, ReplicatedLog};
+use norikv_node::{FoundingRole, Input, Node, NodeConfig, PersistRef, ReplicatedLog};
 use norikv_testkit::SimEntropy;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term};
 
@@ -42,8 +42,8 @@ fn write(disk: &MemStore, groups: u32) {
     let each = ENTRIES / u64::from(groups);
     for first in (1..=each).step_by(100) {
         let entries: Vec<Entry> = (first..=each.min(first + 99)).map(entry).collect();
-        let records: Vec<LogRecord<'_>> = (0..groups)
-            .map(|group| LogRecord {
+        let records: Vec<PersistRef<'_>> = (0..groups)
+            .map(|group| PersistRef {
                 group: GroupId(group),
                 hard_state: (first == 1).then_some(&hard_state),
                 reset: None,

@@ -18,6 +18,7 @@ mod damage;
 mod doubt;
 mod failures;
 mod follower_reads;
+mod former_names;
 mod founding;
 mod groups;
 mod history;

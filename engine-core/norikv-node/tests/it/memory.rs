@@ -8,7 +8,7 @@ use nori_env::{MemStore, Owner};
 use nori_raft::{Entry, HardState, Stretch};
 use norikv_node::adapters::LsmStorage;
 use norikv_node::{
-    GroupLog, LogRecord, LogReport, Maintenance, PortError, PortErrorKind, ReplicatedLog, Storage,
+    GroupLog, LogReport, Maintenance, PersistRef, PortError, PortErrorKind, ReplicatedLog, Storage,
 };
 use norikv_placement::Placement;
 use norikv_testkit::{SimEntropy, VirtualClock};
@@ -143,7 +143,7 @@ impl MemoryLog {
 }
 
 impl ReplicatedLog for MemoryLog {
-    fn append(&self, batch: &[LogRecord<'_>]) -> Result<(), PortError> {
+    fn append(&self, batch: &[PersistRef<'_>]) -> Result<(), PortError> {
         let mut inner = self.inner.lock().unwrap();
         if inner.fails {
             return Err(PortError::new(

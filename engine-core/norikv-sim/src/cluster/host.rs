@@ -15,7 +15,7 @@ use nori_observe::Meter;
 use nori_wal::{Lsn, Options as LogOptions};
 use norikv_node::adapters::{LsmStorage, PlacementRouter, WalLog};
 use norikv_node::driver::{
-    ApplyTask, ApplyWorker, JobTask, JobWorker, LogTask, LogWorker, ReadTask, ReadWorker,
+    ApplyTask, ApplyWorker, JobTask, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker,
     SnapshotTask, SnapshotWorker, restore,
 };
 use norikv_node::{
@@ -104,7 +104,7 @@ pub(crate) struct Process {
 /// What waits for each worker.
 #[derive(Debug, Default)]
 pub(crate) struct Queues {
-    pub(crate) log: Vec<LogTask>,
+    pub(crate) log: Vec<PersistTask>,
     pub(crate) apply: VecDeque<ApplyTask>,
     pub(crate) read: VecDeque<ReadTask>,
     pub(crate) snapshot: VecDeque<SnapshotTask>,

@@ -11,7 +11,7 @@ use nori_raft::Entry;
 use norikv_types::{GroupId, LogIndex, Term};
 
 use super::group::Span;
-use super::record::{Arena, Owned, group_of};
+use super::record::{Arena, WalRecord, group_of};
 use super::{WalLog, port_error};
 use crate::{PortError, PortErrorKind};
 
@@ -71,8 +71,8 @@ impl WalLog {
             if group_of(&payload) != Some(group) {
                 continue;
             }
-            let Some(Owned::Append { entry, .. } | Owned::Rewrite { entry, .. }) =
-                Owned::decode(&payload, &mut commands)
+            let Some(WalRecord::Append { entry, .. } | WalRecord::Rewrite { entry, .. }) =
+                WalRecord::decode(&payload, &mut commands)
             else {
                 continue;
             };

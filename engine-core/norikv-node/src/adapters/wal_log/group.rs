@@ -11,7 +11,7 @@ use norikv_types::{GroupId, LogIndex, Term, Version};
 
 #[cfg(feature = "mutants")]
 use super::mutants;
-use super::record::Record;
+use super::record::WalRecordRef;
 use super::table::Row;
 
 /// One group's part of the log.
@@ -65,12 +65,14 @@ impl GroupState {
     }
 
     /// Updates the state by a record that was written to `place`.
-    pub(super) fn apply(&mut self, record: &Record<'_>, place: Place) {
+    pub(super) fn apply(&mut self, record: &WalRecordRef<'_>, place: Place) {
         match record {
-            Record::Append { entry, .. } => self.append(entry.version(), entry.size(), place),
-            Record::Rewrite { entry, .. } => self.rewrite(entry.version(), entry.size(), place),
-            Record::HardState { hard_state, .. } => self.hard_state = *hard_state,
-            Record::Reset { at, .. } => {
+            WalRecordRef::Append { entry, .. } => self.append(entry.version(), entry.size(), place),
+            WalRecordRef::Rewrite { entry, .. } => {
+                self.rewrite(entry.version(), entry.size(), place);
+            }
+            WalRecordRef::HardState { hard_state, .. } => self.hard_state = *hard_state,
+            WalRecordRef::Reset { at, .. } => {
                 self.spans.clear();
                 self.terms.clear();
                 self.lost = None;
@@ -78,8 +80,8 @@ impl GroupState {
                 self.start = *at;
                 self.logged_start = *at;
             }
-            Record::Release { up_to, .. } => self.logged_start = *up_to,
-            Record::State { .. } => {}
+            WalRecordRef::Release { up_to, .. } => self.logged_start = *up_to,
+            WalRecordRef::State { .. } => {}
         }
     }
 

@@ -15,13 +15,16 @@ use norikv_types::{GroupId, LogIndex, NodeId, Term, Version};
 
 use super::table::Table;
 
-/// A record to be written to the log.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Record<'a> {
+/// One record in the write-ahead log. A [`PersistRef`](crate::PersistRef) is written as several:
+/// one for its hard state, one for its reset, and one for each entry.
+///
+/// A record that was read back owns its entry `E` and its table `T`.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) enum WalRecord<E = Entry, T = Table> {
     /// The group's log ends with this entry.
-    Append { group: GroupId, entry: &'a Entry },
+    Append { group: GroupId, entry: E },
     /// A copy of an entry that the group's log holds.
-    Rewrite { group: GroupId, entry: &'a Entry },
+    Rewrite { group: GroupId, entry: E },
     /// Replaces the group's hard state.
     HardState {
         group: GroupId,
@@ -31,37 +34,12 @@ pub(super) enum Record<'a> {
     Reset { group: GroupId, at: Version },
     /// Entries at or below are not needed any more.
     Release { group: GroupId, up_to: Version },
-    /// The state of all groups: an encoded table.
-    State { table: &'a [u8] },
+    /// The state of all groups.
+    State { table: T },
 }
 
-/// A record that was read back.
-#[derive(Debug, Clone, PartialEq)]
-pub(super) enum Owned {
-    Append {
-        group: GroupId,
-        entry: Entry,
-    },
-    Rewrite {
-        group: GroupId,
-        entry: Entry,
-    },
-    HardState {
-        group: GroupId,
-        hard_state: HardState,
-    },
-    Reset {
-        group: GroupId,
-        at: Version,
-    },
-    Release {
-        group: GroupId,
-        up_to: Version,
-    },
-    State {
-        table: Table,
-    },
-}
+/// A record to be written. It borrows its entry, and its table is already encoded.
+pub(super) type WalRecordRef<'a> = WalRecord<&'a Entry, &'a [u8]>;
 
 /// Memory for commands that are read back. Small commands of one group share an allocation: one for
 /// each would take more than the command itself, and they are released in order.
@@ -83,7 +61,7 @@ const ARENA_BYTES: usize = 4 << 10;
 /// A larger command has memory of its own.
 const SHARED_BYTES_MAX: usize = ARENA_BYTES / 4;
 
-impl Record<'_> {
+impl WalRecordRef<'_> {
     pub(super) const fn group(&self) -> GroupId {
         match *self {
             Self::Append { group, .. }
@@ -97,16 +75,16 @@ impl Record<'_> {
 
     /// Appends the record's bytes to `out`.
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
-        let (kind, group) = match self {
-            Self::Append { .. } => (APPEND, self.group()),
-            Self::Rewrite { .. } => (REWRITE, self.group()),
-            Self::HardState { .. } => (HARD_STATE, self.group()),
-            Self::Reset { .. } => (RESET, self.group()),
-            Self::Release { .. } => (RELEASE, self.group()),
-            Self::State { .. } => (STATE, self.group()),
+        let kind = match self {
+            Self::Append { .. } => APPEND,
+            Self::Rewrite { .. } => REWRITE,
+            Self::HardState { .. } => HARD_STATE,
+            Self::Reset { .. } => RESET,
+            Self::Release { .. } => RELEASE,
+            Self::State { .. } => STATE,
         };
         out.push(kind);
-        out.extend_from_slice(&group.0.to_le_bytes());
+        out.extend_from_slice(&self.group().0.to_le_bytes());
         match self {
             Self::Append { entry, .. } | Self::Rewrite { entry, .. } => {
                 put_version(out, entry.version());
@@ -132,7 +110,7 @@ impl Record<'_> {
     }
 }
 
-impl Owned {
+impl WalRecord {
     /// Decodes a record and copies its command into `arena`. `None` if the bytes are malformed,
     /// although their checksum was right.
     pub(super) fn decode(bytes: &[u8], arena: &mut Arena) -> Option<Self> {

@@ -12,7 +12,7 @@ use nori_wal::SegmentInfo;
 use norikv_types::{GroupId, LogIndex};
 
 use super::group::Span;
-use super::record::{Arena, Owned, Record};
+use super::record::{Arena, WalRecord, WalRecordRef};
 use super::{WalLog, port_error};
 use crate::{PortError, PortErrorKind};
 
@@ -85,8 +85,8 @@ impl WalLog {
                 break;
             }
             // Of several records of one index, the last one in the segment counts.
-            if let Some(Owned::Append { group, entry } | Owned::Rewrite { group, entry }) =
-                Owned::decode(&payload, &mut commands)
+            if let Some(WalRecord::Append { group, entry } | WalRecord::Rewrite { group, entry }) =
+                WalRecord::decode(&payload, &mut commands)
             {
                 found.insert((group, entry.index), entry);
             }
@@ -145,7 +145,7 @@ impl WalLog {
             // Locked for a batch at a time, so that appends go on in between. Entries that they
             // truncate do not count any more and are not rewritten.
             let mut state = self.state.lock();
-            let mut batch: Vec<Record<'_>> = Vec::new();
+            let mut batch: Vec<WalRecordRef<'_>> = Vec::new();
             let mut bytes = 0;
             while bytes < self.batch_bytes
                 && let Some((&(group, index), entry)) = entries.next()
@@ -156,7 +156,7 @@ impl WalLog {
                     .is_some_and(|held| held.is_live_in(old, index));
                 if counts {
                     bytes += entry.size();
-                    batch.push(Record::Rewrite { group, entry });
+                    batch.push(WalRecordRef::Rewrite { group, entry });
                 }
             }
             if batch.is_empty() {

@@ -23,7 +23,7 @@ use norikv_types::{GroupId, LogIndex, Term, Version};
 use super::group::{GroupState, Place};
 #[cfg(feature = "mutants")]
 use super::mutants;
-use super::record::{Arena, Owned, Record, group_of};
+use super::record::{Arena, WalRecord, WalRecordRef, group_of};
 use super::runs::Runs;
 use super::table::{self, Table};
 use crate::{GroupLog, PortError, PortErrorKind};
@@ -65,7 +65,7 @@ impl Replay {
             Replayed::Record { lsn, payload, .. } => {
                 let group = group_of(payload).unwrap_or(GroupId(0));
                 let arena = self.arenas.entry(group).or_default();
-                match Owned::decode(payload, arena) {
+                match WalRecord::decode(payload, arena) {
                     Some(record) => self.apply(lsn, record),
                     None => self.note_malformed(format!("the record at {lsn}")),
                 }
@@ -112,8 +112,8 @@ impl Replay {
                 segment: 0,
                 lsn: Lsn(0),
             };
-            state.apply(&Record::Reset { group, at: start }, nowhere);
-            state.apply(&Record::HardState { group, hard_state }, nowhere);
+            state.apply(&WalRecordRef::Reset { group, at: start }, nowhere);
+            state.apply(&WalRecordRef::HardState { group, hard_state }, nowhere);
             let mut before = Lsn(0);
             for (lsn, entry) in entries.iter() {
                 let segment = segments.iter().rfind(|segment| segment.base <= *lsn);
@@ -171,9 +171,9 @@ impl Replay {
         }
     }
 
-    fn apply(&mut self, lsn: Lsn, record: Owned) {
+    fn apply(&mut self, lsn: Lsn, record: WalRecord) {
         match record {
-            Owned::Append { group, entry } => {
+            WalRecord::Append { group, entry } => {
                 let held = self.held(group);
                 held.prove(entry.version());
                 held.entries.cut(entry.index);
@@ -181,7 +181,7 @@ impl Replay {
                 held.reach(entry.term);
                 held.entries.insert(lsn, entry);
             }
-            Owned::Rewrite { group, entry } => {
+            WalRecord::Rewrite { group, entry } => {
                 let held = self.held(group);
                 #[cfg(feature = "mutants")]
                 mutants::truncate_at_rewrite(&mut held.entries, &mut held.last, entry.index);
@@ -191,14 +191,14 @@ impl Replay {
                     held.entries.insert(lsn, entry);
                 }
             }
-            Owned::HardState { group, hard_state } => {
+            WalRecord::HardState { group, hard_state } => {
                 let held = self.held(group);
                 held.hard_state = hard_state;
                 if held.is_doubtful {
                     held.last = held.last.max(hard_state.commit_index);
                 }
             }
-            Owned::Reset { group, at } => {
+            WalRecord::Reset { group, at } => {
                 let held = self.held(group);
                 // A reset to zero forgets everything, so nothing is left to doubt.
                 held.is_doubtful &= at != Version::default();
@@ -207,10 +207,10 @@ impl Replay {
                 held.start = at;
                 held.last = at.index;
             }
-            Owned::Release { group, up_to } => {
+            WalRecord::Release { group, up_to } => {
                 self.held(group).release(up_to);
             }
-            Owned::State { table } => self.state(&table),
+            WalRecord::State { table } => self.state(&table),
         }
     }
 

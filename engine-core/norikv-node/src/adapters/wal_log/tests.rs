@@ -47,7 +47,7 @@ fn entry(term: u64, index: u64, bytes: usize) -> Entry {
 }
 
 fn append(log: &WalLog, group: GroupId, entries: &[Entry]) {
-    log.append(&[LogRecord {
+    log.append(&[PersistRef {
         group,
         hard_state: None,
         reset: None,
@@ -179,7 +179,7 @@ fn run(seed: u64) -> Ran {
                     term: last.term,
                     index: LogIndex(last.index.0 + 5),
                 };
-                let record = LogRecord {
+                let record = PersistRef {
                     group,
                     hard_state: None,
                     reset: Some(at),
@@ -205,7 +205,7 @@ fn run(seed: u64) -> Ran {
                     voted_for: Some(NodeId(1 + prng.below(3))),
                     commit_index: model.start.index,
                 };
-                let record = LogRecord {
+                let record = PersistRef {
                     group,
                     hard_state: Some(&hard_state),
                     reset: None,
@@ -290,7 +290,7 @@ fn entries_written_again_may_be_longer_than_a_batch() {
     let log = open(&disk, 1);
     let entries: Vec<Entry> = (1..=400).map(|index| entry(1, index, 900)).collect();
     append(&log, GroupId(0), &entries);
-    log.append(&[LogRecord {
+    log.append(&[PersistRef {
         group: GroupId(0),
         hard_state: None,
         reset: None,
@@ -317,8 +317,8 @@ fn a_group_that_was_never_written_is_not_known() {
     );
 }
 
-fn decode(bytes: &[u8]) -> Option<record::Owned> {
-    record::Owned::decode(bytes, &mut record::Arena::default())
+fn decode(bytes: &[u8]) -> Option<record::WalRecord> {
+    record::WalRecord::decode(bytes, &mut record::Arena::default())
 }
 
 #[test]
@@ -341,36 +341,36 @@ fn records_come_back_as_they_were_and_no_bytes_make_decoding_panic() {
     let command = entry(1, 2, 3);
     for (written, read) in [
         (
-            Record::Append {
+            WalRecordRef::Append {
                 group,
                 entry: &noop,
             },
-            record::Owned::Append {
+            record::WalRecord::Append {
                 group,
                 entry: noop.clone(),
             },
         ),
         (
-            Record::Rewrite {
+            WalRecordRef::Rewrite {
                 group,
                 entry: &command,
             },
-            record::Owned::Rewrite {
+            record::WalRecord::Rewrite {
                 group,
                 entry: command.clone(),
             },
         ),
         (
-            Record::HardState { group, hard_state },
-            record::Owned::HardState { group, hard_state },
+            WalRecordRef::HardState { group, hard_state },
+            record::WalRecord::HardState { group, hard_state },
         ),
         (
-            Record::Reset { group, at },
-            record::Owned::Reset { group, at },
+            WalRecordRef::Reset { group, at },
+            record::WalRecord::Reset { group, at },
         ),
         (
-            Record::Release { group, up_to: at },
-            record::Owned::Release { group, up_to: at },
+            WalRecordRef::Release { group, up_to: at },
+            record::WalRecord::Release { group, up_to: at },
         ),
     ] {
         let mut bytes = Vec::new();
@@ -407,7 +407,7 @@ fn the_documented_example_is_what_is_written() {
         payload: command,
     };
     let mut written = Vec::new();
-    Record::Append {
+    WalRecordRef::Append {
         group: GroupId(1),
         entry: &entry,
     }
@@ -429,11 +429,14 @@ fn the_documented_example_is_what_is_written() {
     };
     let group = GroupId(1);
     let mut bytes = Vec::new();
-    let record = Record::Append {
+    let record = WalRecordRef::Append {
         group,
         entry: &entry,
     };
     record.encode(&mut bytes);
     assert!(bytes.ends_with(&documented), "{bytes:02x?}");
-    assert_eq!(decode(&bytes), Some(record::Owned::Append { group, entry }));
+    assert_eq!(
+        decode(&bytes),
+        Some(record::WalRecord::Append { group, entry })
+    );
 }

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
 use bytes::Bytes;
 use nori_raft::{Configuration, Entry, Payload, Stretch};
 use norikv_node::{
-    Answer, Beginning, Command, Decided, Export, GroupLog, LogRecord, LogReport, Operation, Origin,
-    Outcome, PortErrorKind, Pressure, Query, ReplicatedLog, Staging,
+    Answer, Beginning, Command, Decided, Export, GroupLog, LogReport, Operation, Origin, Outcome,
+    PersistRef, PortErrorKind, Pressure, Query, ReplicatedLog, Staging,
 };
 use norikv_types::{GroupId, LogIndex, Version};
 use parking_lot::Mutex;
@@ -87,7 +87,7 @@ pub(super) fn stores(ports: &Arc<Forgetful>, config: &RuntimeConfig) -> Stores {
 }
 
 impl ReplicatedLog for Forgetful {
-    fn append(&self, _batch: &[LogRecord<'_>]) -> Result<(), PortError> {
+    fn append(&self, _batch: &[PersistRef<'_>]) -> Result<(), PortError> {
         self.append.meet()
     }
 

@@ -45,7 +45,7 @@ fn written(log: &WalLog, prng: &mut Prng) -> BTreeMap<GroupId, Model> {
             voted_for: Some(NodeId(1)),
             commit_index: LogIndex(0),
         };
-        log.append(&[LogRecord {
+        log.append(&[PersistRef {
             group,
             hard_state: (hard_state.term != model.hard_state.term).then_some(&hard_state),
             reset: None,
@@ -137,7 +137,7 @@ fn what_is_written_again_in_its_place_is_there_after_the_next_start() {
     };
     let all: Vec<Entry> = (1..=30).map(|index| entry(1, index, 400)).collect();
     for entry in &all {
-        log.append(&[LogRecord {
+        log.append(&[PersistRef {
             group,
             hard_state: Some(&hard_state),
             reset: None,
@@ -170,7 +170,7 @@ fn what_is_written_again_in_its_place_is_there_after_the_next_start() {
     let lost = &all[usize::try_from(from.0 - 1).unwrap()..usize::try_from(up_to.0).unwrap()];
     let all_of_it = |log: &WalLog| log.read(group, LogIndex(1), LogIndex(30), u64::MAX);
     assert!(all_of_it(&log).unwrap().len() < 30);
-    log.append(&[LogRecord {
+    log.append(&[PersistRef {
         group,
         hard_state: None,
         reset: None,
@@ -232,7 +232,7 @@ fn doubtful(after: impl Fn(&WalLog, GroupId, HardState)) -> GroupLog {
         commit_index: LogIndex(commit),
     };
     let write = |hard_state: HardState, index| {
-        log.append(&[LogRecord {
+        log.append(&[PersistRef {
             group,
             hard_state: Some(&hard_state),
             reset: None,
@@ -280,7 +280,7 @@ fn a_group_in_doubt_is_in_no_earlier_term_than_its_entries() {
 #[test]
 fn a_group_in_doubt_reached_as_far_as_it_knew_to_be_committed() {
     let read = doubtful(|log, group, hard_state| {
-        log.append(&[LogRecord {
+        log.append(&[PersistRef {
             group,
             hard_state: Some(&hard_state),
             reset: None,
@@ -308,7 +308,7 @@ fn whoever_forgets_everything_has_nothing_to_doubt() {
     let log = salvaged(&disk, 2);
     assert!(log.restore(group).unwrap().unwrap().is_doubtful);
     assert_eq!(log.report().doubtful, [group]);
-    log.append(&[LogRecord {
+    log.append(&[PersistRef {
         group,
         hard_state: Some(&HardState::default()),
         reset: Some(Version::default()),
@@ -367,7 +367,7 @@ fn a_segment_of_which_something_is_damaged_is_emptied_of_the_rest_and_says_what(
     let again: Vec<Entry> = (first..=stretch.up_to.0)
         .map(|index| entry(1, index, 400))
         .collect();
-    log.append(&[LogRecord {
+    log.append(&[PersistRef {
         group: idle,
         hard_state: None,
         reset: None,
