@@ -11,8 +11,18 @@ use crate::{
     Answer, Directory, Event, Failure, Lane, Origin, Output, Query, ReadToken, RequestId, SessionId,
 };
 
-/// An output, with the worker that carries it out.
+/// An [`Output`], sorted by the worker that carries it out. [`route`] converts one to the other.
+///
+/// The two enums hold the same data, and neither can be defined by the other:
+/// - `Output` is flat. Its variants' names and order are the serialised form of a node's outputs,
+///   and hosts match it with patterns such as `Output::Apply { group, entries }`.
+/// - `Task` is nested, so that each worker has a type for its queue and an exhaustive match. Hosts
+///   match it with patterns such as `Task::Apply(task)`.
+///
+/// A type alias cannot offer both kinds of pattern. `Output` alone documents the fields and the
+/// expected answers. `route` has no wildcard, so a new variant or field must be added to both.
 #[derive(Debug, Clone, PartialEq)]
+#[expect(missing_docs, reason = "`Output` documents the fields")]
 pub enum Task {
     /// For the [`LogWorker`](super::LogWorker).
     Log(PersistTask),
@@ -24,43 +34,32 @@ pub enum Task {
     Snapshot(SnapshotTask),
     /// For the [`JobWorker`](super::JobWorker).
     Job(JobTask),
-    /// For the host, which keeps the data directory.
+    /// [`Output::Settle`], for the host.
     Settle(Directory),
-    /// For the host, which keeps the map and connects to its members.
+    /// [`Output::Map`], for the host.
     Map(Box<ClusterMap>),
-    /// For the transport: a frame.
+    /// [`Output::Send`], for the transport.
     Send {
-        /// The receiver.
         to: NodeId,
-        /// The lane.
         lane: Lane,
-        /// The frame.
         frame: Bytes,
     },
-    /// For the transport: a SWIM packet.
-    Datagram {
-        /// The receiver.
-        to: NodeId,
-        /// The packet.
-        packet: Bytes,
-    },
-    /// For the caller.
+    /// [`Output::Datagram`], for the transport.
+    Datagram { to: NodeId, packet: Bytes },
+    /// [`Output::Reply`], for the caller.
     Reply {
-        /// The call.
         request: RequestId,
-        /// The answer or the failure.
         result: Result<Answer, Failure>,
     },
-    /// For observers.
+    /// [`Output::Event`], for observers.
     Event(Event),
 }
 
-/// To be made durable.
+/// [`Output::Persist`], for the [`LogWorker`](super::LogWorker).
 #[derive(Debug, Clone, PartialEq)]
+#[expect(missing_docs, reason = "`Output` documents the fields")]
 pub struct PersistTask {
-    /// The group it belongs to.
     pub group: GroupId,
-    /// What to make durable.
     pub persist: raft::Persist,
 }
 
@@ -68,112 +67,71 @@ pub struct PersistTask {
 #[deprecated(note = "use `PersistTask`")]
 pub type LogTask = PersistTask;
 
-/// To be applied.
+/// [`Output::Apply`], for the [`ApplyWorker`](super::ApplyWorker).
 #[derive(Debug, Clone, PartialEq)]
+#[expect(missing_docs, reason = "`Output` documents the fields")]
 pub struct ApplyTask {
-    /// The group.
     pub group: GroupId,
-    /// Its next entries.
     pub entries: raft::Entries,
 }
 
-/// To be looked up.
+/// A read of the storage or of the log.
 #[derive(Debug, Clone, PartialEq)]
+#[expect(missing_docs, reason = "`Output` documents the fields")]
 pub enum ReadTask {
-    /// In what is applied.
-    Query {
-        /// Its name.
-        read: ReadToken,
-        /// What to look up.
-        query: Query,
-    },
-    /// In the log.
+    /// [`Output::Read`].
+    Query { read: ReadToken, query: Query },
+    /// [`Output::FetchEntries`].
     Entries {
-        /// The group.
         group: GroupId,
-        /// The reader that needs them.
         reader: raft::Reader,
-        /// The first entry.
         from: LogIndex,
-        /// The last one wanted.
         up_to: LogIndex,
-        /// Bytes of entries after which to stop.
         bytes_max: u64,
     },
 }
 
 /// A step of an outgoing or incoming snapshot.
 #[derive(Debug, Clone, PartialEq)]
+#[expect(missing_docs, reason = "`Output` documents the fields")]
 pub enum SnapshotTask {
-    /// Open an export.
-    Export {
-        /// Its name.
-        session: SessionId,
-        /// The group.
-        group: GroupId,
-    },
-    /// Read its next chunk.
-    ExportChunk {
-        /// The export.
-        session: SessionId,
-        /// Most bytes wanted.
-        bytes_max: u32,
-    },
-    /// Keep a chunk that came in; the first one opens the session.
+    /// [`Output::Export`].
+    Export { session: SessionId, group: GroupId },
+    /// [`Output::ExportChunk`].
+    ExportChunk { session: SessionId, bytes_max: u32 },
+    /// [`Output::Stage`].
     Stage {
-        /// The session.
         session: SessionId,
-        /// The group.
         group: GroupId,
-        /// The chunk.
         bytes: Bytes,
     },
-    /// Make what was staged the group's content.
+    /// [`Output::Install`].
     Install {
-        /// The session.
         session: SessionId,
-        /// The group.
         group: GroupId,
-        /// The (term, index) it shows.
         at: Version,
     },
-    /// Forget a session.
-    Abandon {
-        /// The session.
-        session: SessionId,
-    },
+    /// [`Output::Abandon`].
+    Abandon { session: SessionId },
 }
 
-/// To be done in the background.
+/// Background work on the storage or the log.
 #[derive(Debug, Clone, PartialEq)]
+#[expect(missing_docs, reason = "`Output` documents the fields")]
 pub enum JobTask {
-    /// Have what is in memory flushed.
+    /// [`Output::Flush`].
     Flush,
-    /// Entries at or below are not needed any more.
-    ReleaseLog {
-        /// The group.
-        group: GroupId,
-        /// The last entry not needed.
-        up_to: LogIndex,
-    },
-    /// See whether entries can be read back.
+    /// [`Output::ReleaseLog`].
+    ReleaseLog { group: GroupId, up_to: LogIndex },
+    /// [`Output::ScrubLog`].
     ScrubLog {
-        /// The group.
         group: GroupId,
-        /// The first one.
         from: LogIndex,
-        /// The last one.
         up_to: LogIndex,
-        /// Bytes after which to stop.
         bytes_max: u64,
     },
-    /// Make a group empty.
-    Clear {
-        /// The group.
-        group: GroupId,
-        /// How the replica began; to be stored.
-        origin: Origin,
-    },
+    /// [`Output::Clear`].
+    Clear { group: GroupId, origin: Origin },
 }
 
 /// Sorts an output by the worker that carries it out.
