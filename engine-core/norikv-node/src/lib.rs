@@ -54,3 +54,6 @@ pub use ports::{
 };
 pub use status::{GroupStatus, MapStatus, NodeStatus, ReplicaStatus};
 pub use transaction::{Check, Compare, Step, StepAnswer, Transaction};
+
+#[cfg(test)]
+mod tests;

@@ -388,6 +388,44 @@ fn records_come_back_as_they_were_and_no_bytes_make_decoding_panic() {
 }
 
 #[test]
+fn every_kind_of_record_has_a_row_with_its_first_byte() {
+    /// One record of each listed kind. A variant that is not listed does not compile.
+    macro_rules! one_of_each {
+        ($($name:literal: $kind:ident { $($field:ident),* },)*) => {{
+            let _is_exhaustive = |record| match record {
+                $(WalRecordRef::$kind { .. } => {})*
+            };
+            [$(($name, WalRecordRef::$kind { $($field),* })),*]
+        }};
+    }
+    let (group, at, up_to) = (GroupId(1), Version::default(), Version::default());
+    let (hard_state, table) = (HardState::default(), [].as_slice());
+    let entry = &Entry {
+        term: Term(1),
+        index: LogIndex(1),
+        payload: Payload::Noop,
+    };
+    let records = one_of_each! {
+        "append": Append { group, entry },
+        "rewrite": Rewrite { group, entry },
+        "hard state": HardState { group, hard_state },
+        "reset": Reset { group, at },
+        "release": Release { group, up_to },
+        "state": State { table },
+    };
+    let written = records.map(|(name, record)| {
+        let mut bytes = Vec::new();
+        record.encode(&mut bytes);
+        (bytes[0], name)
+    });
+    let page = include_str!("../../../../../docs/formats/replicated-log.md");
+    let documented: Vec<(u8, &str)> = crate::tests::rows(page, "kind")
+        .map(|(kind, name)| (kind.parse().unwrap(), name))
+        .collect();
+    assert_eq!(documented, written);
+}
+
+#[test]
 fn the_documented_example_is_what_is_written() {
     let page = include_str!("../../../../../docs/formats/replicated-log.md");
     let example = page
