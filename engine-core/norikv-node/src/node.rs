@@ -2,7 +2,7 @@
 //!
 //! **Invariant: everything the node does follows from an input, and drains through
 //! [`Node::poll_output`].** Each concern has its own file and its own state. They share two types:
-//! `PendingRequest`, a pending request, and `LocalReplica`, a replica on this node.
+//! `PendingRequest`, one request for one group, and `LocalReplica`, this node's replica of a group.
 //!
 //! | file | concern |
 //! |---|---|
@@ -13,10 +13,10 @@
 //! | `reads` | lookups in the storage once an index is confirmed |
 //! | `scans` | merges the pages of all groups into one |
 //! | `watches` | calls that wait for changes of keys |
-//! | `replicated_time` | reads that wait for the replicated time |
-//! | `time_history` | since when the idempotency keys of writes exist |
+//! | `replicated_time` | a group's time, and reads that wait for it to advance |
+//! | `time_history` | converts the age of an idempotency key into a group's time |
 //! | `forwarding` | frames, requests forwarded between nodes |
-//! | `relays` | ways to a leader that this node does not reach |
+//! | `relays` | reaches a leader through another node |
 //! | `snapshots` | transfers out and in |
 //! | `liveness` | deadlines of all Rafts, silent nodes, waking of groups |
 //! | `lifecycle` | creation and removal of replicas |
@@ -24,7 +24,20 @@
 //! | `recovery` | groups that lost a majority for good |
 //! | `release` | release of the log, flushes |
 //! | `members` | SWIM and connections |
-//! | `map` | the cluster's map, and what follows from it |
+//! | `map` | the cluster's map, and the moves of replicas that it causes |
+//! | `scrub` | rereads the log to find damage |
+//! | `report`, `metrics` | status and meters |
+//!
+//! | term | meaning |
+//! |---|---|
+//! | call | a client's request; it becomes one pending request for each group that it needs |
+//! | boot | a random number that identifies one start of a node's process |
+//! | founder | a node that bootstrapped the cluster, or one of a group's first replicas |
+//! | plan | the nodes that should hold a group: by the map, or else by the initial placement |
+//! | stamp | the time that a leader writes into a command; values expire by the highest one |
+//! | release | to drop the applied prefix of a log; log compaction in the Raft paper |
+//! | asleep | quiescent: an idle group sends no heartbeats and has no timers |
+//! | in doubt | damage in the log may have destroyed the replica's latest term or vote |
 
 mod admin;
 mod calls;
@@ -89,7 +102,7 @@ use crate::{Error, Event, Input, Membership, NodeConfig, Output, PortError, Pres
 /// 3. Feed [`handle_input`](Self::handle_input), with `now` read after the input was taken off its
 ///    queue, and [`Input::Timeout`] when [`poll_timeout`](Self::poll_timeout) says so.
 /// 4. Then drain [`poll_output`](Self::poll_output) until `None`. Several inputs may be fed before
-///    draining: what they cause is batched into fewer writes and frames.
+///    draining: their outputs are batched into fewer writes and frames.
 /// 5. Carry out persists in order, applies in order, and every other output; report the results.
 /// 6. Draw an id for each new data directory ([`Directory::new`](crate::Directory::new)), and store
 ///    what [`Output::Settle`] contains in it. Both are durable before the node sends anything that
@@ -106,7 +119,7 @@ pub struct Node {
     router: Box<dyn Router>,
     membership: Box<dyn Membership>,
     replicas: BTreeMap<GroupId, Box<LocalReplica>>,
-    /// What all replicas have in common.
+    /// Raft settings and the configuration that the replicas share.
     common: Arc<raft::Common>,
     /// Groups whose Raft may have outputs.
     dirty: BTreeSet<GroupId>,
@@ -114,11 +127,11 @@ pub struct Node {
     scans: BTreeMap<ScanId, ScatterGather>,
     scans_next: u64,
     watches: Watches,
-    /// What the host said the time of day was, and when.
+    /// The host's last report of the time of day, and when it came.
     wall: Option<(Mono, WallMs)>,
-    /// Reads that wait for a group's replicated time to go on.
+    /// Reads that wait for a tick, which advances their group's replicated time.
     ticks: BTreeMap<GroupId, alloc::vec::Vec<PendingId>>,
-    /// Who leads groups that have no replica here, as last heard.
+    /// The last known leaders of groups that have no replica here.
     leader_hints: BTreeMap<GroupId, NodeId>,
     relays: Relays,
     /// Peers to which there is no connection.
@@ -136,7 +149,7 @@ pub struct Node {
     outbox: VecDeque<Output>,
     metrics: NodeMetrics,
     pressure: Pressure,
-    /// A flush was asked for and nothing was flushed since.
+    /// A flush was requested, and none has completed since.
     flush_asked: bool,
     halted: Option<PortError>,
 }
@@ -162,7 +175,7 @@ impl Node {
     /// on this node.
     ///
     /// # Errors
-    /// [`Error::Raft`] when a group's settings or what was read back contradict themselves,
+    /// [`Error::Raft`] when a group's settings or its restored state are inconsistent,
     /// [`Error::Groups`] when `restored` has other groups than the router, [`Error::Observe`] when
     /// the meter has these metrics already. Nothing was built.
     pub fn compose(
@@ -254,8 +267,8 @@ impl Node {
         Ok(node)
     }
 
-    /// The groups that a node may hold a replica of, ascending: those to restore. The stores and
-    /// the plan tell which of them it does hold.
+    /// The groups that the host must restore, ascending. The node may hold a replica of any of
+    /// them; the stored data and the plan decide which it holds.
     ///
     /// # Errors
     /// [`Error::Placement`] when nodes, groups and replication do not go together.
@@ -263,7 +276,7 @@ impl Node {
         Ok(all_groups(&router_of(config)?).collect())
     }
 
-    /// Takes one input. What it causes is in [`poll_output`](Self::poll_output).
+    /// Handles one input. Its outputs come from [`poll_output`](Self::poll_output).
     pub fn handle_input(&mut self, now: Mono, input: Input) {
         if now < self.now {
             // `self.now` never goes back, so the groups would not notice the jump by themselves.
@@ -369,7 +382,7 @@ impl Node {
         output
     }
 
-    /// When to say [`Input::Timeout`], if nothing else happens before. Valid once drained.
+    /// When the host must feed [`Input::Timeout`]. Valid once all outputs are drained.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Mono> {
         if self.halted.is_some() {
@@ -429,7 +442,7 @@ impl Node {
             .set(i64::try_from(self.requests.len()).unwrap_or(i64::MAX));
     }
 
-    /// Stops for good: what cannot be made durable must never be acknowledged.
+    /// Stops the node permanently, so that it never acknowledges a write that is not durable.
     fn halt(&mut self, error: PortError) {
         self.emit_event(Event::Halted(error.clone()));
         self.metrics.halted.set(1);
@@ -447,7 +460,7 @@ impl Node {
 /// Outputs for which the queue keeps room. A start or failover of many groups briefly needs more.
 const OUTBOX_KEPT: usize = 128;
 
-/// Every group that there may be, that of the map last.
+/// All possible groups. The map's group is last.
 fn all_groups(router: &dyn Router) -> impl Iterator<Item = GroupId> + use<> {
     (0..router.groups()).map(GroupId).chain([GroupId::MAP])
 }

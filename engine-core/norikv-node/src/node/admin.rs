@@ -1,9 +1,9 @@
 //! Changes of a group's replicas and of its leader.
 //!
-//! **Invariant: each step is decided by the configuration in force, never by what was done before**,
-//! so a change that was interrupted, or whose leader died, is simply asked for again. A learner
-//! becomes a voter only after it has everything up to the configuration that made it a learner, and
-//! almost everything after that.
+//! **Invariant: each step depends only on the current configuration, never on earlier steps**, so a
+//! change that was interrupted or lost its leader can simply be requested again. A learner becomes
+//! a voter only after it has everything up to the configuration that made it a learner, and almost
+//! everything after that.
 
 use alloc::format;
 use alloc::string::String;
@@ -22,12 +22,12 @@ use super::pending::{Client, PendingId, PendingRequest, Stage};
 use crate::wire::Work;
 use crate::{Admin, Answer, Failure, Replicas, RequestId};
 
-/// What is to be done next.
+/// The next step of a change.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// All of it is done.
+    /// The change is complete.
     Done,
-    /// Wait for what is under way, with its progress in words.
+    /// Wait for the current step. The text describes its progress.
     Wait(String),
     /// Ask Raft for this membership change.
     Propose(MembershipChange),
@@ -198,7 +198,8 @@ impl Node {
         self.dispatch(id);
     }
 
-    /// The next step that makes learners voters; none for a node that an operator removed meanwhile.
+    /// The next step that makes learners voters; none for a node that an operator removed
+    /// meanwhile.
     fn next_promotion(&self, replica: &LocalReplica, nodes: &[NodeId]) -> Step {
         let own = replica.raft.configuration();
         let learns = |node: &NodeId| own.is_some_and(|own| own.is_learner(*node));
@@ -211,7 +212,7 @@ impl Node {
         next_step(replica, nodes, &[])
     }
 
-    /// Another configuration is applied: changes that wait for it go on.
+    /// Continues the changes of a group after it has applied a configuration.
     pub(super) fn advance_changes(&mut self, group: GroupId) {
         self.promote_learners(group);
         for id in self.requests.changing(group) {
@@ -236,7 +237,7 @@ impl Node {
                 self.finish(id, Err(Failure::refused(ErrorKind::TimedOut, message)));
             }
             raft::Refusal::Transferring => self.requests.set_timer(self.now + POLL_INTERVAL, id),
-            // The alarm is set.
+            // `advance_change` has already set a timer for the next attempt.
             _ => {}
         }
     }
@@ -289,12 +290,12 @@ pub(super) fn next_step(replica: &LocalReplica, add: &[NodeId], remove: &[NodeId
     }
 }
 
-/// Whether the map has the node lead the group.
+/// Whether the map names `node` as the group's leader.
 fn leads_by(map: &ClusterMap, group: GroupId, node: NodeId) -> bool {
     map.replicas(group).first() == Some(&node)
 }
 
-/// Who holds the group.
+/// The members and the leader of the replica's group.
 pub(super) fn replicas_of(replica: &LocalReplica) -> Replicas {
     let Some(configuration) = replica.raft.configuration() else {
         return Replicas::default();
@@ -308,9 +309,9 @@ pub(super) fn replicas_of(replica: &LocalReplica) -> Replicas {
     }
 }
 
-/// How often a change under way is looked at.
+/// How often the progress of a change is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Entries that a learner may be behind when it becomes a voter.
 const LAG_MAX: u64 = 256;
-/// Longer than any node leads.
+/// The deadline of internal requests: longer than any node leads.
 pub(super) const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);

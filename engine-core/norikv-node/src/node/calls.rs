@@ -1,7 +1,7 @@
 //! Routes calls and answers each of them once.
 //!
-//! **Invariant: a write is sent off anew only when the attempt before it certainly was not and will
-//! not be applied, or when repeating it is harmless because it carries an idempotency key.**
+//! **Invariant: a write is retried only if the previous attempt can never be applied, or if the
+//! write has an idempotency key.**
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -20,7 +20,7 @@ use crate::{
     Answer, Call, Command, Consistency, Failure, Lane, MemberState, Operation, Output, RequestId,
 };
 
-/// How often an errand may be passed on: from a node without a replica to a replica, from there to
+/// How often a request may be forwarded: from a node without a replica to a replica, from there to
 /// the leader, and once more when leadership moved meanwhile.
 const HOPS: u8 = 3;
 /// The cluster version from which on every member reads commands of format 3.
@@ -185,7 +185,7 @@ impl Node {
         id
     }
 
-    /// Sends an errand where it can be carried out, as far as is known now.
+    /// Starts a request at the local replica, forwards it, or parks it until a leader is known.
     pub(super) fn dispatch(&mut self, id: PendingId) {
         let Some(pending) = self.requests.get(id) else {
             return;
@@ -203,7 +203,7 @@ impl Node {
             .get(&group)
             .is_some_and(|replica| replica.leads());
         if matches!(pending.client, Client::Internal | Client::Placing) && !leads {
-            // The next leader begins the same errand itself.
+            // The next leader starts the same request itself.
             let failure = Failure::refused(ErrorKind::NotLeader, String::new());
             return self.finish(id, Err(failure));
         }
@@ -223,7 +223,7 @@ impl Node {
         }
     }
 
-    /// Begins an errand at the local replica.
+    /// Submits a request to the local replica.
     fn submit(&mut self, id: PendingId) {
         let Some(pending) = self.requests.get(id) else {
             return;
@@ -282,7 +282,7 @@ impl Node {
         }
     }
 
-    /// Keeps an errand until the group's leader can be reached, if need be through another node.
+    /// Holds a request until the group's leader is reachable, directly or through a relay.
     pub(super) fn park(&mut self, id: PendingId) {
         self.requests.set_stage(id, Stage::Parked);
         let Some(pending) = self.requests.get(id) else {
@@ -297,7 +297,7 @@ impl Node {
         }
     }
 
-    /// Tries again after an attempt that certainly was not and will not be applied.
+    /// Dispatches a request again. The caller has made sure that repeating it is safe.
     pub(super) fn retry(&mut self, id: PendingId) {
         if let Some(pending) = self.requests.get_mut(id) {
             pending.attempts += 1;
@@ -324,7 +324,7 @@ impl Node {
         self.requests.set_timer(at, id);
     }
 
-    /// Resumes parked errands: the group has a leader, or a peer can be reached again.
+    /// Resumes parked requests: the group has a leader, or a peer can be reached again.
     pub(super) fn resume_parked(&mut self, group: GroupId) {
         for id in self.requests.parked(group) {
             self.requests.set_stage(id, Stage::New);
@@ -363,7 +363,7 @@ impl Node {
             (&pending.work, pending.client),
             (Work::Watch { .. }, Client::Peer { .. })
         ) {
-            // The watch itself, if it has begun, says how far it has seen.
+            // If the watch has started, it answers with its cursor instead of a timeout.
             self.expire_watches();
         }
         let Some(pending) = self.requests.get(id) else {
@@ -390,7 +390,7 @@ impl Node {
         self.finish(id, Err(failure));
     }
 
-    /// Ends an errand.
+    /// Removes a request and sends its result to its client.
     pub(super) fn finish(&mut self, id: PendingId, result: Result<Answer, Failure>) {
         let Some(pending) = self.requests.get(id) else {
             return;
@@ -460,7 +460,7 @@ impl Node {
         self.router.group_of(self.router.shard_of(key))
     }
 
-    /// Who leads a group, as far as is known here.
+    /// The group's leader, if this node knows it.
     pub(super) fn leader_of(&self, group: GroupId) -> Option<NodeId> {
         match self.replicas.get(&group) {
             Some(replica) => replica.leader,
@@ -497,7 +497,7 @@ impl Node {
         heard.into_iter().chain(silent).nth(nth)
     }
 
-    /// Refuses a call of the host at a node that serves no more.
+    /// Refuses a call because this node has halted or was removed from the cluster.
     pub(super) fn refuse_call(&mut self, request: RequestId) {
         let failure = self.final_failure(Applied::No);
         self.outbox.push_back(Output::Reply {
@@ -516,7 +516,7 @@ impl Node {
         self.fail_watches();
     }
 
-    /// Why this node serves no more: it halted, or was removed from the cluster.
+    /// The failure of every call after this node has halted or was removed from the cluster.
     pub(super) fn final_failure(&self, applied: Applied) -> Failure {
         let own = self.config.id;
         let (kind, message) = match &self.halted {
@@ -531,7 +531,7 @@ impl Node {
 }
 
 impl PendingRequest {
-    /// Whether the errand's write was applied, as far as this node knows.
+    /// Whether the request's write was applied, as far as this node knows.
     pub(super) const fn applied_so_far(&self) -> Applied {
         if !self.work.is_write() {
             return Applied::No;

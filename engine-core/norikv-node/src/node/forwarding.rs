@@ -1,4 +1,4 @@
-//! Frames, and work done for other nodes.
+//! Dispatches the items of incoming frames, and forwards requests between nodes.
 //!
 //! **Invariant: a request is carried out at most once by one start of this node**, however often
 //! its frame arrives.
@@ -14,7 +14,7 @@ use super::pending::{Client, PendingId, PendingRequest, Stage};
 use crate::wire::{FrameReader, Item, Reply, Request, Work};
 use crate::{Command, Event, Failure, FrameRefusal, Lane};
 
-/// Requests that came in lately, by the start of the node that sent them.
+/// The tokens of recent requests, by sender and boot. Used to drop duplicates.
 #[derive(Debug, Default)]
 pub(crate) struct SeenRequests {
     starts: BTreeMap<(NodeId, u64), Window>,
@@ -29,7 +29,7 @@ struct Window {
 }
 
 impl SeenRequests {
-    /// Whether it is the first time.
+    /// Records a request. Returns whether it is new.
     fn first_time(&mut self, from: NodeId, boot: u64, token: u64) -> bool {
         if !self.starts.contains_key(&(from, boot)) {
             self.order.push_back((from, boot));
@@ -52,9 +52,9 @@ impl SeenRequests {
     }
 }
 
-/// Starts of peers remembered.
+/// How many pairs of peer and boot are remembered.
 const STARTS_MAX: usize = 256;
-/// Requests of one start remembered.
+/// How many tokens are remembered for each of them.
 const TOKENS_MAX: usize = 16_384;
 
 impl Node {
@@ -69,7 +69,7 @@ impl Node {
             Ok(reader) => reader,
             Err(reason) => return self.refuse_frame(from, reason),
         };
-        // From a removed node only the map's revision counts, so that it learns of its removal.
+        // Accept only `MapRevision` from a removed node: the answer tells it of its removal.
         let removed = self.map().is_some_and(|map| map.was_removed(from));
         loop {
             match reader.next() {
@@ -143,7 +143,7 @@ impl Node {
         }
     }
 
-    /// Sends an errand to another node.
+    /// Sends a request to another node.
     pub(super) fn forward(&mut self, id: PendingId, to: NodeId) {
         let Some(pending) = self.requests.get_mut(id) else {
             return;
@@ -184,9 +184,9 @@ impl Node {
         self.frames.push(to, Lane::Forward, &Item::Request(request));
     }
 
-    /// The group has a new leader. Another node may never answer what was forwarded to it: it may
-    /// have died, and its connection is given up much later. Errands that may be repeated go to the
-    /// new leader; the others wait for the answer that may still come.
+    /// Sends forwarded requests to the group's new leader, if they are safe to repeat. The node
+    /// that has them may be dead, and its connection times out much later. The other requests keep
+    /// waiting for its reply.
     pub(super) fn reroute_to_leader(&mut self, group: GroupId, leader: NodeId) {
         for id in self.requests.forwarded_elsewhere(group, leader) {
             let repeatable = self
@@ -208,7 +208,8 @@ impl Node {
         }
     }
 
-    /// A node is silent: its errands go to another one, except writes that must not be repeated.
+    /// Retries the requests that were forwarded to a silent node, except writes that must not be
+    /// repeated.
     pub(super) fn reroute_from(&mut self, silent: NodeId) {
         for id in self.requests.forwarded_to(silent) {
             let work = self.requests.get(id).map(|pending| &pending.work);

@@ -1,27 +1,27 @@
-//! How a cluster is founded, and which nodes hear each other.
+//! Bootstraps a cluster, and decides which peers this node accepts.
 //!
-//! **Invariant: a node whose directory is empty holds no replica and votes for nobody until it knows
-//! whether the cluster exists.** It becomes a founder only after every other node has answered, in
-//! this start, that it is undecided too, or that it counts this directory among the founders. As soon
-//! as one answers that the cluster exists without this directory, the node joins: it holds only the
-//! replicas that leaders invite it to.
+//! **Invariant: a node whose directory is empty holds no replica and votes for nobody until it
+//! knows whether the cluster exists.** It becomes a founder only after every other node has
+//! answered, in this start, that it is undecided too, or that it counts this directory among the
+//! founders. If any node answers that the cluster exists without this directory, this node joins
+//! instead. It then holds only the replicas that leaders invite it to.
 //!
-//! Why no vote is forgotten: every directory has an id of its own, and writes down the founders'
-//! directories before it votes for the first time. That list cannot name a directory that is made
-//! later. So a node that voted and then lost its disk is turned away by every directory that voted
-//! with it. An empty node founds a cluster again only where no directory is left, on any other node,
-//! that ever voted; then no acknowledged write is left either.
+//! Why no vote is forgotten: every data directory has a unique id, and a node stores the ids of all
+//! founders before its first vote. That list cannot name a directory that is made later. So a node
+//! that voted and then lost its disk is refused as a founder by every other founder. An empty node
+//! founds a cluster again only if every directory that ever voted is lost; then every acknowledged
+//! write is lost too.
 //!
-//! Nodes may stop at any moment of this: a directory keeps its id, and an undecided one has promised
+//! A node may crash at any step: a directory keeps its id, and an undecided one has promised
 //! nothing. With [`InitialCluster::New`] the operator vouches that there is no cluster yet, and a
 //! majority of answers is enough.
 //!
-//! **The group of the cluster's map is founded in the same way**, once every node that the cluster was made
-//! with understands it: a node votes there as a founder only after each of them has told, in this start,
-//! that it knows of no such group yet, or that it counts this directory among its founders.
+//! **The group of the cluster's map is founded in the same way**, once all initial nodes support
+//! maps. A node votes in that group as a founder only after each initial node has reported, in this
+//! start, that it knows of no such group yet, or that it counts this directory among its founders.
 //!
-//! **Nodes that were made with other settings never hear each other**: they would place keys and
-//! count majorities differently. Each introduces itself on every connection before its first frame.
+//! **Nodes with different settings ignore each other**: they would place keys and count majorities
+//! differently. Each introduces itself on every connection before its first frame.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -44,13 +44,13 @@ use crate::{
     Mismatch, NodeConfig, Output, Setting,
 };
 
-/// What this node knows of the others, and how far its own decision is.
+/// The peers' introductions, and the progress of the decision to found or join.
 #[derive(Debug)]
 pub(crate) struct Founding {
     peers: BTreeMap<NodeId, Peer>,
     /// When this node started.
     since: Mono,
-    /// When to ask again; `None` once it is decided.
+    /// When to ask the peers again; `None` after the decision.
     ask_at: Option<Mono>,
     /// The decision is being made durable.
     settling: Option<Directory>,
@@ -99,14 +99,14 @@ impl Founding {
         self.version_of(peer) >= VERSION
     }
 
-    /// Whether nothing is to be sent to the node.
+    /// Whether the peer was refused. Nothing is sent to such a peer.
     pub(super) fn refuses(&self, peer: NodeId) -> bool {
         matches!(self.peers.get(&peer), Some(Peer::Refused(_)))
     }
 }
 
 impl Node {
-    /// Whether it is not known yet whether this node founds a cluster or joins one.
+    /// Whether this node has yet to decide between founding a cluster and joining one.
     pub(super) fn is_undecided(&self) -> bool {
         self.config.directory.standing == FoundingRole::Undecided
     }
@@ -194,8 +194,8 @@ impl Node {
         (theirs < cluster).then_some(Setting::Version { theirs, cluster })
     }
 
-    /// Whether the cluster was made with both a peer and this node, and they were given different
-    /// beginnings. Nodes that join later need none.
+    /// Whether a peer and this node are both initial nodes and have different [`Beginning`]s. Nodes
+    /// that join later need none.
     fn begins_elsewhere(&self, from: NodeId, theirs: &Introduction) -> bool {
         let made_with = |node| self.config.nodes.contains(&node);
         made_with(from) && made_with(self.config.id) && theirs.beginning != self.config.beginning
@@ -214,7 +214,7 @@ impl Node {
             && (contradicts(ours, from, theirs.id) || contradicts(theirs, self.config.id, ours.id))
     }
 
-    /// Whether frames and packets of a peer are heard.
+    /// Whether this node accepts frames and packets from a peer.
     pub(super) fn accepts_peer(&self, from: NodeId) -> bool {
         let peer = self.founding.peers.get(&from);
         matches!(peer, Some(Peer::Legacy | Peer::Known(_)))
@@ -250,8 +250,8 @@ impl Node {
         self.frames.push(to, Lane::Control, &item);
     }
 
-    /// Decides whether this node founds the cluster or joins it, and then the same for the group of the
-    /// cluster's map, if the answers are enough.
+    /// Decides whether this node founds the cluster or joins it, if enough peers have answered.
+    /// Then decides the same for the map's group.
     pub(super) fn decide(&mut self) {
         if self.founding.settling.is_some() {
             return;
@@ -355,7 +355,7 @@ impl Node {
         })
     }
 
-    /// The decision is durable: from now on it holds, and a founder has its replicas.
+    /// Puts the decision into effect once it is durable. A founder starts its replicas.
     pub(super) fn handle_settled(&mut self) {
         let Some(directory) = self.founding.settling.take() else {
             unreachable!("nothing was to be settled");
@@ -397,7 +397,7 @@ impl Node {
             if !plan.contains(&self.config.id) {
                 continue;
             }
-            // The host has stored the same.
+            // The host has already stored this state, with `driver::begin`.
             let beginning = self.config.beginning.filter(|_| id != GroupId::MAP);
             let restored = beginning.map_or_else(raft::Restored::fresh, Beginning::replica);
             match LocalReplica::new(&self.config, &self.common, id, plan, restored, now) {

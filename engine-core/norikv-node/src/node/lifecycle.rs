@@ -1,20 +1,21 @@
-//! Replicas that come to this node and leave it.
+//! Creates and removes replicas on this node.
 //!
-//! **Invariant: a replica has its whole history or none, and a replica without history counts for
-//! nothing.** An empty replica begins only when a leader invites this node *after* this node
-//! reported that it has none. By then this node is a learner by the configuration in force, and a
-//! quorum has confirmed the leader since that report. Votes and acknowledgements that an earlier
-//! replica here gave, and forgot, can then no longer decide anything (`ARCHITECTURE.md`, "Replicas
-//! that move"). A removed replica is erased before another one of the group can begin here:
-//! storage, then log, then the mark that the work is done, each durable before the next.
+//! **Invariant: a replica has its whole history or none, and a replica without history does not
+//! count in any quorum.** An empty replica begins only when a leader invites this node *after* this
+//! node reported that it has none. By then this node is a learner by the configuration in force,
+//! and a quorum has confirmed the leader since that report. The forgotten votes and
+//! acknowledgements of an earlier replica on this node can then decide nothing (`ARCHITECTURE.md`,
+//! "Replicas that move"). A removed replica is erased before another one of the group can begin
+//! here: first its storage, then its log, and last its [`Origin`] is updated. Each step is durable
+//! before the next.
 //!
-//! **A replica whose vote is in doubt is treated as lost, but erased only once a confirmed leader
-//! has it as a learner by a committed configuration.** Damage in its log may have taken the newest
-//! term or vote, so it neither votes nor answers a leader ([`raft::Restored::amnesia`]). It tells
-//! leaders that there is no replica here, and the leader makes this node a learner. By then a
-//! majority of the other voters holds everything that is committed, and the data here is a spare
-//! copy. If so many are in doubt that the others are no majority, no leader is confirmed and no
-//! replica is erased: their data may be the only copy.
+//! **A replica whose vote is in doubt is treated as lost, but erased only after a confirmed leader
+//! has committed a configuration in which it is a learner.** Damage in its log may have destroyed
+//! the latest term or vote, so it neither votes nor answers a leader ([`raft::Restored::amnesia`]).
+//! It tells leaders that there is no replica here, and the leader makes this node a learner. By
+//! then a majority of the other voters holds everything that is committed, and the data here is a
+//! spare copy. If the intact replicas are not a majority, no leader is confirmed and no replica is
+//! erased: the replicas in doubt may have the only copy of the data.
 //!
 //! | file | concern |
 //! |---|---|
@@ -47,7 +48,7 @@ use crate::{Event, Origin, Output, PortError};
 pub(crate) struct Lifecycle {
     transitions: BTreeMap<GroupId, Transition>,
     invitations: Invitations,
-    /// When to ask again on behalf of replicas that may have been removed.
+    /// When to ask the peers whether leaderless replicas were removed.
     query_at: Option<Mono>,
     /// The last terms of replicas that were removed since this node started.
     removed_terms: BTreeMap<GroupId, Term>,
@@ -61,16 +62,17 @@ enum Transition {
     Clearing,
     /// Removed: the log is being reset.
     Forgetting,
-    /// Removed: the mark that all of it is done is being set.
+    /// Removed: the origin is being set to `Invited`, which marks the erasure as complete.
     Finishing,
-    /// Invited: the mark that this is no founder is being set.
+    /// Invited: the origin is being stored, so that a restart does not treat the replica as a
+    /// founder.
     Joining { since: Version },
-    /// Invited: the term of that leader is being made durable.
+    /// Invited: the inviting leader's term is being persisted.
     Starting { since: Version },
 }
 
 impl Lifecycle {
-    /// When to ask on behalf of replicas that may have been removed.
+    /// When the next member queries are due.
     pub(super) const fn poll_timeout(&self) -> Option<Mono> {
         self.query_at
     }
@@ -94,8 +96,8 @@ impl Lifecycle {
 }
 
 impl Node {
-    /// A write, an apply or an install is done. Returns whether it belongs to a replica that is
-    /// being created or removed.
+    /// Notes that the host completed a persist, an apply or an install. Returns whether it belongs
+    /// to a replica that is being created or removed.
     pub(super) fn note_completed(&mut self, id: GroupId, what: Completed) -> bool {
         let Some(transition) = self.lifecycle.transitions.get_mut(&id) else {
             return false;
@@ -166,7 +168,7 @@ impl Node {
     }
 }
 
-/// What was given out to the host.
+/// The kind of output that the host has completed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Completed {
     Persist,

@@ -114,7 +114,7 @@ impl Node {
         Ok(())
     }
 
-    /// Whether the storage of a leader keeps up, so that it may take another write.
+    /// Refuses a write if the leader's storage has fallen behind.
     pub(super) fn check_storage(&self, group: GroupId) -> Result<(), Failure> {
         if self.pressure == Pressure::Stop {
             let message = "the storage of the leader is behind with its work; slow down";
@@ -178,7 +178,7 @@ impl Node {
         self.check_one_group(transaction)
     }
 
-    /// Whether one group has all the keys.
+    /// Refuses a transaction whose keys are in several groups.
     fn check_one_group(&self, transaction: &Transaction) -> Result<(), Failure> {
         let mut keys = transaction.keys();
         let first = keys.next().map(|key| self.group_of(key));

@@ -1,8 +1,8 @@
 //! Detects silent nodes, and keeps the deadlines of all Rafts.
 //!
 //! **Invariant: a sleeping replica is woken when its leader's node is silent for the shortest
-//! election timeout, has restarted, or loses its connection to this node.** So each node says every
-//! heartbeat interval that it is alive, and in which start. The frame that says so also carries the
+//! election timeout, has restarted, or loses its connection to this node.** For this each node
+//! sends `Alive` with its boot number in every heartbeat interval. The same frame carries the
 //! heartbeats of all groups that the node leads; sleeping groups cost nothing more.
 //!
 //! Requests that were forwarded to a silent node go to another one if repeating them is harmless:
@@ -21,30 +21,30 @@ use super::mutants;
 use crate::wire::Item;
 use crate::{Lane, RaftOptions};
 
-/// When this node last heard from its peers, and when it next says that it is alive.
+/// When this node last heard from each peer, and when it next sends `Alive`.
 #[derive(Debug)]
 pub(crate) struct Liveness {
     heard: BTreeMap<NodeId, PeerLiveness>,
-    /// When to say next that this node is alive; `None` where no group ever sleeps.
+    /// When to send the next `Alive`; `None` if groups never sleep.
     beat_at: Option<Mono>,
-    /// The next frames are to say that this node is alive.
+    /// The next frames must carry `Alive`.
     beat_due: bool,
     /// The deadlines of the groups' Rafts.
     deadlines: BTreeSet<(Mono, GroupId)>,
 }
 
-/// Another node.
+/// The liveness of one peer.
 #[derive(Debug)]
 struct PeerLiveness {
-    /// Its start, as it last said.
+    /// The boot number in its last `Alive`.
     boot: Option<u64>,
     at: Mono,
     /// When its silence was noticed. This node may have been paused itself and have unread messages
     /// of the peer, so it first gets a moment to read them.
     doubted: Option<Mono>,
-    /// It was silent for too long, and has not spoken since.
+    /// It has sent nothing for longer than the silence timeout.
     silent: bool,
-    /// Groups that sleep here under its lead.
+    /// How many sleeping local replicas have it as their leader.
     sleeping: u32,
 }
 
@@ -59,7 +59,7 @@ impl PeerLiveness {
         }
     }
 
-    /// When to check it next; `None` if it need not speak, or is known to be silent.
+    /// When to check it next; `None` if no message is expected from it, or if it is already silent.
     fn deadline(&self, options: &RaftOptions) -> Option<Mono> {
         let speaks = self.sleeping > 0 || self.boot.is_some();
         (speaks && !self.silent).then(|| match self.doubted {
@@ -68,7 +68,7 @@ impl PeerLiveness {
         })
     }
 
-    /// It said something.
+    /// Notes a message from the peer.
     fn spoke(&mut self, now: Mono) {
         self.at = self.at.max(now);
         self.doubted = None;
@@ -113,12 +113,13 @@ impl Liveness {
         self.deadlines.pop_first().map(|(_, group)| group)
     }
 
-    /// Whether a node is silent that should speak.
+    /// Whether a peer has exceeded the silence timeout.
     pub(super) fn is_silent(&self, node: NodeId) -> bool {
         self.heard.get(&node).is_some_and(|heard| heard.silent)
     }
 
-    /// Nodes whose silence has just become too long, and when each was last heard from.
+    /// Marks and returns the peers that have just become silent, each with the time of its last
+    /// message.
     fn fall_silent(&mut self, options: &RaftOptions, now: Mono) -> Vec<(NodeId, Mono)> {
         let mut silent = Vec::new();
         for (node, heard) in &mut self.heard {
@@ -141,7 +142,7 @@ impl Liveness {
             .entry(leader)
             .or_insert_with(|| PeerLiveness::new(now));
         heard.sleeping += 1;
-        // It spoke of this group just now.
+        // The leader has just sent a message for this group.
         heard.spoke(now);
     }
 
@@ -159,7 +160,7 @@ const fn silence_timeout(options: &RaftOptions) -> core::time::Duration {
 }
 
 impl Node {
-    /// A node said that it is alive.
+    /// Handles a peer's `Alive`. A new boot number means that the peer has restarted.
     pub(super) fn handle_alive(&mut self, from: NodeId, boot: u64) {
         let now = self.now;
         let heard = self
@@ -204,7 +205,7 @@ impl Node {
         }
     }
 
-    /// The replica is removed: nothing of its clock remains.
+    /// Unregisters the deadline and the watched leader of a removed replica.
     pub(super) fn remove_timers(&mut self, replica: &LocalReplica) {
         self.liveness
             .reschedule(replica.id, replica.deadline, Mono::MAX);
@@ -235,7 +236,7 @@ impl Node {
         }
     }
 
-    /// Says to all that this node is alive, behind everything else that is said now.
+    /// Appends `Alive` to the control frame of every connected peer, if it is due.
     pub(super) fn send_alive(&mut self) {
         if !core::mem::take(&mut self.liveness.beat_due) {
             return;
@@ -249,7 +250,7 @@ impl Node {
         }
     }
 
-    /// The connection to a node is lost, or it is taken for dead.
+    /// Wakes the groups led by a node that is disconnected or considered dead.
     pub(super) fn leader_lost(&mut self, node: NodeId) {
         if let Some(heard) = self.liveness.heard.get(&node).map(|heard| heard.at) {
             self.wake_groups_led_by(node, heard);

@@ -1,4 +1,4 @@
-//! One replica: a Raft and what waits for it.
+//! This node's replica of one group: its Raft, and the requests that wait for it.
 
 mod bookkeeping;
 
@@ -28,9 +28,9 @@ pub(crate) struct LocalReplica {
     pub(crate) leader: Option<NodeId>,
     /// The last entry applied.
     pub(crate) applied: Version,
-    /// Its membership in the group. `None` for most sleeping groups: derived from `applied`.
+    /// `None` for most sleeping replicas: it is then derived from `applied`.
     pub(crate) bookkeeping: Option<Box<Bookkeeping>>,
-    /// Proposals in the log, by where they stand. One index may have several, of different terms.
+    /// Proposals in the log, by index and term. One index may have several, of different terms.
     pub(crate) proposals: BTreeMap<(LogIndex, Term), PendingId>,
     /// Reads that wait until an index is applied.
     pub(crate) reads: BTreeSet<(LogIndex, PendingId)>,
@@ -126,8 +126,8 @@ impl LocalReplica {
         self.role == Role::Leader
     }
 
-    /// Whether damage in the log may have taken its newest vote. The replica then counts as lost
-    /// until an empty one replaces it.
+    /// Whether damage in the log may have destroyed its latest vote. The replica then counts as
+    /// lost until an empty one replaces it.
     pub(crate) fn is_in_doubt(&self) -> bool {
         self.raft.is_amnesic()
     }
@@ -138,20 +138,20 @@ impl LocalReplica {
         !self.is_in_doubt() && self.leader.is_some() && self.applied.term == self.term
     }
 
-    /// Bytes of the entries that it took as the leader and has not applied: their clients wait.
+    /// Bytes of the entries that it accepted as the leader and has not applied yet.
     pub(crate) fn unapplied_bytes(&self) -> u64 {
         let led_since = self.bookkeeping.as_ref().map(|own| own.led_since);
         let from = self.applied.index.max(led_since.unwrap_or_default());
         self.retention.bytes_after(from)
     }
 
-    /// The group's replicated time is at least `time`, as restored at the start.
+    /// Raises the group's replicated time to the restored `time`.
     pub(crate) fn restore_time(&mut self, time: WallMs, now: Mono) {
         self.time.note(time, now);
         self.time_history.note(time, now);
     }
 
-    /// Gives back the room that nothing needs while it sleeps.
+    /// Frees the memory that a sleeping replica does not need.
     pub(crate) fn trim(&mut self) {
         if self.proposals.is_empty() {
             self.proposals = BTreeMap::new();
@@ -166,7 +166,7 @@ impl LocalReplica {
         }
     }
 
-    /// Reads that may be served now, in the order of their indexes.
+    /// Removes and returns the reads whose index is applied, in the order of their indexes.
     pub(crate) fn take_ready_reads(&mut self) -> Vec<PendingId> {
         let next = (self.applied.index.next(), PendingId(0));
         let rest = match self.reads.last() {
@@ -180,7 +180,7 @@ impl LocalReplica {
             .collect()
     }
 
-    /// Proposals at or below `index`, with where they stood.
+    /// Removes and returns the proposals at or below `index`.
     pub(crate) fn take_proposals(
         &mut self,
         index: LogIndex,
@@ -194,7 +194,7 @@ impl LocalReplica {
     }
 }
 
-/// What the groups of a node share. Most of them have the configuration that `founders` form.
+/// The Raft state that all replicas of a node share. `founders` are the members of most groups.
 pub(super) fn common_of(config: &NodeConfig, founders: &[NodeId]) -> Arc<raft::Common> {
     let founders = founders.iter().copied().chain(
         // For a plan without groups any configuration will do.

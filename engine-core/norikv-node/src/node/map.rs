@@ -1,16 +1,17 @@
 //! The cluster's map, as this node knows it.
 //!
-//! **Invariant: a node's copy only gets newer, and is only ever what a majority of the map's group
-//! decided.** The map is the value of one key, which a group of its own replicates. Nodes exchange the
-//! revisions of their copies, and the node with the newer copy sends it. So every node knows the members
-//! and the places of the replicas without asking a quorum. Its copy may be a moment behind.
+//! **Invariant: a node's copy only gets newer, and is always a map that the map's group has
+//! committed.** The map is the value of one key, which a group of its own replicates. Nodes
+//! exchange the revisions of their copies, and the node with the newer copy sends it. So every node
+//! knows the members and the places of the replicas without asking a quorum. Its copy may be a
+//! moment behind.
 //!
 //! | file | concern |
 //! |---|---|
-//! | `changes` | one change after another, each on top of the newest map |
-//! | `planner` | what the leader of the map's group has to change by itself |
-//! | `survey` | which nodes hold the groups now |
-//! | `placing` | leaders of groups bring replicas to where the map has them |
+//! | `changes` | changes the map by compare-and-set |
+//! | `planner` | the leader of the map's group replaces missing nodes and rebalances |
+//! | `survey` | collects the current members of all groups |
+//! | `placing` | leaders of groups move replicas to the nodes in the map |
 
 mod changes;
 mod placing;
@@ -37,19 +38,19 @@ use crate::mismatch::Ids;
 use crate::wire::Item;
 use crate::{Answer, Event, Failure, KnownAccess, Lane, MapStatus, NodeConfig, Output};
 
-/// What this node knows of the map, and what it does about it.
+/// This node's copy of the map, and its work on the map.
 #[derive(Debug)]
 pub(crate) struct MapCopy {
     map: Option<Box<ClusterMap>>,
-    /// The members; the nodes that the cluster was made with while there is no map.
+    /// The members of the cluster; without a map, its initial nodes.
     pub(super) nodes: Vec<NodeId>,
     /// The revisions that connected peers have.
     known: BTreeMap<NodeId, Option<u64>>,
-    /// When to look whether there is anything to do; `None` while the cluster has no map.
+    /// When to run [`Node::poll_map`] next; `None` while the cluster has no map.
     poll_at: Option<Mono>,
     /// The applied index of the map's group when the map was last looked up here.
     seen: LogIndex,
-    /// This node was removed from the cluster: it serves no more.
+    /// This node was removed from the cluster: it refuses all calls.
     pub(super) dismissed: bool,
     tasks: MapTasks,
     planner: Planner,
@@ -97,7 +98,8 @@ impl Node {
         self.map.map.as_deref()
     }
 
-    /// Who may do what. Changes only with [`Output::Map`] and [`Input::Settled`](crate::Input::Settled).
+    /// The clients' access rules. Changes only with [`Output::Map`] and
+    /// [`Input::Settled`](crate::Input::Settled).
     #[must_use]
     pub fn access(&self) -> KnownAccess {
         let directory = &self.config.directory;
@@ -105,7 +107,7 @@ impl Node {
         let founds_map = directory.map_founders.contains(&own);
         match (self.map(), &self.config.access) {
             (Some(map), _) => KnownAccess::Map(map.access.clone()),
-            // What held at the founding may have been revoked since.
+            // A node that joined must wait for the map: the initial rules may be revoked.
             (None, Some(told)) if founds_map || !directory.has_map() => {
                 KnownAccess::Founding(told.clone())
             }
@@ -149,7 +151,7 @@ impl Node {
         }
         self.map.poll_at = Some(self.now + POLL_INTERVAL);
         if self.map().is_none() {
-            // A member that is connected sends it.
+            // A connected member answers with its map.
             let peers: Vec<NodeId> = self.map.known.keys().copied().collect();
             peers.into_iter().for_each(|peer| self.send_revision(peer));
         }
@@ -168,7 +170,7 @@ impl Node {
         self.place_all();
     }
 
-    /// The replica here may have applied a newer map.
+    /// Reads the map from the local replica if that has applied new entries.
     fn look_up_map(&mut self) {
         let Some(own) = self.replicas.get(&GroupId::MAP) else {
             return;
@@ -184,7 +186,7 @@ impl Node {
         let Some(map) = self.map() else { return };
         let own = self.config.id;
         let Some(known) = map.member(own) else {
-            // A copy from before this node was invited does not know it either.
+            // A map from before this node's invitation lacks it too, so check for a removal.
             if map.was_removed(own) && !core::mem::replace(&mut self.map.dismissed, true) {
                 self.emit_event(Event::Dismissed);
                 self.fail_all();
@@ -226,7 +228,7 @@ impl Node {
         self.resume_all_parked();
     }
 
-    /// A peer is connected. If it supports maps, it is told the revision of the copy here.
+    /// Sends the revision of the local copy to a newly connected peer that supports maps.
     pub(super) fn map_peer_up(&mut self, peer: NodeId) {
         if self.config.version_max > 1 && self.founding.understands_maps(peer) {
             self.map.known.insert(peer, None);
@@ -246,7 +248,7 @@ impl Node {
         self.frames.push(to, Lane::Control, &item);
     }
 
-    /// A peer says which map it has.
+    /// Sends the map to a peer with an older revision, or asks a peer with a newer one for its map.
     pub(super) fn handle_map_revision(&mut self, from: NodeId, revision: Option<u64>) {
         self.map.known.insert(from, revision);
         let own = self.map.revision();
@@ -337,9 +339,9 @@ impl Node {
     }
 }
 
-/// How often a node looks whether there is anything to do about the map.
+/// How often a node checks for work on the map.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// How long the node itself waits for a change of the map.
+/// The timeout of the node's own reads and changes of the map.
 const MAP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The key that holds the map, in the map's group.
 const MAP_KEY: &[u8] = b"map";

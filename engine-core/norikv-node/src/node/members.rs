@@ -1,4 +1,4 @@
-//! SWIM and connections: who can be reached.
+//! Tracks which peers are reachable, by SWIM and by the state of their connections.
 
 use bytes::Bytes;
 use nori_raft as raft;
@@ -44,7 +44,7 @@ impl Node {
         self.peer_back_for_snapshots(peer);
     }
 
-    /// The connection is lost: errands that were forwarded to that node may never be answered.
+    /// The connection is lost: requests that were forwarded to that node may never be answered.
     pub(super) fn peer_down(&mut self, peer: NodeId) {
         self.down.insert(peer);
         self.map_peer_down(peer);

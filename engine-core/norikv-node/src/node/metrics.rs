@@ -9,7 +9,7 @@ use norikv_types::{ErrorKind, GroupId, LogIndex};
 
 use crate::{Answer, Call, Event, Failure, FrameRefusal, Member, MemberState};
 
-/// What a host's caller asked for.
+/// The kind of a call, as a label of metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum CallKind {
     Put,
@@ -181,7 +181,7 @@ impl NodeMetrics {
         }
     }
 
-    /// A replica starts with this much committed.
+    /// Sets the commit index from which a new replica's commits are counted.
     pub(crate) fn starts_at(&mut self, group: GroupId, commit_index: LogIndex) {
         self.committed.insert(group, commit_index);
     }

@@ -1,7 +1,7 @@
-//! Pending requests, called errands: one for each piece of work for one group.
+//! Pending requests: one for each piece of work for one group.
 //!
-//! **Invariant: an errand ends exactly once, with an answer or a failure, at its deadline at the
-//! latest.** Ids are never reused, so a late answer matches no errand.
+//! **Invariant: a request ends exactly once, with an answer or a failure, at its deadline at the
+//! latest.** Ids are never reused, so a late answer matches no request.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -14,11 +14,11 @@ use super::watches::WatchId;
 use crate::RequestId;
 use crate::wire::Work;
 
-/// The node's name for an errand; also its name for Raft and for the storage.
+/// The id of a pending request. Its number is also its Raft proposal id, read id and read token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct PendingId(pub(crate) u64);
 
-/// A scan over all groups that a client waits for.
+/// The id of a scan over all groups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct ScanId(pub(crate) u64);
 
@@ -32,19 +32,19 @@ pub(crate) struct PendingRequest {
     /// The age of the write's idempotency key at `started`, in milliseconds, if the client told it.
     pub(crate) key_age_ms: Option<u64>,
     pub(crate) deadline: Mono,
-    /// How often it may still be passed on to another node.
+    /// How often it may still be forwarded.
     pub(crate) hops: u8,
-    /// How often it had to be sent off anew.
+    /// How often it was retried.
     pub(crate) attempts: u32,
     /// It is a write, and an earlier attempt may yet be applied.
     pub(crate) uncertain: bool,
-    /// It is a read that has already had the replicated time advanced.
+    /// It is a read that has already waited for a tick.
     pub(crate) ticked: bool,
     pub(crate) stage: Stage,
 }
 
 impl PendingRequest {
-    /// A new errand that may be passed on `hops` times.
+    /// A new request that may be forwarded `hops` times.
     pub(crate) fn new(
         group: GroupId,
         work: Work,
@@ -76,7 +76,7 @@ impl PendingRequest {
     }
 }
 
-/// Who waits for it.
+/// The receiver of a request's result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Client {
     /// The host's caller.
@@ -85,28 +85,28 @@ pub(crate) enum Client {
     Peer { node: NodeId, boot: u64, token: u64 },
     /// A scan over all groups.
     Scan(ScanId),
-    /// Reads of the group that wait for its replicated time to go on.
+    /// Reads of the group that wait for a tick.
     Tick,
     /// A watch of a group that has no replica here.
     Watch(WatchId),
     /// A task of the cluster's map.
     Map(MapTaskId),
-    /// The leader of the map's group, which asks who holds the groups.
+    /// The leader of the map's group, which collects the members of all groups.
     Survey,
-    /// The placement, which brings the group to where the map has it.
+    /// The placement, which moves the group's replicas to the nodes in the map.
     Placing,
-    /// The node itself wants it done.
+    /// The node started it and does not need the result.
     Internal,
 }
 
-/// Where it stands.
+/// What a request waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stage {
-    /// Nowhere yet.
+    /// Not dispatched yet.
     New,
-    /// Until the group has a leader that can be reached.
+    /// Waits for a reachable leader.
     Parked,
-    /// Until a moment has passed since the last attempt failed.
+    /// Waits briefly after a failed attempt.
     Backoff,
     /// Handed to the local Raft.
     Proposed,
@@ -114,32 +114,32 @@ pub(crate) enum Stage {
     Appended(Version),
     /// Waits for the local Raft to confirm a read index.
     AwaitsReadIndex,
-    /// Until this much is applied.
+    /// Waits until this index is applied.
     AwaitsApply(norikv_types::LogIndex),
     /// Being looked up in the storage, or waiting as a watch.
     Reading,
-    /// Until the replicated time has gone on.
+    /// Waits for a tick, which advances the replicated time.
     AwaitsTick,
-    /// A change of replicas or leaders, until its next step can be taken.
+    /// A change of the replicas or the leader waits for its next step.
     Changing,
-    /// With another node, under this token.
+    /// Waits for the reply of another node, which will carry this token.
     Forwarded { to: NodeId, token: u64 },
 }
 
-/// All errands, by id, deadline, and token.
+/// All requests, by id, deadline, and token.
 #[derive(Debug, Default)]
 pub(crate) struct PendingRequests {
     next: u64,
     by_id: BTreeMap<PendingId, PendingRequest>,
     deadlines: BTreeSet<(Mono, PendingId)>,
-    /// When to look at it again.
+    /// When to check a request again.
     timers: BTreeSet<(Mono, PendingId)>,
     tokens: BTreeMap<u64, PendingId>,
     next_token: u64,
     parked: BTreeSet<(GroupId, PendingId)>,
     forwarded: BTreeSet<(GroupId, PendingId)>,
     changing: BTreeSet<(GroupId, PendingId)>,
-    /// How far changes are, in words.
+    /// The progress of changes, for the message of a timeout.
     progress: BTreeMap<PendingId, String>,
 }
 
@@ -164,7 +164,7 @@ impl PendingRequests {
         self.by_id.get_mut(&id)
     }
 
-    /// Sets the stage of an errand, and registers the errand under it.
+    /// Sets the stage of a request and updates the indexes by stage.
     pub(crate) fn set_stage(&mut self, id: PendingId, stage: Stage) {
         let Some(pending) = self.by_id.get_mut(&id) else {
             return;
@@ -205,7 +205,7 @@ impl PendingRequests {
         }
     }
 
-    /// Marks it as on its way to `to`; returns the new token.
+    /// Marks a request as forwarded to `to`, and returns its new token.
     pub(crate) fn forward(&mut self, id: PendingId, to: NodeId) -> u64 {
         self.next_token += 1;
         let token = self.next_token;
@@ -226,12 +226,12 @@ impl PendingRequests {
         Some(pending)
     }
 
-    /// Looks at it again at `at`.
+    /// Schedules a check of the request at `at`.
     pub(crate) fn set_timer(&mut self, at: Mono, id: PendingId) {
         self.timers.insert((at, id));
     }
 
-    /// An errand whose deadline has come.
+    /// A request whose deadline has come.
     pub(crate) fn expired(&self, now: Mono) -> Option<PendingId> {
         self.deadlines
             .first()
@@ -239,7 +239,7 @@ impl PendingRequests {
             .map(|(_, id)| *id)
     }
 
-    /// An errand that is to be looked at again.
+    /// Removes a timer that is due, and returns its request.
     pub(crate) fn pop_due_timer(&mut self, now: Mono) -> Option<PendingId> {
         let (at, id) = *self.timers.first()?;
         (at <= now).then(|| {
@@ -269,17 +269,17 @@ impl PendingRequests {
             .collect()
     }
 
-    /// Says how far a change is.
+    /// Sets the text that describes a change's progress.
     pub(crate) fn set_progress(&mut self, id: PendingId, how_far: String) {
         self.progress.insert(id, how_far);
     }
 
-    /// How far a change is.
+    /// The text that describes a change's progress.
     pub(crate) fn progress(&self, id: PendingId) -> Option<&String> {
         self.progress.get(&id)
     }
 
-    /// Whether the node itself has the same under way.
+    /// Whether an internal request with the same work is pending.
     pub(crate) fn has_internal(&self, group: GroupId, work: &Work) -> bool {
         self.by_id.values().any(|pending| {
             pending.client == Client::Internal && pending.group == group && pending.work == *work
@@ -297,7 +297,7 @@ impl PendingRequests {
         changing.any(|pending| pending.client != Client::Internal && adds(pending))
     }
 
-    /// Errands of a group that wait for its replica here, other than for a lookup under way.
+    /// Requests of a group that wait for its replica here, other than for a lookup under way.
     pub(crate) fn of_group_here(&self, group: GroupId) -> alloc::vec::Vec<PendingId> {
         let here = |pending: &PendingRequest| {
             pending.group == group
@@ -322,7 +322,7 @@ impl PendingRequests {
             .map(|(id, _)| *id)
     }
 
-    /// Errands of a group that are with another node than `leader`.
+    /// Requests of a group that were forwarded to a node other than `leader`.
     pub(crate) fn forwarded_elsewhere(
         &self,
         group: GroupId,
@@ -340,7 +340,7 @@ impl PendingRequests {
             .collect()
     }
 
-    /// Errands that are with `node`.
+    /// Requests that were forwarded to `node`.
     pub(crate) fn forwarded_to(&self, node: NodeId) -> alloc::vec::Vec<PendingId> {
         self.tokens
             .values()

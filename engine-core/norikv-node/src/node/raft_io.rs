@@ -252,7 +252,8 @@ impl Node {
         self.release(id);
     }
 
-    /// A snapshot replaced everything up to `at`, so the outcome of proposals there is unknown.
+    /// Advances the applied index to a snapshot at `at`. The outcomes of proposals up to there are
+    /// unknown.
     pub(super) fn skip_to_snapshot(&mut self, id: GroupId, at: Version) {
         let Some(replica) = self.replicas.get_mut(&id) else {
             return;
@@ -276,7 +277,8 @@ impl Node {
         self.wake_watches(id);
     }
 
-    /// What became of an attempt cannot be known any more.
+    /// Handles an attempt whose outcome will never be known: retries the request if that is safe,
+    /// and fails it otherwise.
     pub(super) fn handle_lost_attempt(&mut self, id: PendingId, why: &str) {
         let Some(pending) = self.requests.get_mut(id) else {
             return;

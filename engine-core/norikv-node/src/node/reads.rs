@@ -1,8 +1,8 @@
-//! From a confirmed index to the storage and back.
+//! Serves reads from the storage once their read index is applied.
 //!
 //! **Invariant: a read that must be fresh is looked up only after everything up to its confirmed
-//! index is applied here.** Looking it up later still is fine: what is applied is committed, and
-//! the read has not been answered yet.
+//! index is applied here.** A later lookup is also correct: applied entries are committed, and the
+//! read is still pending.
 
 use nori_raft as raft;
 use norikv_types::{ErrorKind, LogIndex};
@@ -106,7 +106,7 @@ impl Node {
         self.handle_refusal(PendingId(read.0), reason);
     }
 
-    /// Raft did not take a proposal or a read, and kept nothing of it.
+    /// Handles a proposal or a read that Raft refused. Raft keeps no state for it.
     pub(super) fn handle_refusal(&mut self, id: PendingId, reason: raft::Refusal) {
         let admin = |pending: &super::pending::PendingRequest| pending.work.is_admin();
         if self.requests.get(id).is_some_and(admin) {
@@ -117,7 +117,8 @@ impl Node {
                 let message = "too many bytes wait for a majority; slow down";
                 self.finish(id, Err(Failure::refused(ErrorKind::Overloaded, message)));
             }
-            // Another node leads in a moment, or this one again. A witness never serves reads.
+            // The transfer ends soon, with a new leader or the old one. A witness never serves
+            // reads.
             raft::Refusal::Transferring | raft::Refusal::Witness => self.retry_later(id),
             _ => {
                 if let Some(pending) = self.requests.get(id)

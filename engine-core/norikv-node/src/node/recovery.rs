@@ -1,9 +1,10 @@
 //! Groups that lost a majority for good.
 //!
-//! **Invariant: a replica leads without a majority only if an operator asks for it, and never while
-//! a node that is said to be gone answers.** The operator picks the survivor with the newest log,
-//! and Raft checks what can be checked there ([`raft::Recovery`]). The map then forgets the lost
-//! nodes. They are ignored if they come back: they may be a majority of the group's former voters.
+//! **Invariant: a replica leads without a majority only if an operator asks for it, and only while
+//! every node that the operator calls lost is unreachable.** The operator picks the survivor with
+//! the newest log, and Raft checks what can be checked there ([`raft::Recovery`]). The map then
+//! forgets the lost nodes. They are ignored if they come back: they may be a majority of the
+//! group's former voters.
 
 use alloc::format;
 
@@ -18,8 +19,8 @@ use crate::wire::Work;
 use crate::{Failure, MemberState, RequestId};
 
 impl Node {
-    /// Has the replica here lead its group without the nodes that are gone. Answered once its group has
-    /// committed that. Asking again goes on from there.
+    /// Makes the local replica the leader of its group without the lost nodes. The call is answered
+    /// once the group has committed the new configuration. A repeated call continues the recovery.
     pub(super) fn recover(
         &mut self,
         request: RequestId,

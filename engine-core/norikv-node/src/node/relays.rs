@@ -1,10 +1,10 @@
-//! Groups whose leader this node does not reach, though another node may.
+//! Relays requests through another node when this node cannot reach the leader.
 //!
-//! **Invariant: an errand takes a detour only through a node that names the leader.** If only the
-//! link between this node and the leader is cut, the group keeps its leader, and the replica here
-//! hears nothing of it. After longer than an election takes, this node asks the other members for
-//! the leader, and passes waiting errands to one that knows it. If none does, the errands wait for
-//! an election. An attempt that waits until its deadline is certainly not applied.
+//! **Invariant: a request is relayed only through a node that knows the leader.** If only the link
+//! between this node and the leader is cut, the group keeps its leader, but the local replica gets
+//! no message from it. After the longest election timeout, this node asks the other members for the
+//! leader, and forwards parked requests to a member that knows it. If none does, the requests wait
+//! for an election. A request that stays parked until its deadline is not applied.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -22,7 +22,7 @@ pub(crate) struct Relays(BTreeMap<GroupId, Relay>);
 
 #[derive(Debug, Clone, Copy)]
 struct Relay {
-    /// When to ask the other members who leads.
+    /// When to ask the other members for the leader.
     ask_at: Mono,
     /// A node that knows the leader, as last heard.
     via: Option<NodeId>,
@@ -35,7 +35,7 @@ impl Relay {
 }
 
 impl Node {
-    /// The replica here follows another leader, or none any more.
+    /// Notes that the local replica has a new leader, or has lost its leader.
     pub(super) fn leader_changed(&mut self, group: GroupId, leader: Option<NodeId>) {
         let ask_at = self.now + self.config.raft.election_timeout_max;
         match leader {
@@ -44,7 +44,7 @@ impl Node {
         };
     }
 
-    /// Passes a parked errand to a node that knows the leader, or looks for such a node.
+    /// Passes a parked request to a node that knows the leader, or looks for such a node.
     pub(super) fn forward_by_relay(&mut self, id: PendingId, group: GroupId) {
         if !self.replicas.contains_key(&group) {
             // Every node that can be reached was considered.
@@ -69,7 +69,8 @@ impl Node {
         }
     }
 
-    /// A node has answered, and said who leads the group.
+    /// Notes the leader that `via` named in a reply. A node that knows the leader becomes the
+    /// relay.
     pub(super) fn note_relay(&mut self, group: GroupId, via: NodeId, leader: Option<NodeId>) {
         let Some(relay) = self.relays.0.get_mut(&group) else {
             return;

@@ -19,14 +19,15 @@ impl Node {
         self.release(id);
     }
 
-    /// Releases what is applied, flushed and not kept for a follower or a snapshot on its way.
+    /// Releases entries that are applied and flushed, except those kept for followers and snapshot
+    /// transfers.
     pub(super) fn release(&mut self, id: GroupId) {
         self.release_keeping(id, self.config.keep_log_bytes, self.config.keep_log_entries);
     }
 
-    /// Peers have released the entries that the log here has lost. The log can release them, too,
-    /// once they are applied and flushed, as after a restart. Until then a leader would apply
-    /// nothing more.
+    /// Releases damaged entries that cannot be repaired because the peers have released them. As
+    /// after a restart, they must be applied and flushed first. Until they are released, a leader
+    /// would apply nothing more.
     pub(super) fn release_unrepaired(&mut self, id: GroupId) {
         let Some(replica) = self.replicas.get(&id) else {
             return;
@@ -59,7 +60,7 @@ impl Node {
         self.emit_event(Event::Released { group: id, index });
     }
 
-    /// Counts the unflushed bytes of a group anew.
+    /// Updates the group's share of the node's unflushed bytes.
     pub(super) fn count_unflushed(&mut self, id: GroupId) {
         let Some(replica) = self.replicas.get_mut(&id) else {
             return;
@@ -69,7 +70,7 @@ impl Node {
         self.unflushed_bytes = self.unflushed_bytes - before + bytes;
     }
 
-    /// Asks for a flush when more log than allowed waits for one.
+    /// Requests a flush if the unflushed log exceeds its limit.
     pub(super) fn ask_for_flush(&mut self) {
         if self.flush_asked {
             return;

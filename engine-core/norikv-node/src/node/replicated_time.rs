@@ -6,9 +6,9 @@
 //! since that stamp came in. So no value lives longer because a wall clock is set back or the next
 //! leader's clock is behind.
 //!
-//! A read may find a value that has expired by the time that a leader here would stamp with, but
-//! not yet by the replicated time. The read then has the leader's time replicated, once, and reads
-//! again.
+//! A read may find a value that has expired by this node's estimate of the group's time, but not
+//! yet by the replicated time. The read then proposes one *tick*, a command that only advances the
+//! replicated time, and reads again.
 
 use alloc::vec::Vec;
 
@@ -22,20 +22,22 @@ use super::pending::{Client, PendingId, Stage};
 use crate::wire::Work;
 use crate::{Answer, Command, Consistency, Failure, Operation};
 
-/// The time that the stamps in a log tell. It goes on by this node's monotonic clock.
+/// An estimate of a group's time: the highest stamp in its log, advanced by this node's monotonic
+/// clock.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct GroupTime {
-    /// What it showed when that clock stood at 0, in milliseconds; [`UNKNOWN`]: nothing is stamped.
+    /// The estimate when the monotonic clock was 0, in milliseconds; [`UNKNOWN`]: nothing is
+    /// stamped.
     at_zero: i64,
 }
 
 impl GroupTime {
-    /// That of a log without stamps.
+    /// The time of a log without stamps.
     pub(crate) const fn unknown() -> Self {
         Self { at_zero: UNKNOWN }
     }
 
-    /// A stamp came into the log; 0 is none.
+    /// Notes a stamp that was appended to the log. Ignores 0.
     pub(crate) fn note(&mut self, stamp: WallMs, now: Mono) {
         if stamp > WallMs(0) {
             let at_zero = signed(stamp.0).saturating_sub(signed(millis(now)));
@@ -43,14 +45,14 @@ impl GroupTime {
         }
     }
 
-    /// It goes on by a millisecond: a new leader stamps above what it has in its log.
+    /// Advances by a millisecond, so that a new leader stamps above all stamps in its log.
     pub(crate) const fn step(&mut self) {
         if self.at_zero != UNKNOWN {
             self.at_zero = self.at_zero.saturating_add(1);
         }
     }
 
-    /// What it shows; 0 where nothing is stamped.
+    /// The estimate at `now`; 0 if nothing is stamped.
     pub(crate) fn at(self, now: Mono) -> WallMs {
         match self.at_zero {
             UNKNOWN => WallMs(0),
@@ -83,7 +85,7 @@ fn signed(millis: u64) -> i64 {
 const UNKNOWN: i64 = i64::MIN;
 
 impl Node {
-    /// What a leader here would stamp a command of the group with.
+    /// The stamp that this node would give a command of the group, as its leader.
     pub(super) fn time_of(&self, group: GroupId) -> WallMs {
         let replica = self.replicas.get(&group);
         let replicated = replica.map_or(WallMs(0), |replica| replica.time.at(self.now));
@@ -105,7 +107,8 @@ impl Node {
         }
     }
 
-    /// Whether the read has to wait until the replicated time has gone on.
+    /// Makes a read wait for a tick if `answer` has a value that should have expired. Returns
+    /// whether it waits.
     pub(super) fn awaits_tick(&mut self, id: PendingId, answer: &Answer) -> bool {
         let ends = match answer {
             Answer::Value { expires_at, .. } => *expires_at,
@@ -140,7 +143,7 @@ impl Node {
         true
     }
 
-    /// The replicated time of a group has gone on, or could not.
+    /// Retries the reads that waited for a tick, or fails them if the tick failed.
     pub(super) fn finish_tick(&mut self, group: GroupId, result: Result<Answer, Failure>) {
         let waiting: Vec<PendingId> = self.ticks.remove(&group).unwrap_or_default();
         for id in waiting {

@@ -1,4 +1,4 @@
-//! What the node says about itself.
+//! Reports the node's status.
 
 use alloc::vec::Vec;
 
@@ -10,9 +10,10 @@ use super::local_replica::LocalReplica;
 use crate::{GroupStatus, Member, MemberState, NodeConfig, NodeStatus, ReplicaStatus};
 
 impl Node {
-    /// Whether this node can serve: it runs, knows its part in the cluster, and every group of keys that
-    /// it holds has a leader whose term has a committed entry that is applied here. In a minority no
-    /// group keeps a leader. A replica whose vote is in doubt cannot serve.
+    /// Whether this node can serve. It must be running, and have founded or joined the cluster.
+    /// Each of its replicas, except the map's, must have a leader and have applied an entry of that
+    /// leader's term. So a node in a minority is not ready, nor is one with a replica whose vote is
+    /// in doubt.
     #[must_use]
     pub fn ready(&self) -> bool {
         let takes_part = self.halted.is_none() && !self.is_undecided() && !self.map.dismissed;
@@ -57,7 +58,8 @@ impl Node {
         }
     }
 
-    /// The nodes that hold a group: by the replica here where it knows, else by the plan.
+    /// The members of a group by the local replica's configuration, or by the plan if there is
+    /// none.
     fn members_of(&self, group: GroupId) -> Vec<NodeId> {
         let replica = self.replicas.get(&group);
         match replica.and_then(|replica| replica.raft.configuration()) {
@@ -66,7 +68,7 @@ impl Node {
         }
     }
 
-    /// What it was configured with.
+    /// The node's configuration.
     #[must_use]
     pub const fn config(&self) -> &NodeConfig {
         &self.config

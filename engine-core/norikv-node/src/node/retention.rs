@@ -55,12 +55,12 @@ impl Retention {
         self.flushed
     }
 
-    /// Gives back the room for entries to come.
+    /// Frees unused capacity.
     pub(crate) fn trim(&mut self) {
         self.ends.shrink_to_fit();
     }
 
-    /// Entries go to the log; the first one cuts what stands at and above it.
+    /// Records appended entries. The first one truncates the log at its index.
     pub(crate) fn append(&mut self, entries: &[Entry]) {
         let Some(first) = entries.first() else {
             return;
@@ -75,7 +75,7 @@ impl Retention {
         }
     }
 
-    /// The log begins anew after `at`.
+    /// Records that the log was reset to begin after `at`.
     pub(crate) fn reset(&mut self, at: Version) {
         self.base = 0;
         self.ends.clear();
@@ -104,9 +104,9 @@ impl Retention {
         LogIndex(self.released.0 + self.ends.len() as u64)
     }
 
-    /// The index up to which the log may be released now, if it is higher than before. Of what is
-    /// applied and flushed, at most the last `keep_bytes` and `keep_entries` stay, and all above
-    /// `hold`.
+    /// The index up to which the log may be released now, if it is higher than before. The log
+    /// keeps at most `keep_bytes` and `keep_entries` of the applied and flushed entries, but all
+    /// entries above `hold`.
     pub(crate) fn releasable(
         &self,
         applied: LogIndex,
@@ -135,7 +135,7 @@ impl Retention {
         (index > self.released.0).then_some(LogIndex(index))
     }
 
-    /// Entries at or below `index` are gone.
+    /// Records that the entries up to `index` are released.
     pub(crate) fn release(&mut self, index: LogIndex) {
         while self.released < index {
             let Some(end) = self.ends.pop_front() else {

@@ -1,4 +1,4 @@
-//! Scans: one page out of the pages of all groups.
+//! Scans by scatter-gather: asks every group for a page, and merges the pages into one.
 //!
 //! **Invariant: a page never skips a key.** Each group sends about its share of the page. If a
 //! group has more keys than it sent, the page ends at the last key that it sent; if several have,
@@ -24,13 +24,13 @@ pub(crate) struct ScatterGather {
     started: Mono,
     limit: u32,
     missing: u32,
-    /// Of the pages before.
+    /// The cursor of the previous page.
     cursor: Vec<(GroupId, LogIndex)>,
     parts: BTreeMap<GroupId, Page>,
 }
 
 impl Node {
-    /// Asks every group for a part of so many items.
+    /// Asks every group for its share of a page of `limit` items.
     pub(super) fn scatter_scan(
         &mut self,
         request: RequestId,
@@ -60,7 +60,8 @@ impl Node {
         }
     }
 
-    /// A group has sent its part. The first failure fails the scan.
+    /// Collects a group's page, and answers the scan after the last one. The first failure fails
+    /// the scan.
     pub(super) fn gather_scan(
         &mut self,
         id: ScanId,
@@ -95,13 +96,14 @@ impl Node {
 }
 
 /// How many items each of `groups` is asked for. Keys are spread evenly, so a page rarely needs
-/// more than twice a group's share and a few. If it does, it ends early, and the next page goes on.
+/// more than twice a group's share plus 16. If it does, the page ends early and the next page
+/// continues.
 pub(super) const fn share(limit: u32, groups: u32) -> u32 {
     let fair = limit / groups * 2 + 16;
     if fair < limit { fair } else { limit }
 }
 
-/// Bytes that each of so many groups may answer with.
+/// The limit in bytes for the page of each of `groups` groups.
 pub(super) fn share_bytes(bytes_max: u32, groups: u32) -> u32 {
     (bytes_max / groups)
         .saturating_mul(8)

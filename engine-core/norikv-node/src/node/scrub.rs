@@ -10,7 +10,7 @@ use norikv_types::{GroupId, LogIndex, Mono};
 use super::Node;
 use crate::{Output, PortError, ScrubOptions};
 
-/// How far the reading is.
+/// The position of the scrub.
 #[derive(Debug)]
 pub(crate) struct Scrub {
     /// When to read the next piece; `None` while one is read, or if scrubbing is off.
@@ -33,7 +33,7 @@ impl Scrub {
         self.due
     }
 
-    /// On to the group after this one.
+    /// Moves on to the group after `group`.
     const fn pass(&mut self, group: GroupId) {
         self.group = GroupId(group.0.saturating_add(1));
         self.next = LogIndex(0);
@@ -41,7 +41,7 @@ impl Scrub {
 }
 
 impl Node {
-    /// Has the next piece of the log read, when it is time.
+    /// Requests the next piece of the log, if it is due.
     pub(super) fn scrub(&mut self) {
         if self.scrub.due.is_none_or(|due| due > self.now) {
             return;
@@ -52,7 +52,7 @@ impl Node {
                 false => replica.retention.released().next(),
             };
             let up_to = replica.raft.commit_index();
-            // What is known to be damaged is being repaired.
+            // Skip a log with known damage: it is being repaired.
             if from > up_to || replica.raft.is_damaged() {
                 self.scrub.pass(id);
                 continue;
@@ -71,7 +71,7 @@ impl Node {
         self.scrub_later();
     }
 
-    /// A piece was read.
+    /// Advances the scrub past a piece, or reports its first entry as damaged.
     pub(super) fn handle_scrubbed(
         &mut self,
         group: GroupId,

@@ -1,11 +1,11 @@
-//! Snapshots on their way.
+//! Snapshot transfers.
 //!
 //! **Invariant: a transfer holds a few chunks in memory, never a whole group, and never mixes
 //! chunks of two exports.** There are three roles, each with its own state:
 //!
 //! | role | file | does |
 //! |---|---|---|
-//! | leader | `offers` | tells a follower that it needs a snapshot, and from whom to fetch it |
+//! | leader | `offers` | tells a follower that it needs a snapshot, and names the source |
 //! | receiver | `inbound` | asks for as many chunks as it has room for, from the first missing one |
 //! | | `installing` | offers complete snapshots to Raft, and installs them |
 //! | source | `outbound` | exports the group, and sends the chunks that it is asked for |
@@ -16,7 +16,7 @@
 //! source reports that it no longer has the export, the transfer starts over with another one. Any
 //! replica can be the source: what it has applied is committed.
 //!
-//! In each direction a few transfers run at once and the others wait in line. A transfer that
+//! In each direction a few transfers run at once and the others wait in a queue. A transfer that
 //! stalls lets the next one go first.
 
 mod inbound;
@@ -44,7 +44,7 @@ pub(crate) struct Snapshots {
     next: u64,
     /// By group and follower.
     offers: BTreeMap<(GroupId, NodeId), Offer>,
-    /// What is remembered of offers that ended.
+    /// Offers that ended recently, by group and follower.
     ended_offers: BTreeMap<(GroupId, NodeId), EndedOffer>,
     inbound: BTreeMap<GroupId, Inbound>,
     queue_in: TransferQueue<GroupId>,
@@ -90,7 +90,7 @@ impl Node {
         self.park_outbound(peer);
     }
 
-    /// The connection to a peer stands.
+    /// Resumes the transfers from a peer that is connected again.
     pub(super) fn peer_back_for_snapshots(&mut self, peer: NodeId) {
         self.fetch_again(peer);
     }

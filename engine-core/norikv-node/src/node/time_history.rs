@@ -1,10 +1,10 @@
-//! What the replicated time of a group was at earlier moments.
+//! The recent history of a group's replicated time.
 //!
 //! **Invariant: an entry that a leader appends after a moment has a stamp at or above the time that
-//! [`TimeHistory::at`] gives for that moment.** The entry comes after everything that was committed by
-//! then, and a leader stamps above what it found in its log. The age of an idempotency key is
-//! measured by its client's clock alone; `at` turns it into a time that every replica can compare
-//! with the keys that it has forgotten.
+//! [`TimeHistory::at`] gives for that moment.** The entry follows all entries committed by then,
+//! and a leader stamps above the stamps in its log. The age of an idempotency key is measured by
+//! its client's clock alone; `at` turns it into a time that every replica can compare with the keys
+//! that it has forgotten.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -15,17 +15,17 @@ use norikv_types::{Mono, WallMs};
 use super::Node;
 use super::pending::PendingId;
 
-/// Which stamps this replica knew to be committed, and since when.
+/// Samples of the highest committed stamp, by this node's monotonic clock.
 #[derive(Debug)]
 pub(crate) struct TimeHistory {
     newest: Sample,
-    /// What was committed [`SLEEP_SAMPLE_AGE`] before the newest.
+    /// The stamp that was committed [`SLEEP_SAMPLE_AGE`] before the newest sample.
     floor: WallMs,
-    /// What was between; `None` while the group sleeps.
+    /// The samples between these two; `None` while the group sleeps.
     earlier: Option<Box<Earlier>>,
 }
 
-/// Ascending, and the sparser the longer ago.
+/// Samples in ascending order. Older ones are further apart.
 #[derive(Debug, Default)]
 struct Earlier(Vec<Sample>);
 
@@ -36,7 +36,7 @@ struct Sample {
 }
 
 impl TimeHistory {
-    /// That of a replica that has applied nothing.
+    /// The history of a replica that has applied nothing.
     pub(crate) const fn new(now: Mono) -> Self {
         let stamp = WallMs(0);
         Self {
@@ -46,7 +46,7 @@ impl TimeHistory {
         }
     }
 
-    /// Something of this stamp is committed.
+    /// Notes that an entry with this stamp is committed.
     pub(crate) fn note(&mut self, stamp: WallMs, now: Mono) {
         if stamp <= self.newest.stamp {
             return;
@@ -69,7 +69,7 @@ impl TimeHistory {
         WallMs(stamp.saturating_add(1))
     }
 
-    /// Gives back the room that a sleeping group does not need.
+    /// Frees the samples that a sleeping group does not need.
     pub(crate) fn trim(&mut self) {
         if let Some(earlier) = self.earlier.take() {
             let at = self.newest.at - SLEEP_SAMPLE_AGE;
@@ -87,7 +87,7 @@ impl TimeHistory {
 }
 
 impl Earlier {
-    /// Adds what was the newest until `now`.
+    /// Adds the sample that was the newest until `now`, and thins out older ones.
     fn push(&mut self, sample: Sample, now: Mono) {
         let last = self.0.last();
         if last.is_some_and(|last| now.since(last.at) < STEP) {

@@ -6,9 +6,10 @@
 //! no longer has them.
 //!
 //! Groups with a replica here are read together once one of them has applied something that the
-//! watch may see. For each other group a node with a replica is asked to watch, a second at a time.
-//! So a write costs nothing for watches of other prefixes, however many there are. **In a group
-//! without events for the watch, the cursor moves to the applied index** when the watch answers.
+//! watch may see. So a write costs nothing for watches of other prefixes, however many there are.
+//! For every other group, this node long-polls a node with a replica, for a second at a time. **In
+//! a group without events for the watch, the cursor moves to the applied index** when the watch
+//! answers.
 
 mod interest;
 
@@ -32,7 +33,7 @@ use crate::{
     Answer, Failure, Output, PortError, Query, ReadToken, RequestId, WatchEvent, WatchPage,
 };
 
-/// The node's name for a watch. Also its name for the storage, with [`WATCH`] set.
+/// The id of a watch. With [`WATCH`] set, it is also the watch's read token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct WatchId(u64);
 
@@ -54,9 +55,9 @@ struct Watch {
     deadline: Mono,
     prefix: Bytes,
     limit: u32,
-    /// How far each group was seen; `None` until a replica elsewhere has said where it is.
+    /// The last index seen in each group; `None` until a remote replica has reported its position.
     cursor: BTreeMap<GroupId, Option<LogIndex>>,
-    /// Groups of which there may be something to read here.
+    /// Local groups that may have unread events.
     stale: BTreeSet<GroupId>,
     /// Groups that the storage is reading for it.
     reading: BTreeSet<GroupId>,
@@ -66,11 +67,11 @@ struct Watch {
     at_once: bool,
 }
 
-/// Who waits for it.
+/// The receiver of a watch's answer.
 #[derive(Debug, Clone, Copy)]
 enum WatchClient {
     Host(RequestId),
-    /// Another node.
+    /// Another node's forwarded request.
     Peer(PendingId),
 }
 
@@ -79,13 +80,13 @@ impl WatchId {
         ReadToken(WATCH | self.0)
     }
 
-    /// The watch that a lookup is for; `None`: it is an errand's.
+    /// The watch that a read token belongs to; `None` for the token of a pending request.
     pub(crate) fn of(read: ReadToken) -> Option<Self> {
         (read.0 & WATCH != 0).then_some(Self(read.0 & !WATCH))
     }
 }
 
-/// Batches for which room is kept.
+/// The capacity that `applying` keeps when it is empty.
 const APPLYING_KEPT: usize = 32;
 
 impl Watches {
@@ -113,17 +114,17 @@ impl Watches {
         Some(watch)
     }
 
-    /// Entries go to the storage.
+    /// Keeps entries while the storage applies them.
     pub(super) fn begin_apply(&mut self, group: GroupId, entries: &Entries) {
         self.applying.push_back((group, entries.clone()));
     }
 
-    /// The storage has applied the oldest entries that it has of a group. Returns them.
+    /// Removes and returns the group's oldest batch of entries, which the storage has applied.
     pub(super) fn end_apply(&mut self, group: GroupId) -> Entries {
         let first = self.applying.iter().position(|(own, _)| *own == group);
         let taken = first.and_then(|first| self.applying.remove(first));
         if self.applying.is_empty() {
-            // A start applies something to every group at once.
+            // The queue grows at startup, when all groups apply entries at once.
             self.applying.shrink_to(APPLYING_KEPT);
         }
         taken.map(|(_, entries)| entries).unwrap_or_default()
@@ -260,7 +261,7 @@ impl Node {
         self.start_request(group, work, Client::Watch(id), deadline);
     }
 
-    /// Answers or reads, if there is a reason to.
+    /// Answers a watch that only asks for positions, or reads the groups that may have new events.
     fn poll_watch(&mut self, id: WatchId) {
         let Some(watch) = self.watches.by_id.get_mut(&id) else {
             return;
@@ -330,7 +331,7 @@ impl Node {
         }
     }
 
-    /// The storage has looked for a watch.
+    /// Handles the storage's answer to a watch's query.
     pub(super) fn watch_read(&mut self, id: WatchId, result: Result<Answer, PortError>) {
         self.catch_up(id);
         if let Some(watch) = self.watches.by_id.get_mut(&id) {
@@ -373,7 +374,7 @@ impl Node {
         }
     }
 
-    /// A node elsewhere has answered for a group.
+    /// Handles a remote replica's answer, and asks again if it had no events.
     pub(super) fn handle_remote_watch_answer(
         &mut self,
         id: WatchId,
@@ -438,7 +439,7 @@ impl Node {
     }
 }
 
-/// Set in the read tokens of watches. The ids of errands never get this high.
+/// Set in the read tokens of watches. The ids of requests never get this high.
 const WATCH: u64 = 1 << 63;
-/// How long a node elsewhere is asked to wait for events.
+/// How long a remote replica waits for events before it answers.
 const REMOTE_WAIT: Duration = Duration::from_secs(1);

@@ -40,8 +40,9 @@ impl Node {
         }
     }
 
-    /// A confirmed leader invites this node to hold a replica. A replica whose vote is in doubt is
-    /// erased first; then the leader hears that there is none, and invites again.
+    /// Starts to create an empty replica on the invitation of a confirmed leader. A replica whose
+    /// vote is in doubt is erased first; then the leader hears that there is none, and invites
+    /// again.
     pub(in crate::node) fn create_replica(&mut self, group: GroupId, since: Version, boot: u64) {
         let outdated = boot != self.config.boot || !self.has_group(group);
         if outdated || self.has_intact_replica(group) || self.lifecycle.is_in_transition(group) {
@@ -61,8 +62,8 @@ impl Node {
         self.outbox.push_back(Output::Clear { group, origin });
     }
 
-    /// An empty replica begins in the term of the leader that invited it. It must not follow an
-    /// earlier leader, which may count on promises of the replica before.
+    /// Persists the term of the inviting leader. The new replica must not follow an earlier leader,
+    /// which may rely on the votes and acknowledgements of the previous replica.
     pub(super) fn persist_invitation_term(&mut self, id: GroupId, term: Term, since: Version) {
         self.lifecycle
             .transitions

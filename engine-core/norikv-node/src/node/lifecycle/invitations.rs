@@ -29,10 +29,12 @@ struct Invitation {
 }
 
 impl Node {
-    /// A peer reports that it has no replica, or one whose vote is in doubt. If it is a learner by
-    /// a committed configuration, it may begin once a quorum confirms this leader. Before that, its
-    /// vote, which has no log behind it, could still elect a leader by an older configuration. If
-    /// the peer is a voter, it has lost its promises and is made a learner first, but only after
+    /// Handles a peer's report that it has no replica, or one whose vote is in doubt.
+    ///
+    /// A learner by a committed configuration is invited once a quorum confirms this leader. Before
+    /// that, the vote of its empty replica could still elect a leader by an older configuration.
+    ///
+    /// A voter has lost its votes and acknowledgements, so it is made a learner first. That takes
     /// two reports without an acknowledgement in between. A single report may be a late frame from
     /// before the replica began.
     pub(in crate::node) fn handle_no_replica(&mut self, from: NodeId, group: GroupId, boot: u64) {
@@ -86,7 +88,8 @@ impl Node {
         })
     }
 
-    /// A quorum confirmed this leader. Returns whether that was asked for an invitation.
+    /// Sends the invitation that waited for this confirmed read. Returns `false` for a client's
+    /// read.
     pub(in crate::node) fn leadership_confirmed(&mut self, read: raft::ReadId) -> bool {
         let Some(Invitation { group, node, boot }) =
             self.lifecycle.invitations.by_read.remove(&read)
@@ -115,12 +118,12 @@ impl Node {
         true
     }
 
-    /// No quorum confirmed this leader. Returns whether that was asked for an invitation.
+    /// Drops the invitation that waited for this refused read. Returns `false` for a client's read.
     pub(in crate::node) fn leadership_unconfirmed(&mut self, read: raft::ReadId) -> bool {
         self.lifecycle.invitations.by_read.remove(&read);
         read.0 & INTERNAL != 0
     }
 }
 
-/// Marks proposals and reads that no errand waits for.
+/// Set in the ids of proposals and reads that belong to no pending request.
 const INTERNAL: u64 = 1 << 63;

@@ -20,7 +20,7 @@ pub(super) struct Draining {
     pub(super) persisting: u32,
     pub(super) applying: u32,
     pub(super) installing: bool,
-    /// Lookups: what they find must not be half erased.
+    /// Reads in flight. They must not see a partly erased group.
     reading: BTreeSet<ReadToken>,
 }
 
@@ -41,14 +41,16 @@ impl Node {
         }
     }
 
-    /// Plans to ask whether replicas here were removed.
+    /// Schedules [`send_member_queries`](Self::send_member_queries), unless it is scheduled
+    /// already.
     pub(in crate::node) fn schedule_member_queries(&mut self) {
         let at = self.now + QUERY_INTERVAL;
         self.lifecycle.query_at.get_or_insert(at);
     }
 
-    /// A replica without a leader may have been removed while this node was away. The members that
-    /// it knows may have left, too, and ignore its campaigns, so this node asks all nodes.
+    /// Asks all nodes whether the leaderless local replicas are still members. Such a replica may
+    /// have been removed while this node was down. Its campaigns do not find that out if the
+    /// members that it knows have left too.
     pub(in crate::node) fn send_member_queries(&mut self) {
         if self.lifecycle.query_at.is_none_or(|at| self.now < at) {
             return;
@@ -85,7 +87,7 @@ impl Node {
         }
     }
 
-    /// A member says that this node is not one, by a configuration committed at `index`.
+    /// Handles a report that the configuration committed at `index` does not contain this node.
     pub(in crate::node) fn handle_not_member(&mut self, id: GroupId, index: LogIndex) {
         let own = self.config.id;
         let Some(replica) = self.replicas.get(&id) else {
@@ -105,7 +107,7 @@ impl Node {
         }
     }
 
-    /// This node's replica is removed: from here on there is none, and what is left is erased.
+    /// Stops the local replica at once, and starts to erase its data.
     pub(in crate::node) fn remove_replica(&mut self, id: GroupId) {
         let installing = self.abandon_inbound(id);
         self.abandon_offers(id);
@@ -145,7 +147,7 @@ impl Node {
         self.erase_if_drained(id);
     }
 
-    /// A lookup is done.
+    /// Notes a completed read, which a removed replica may be waiting for.
     pub(in crate::node) fn note_read_completed(&mut self, read: ReadToken) {
         let groups: Vec<GroupId> = self.lifecycle.transitions.keys().copied().collect();
         for id in groups {

@@ -12,23 +12,23 @@ use super::LocalReplica;
 #[cfg(feature = "mutants")]
 use crate::node::mutants;
 
-/// What is known of a replica's belonging to its group.
+/// A replica's configurations, and its outputs in flight.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Bookkeeping {
     /// Writes to the log under way.
     pub(in crate::node) persisting: u32,
     /// Applies under way.
     pub(in crate::node) applying: u32,
-    /// The newest configuration applied was in force at this index; 0: none is applied.
+    /// An index at which the newest applied configuration was in force; 0 if none is applied.
     pub(in crate::node) configuration_index: LogIndex,
-    /// The configuration in force has stood in the log since this index.
+    /// The index of the configuration in force, the newest one in the log.
     pub(in crate::node) in_force_index: LogIndex,
     /// Whether this replica is a member by the newest configuration applied.
     pub(in crate::node) member: bool,
     /// This replica belongs to the group by the configuration at this index. Earlier entries that
     /// name this node concern an earlier replica here. 0: none is known, as for a founder.
     pub(in crate::node) member_since: LogIndex,
-    /// Configurations handed out for application, and whether this replica is a member by them.
+    /// The index of each configuration that is being applied, and whether it contains this replica.
     pub(in crate::node) configurations: Vec<(LogIndex, bool)>,
     /// Where the log ended when this replica last became the leader.
     pub(in crate::node) led_since: LogIndex,
@@ -48,7 +48,7 @@ impl Bookkeeping {
 }
 
 impl LocalReplica {
-    /// The replica's membership. After sleep it is derived from what is applied.
+    /// A copy of the bookkeeping. After sleep it is derived from the applied index.
     pub(in crate::node) fn bookkeeping(&self) -> Bookkeeping {
         match &self.bookkeeping {
             Some(bookkeeping) => Bookkeeping::clone(bookkeeping),
@@ -69,7 +69,7 @@ impl LocalReplica {
         self.bookkeeping.get_or_insert_default()
     }
 
-    /// Notes the configurations among entries that are handed out for application.
+    /// Notes the configurations among entries that are about to be applied.
     pub(in crate::node) fn note_configurations(&mut self, entries: &[raft::Entry], own: NodeId) {
         for entry in entries {
             if let raft::Payload::Configuration(configuration) = &entry.payload {
@@ -80,9 +80,9 @@ impl LocalReplica {
         }
     }
 
-    /// Entries were applied. Returns whether another configuration was, and whether it removes this
-    /// replica, that of node `id`. The replica stays if a later configuration in its log adds it
-    /// again: the leader that added it counts on its data.
+    /// Takes over the configurations up to the applied index. Returns whether there were any, and
+    /// whether they remove this replica. `id` is this node. The replica stays if a later
+    /// configuration in its log adds it again: the leader that added it counts on its data.
     pub(in crate::node) fn apply_configurations(&mut self, id: NodeId) -> (bool, bool) {
         let applied = self.applied.index;
         let in_force = self.raft.configuration();

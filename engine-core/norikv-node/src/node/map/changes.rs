@@ -1,7 +1,7 @@
 //! Changes of the map.
 //!
-//! **Invariant: a change is made on top of the newest map or not at all**: it is read, changed, and stored
-//! only if it is still the same. The later of two concurrent changes reads the map again.
+//! **Invariant: a change applies to the newest map or fails.** A task reads the map, changes it,
+//! and stores it by compare-and-set. The later of two concurrent changes reads the map again.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -18,11 +18,11 @@ use crate::node::pending::Client;
 use crate::wire::Work;
 use crate::{Answer, Command, Consistency, Expect, Failure, Operation, RequestId};
 
-/// The node's name for something under way with the map.
+/// The id of a read or a change of the map.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct MapTaskId(u64);
 
-/// What is under way with the map.
+/// The pending reads and changes of the map.
 #[derive(Debug, Default)]
 pub(super) struct MapTasks {
     next: u64,
@@ -54,18 +54,18 @@ pub(super) enum MapGoal {
     Found(Box<ClusterMap>),
 }
 
-/// Who waits for it.
+/// The receiver of a task's result.
 #[derive(Debug)]
 pub(super) enum Requester {
     Internal,
     /// The host's caller.
     Host(RequestId),
-    /// The host's caller, who wants to hear when the group is as the map has it.
+    /// The host's caller. It is answered once the group matches the changed map.
     Admin(RequestId, GroupId, Work),
 }
 
 impl Node {
-    /// Somebody asks for a change of the map.
+    /// Starts a client's change of the map.
     pub(in crate::node) fn change_map(
         &mut self,
         request: RequestId,
@@ -82,7 +82,7 @@ impl Node {
         self.start_map_task(MapGoal::Change(change), Requester::Host(request), deadline);
     }
 
-    /// Somebody asks for replicas or a leader elsewhere: the map has them there from now on.
+    /// Records an operator's move of replicas or of the leader in the map.
     pub(in crate::node) fn place_by_hand(
         &mut self,
         request: RequestId,
@@ -163,7 +163,8 @@ impl Node {
                 } else if let (MapGoal::Change(MapChange::GiveUp(_)), Some(copy)) =
                     (&task.goal, self.map.map.as_deref())
                 {
-                    // The map's group lost every replica and is empty now. This node's copy becomes the map.
+                    // The map's group lost every replica and is empty now. This node's copy becomes
+                    // the map.
                     let copy = copy.clone();
                     self.apply_map_goal(id, &copy, Expect::Absent);
                 } else {
@@ -171,7 +172,7 @@ impl Node {
                     self.end_map_task(id, Err(failure));
                 }
             }
-            // Somebody else was faster.
+            // A concurrent change won the compare-and-set.
             (Err(failure), Some(_)) if failure.kind == ErrorKind::PreconditionFailed => {
                 self.read_map(id);
             }
@@ -248,7 +249,7 @@ impl Node {
         };
         match &result {
             Ok(map) => self.learn_map(map.clone()),
-            // It is looked up again.
+            // Make the next poll read the map again.
             Err(_) if task.goal == MapGoal::Look => self.map.seen = LogIndex(0),
             Err(_) => {}
         }

@@ -1,9 +1,9 @@
-//! Leaders of groups bring replicas to where the map has them.
+//! The leader of each group moves the group's replicas to the nodes in the map.
 //!
-//! **Invariant: each step is decided by the newest map and the configuration in force, never by what was
-//! done before**, so a later leader or a changed map does not depend on earlier steps. New replicas
-//! catch up before old ones go, all in one change; a leader never removes itself, but hands over to
-//! a node that stays.
+//! **Invariant: each step depends only on the newest map and the current configuration**, so a new
+//! leader or a changed map needs no record of earlier steps. New replicas catch up first; one
+//! change then promotes them and removes the old ones. A leader never removes itself: it transfers
+//! leadership to a node that stays.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -18,7 +18,7 @@ use crate::node::local_replica::LocalReplica;
 use crate::node::pending::Client;
 use crate::wire::Work;
 
-/// What is under way.
+/// The moves and leadership transfers that this node has started.
 #[derive(Debug, Default)]
 pub(super) struct Placing {
     groups: BTreeSet<GroupId>,
@@ -42,7 +42,7 @@ impl Node {
         }
     }
 
-    /// Begins to bring the groups led here to where the map has them, a few at a time.
+    /// Starts to move the groups led here to their nodes in the map, a few at a time.
     pub(super) fn place_all(&mut self) {
         if self.map().is_none() {
             return;
@@ -54,7 +54,7 @@ impl Node {
         }
     }
 
-    /// Begins to bring a group led here to where the map has it, unless that is under way.
+    /// Starts to move a group led here to its nodes in the map, unless it is moving already.
     pub(in crate::node) fn place(&mut self, id: GroupId) {
         let Some(replica) = self.replicas.get(&id).filter(|replica| replica.leads()) else {
             return;
@@ -65,7 +65,7 @@ impl Node {
         }
         match self.next_placement(replica) {
             Step::Done => return,
-            // That is done at once; replicas take time and bandwidth.
+            // A transfer is cheap. Only moves of replicas count against the limit.
             Step::HandOver(_) => {}
             Step::Wait(_) | Step::Propose(_) if under_way.len() >= MOVES_MAX => return,
             Step::Wait(_) | Step::Propose(_) => {}
@@ -75,7 +75,7 @@ impl Node {
         self.start_request(id, Work::no_change(), Client::Placing, deadline);
     }
 
-    /// The next step that brings a group led here to where the map has it.
+    /// The next step that moves a group led here to its nodes in the map.
     pub(in crate::node) fn next_placement(&self, replica: &LocalReplica) -> Step {
         let (own, plan) = (self.config.id, self.plan_of(replica.id));
         let Some(configuration) = replica.raft.configuration() else {
@@ -109,11 +109,11 @@ impl Node {
         next.map_or(Step::Done, |node| Step::HandOver(*node))
     }
 
-    /// A group is as the map has it, or this node leads it no more.
+    /// Ends a move: the group matches the map, or this node no longer leads it.
     pub(in crate::node) fn finish_placement(&mut self, group: GroupId, done: bool) {
         self.map.placing.groups.remove(&group);
         if done {
-            // There is room for another one.
+            // Another move can start.
             self.poll_map_soon();
         }
     }
@@ -144,5 +144,5 @@ impl Node {
 const MOVES_MAX: usize = 4;
 /// Entries that a node may be behind when it is to take over.
 const LAG_MAX: u64 = 64;
-/// The lead of a group is not offered more often: while it is handed over, writes wait.
+/// The shortest time between two leadership transfers of a group. Writes wait during a transfer.
 const HAND_OVER_AGAIN: Duration = Duration::from_secs(5);

@@ -1,4 +1,4 @@
-//! What the leader of the map's group has to change by itself.
+//! The planner: the leader of the map's group replaces missing nodes and rebalances replicas.
 //!
 //! **Invariant: replicas are replaced for at most one missing node at a time.** If several nodes
 //! with replicas are missing, the cause is probably not a single machine. The planner then waits
@@ -16,7 +16,7 @@ use super::{MAP_TIMEOUT, Node};
 use crate::MemberState;
 use crate::config::VERSION;
 
-/// What it knows besides the map.
+/// The planner's inputs besides the map.
 #[derive(Debug, Default)]
 pub(super) struct Planner {
     /// Members that are gone, and since when.
@@ -46,7 +46,7 @@ impl PlanCache {
 }
 
 impl Node {
-    /// Takes note of who is gone.
+    /// Updates the set of members that SWIM considers gone.
     pub(super) fn note_gone(&mut self) {
         let members = self.membership.members();
         let there = |node: &NodeId| {
@@ -108,8 +108,8 @@ impl Node {
             let placed = next.replan(&self.away(&next));
             let plans = next.groups.iter_mut().zip(placed.groups);
             for (plan, placed) in plans {
-                // With too few nodes left a replica stays where it is, even on a node that is gone: it
-                // may come back.
+                // With too few nodes left a replica stays where it is, even on a node that is gone:
+                // it may come back.
                 let wanted = plan.replicas.len().min(replication(map));
                 if placed.replicas.len() >= wanted {
                     *plan = placed;
@@ -148,7 +148,7 @@ impl Node {
             .collect()
     }
 
-    /// Members that get no replica: those that are gone and hold none, or are gone for too long.
+    /// Missing members that must get no replica: they hold none, or have been gone for too long.
     fn away(&self, map: &ClusterMap) -> BTreeSet<NodeId> {
         let missing_with_replicas = self.missing_with_replicas(map);
         let gone = self.map.planner.gone.iter();
@@ -159,7 +159,7 @@ impl Node {
         away.map(|(node, _)| *node).collect()
     }
 
-    /// Every group said who holds it.
+    /// Uses a complete survey: `held` has the members of every group.
     pub(super) fn finish_survey(&mut self, held: &BTreeMap<GroupId, Vec<NodeId>>) {
         match self.map() {
             Some(map) => {

@@ -1,7 +1,7 @@
-//! Asks every group who holds it.
+//! Collects the current members of all groups.
 //!
-//! **Invariant: a survey counts only when every group answered**, each by its leader and a configuration
-//! that is committed.
+//! **Invariant: a survey is used only if the leader of every group has answered** with a committed
+//! configuration.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -32,7 +32,7 @@ impl Node {
         }
     }
 
-    /// A group answered. Without an answer the survey is over; there will be another.
+    /// Records a group's answer. A failure ends the survey; the planner starts another later.
     pub(in crate::node) fn handle_survey_answer(
         &mut self,
         group: GroupId,
@@ -54,7 +54,7 @@ impl Node {
     }
 }
 
-/// Everybody who has a replica, ascending.
+/// All nodes with a replica, ascending.
 fn members(replicas: Replicas) -> Vec<NodeId> {
     let mut nodes = replicas.voters;
     nodes.extend(replicas.outgoing);

@@ -1,4 +1,4 @@
-//! A snapshot on its way into this node.
+//! Receives snapshots.
 //!
 //! **Invariant: the staged chunks are the first `kept` ones of one export**, and no chunk is asked
 //! for without room for it. A transfer survives a silent source, a change of leader and lost
@@ -20,13 +20,13 @@ use crate::{Event, Lane, Output, PortError, SessionId, SnapshotOptions};
 /// A transfer of a group's snapshot.
 #[derive(Debug)]
 pub(super) struct Inbound {
-    /// Names this attempt, and what is staged of it.
+    /// The id of this attempt and of its staged chunks.
     pub(super) session: SessionId,
-    /// Who made the newest offer, and in which term.
+    /// The leader that made the newest offer, and its term.
     pub(super) leader: NodeId,
     pub(super) term: Term,
     at_least: LogIndex,
-    /// Who sends.
+    /// The node that sends the chunks.
     pub(super) source: NodeId,
     /// Another source that the newest offer names. It is used once the present source stalls.
     other: Option<NodeId>,
@@ -34,16 +34,16 @@ pub(super) struct Inbound {
     export: Option<(StreamId, Version)>,
     /// The chunk that comes next.
     next: u32,
-    /// Chunks that the storage keeps.
+    /// How many chunks the storage has staged.
     kept: u32,
     /// The chunks before this one were asked for.
     up_to: u32,
-    /// How many there are, once the last one came.
+    /// The number of all chunks, known once the last one has arrived.
     count: Option<u32>,
     /// How often the next chunk was asked for again.
     again: u32,
     asked: Mono,
-    /// When a chunk last came or was saved, or the transfer last got a place.
+    /// When a chunk last came or was saved, or the transfer was last admitted from the queue.
     progressed: Mono,
     /// As `progressed`, or when it was allowed to stall because no other transfer waited.
     stall_checked: Mono,
@@ -57,16 +57,16 @@ pub(super) enum Phase {
     Coming,
     /// All chunks are saved. Raft is told with the next offer whose term fits.
     Complete,
-    /// Raft was told.
+    /// It was offered to Raft.
     Offered,
-    /// Raft wants it; entries handed out before are being applied.
+    /// Raft accepted it. Earlier entries are still being applied.
     Wanted,
-    /// With the storage.
+    /// The storage is installing it.
     Installing,
 }
 
 impl Inbound {
-    /// Begins from nothing, with any export of the offer's source.
+    /// A transfer without chunks. It accepts any export of the offer's source.
     const fn new(session: SessionId, leader: NodeId, offer: &SnapshotOffer, now: Mono) -> Self {
         Self {
             session,
@@ -119,7 +119,7 @@ impl Inbound {
 }
 
 impl Node {
-    /// A leader says that this replica needs a snapshot.
+    /// Starts or updates a transfer when the leader offers a snapshot.
     pub(in crate::node) fn handle_offer(&mut self, from: NodeId, offer: SnapshotOffer) {
         let group = offer.group;
         let term = self.replicas.get(&group).map(|replica| replica.term);
@@ -172,7 +172,7 @@ impl Node {
         }
     }
 
-    /// Lets those who wait begin while there are places.
+    /// Starts queued transfers, up to the limit.
     fn admit_inbound(&mut self) {
         let max = self.config.snapshot.streams_max;
         while let Some(group) = self.snapshots.queue_in.admit(max) {
@@ -186,7 +186,7 @@ impl Node {
         }
     }
 
-    /// Asks the source for as much as there is room for.
+    /// Asks the source for as many chunks as the window allows.
     fn request_chunks(&mut self, group: GroupId, again: bool) {
         let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
             return;
@@ -209,7 +209,7 @@ impl Node {
         self.frames.push(inbound.source, Lane::Snapshot, &item);
     }
 
-    /// The connection to a peer stands again: transfers from it go on.
+    /// Asks a reconnected peer again for the missing chunks.
     pub(super) fn fetch_again(&mut self, peer: NodeId) {
         let from_it: Vec<GroupId> = (self.snapshots.inbound.iter())
             .filter(|(group, inbound)| {
@@ -224,7 +224,7 @@ impl Node {
         }
     }
 
-    /// A chunk came in.
+    /// Stages a chunk if it is the next one of the transfer.
     pub(in crate::node) fn handle_chunk(&mut self, from: NodeId, chunk: SnapshotChunk) {
         let group = chunk.group;
         let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
@@ -264,7 +264,7 @@ impl Node {
         }
     }
 
-    /// The storage keeps a chunk, or does not.
+    /// Requests more chunks after the storage has staged one; fails the transfer on an error.
     pub(in crate::node) fn handle_staged(
         &mut self,
         session: SessionId,
@@ -319,7 +319,7 @@ impl Node {
         }
         match (inbound.other, inbound.export) {
             (Some(other), _) => self.restart_inbound(refusal.group, other),
-            // Another export of its own.
+            // Ask the same source for a new export.
             (None, Some(_)) => self.restart_inbound(refusal.group, from),
             (None, None) => self.fail_inbound(refusal.group),
         }
@@ -356,7 +356,7 @@ impl Node {
         self.admit_inbound();
     }
 
-    /// Gives up and tells the leader, which thinks of another source.
+    /// Fails a transfer and tells the leader, which chooses another source.
     fn fail_inbound(&mut self, group: GroupId) {
         self.report_progress(group, SnapshotState::Failed);
         self.drop_inbound(group);
@@ -378,5 +378,5 @@ impl Node {
     }
 }
 
-/// How often the time until the next chunk is asked for again doubles.
+/// How often the interval between repeated requests doubles.
 const BACK_OFF_MAX: u32 = 4;

@@ -33,7 +33,7 @@ impl Node {
         self.report_progress(group, SnapshotState::Received);
     }
 
-    /// Raft wants what it was offered.
+    /// Starts to install the snapshot that Raft has accepted.
     pub(in crate::node) fn install_snapshot(
         &mut self,
         group: GroupId,
@@ -50,7 +50,7 @@ impl Node {
         self.install_if_drained(group);
     }
 
-    /// Installs what is wanted once no apply of the group is under way.
+    /// Installs an accepted snapshot once no apply of the group is in flight.
     pub(in crate::node) fn install_if_drained(&mut self, group: GroupId) {
         let Some(replica) = self.replicas.get(&group) else {
             return;
@@ -82,7 +82,7 @@ impl Node {
         };
         let configuration = match result {
             Ok(configuration) => configuration,
-            // The replica can neither go on without it nor ask for another one.
+            // Raft waits for this snapshot and cannot request another one.
             Err(error) => return self.halt(error),
         };
         if self.note_completed(group, Completed::Install) {
@@ -111,7 +111,7 @@ impl Node {
         self.raft_input(group, input);
     }
 
-    /// Raft was drained: drops a snapshot that it was offered and did not take.
+    /// Drops a snapshot that Raft has refused. Call it after draining Raft's outputs.
     pub(in crate::node) fn drop_refused_snapshot(&mut self, group: GroupId) {
         let inbound = self.snapshots.inbound.get(&group);
         if inbound.is_some_and(|inbound| inbound.phase == Phase::Offered) {

@@ -22,7 +22,7 @@ pub(super) struct Offer {
     at_least: LogIndex,
     /// The position of the snapshot that the follower gets.
     at: Option<Version>,
-    /// Raft was told of `at`, after it had heard that everything up to there is applied.
+    /// Raft was told of `at`. That happens only once the leader has applied the log up to there.
     announced: bool,
     /// The follower has all of it.
     received: bool,
@@ -32,7 +32,7 @@ pub(super) struct Offer {
     heard: Mono,
 }
 
-/// What is remembered of an offer that ended.
+/// An offer that ended recently.
 #[derive(Debug)]
 pub(super) struct EndedOffer {
     /// The log after this index is needed until the follower goes on from it, or until `until`.
@@ -47,7 +47,7 @@ pub(super) struct EndedOffer {
 enum Ending {
     /// The follower has all of it.
     Received,
-    /// The source could not, or was silent.
+    /// The source failed or was silent.
     Failed,
     /// The follower is out of reach.
     Lost,
@@ -84,8 +84,8 @@ impl Snapshots {
 }
 
 impl Node {
-    /// Raft wants a follower to get a snapshot. It asks anew only when it no longer counts on the
-    /// offer before.
+    /// Offers a snapshot to a follower. This replaces an earlier offer: Raft asks again only after
+    /// it has given that one up.
     pub(in crate::node) fn offer_snapshot(&mut self, group: GroupId, to: NodeId) {
         let Some(replica) = self.replicas.get(&group) else {
             return;
@@ -135,7 +135,7 @@ impl Node {
         best.filter(|node| load(*node) <= load(own)).unwrap_or(own)
     }
 
-    /// A follower says how far the snapshot is.
+    /// Handles a follower's report on its transfer.
     pub(in crate::node) fn handle_progress(&mut self, from: NodeId, progress: SnapshotProgress) {
         let key = (progress.group, from);
         let offer = self.snapshots.offers.get_mut(&key);
@@ -155,8 +155,8 @@ impl Node {
         self.announce_offer(key);
     }
 
-    /// Tells Raft of the snapshots that hold only what Raft has heard to be applied. The storage
-    /// here, or another source, may be ahead of what Raft has heard.
+    /// Tells Raft of the offered snapshots that end at or below its applied index. The local
+    /// storage or another source may be ahead of that index.
     pub(in crate::node) fn announce_offers(&mut self, group: GroupId) {
         let waiting: Vec<_> = (self.snapshots.offers)
             .range((group, NodeId(0))..=(group, NodeId(u64::MAX)))
@@ -263,8 +263,8 @@ impl Node {
         }
     }
 
-    /// Raft sends entries to a follower. If the follower can go on with them, the log is no longer
-    /// kept for it. Raft also tries this with followers that then need a snapshot.
+    /// Stops keeping the log for a follower that replicates again, if its match index is within the
+    /// log. Raft also starts to replicate to followers that turn out to need a snapshot.
     pub(in crate::node) fn caught_up(&mut self, group: GroupId, peer: NodeId) {
         if !self.snapshots.ended_offers.contains_key(&(group, peer)) {
             return;

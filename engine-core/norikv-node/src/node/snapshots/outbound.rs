@@ -1,4 +1,4 @@
-//! A snapshot on its way out of this node.
+//! Sends snapshots.
 //!
 //! **Invariant: a chunk can be sent again until the receiver has confirmed it**, for as long as the
 //! transfer is remembered. No chunk is sent for which the receiver has no room.
@@ -17,7 +17,7 @@ use crate::{Chunk, Event, Lane, Output, PortError, SessionId, SnapshotOptions};
 pub(super) struct Outbound {
     group: GroupId,
     to: NodeId,
-    /// The receiver's name for the transfer.
+    /// The receiver's id for the transfer.
     stream: StreamId,
     at_least: LogIndex,
     state: State,
@@ -39,13 +39,13 @@ pub(super) struct Outbound {
 /// What the storage does for an export.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
-    /// Nothing yet.
+    /// The export is not requested yet.
     New,
     /// It opens the export.
     Opening,
     /// It reads a chunk.
     Reading(Version),
-    /// Nothing: the export is open.
+    /// The export is open and idle.
     Open(Version),
 }
 
@@ -97,7 +97,7 @@ impl Node {
             (known, None) => {
                 if let Some((session, stream)) = known {
                     if stream.boot == fetch.stream.boot && stream > fetch.stream {
-                        // Late: it has asked anew since.
+                        // A delayed request: the receiver has started a newer transfer since.
                         return;
                     }
                     self.forget_export(session);
@@ -135,13 +135,14 @@ impl Node {
         session
     }
 
-    /// The receiver has what comes before `next`, and room for what comes before `up_to`.
+    /// Drops the chunks before `fetch.next`, which the receiver has, and sends those before
+    /// `fetch.up_to`.
     fn grant_credit(&mut self, session: SessionId, fetch: &SnapshotFetch) {
         let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
             return;
         };
         if fetch.next < outbound.kept {
-            // Late.
+            // A delayed request.
             return;
         }
         outbound.heard = self.now;
@@ -169,7 +170,7 @@ impl Node {
         self.send_chunks(session);
     }
 
-    /// Lets those who wait begin while there are places.
+    /// Starts queued transfers, up to the limit.
     fn admit_outbound(&mut self) {
         let max = self.config.snapshot.streams_max;
         while let Some(session) = self.snapshots.queue_out.admit(max) {
@@ -211,7 +212,8 @@ impl Node {
         }
     }
 
-    /// Sends what was read, as far as there is room for it, and has the next chunk read.
+    /// Sends the buffered chunks that the receiver has room for, and requests the next chunk from
+    /// the storage.
     fn send_chunks(&mut self, session: SessionId) {
         let options = &self.config.snapshot;
         if !self.snapshots.queue_out.is_streaming(session) {
@@ -310,7 +312,7 @@ impl Node {
         self.read_chunks();
     }
 
-    /// The receiver is out of reach: it will ask again.
+    /// Pauses the transfers to an unreachable peer until it asks again.
     pub(super) fn park_outbound(&mut self, peer: NodeId) {
         for session in self.exports_of(|outbound| outbound.to == peer) {
             self.snapshots.queue_out.leave(session);
@@ -318,7 +320,7 @@ impl Node {
         self.admit_outbound();
     }
 
-    /// No export of this group may go on: its replica here is removed.
+    /// Fails all exports of a group whose local replica is removed.
     pub(in crate::node) fn abandon_exports(&mut self, group: GroupId) {
         for session in self.exports_of(|outbound| outbound.group == group) {
             self.fail_export(session);
@@ -332,7 +334,7 @@ impl Node {
         self.admit_outbound();
     }
 
-    /// Ends a transfer and tells the receiver that nothing comes any more.
+    /// Ends a transfer and sends `NoExport` to the receiver.
     fn fail_export(&mut self, session: SessionId) {
         if let Some(outbound) = self.snapshots.outbound.get(&session) {
             self.refuse_fetch(outbound.to, outbound.group, outbound.stream);

@@ -1,7 +1,6 @@
-//! The transfers that may stream now, and those that wait for a place.
+//! Limits how many snapshot transfers stream at once.
 //!
-//! **Invariant: no transfer is in line twice, and waiting transfers begin in the order of
-//! arrival.**
+//! **Invariant: no transfer is queued twice, and waiting transfers begin in the order of arrival.**
 
 use alloc::collections::{BTreeSet, VecDeque};
 
@@ -13,21 +12,21 @@ pub(super) struct TransferQueue<K> {
 }
 
 impl<K: Copy + Ord> TransferQueue<K> {
-    /// Puts a transfer behind those that wait, unless it is in line already.
+    /// Queues a transfer, unless it is queued or streaming already.
     pub(super) fn enter(&mut self, key: K) {
         if !self.streaming.contains(&key) && !self.waiting.contains(&key) {
             self.waiting.push_back(key);
         }
     }
 
-    /// Takes a transfer out.
+    /// Removes a transfer, whether it waits or streams.
     pub(super) fn leave(&mut self, key: K) {
         if !self.streaming.remove(&key) {
             self.waiting.retain(|waiting| *waiting != key);
         }
     }
 
-    /// Lets the next one begin, if there is a place among `max`.
+    /// Starts the next waiting transfer if fewer than `max` are streaming.
     pub(super) fn admit(&mut self, max: u32) -> Option<K> {
         if self.streaming.len() >= usize::try_from(max.max(1)).unwrap_or(usize::MAX) {
             return None;
@@ -41,7 +40,7 @@ impl<K: Copy + Ord> TransferQueue<K> {
         self.streaming.contains(&key)
     }
 
-    /// Whether somebody waits.
+    /// Whether a transfer is waiting.
     pub(super) fn has_waiting(&self) -> bool {
         !self.waiting.is_empty()
     }

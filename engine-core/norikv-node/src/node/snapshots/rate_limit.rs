@@ -1,4 +1,4 @@
-//! How fast a node reads and sends snapshots, all of them together.
+//! Limits the total rate at which a node reads and sends snapshots.
 //!
 //! **Invariant: within any time t at most rate × (t + [`AHEAD`]) bytes plus one chunk are read.**
 //! Transfers take turns, chunk by chunk, so none of them stands still.
@@ -19,7 +19,7 @@ pub(super) struct RateLimiter {
 }
 
 impl RateLimiter {
-    /// Puts a transfer behind those that want a chunk, unless it is among them.
+    /// Queues a transfer for its next chunk, unless it is queued already.
     pub(super) fn enter(&mut self, session: SessionId) {
         if !self.waiting.contains(&session) {
             self.waiting.push_back(session);
@@ -34,7 +34,7 @@ impl RateLimiter {
         self.waiting.pop_front()
     }
 
-    /// A chunk of so many bytes is read. A rate of 0 is no limit.
+    /// Accounts for a chunk of `bytes` bytes. A rate of 0 is no limit.
     pub(super) fn count(&mut self, now: Mono, bytes: u32, bytes_per_second: u64) {
         let nanos = (u64::from(bytes) * 1_000_000_000).checked_div(bytes_per_second);
         let nanos = nanos.unwrap_or(0);
@@ -47,7 +47,7 @@ impl RateLimiter {
     }
 }
 
-/// What was not read in this time may be read at once.
+/// The burst: unused rate of up to this long may be spent at once.
 const AHEAD: Duration = Duration::from_millis(100);
 
 #[cfg(test)]

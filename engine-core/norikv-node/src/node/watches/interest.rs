@@ -1,4 +1,4 @@
-//! Who watches a key.
+//! Finds the watches whose prefix matches a key.
 //!
 //! **Invariant: a lookup takes about as many steps as the key has watched prefixes**, however many
 //! watches there are.
