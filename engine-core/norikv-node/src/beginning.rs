@@ -9,12 +9,13 @@ use serde::{Deserialize, Serialize};
 /// The position and time after which every group begins in a cluster that replaces an earlier one,
 /// for instance after a restore from a backup.
 ///
-/// **Invariant: no version, position or time of the earlier cluster is used again**, so a client
-/// that still has one is told that it is out of date. The beginning lies above everything that the
+/// **Invariant: no version, position or time of the earlier cluster is used again**, so a client's
+/// old version or cursor is recognised as out of date. The beginning lies above everything that the
 /// earlier cluster can have reached. The group of the cluster's map begins at 0 in every cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Beginning {
-    /// The first entry of each group has the next index, and at least this term. Neither number is 0.
+    /// The first entry of each group has the next index, and at least this term. Neither number is
+    /// 0.
     pub at: Version,
     /// The replicated time at which each group begins.
     pub time: WallMs,

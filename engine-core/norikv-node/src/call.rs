@@ -1,7 +1,7 @@
 //! The requests of clients, and the answers.
 //!
 //! **Invariant: every [`Call`] gets exactly one answer or one [`Failure`], and a failure says
-//! whether the write took effect.** "Unknown" is said only where nothing better can be known.
+//! whether the write took effect.** It says "unknown" only if the node cannot find out.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -124,7 +124,7 @@ pub enum Call {
         shard: ShardId,
         /// Empty for every key.
         prefix: Bytes,
-        /// Of the first shard only keys above this one.
+        /// In the first shard, only keys above this one.
         after: Option<Bytes>,
         /// Most items wanted; a page may end earlier.
         limit: u32,
@@ -159,8 +159,8 @@ pub enum Admin {
         /// A group that the node has a replica of.
         group: GroupId,
     },
-    /// Makes the replica on this node lead its group although the majority is lost for good. What
-    /// only the lost nodes held is lost. Answered by `Replicas` when the replica leads.
+    /// Makes the replica on this node lead its group although the majority is lost for good. Writes
+    /// that only the lost nodes had are lost. Answered by `Replicas` when the replica leads.
     Recover {
         /// The group; the map's group is allowed, too.
         group: GroupId,
@@ -174,11 +174,11 @@ pub enum Admin {
 /// The replicas of a group.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replicas {
-    /// Those that vote.
+    /// The voters.
     pub voters: Vec<NodeId>,
-    /// Those that voted before a change that is under way.
+    /// The voters of the old configuration, during a joint change.
     pub outgoing: Vec<NodeId>,
-    /// Those that get entries and do not vote.
+    /// The learners, which get entries but do not vote.
     pub learners: Vec<NodeId>,
     /// The leader, if known.
     pub leader: Option<NodeId>,
@@ -328,7 +328,7 @@ pub enum Change {
     Delete,
 }
 
-/// Why a [`Call`] did not succeed, and what became of its write.
+/// Why a [`Call`] did not succeed, and whether its write took effect.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Failure {
     /// The stable kind; says what the caller should do.
@@ -339,7 +339,7 @@ pub struct Failure {
     pub message: String,
     /// The group's leader, if known.
     pub leader: Option<NodeId>,
-    /// The version a failed compare-and-set met; `None` when the key is absent.
+    /// The key's version when a compare-and-set failed; `None` when the key is absent.
     pub actual: Option<Version>,
     /// The oldest position that can be watched, if the events that were asked for are gone.
     pub oldest: Option<(GroupId, LogIndex)>,

@@ -1,8 +1,8 @@
-//! What the replicas agree on: one write, as the log holds it.
+//! Commands: the writes in the replicated log.
 //!
 //! **Invariant: applying the same commands in the same order gives the same state and the same
-//! outcomes on every replica.** A command carries all that decides it, the time included; nothing
-//! is looked up outside the replicated state.
+//! outcomes on every replica.** The outcome depends only on the command, which includes the time,
+//! and on the replicated state.
 //!
 //! Layout: one byte format version (2) ‖ stamp u64 little-endian ‖ the operation in postcard ‖ the
 //! idempotency key in postcard (`00`, or `01` ‖ length varint ‖ bytes). The stamp has a fixed
@@ -12,9 +12,10 @@
 //! idempotency key has a stamp at or above it. A group that has forgotten newer keys refuses the
 //! command. Until a leader stamps the command, the field holds the key's age in milliseconds.
 //!
-//! The time to live of a value counts from the stamp. To expire at a time of day the value needs
-//! the leader's stamp: until then the command has the top bit of the stamp set and the time of day
-//! below it ([`Command::until`]), and the leader computes the rest. The log has no such stamp.
+//! The time to live of a value counts from the stamp. A put with an absolute expiry time travels to
+//! the leader with that time in the stamp field and the top bit set ([`Command::until`]). The
+//! leader sets its own stamp and computes the time to live. No stamp in the log has the top bit
+//! set.
 
 use alloc::vec::Vec;
 
@@ -79,7 +80,7 @@ pub enum Outcome {
         /// The version it made.
         version: Version,
     },
-    /// The compare-and-set met something else; nothing changed.
+    /// The condition of the compare-and-set does not hold; nothing changed.
     PreconditionFailed {
         /// The version that is there; `None` when the key is absent.
         actual: Option<Version>,
@@ -144,7 +145,7 @@ pub enum CommandError {
     /// The first byte names a format that this version does not know.
     #[error("command of format {0}, this version reads formats {FORMAT} and {AGED}")]
     UnknownFormat(u8),
-    /// The bytes end early, run on, or hold values that the format does not have.
+    /// The bytes are truncated, have trailing data, or contain an invalid value.
     #[error("malformed command of {len} bytes")]
     Malformed {
         /// Bytes given.
@@ -279,7 +280,7 @@ impl Command {
         }
     }
 
-    /// The same for a value that expires at `end`. Stamp and time to live always add up to `end`,
+    /// Stamps a put whose value expires at `end`. Stamp and time to live always add up to `end`,
     /// even if that has passed, so that a repetition can be told from another request.
     fn stamped_until(encoded: &[u8], stamp: WallMs, end: WallMs) -> Option<Bytes> {
         let mut command = Self::decode(encoded).ok()?;

@@ -29,7 +29,7 @@ pub struct NodeConfig {
     pub replication: u32,
     /// Where the groups begin when the cluster is founded; `None`: at the first index and term.
     pub beginning: Option<Beginning>,
-    /// What its data directory knows of the founding.
+    /// The identity of its data directory, and the founders recorded there.
     pub directory: Directory,
     /// The newest map of the cluster that its data directory keeps.
     pub map: Option<ClusterMap>,
@@ -125,17 +125,18 @@ pub struct Limits {
     pub calls_max: u32,
 }
 
-/// How snapshots travel.
+/// Limits and timeouts of snapshot transfers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotOptions {
     /// Bytes of one chunk.
     pub chunk_bytes: u32,
-    /// Credit of a transfer: chunks that its receiver has room for beyond those it keeps.
+    /// The window of a transfer: how many chunks its receiver requests beyond those that it has
+    /// stored.
     pub window: u32,
     /// Transfers that go on at once, in each direction; the others wait in order.
     pub streams_max: u32,
-    /// Bytes that all transfers out of this node read in a second, so that clients do not wait behind them; 0
-    /// for no limit.
+    /// Bytes that all transfers out of this node read in a second, so that clients do not wait
+    /// behind them; 0 for no limit.
     pub bytes_per_second: u64,
     /// After this long without an answer a message is sent again.
     pub resend_after: Duration,
@@ -163,8 +164,8 @@ impl NodeConfig {
         Introduction::of(self).encode()
     }
 
-    /// The same with this many groups. They share the log that is kept for followers that are
-    /// behind, so that its total is about the same for any number.
+    /// Sets the number of groups. They share the log that is kept for followers that are behind, so
+    /// that its total is about the same for any number.
     #[must_use]
     pub fn with_groups(self, groups: u32) -> Self {
         let share =

@@ -1,4 +1,4 @@
-//! What a node's data directory knows of the cluster's founding.
+//! The identity of a data directory, and its record of the cluster's founding.
 
 use alloc::vec::Vec;
 
@@ -37,8 +37,8 @@ pub enum FoundingRole {
     Undecided,
     /// The cluster was founded with it: it holds every vote that its node ever cast.
     Founder,
-    /// It was empty when the cluster existed already. What its node had promised before, if
-    /// anything, is lost: it holds only the replicas that leaders invite it to.
+    /// It was empty when the cluster existed already. Any earlier votes and acknowledgements of its
+    /// node are lost, so it holds only the replicas that leaders invite it to.
     Joined,
 }
 
@@ -46,20 +46,21 @@ pub enum FoundingRole {
 #[deprecated(note = "use `FoundingRole`")]
 pub type Standing = FoundingRole;
 
-/// What the operator says of the cluster to a node whose directory is empty.
+/// Tells a node with an empty directory whether the cluster exists, like etcd's
+/// `--initial-cluster-state`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum InitialCluster {
-    /// Nothing: the node asks the others.
+    /// Not specified: the node asks the others.
     #[default]
     Unknown,
-    /// There is none yet: the node founds it as soon as it hears from a majority.
+    /// The cluster does not exist yet: the node founds it as soon as it hears from a majority.
     New,
-    /// There is one: the node joins it.
+    /// The cluster exists: the node joins it.
     Existing,
 }
 
 impl Directory {
-    /// An empty one.
+    /// An empty, undecided directory.
     #[must_use]
     pub const fn new(id: DirectoryId) -> Self {
         Self {

@@ -6,7 +6,7 @@ use norikv_types::GroupId;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// A group's settings contradict each other, or what was read back cannot have been written.
+    /// A group's settings contradict each other, or its restored state is inconsistent.
     #[error("{group} cannot start: {error}")]
     Raft {
         /// The group.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{FoundingRole, Member, Mismatch, PortError};
 
-/// Something that happened. A view of the node is a fold over these.
+/// An event in a node. An observer can build its view of the node from these alone.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Event {
@@ -105,7 +105,7 @@ pub enum Event {
         /// Why.
         reason: FrameRefusal,
     },
-    /// A peer or the host gave a replica an input that no correct one gives.
+    /// A peer or the host gave a replica an input that violates the protocol.
     Misuse {
         /// The group.
         group: GroupId,
@@ -122,7 +122,7 @@ pub enum Event {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FrameRefusal {
-    /// Its bytes are no frame.
+    /// It cannot be decoded.
     Malformed,
     /// Another protocol version.
     Version,

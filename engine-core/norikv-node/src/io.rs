@@ -211,14 +211,14 @@ pub enum Output {
         /// Bytes of entries after which to stop; one entry is always read.
         bytes_max: u64,
     },
-    /// Look this up in what is applied now, then answer with [`Input::ReadDone`].
+    /// Run this query on the applied state, then answer with [`Input::ReadDone`].
     Read {
         /// Its token.
         read: ReadToken,
         /// What to look up.
         query: Query,
     },
-    /// Have what is in memory flushed soon.
+    /// Start a flush of the storage's memtables.
     Flush,
     /// Open an export of a group, then answer with [`Input::Exported`].
     Export {
@@ -244,14 +244,14 @@ pub enum Output {
         /// The chunk.
         bytes: Bytes,
     },
-    /// Make what was staged the group's whole content, durably, then answer with
+    /// Replace the group's content with the staged snapshot, durably, then answer with
     /// [`Input::Installed`]. No apply of this group is under way.
     Install {
         /// The session.
         session: SessionId,
         /// The group.
         group: GroupId,
-        /// The (term, index) it shows.
+        /// The applied (term, index) of the snapshot.
         at: Version,
     },
     /// Empty a group that has no running replica here, then answer with [`Input::Cleared`]. Do this
@@ -262,13 +262,13 @@ pub enum Output {
         /// How the replica began; to be stored.
         origin: Origin,
     },
-    /// Write this identity to the data directory, sync it, then send [`Input::Settled`]. A directory gets
-    /// this at most twice.
+    /// Write this identity to the data directory, sync it, then send [`Input::Settled`]. A
+    /// directory gets this at most twice.
     Settle(Directory),
-    /// The cluster has a newer map: keep it for the next start, and connect to its members. It need not
-    /// be durable.
+    /// The cluster has a newer map: keep it for the next start, and connect to its members. It need
+    /// not be durable.
     Map(Box<ClusterMap>),
-    /// Forget an export or what was staged; it may have ended already.
+    /// Drop an export or a staged snapshot; it may have ended already.
     Abandon {
         /// The session.
         session: SessionId,

@@ -138,7 +138,7 @@ impl fmt::Display for Start {
     }
 }
 
-/// Nodes in a line, by number.
+/// Displays node ids, separated by commas.
 pub(crate) struct Ids<'a>(pub(crate) &'a [NodeId]);
 
 impl fmt::Display for Ids<'_> {

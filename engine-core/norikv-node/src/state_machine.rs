@@ -1,4 +1,4 @@
-//! What a committed entry does to the replicated state of its group.
+//! Applies committed entries to the replicated state of their group.
 //!
 //! **Invariant: the same entries give the same bytes.** A decision depends on the entry and on the
 //! group's own stored records, on nothing else; so two replicas that applied the same prefix of the

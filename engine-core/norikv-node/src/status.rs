@@ -86,8 +86,8 @@ pub struct ReplicaStatus {
     pub released_index: LogIndex,
     /// Whether it can serve.
     pub ready: bool,
-    /// Whether damage in the log may have taken its vote. It then takes part in nothing until the
-    /// group's leader replaces it.
+    /// Whether damage in the log may have destroyed its vote. It then takes part in nothing until
+    /// the group's leader replaces it.
     pub in_doubt: bool,
     /// Whether it sleeps: there is nothing to do.
     pub asleep: bool,

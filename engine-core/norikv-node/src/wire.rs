@@ -1,4 +1,4 @@
-//! What nodes say to each other: frames of several items each.
+//! The protocol between nodes: frames of several items each.
 //!
 //! **Invariant: a frame of another protocol version, another cluster or another address is never
 //! acted on, and no bytes make decoding panic.**
@@ -55,34 +55,35 @@ pub(crate) enum Item {
         group: GroupId,
         message: raft::Message,
     },
-    /// Carry this out for me.
+    /// A forwarded request.
     Request(Request),
-    /// What came of a request.
+    /// The result of a forwarded request.
     Reply(Reply),
     /// A piece of a snapshot.
     Chunk(SnapshotChunk),
-    /// "Send me pieces of a snapshot."
+    /// Requests chunks of a snapshot.
     Fetch(SnapshotFetch),
     /// The sender is alive; `boot` names its start.
     Alive { boot: u64 },
-    /// "You lead a group of which I have no replica." With the sender's start.
+    /// Tells the group's leader that the sender, in its start `boot`, has no replica.
     NoReplica { group: GroupId, boot: u64 },
-    /// "Begin an empty replica." From a leader that was confirmed after the receiver's start `boot`
-    /// said that it has none. The leader's log ends at `index` and has the receiver as a learner.
+    /// Invites the receiver to start an empty replica. A quorum has confirmed the sending leader
+    /// since the receiver sent `NoReplica` with `boot`. The leader's log ends at `index` and has
+    /// the receiver as a learner.
     Join {
         group: GroupId,
         index: LogIndex,
         boot: u64,
     },
-    /// "You are no member": by the configuration committed at `index`.
+    /// The configuration committed at `index` does not contain the receiver.
     NotMember { group: GroupId, index: LogIndex },
-    /// "You need a snapshot", from a leader.
+    /// A leader tells the receiver to fetch a snapshot.
     Offer(SnapshotOffer),
-    /// "That export is not, or no longer, here."
+    /// The sender does not have the requested export.
     NoExport(NoExport),
     /// How far the transfer of the offered snapshot is.
     Progress(SnapshotProgress),
-    /// "Am I a member?" From a replica without a leader.
+    /// A replica without a leader asks whether it is still a member.
     MemberQuery { group: GroupId },
     /// The sender's current [`Introduction`], encoded. Only for nodes that introduced themselves
     /// when they connected; older ones do not know this item.
@@ -91,7 +92,7 @@ pub(crate) enum Item {
         /// Whether the receiver is to answer with its own.
         asks: bool,
     },
-    /// "This is the revision of my map." Like all items below, only for nodes that know maps.
+    /// The revision of the sender's map. Like all items below, only for nodes that know maps.
     MapRevision { revision: Option<u64> },
     /// A map that is newer than the receiver's.
     Map { bytes: Bytes },
@@ -120,7 +121,7 @@ pub(crate) struct Request {
     pub(crate) work: Work,
 }
 
-/// What can be done for one group.
+/// An operation on one group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Work {
     /// Replicate this encoded [`Command`].

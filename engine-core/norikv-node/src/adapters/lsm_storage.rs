@@ -1,8 +1,8 @@
 //! [`Storage`] by `nori-lsm`, without a log of its own: the Raft log is the log.
 //!
 //! **Invariant: what one entry changes and the applied (term, index) are in one batch**, so they
-//! are in one memtable and reach the disk in one flush. Whatever a crash leaves is the state after
-//! some entry, and the log is replayed from there.
+//! are in one memtable and reach the disk in one flush. A crash always leaves the state after some
+//! entry, and the log is replayed from there.
 
 mod chunk;
 mod errors;
@@ -56,7 +56,7 @@ pub struct LsmStorage {
     inner: Arc<Inner>,
 }
 
-/// What handles, exports and stagings share.
+/// The state that handles, exports and stagings share.
 #[derive(Debug)]
 struct Inner {
     lsm: Lsm,
@@ -72,7 +72,7 @@ struct Inner {
     job: Mutex<Option<Job>>,
 }
 
-/// What is kept in memory for a group.
+/// The in-memory state of one group.
 #[derive(Debug)]
 struct GroupMemory {
     positions: Mutex<Positions>,
@@ -148,8 +148,8 @@ impl LsmStorage {
         })
     }
 
-    /// The same, but each group remembers only its last `count` named writes, so that a short test
-    /// sees some forgotten. The number must be the same at every start and on every replica.
+    /// Makes each group remember only its last `count` idempotency keys, so that a short test sees
+    /// keys being forgotten. The number must be the same at every start and on every replica.
     #[must_use]
     pub fn remembering(self, count: u32) -> Self {
         for replica in self.inner.replicas.values() {
@@ -262,7 +262,7 @@ impl Inner {
     }
 }
 
-/// How many named writes each of `groups` groups remembers.
+/// How many idempotency keys each of `groups` groups remembers.
 fn sessions_max(groups: u64) -> u32 {
     u32::try_from(SESSIONS / groups)
         .unwrap_or(u32::MAX)
@@ -298,7 +298,7 @@ impl Storage for LsmStorage {
         while rest.peek().is_some() {
             let applied = self.inner.apply_some(group, &mut rest, &mut decided);
             if applied.is_err() {
-                // They may hold writes that were not stored.
+                // The cached sessions may include writes that were not stored.
                 self.inner.replica(group).sessions.lock().forget();
             }
             applied?;
@@ -468,7 +468,8 @@ impl Storage for LsmStorage {
 
 /// Bytes of changes after which a batch is written.
 const BATCH_BYTES: u64 = 2 << 20;
-/// Named writes that all groups remember together; the share of each has a minimum and a maximum.
+/// Idempotency keys that all groups remember together; the share of each has a minimum and a
+/// maximum.
 const SESSIONS: u64 = 131_072;
 /// Bytes of events that all groups keep for watchers.
 const HISTORY_BYTES: u64 = 16 << 20;

@@ -53,7 +53,7 @@ pub struct WalLog {
 #[derive(Debug)]
 struct State {
     groups: BTreeMap<GroupId, GroupState>,
-    /// What opening read back, until the group is appended to.
+    /// The logs that were replayed at opening. A group's log is dropped at its first write.
     restored: BTreeMap<GroupId, GroupLog>,
     /// Segments that open with a table: only those may become the oldest.
     opened_with_table: BTreeSet<u64>,
@@ -63,20 +63,21 @@ struct State {
     table_end: Lsn,
     /// Whether nothing was staged since that table.
     ends_with_table: bool,
-    /// A segment that could not be emptied because entries in it cannot be read, and how many
-    /// entries counted in it then.
+    /// A segment that could not be emptied because it has unreadable entries, and its number of
+    /// live entries then.
     unreadable: Option<(u64, u64)>,
     /// Reused for encoding.
     scratch: Vec<u8>,
 }
 
-/// One batch takes at most one part in this many of a segment.
+/// A batch takes at most 1/`BATCH_PART` of a segment.
 const BATCH_PART: u64 = 8;
 /// Bytes that one batch takes at most.
 const BATCH_BYTES_MAX: u64 = 1 << 20;
-/// Bytes of log after which a table is written: after damage, as much may be in doubt.
+/// A table is written after this many bytes of log. This bounds the part that damage can put in
+/// doubt.
 const STATE_BYTES: u64 = 256 << 10;
-/// Tables take at most one part in this many of the log.
+/// Tables take at most 1/`STATE_PART` of the log.
 const STATE_PART: u64 = 32;
 /// Bytes of a group in a table.
 const ROW_BYTES: u64 = 61;
@@ -151,12 +152,12 @@ impl WalLog {
         })
     }
 
-    /// Opens the log of a node whose groups have `replication` replicas. If there are several,
-    /// peers have what this log lost: damage is reported, and later records that verify still
-    /// count. A single replica must not skip damage.
+    /// Opens the log of a node whose groups have `replication` replicas. With several replicas,
+    /// peers can repair this log, so damage is reported and valid records after it are used. A
+    /// single replica must not skip damage.
     ///
     /// # Errors
-    /// As [`open`](Self::open); of several replicas `Corrupt` only where nothing of the log can be
+    /// As [`open`](Self::open); with several replicas, `Corrupt` only if no part of the log can be
     /// read.
     pub fn open_replica(
         store: Arc<dyn BlockStore>,
@@ -206,7 +207,7 @@ impl WalLog {
         self.wal.close().map_err(port_error)
     }
 
-    /// Everything below is durable.
+    /// The position below which the log is durable.
     #[must_use]
     pub fn durable_lsn(&self) -> Lsn {
         self.wal.durable_lsn()
@@ -332,7 +333,8 @@ impl WalLog {
         Ok(())
     }
 
-    /// Deletes the oldest segments in which no entry counts any more.
+    /// Deletes the oldest segments that have no live entry: one that is neither released, truncated
+    /// nor rewritten elsewhere.
     fn free(&self) -> Result<(), PortError> {
         let mut state = self.state.lock();
         let Some(keep_from) = self.freeable(&state) else {
@@ -369,8 +371,8 @@ impl WalLog {
         Ok(())
     }
 
-    /// The base of the newest segment with a table before which no entry counts; `None` if that is
-    /// the oldest segment.
+    /// The base of the newest segment that opens with a table and has no live entry before it;
+    /// `None` if that is the oldest segment.
     fn freeable(&self, state: &State) -> Option<Lsn> {
         let segments = self.wal.segments();
         let pinned = state

@@ -7,8 +7,7 @@ use crate::{Input, Pressure, Storage};
 
 /// The ordered applier: it alone decides compare-and-set and idempotency.
 ///
-/// **Invariant: after a failed apply it applies nothing any more**, since an entry would be missing
-/// before the next ones.
+/// **Invariant: after a failed apply it applies nothing more**, since that would leave a gap.
 #[derive(Debug)]
 pub struct ApplyWorker {
     storage: Arc<dyn Storage>,

@@ -10,12 +10,13 @@ use crate::{
     FoundingRole, NodeConfig, Origin, PersistRef, PortError, ReplicatedLog, Router as _, Storage,
 };
 
-/// Makes the replicas with which `config.id` founds its cluster begin where
-/// [`beginning`](NodeConfig::beginning) says, durably. Skips replicas that have something stored.
-/// Does nothing without a beginning, or if the node is not a founder.
+/// Durably stores the [`beginning`](NodeConfig::beginning) in this node's founding replicas. Skips
+/// replicas that have something stored. Does nothing without a beginning, or if the node is not a
+/// founder.
 ///
-/// A host calls it before [`restore`](super::restore), and between storing the decision about the founding
-/// and [`Input::Settled`](crate::Input::Settled). So a crash in between loses no beginning.
+/// A host calls it before [`restore`](super::restore), and between storing the decision about the
+/// founding and [`Input::Settled`](crate::Input::Settled). So a crash in between loses no
+/// beginning.
 ///
 /// # Errors
 /// Those of the ports; asking again is fine.
@@ -28,7 +29,7 @@ pub fn begin(
     let Some(beginning) = config.beginning.filter(|_| founds) else {
         return Ok(());
     };
-    // `Node::new` says what is wrong with the settings.
+    // `Node::new` reports invalid settings.
     let Ok(router) = router_of(config) else {
         return Ok(());
     };

@@ -43,7 +43,7 @@ impl JobWorker {
         }
     }
 
-    /// Does what the node asked for.
+    /// Runs one task.
     pub fn run(&mut self, task: &JobTask) -> Vec<Input> {
         match *task {
             JobTask::Flush => {

@@ -8,7 +8,7 @@ use crate::{Input, PersistRef, ReplicatedLog};
 
 /// Runs the log: however many tasks are waiting, one group commit serves them all.
 ///
-/// **Invariant: after a failed append it calls nothing durable any more.**
+/// **Invariant: after a failed append it reports no write as durable.**
 #[derive(Debug)]
 pub struct LogWorker {
     log: Arc<dyn ReplicatedLog>,

@@ -15,7 +15,7 @@ use crate::{
     ReplicatedLog, Storage,
 };
 
-/// A replica as the log and the storage have it.
+/// A replica's state, restored from the log and the storage.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Stored {
     /// The state from which its Raft continues.
@@ -41,8 +41,8 @@ impl Stored {
         }
     }
 
-    /// The first members of the `group`, if this replica is one of them. `plan` is the placement with
-    /// which the group was made.
+    /// The first members of the `group`, if this replica is one of them. `plan` is the placement
+    /// with which the group was made.
     #[must_use]
     pub fn founders<'a>(
         &self,
@@ -62,8 +62,8 @@ impl Stored {
     }
 }
 
-/// Reads back every group's log and brings it together with what the storage has applied. `groups`
-/// are all that this node may hold; one of which nothing is stored comes back as
+/// Reads back every group's log and reconciles it with the storage's applied index. `groups` are
+/// all groups that this node may hold. A group without stored data is returned as
 /// [fresh](raft::Restored::fresh). A removal that was interrupted is completed.
 ///
 /// A log that does not contain the applied (term, index) is reset to it, durably, before this
@@ -109,9 +109,9 @@ pub fn restore(
     Ok(restored)
 }
 
-/// Treats an empty replica as one whose log is lost, until it has all that its leader had when it
-/// began: it neither votes nor campaigns. Other nodes may still count on votes and acknowledgements
-/// of an earlier replica here.
+/// Marks the entries that a new replica lacks up to `since`, its leader's last entry at the
+/// invitation, as damaged. Until it has them, the replica neither votes nor campaigns. Other nodes
+/// may still count on votes and acknowledgements of an earlier replica here.
 pub(crate) fn mark_missing_up_to(replica: &mut raft::Restored, since: Version) {
     let state = &mut replica.hard_state;
     if state.term < since.term {
@@ -135,7 +135,7 @@ pub(crate) fn mark_missing_up_to(replica: &mut raft::Restored, since: Version) {
     }
 }
 
-/// The hard state and the start of a group that the log has forgotten.
+/// The hard state and the start of an erased log.
 pub(crate) fn empty_log_state() -> (raft::HardState, Version) {
     (raft::HardState::default(), Version::default())
 }

@@ -9,7 +9,8 @@ use norikv_types::WallMs;
 use super::SnapshotTask;
 use crate::{Export, Input, PortError, PortErrorKind, SessionId, Staging, Storage};
 
-/// Runs exports and installs. Holds what is open; dropping it drops what was staged.
+/// Runs exports and installs. It owns the open exports and the staged snapshots, and drops them
+/// when it is dropped.
 #[derive(Debug)]
 pub struct SnapshotWorker {
     storage: Arc<dyn Storage>,

@@ -1,4 +1,4 @@
-//! What a port can fail with, in the few kinds that a node tells apart.
+//! The errors of ports.
 
 use alloc::string::String;
 use core::fmt;
@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 /// A failure of the storage or the log under a node.
 ///
-/// Adapters fold their crate's own error into it: the kind decides what the node does, the detail
-/// is that error's text for the operator.
+/// Adapters convert their crate's error into it: the kind decides what the node does, the detail is
+/// that error's text for the operator.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PortError {
     /// Decides what the node does.

@@ -18,8 +18,8 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug {
     /// Appends `batch` in order and makes it durable: one group commit.
     ///
     /// # Errors
-    /// `NoSpace`, `SyncFailed`, I/O: nothing of it may be called durable, and the log refuses
-    /// everything from then on.
+    /// `NoSpace`, `SyncFailed`, I/O: no part of the batch may be reported as durable, and the log
+    /// refuses all further calls.
     fn append(&self, batch: &[PersistRef<'_>]) -> Result<(), PortError>;
 
     /// What the log holds of `group`; `None` if it has no record of it.
@@ -42,9 +42,9 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug {
         bytes_max: u64,
     ) -> Result<Vec<Entry>, PortError>;
 
-    /// Releases the entries of `group` at or below `up_to`, and frees space where it can. Returns,
-    /// once, entries that are still needed and cannot be read back: when the node has written them
-    /// again, their old place can be freed.
+    /// Releases the entries of `group` at or below `up_to`, and frees space where it can. Returns
+    /// entries that are still needed but unreadable, each only once. Their segment can be freed
+    /// after the node has rewritten them.
     ///
     /// # Errors
     /// I/O; asking again is fine.
@@ -117,12 +117,11 @@ pub struct GroupLog {
     /// The (term, index) of the last released entry, or of the last reset; zero for a log that was
     /// neither released nor reset.
     pub start: Version,
-    /// The entries behind `start`, ascending; without gaps but for what is `damaged`.
+    /// The entries after `start`, ascending. The only gaps are those in `damaged`.
     pub entries: Vec<Entry>,
-    /// Entries that were there and cannot be read, ascending and apart; the last stretch may lie at
-    /// the end.
+    /// Unreadable entries, in ascending, disjoint ranges. The last range may be the end of the log.
     pub damaged: Vec<Stretch>,
-    /// The newest hard state, and newer entries, may be lost with what is damaged.
+    /// The newest hard state, and newer entries, may have been in the damaged bytes.
     pub is_doubtful: bool,
 }
 
@@ -138,6 +137,6 @@ pub struct LogReport {
     /// Those whose newest hard state may be lost: their replicas here take part in nothing until
     /// they are replaced.
     pub doubtful: Vec<GroupId>,
-    /// Each corrupt range: the object, the first byte and the one behind the last.
+    /// Each corrupt range: the object, its start and its exclusive end.
     pub ranges: Vec<(String, u64, u64)>,
 }

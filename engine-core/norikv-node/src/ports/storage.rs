@@ -31,8 +31,9 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// `Corrupt` and I/O; nothing changed.
     fn configuration(&self, group: GroupId) -> Result<Option<Configuration>, PortError>;
 
-    /// The replicated time of `group`: the highest stamp of the commands applied. 0 for a new group, and
-    /// from a storage that cannot tell; the time may then go back over a restart of all nodes.
+    /// The replicated time of `group`: the highest stamp of the commands applied. 0 for a new
+    /// group, and from a storage that cannot tell; the time may then go back over a restart of all
+    /// nodes.
     ///
     /// # Errors
     /// `Corrupt` and I/O; nothing changed.
@@ -82,7 +83,7 @@ pub trait Storage: Send + Sync + fmt::Debug {
         0
     }
 
-    /// Has what is in memory flushed by the coming [`maintain`](Self::maintain) calls.
+    /// Schedules a flush of the memtables for the next [`maintain`](Self::maintain) calls.
     fn flush(&self);
 
     /// Does a bounded piece of background work: flush, compaction, removal of dead files.
@@ -126,8 +127,8 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// I/O.
     fn export(&self, group: GroupId) -> Result<Box<dyn Export>, PortError>;
 
-    /// Opens a place for a snapshot of `group` that is coming in. Memory stays bounded; what is
-    /// not installed is gone when it is dropped or at the next start.
+    /// Opens a staging area for an incoming snapshot of `group`. It uses bounded memory. A snapshot
+    /// that is not installed is deleted on drop, or at the next start.
     ///
     /// # Errors
     /// I/O.
@@ -144,8 +145,9 @@ pub enum Origin {
     Cleared,
     /// It was removed, or began empty at the request of a leader. Either way it is not a founder.
     Invited,
-    /// As `Invited`, from when the leader's log ended here. Until it has that much, it does not
-    /// count, and log entries up to there that name this node mean an earlier replica.
+    /// As `Invited`, with the end of the leader's log at the invitation. The replica does not vote
+    /// until its log reaches that position. Entries up to there that name this node refer to an
+    /// earlier replica.
     Since(Version),
 }
 
@@ -169,8 +171,8 @@ pub trait Staging: Send + fmt::Debug {
     /// `BadSnapshot`, `NoSpace`, I/O: the snapshot cannot be installed any more.
     fn chunk(&mut self, bytes: &Bytes) -> Result<(), PortError>;
 
-    /// Makes what was taken the whole content of the group, with `at` as its applied
-    /// (term, index): all or nothing, durable when it returns.
+    /// Replaces the group's content with the staged chunks, with `at` as its applied (term, index):
+    /// all or nothing, durable when it returns.
     ///
     /// # Errors
     /// `BadSnapshot` when chunks are missing; I/O. The group is as it was.
@@ -221,7 +223,7 @@ pub enum Query {
         shard: ShardId,
         /// Empty for every key.
         prefix: Bytes,
-        /// Of the first shard only keys above this one.
+        /// In the first shard, only keys above this one.
         after: Option<Bytes>,
         /// Most items.
         limit: u32,
@@ -242,7 +244,7 @@ pub enum Maintenance {
 /// How well background work keeps up with writes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Pressure {
-    /// It does.
+    /// It keeps up.
     #[default]
     None,
     /// It falls behind: new writes should come more slowly.

@@ -32,7 +32,7 @@ pub(crate) struct StateMachine<'a, V> {
     /// The applied (term, index), and the replicated time: the highest stamp of any command so far.
     /// Values expire by it alone.
     pub(super) record: GroupRecord,
-    /// The named writes that the group remembers; read from the view when first needed.
+    /// The idempotency keys that the group remembers; read from the view when first needed.
     pub(super) sessions: &'a mut Sessions,
     pub(super) changes: Changes,
     pub(super) events: Vec<WatchEvent>,
@@ -72,7 +72,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
     /// Executes `entry`, or skips it when it was executed before.
     ///
     /// # Errors
-    /// What the view reports: the machine is of no use any more, and nothing was written.
+    /// Those of the view. Nothing was written, and the machine must be discarded.
     ///
     /// # Panics
     /// When `entry` leaves a gap, or its term goes back.
@@ -174,7 +174,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
             if let Some(outcome) = mutants::new_answer(self.record.applied) {
                 return Ok(outcome);
             }
-            // The time to live until a time of day is shorter in each repetition.
+            // A put with an absolute expiry time has a shorter time to live in each retry.
             let same = session.fingerprint == fingerprint
                 || command.fingerprint_at(session.stamp) == Some(session.fingerprint);
             #[cfg(feature = "mutants")]

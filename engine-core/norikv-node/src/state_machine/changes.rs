@@ -1,4 +1,4 @@
-//! What applying entries changes, before it is written.
+//! The changes of applied entries, buffered until they are written in one batch.
 
 use alloc::collections::BTreeMap;
 
@@ -37,7 +37,7 @@ impl Changes {
         self.by_key.iter().map(|(key, value)| (key, value.as_ref()))
     }
 
-    /// Bytes of keys and values, and a constant a change; never less than their batch takes.
+    /// An upper bound for the size of their batch: keys, values and a fixed overhead per change.
     pub(crate) const fn bytes(&self) -> u64 {
         self.bytes
     }

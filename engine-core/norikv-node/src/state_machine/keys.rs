@@ -1,4 +1,4 @@
-//! Under which keys the store has the state of a group.
+//! The keys under which a group's state is stored.
 //!
 //! **Invariant: a group's records are two contiguous ranges that hold nothing else**, so that a
 //! whole group can be exported, and replaced by one edit.

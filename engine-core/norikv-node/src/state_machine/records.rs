@@ -37,7 +37,7 @@ pub(crate) struct GroupRecord {
     pub(crate) stamp: WallMs,
 }
 
-/// A write with an idempotency key, its name.
+/// The record of a named write. Its *name* is its idempotency key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Session {
     /// How many named writes there were before it.
@@ -192,7 +192,7 @@ fn whole<T: DeserializeOwned>(kind: u8, key: &[u8], stored: &Bytes) -> Result<T,
     }
 }
 
-/// What is stored under `key` is not what belongs there.
+/// The error for a record under `key` that cannot be decoded.
 pub(super) fn corrupt(key: &[u8], stored: &[u8]) -> PortError {
     PortError::new(
         PortErrorKind::Corrupt,

@@ -71,7 +71,7 @@ pub(crate) fn get<V: StateView>(view: &V, group: GroupId, key: &[u8]) -> Result<
 
 /// The page that `query` asks for: a merge of its shards, each in order already.
 ///
-/// Costs a seek a shard, and a step an item. A run of empty shards costs one seek.
+/// Costs one seek per shard and one step per item. A run of empty shards costs one seek.
 ///
 /// # Errors
 /// As [`get`].
@@ -121,7 +121,7 @@ pub(crate) fn scan<V: StateView>(view: &V, query: &ScanQuery<'_>) -> Result<Page
 
 /// The same items shard by shard. Of the first shard only keys above `query.after` count.
 ///
-/// Costs a seek for each shard that it reaches, and a step an item.
+/// Costs a seek for each shard that it reaches, and one step per item.
 ///
 /// # Errors
 /// As [`get`].

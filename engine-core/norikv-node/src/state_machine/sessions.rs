@@ -1,4 +1,5 @@
-//! Executes a named write, one with an idempotency key, only once.
+//! Deduplicates writes by their idempotency key. In this module the key is the write's *name*, and
+//! the stored record of a named write is a *session*.
 //!
 //! **Invariant: what a group remembers depends only on the entries it executed.** The n-th named
 //! write takes slot n mod the number of slots, so it overwrites the oldest one. A write is
@@ -68,7 +69,7 @@ impl Sessions {
         }
     }
 
-    /// Has the slots read anew: the group's stored content may have been replaced.
+    /// Drops the cache, since the group's stored content may have been replaced.
     pub(crate) fn forget(&mut self) {
         self.known = None;
     }
@@ -78,7 +79,8 @@ impl Sessions {
         xxh3_128(name)
     }
 
-    /// Whether memory alone shows at `now` that no write had `name`, which was made at `since`.
+    /// Whether the cache alone proves at `now` that no write had `name`. The name was created at
+    /// `since`.
     pub(super) fn knows_as_new(&self, name: &[u8], since: Option<WallMs>, now: WallMs) -> bool {
         let Some(known) = &self.known else {
             return false;
@@ -173,9 +175,9 @@ impl<V: StateView> StateMachine<'_, V> {
         }
     }
 
-    /// Whether a name that was made at `since`, and that [`session`](Self::session) has just not
-    /// found, may have been executed and forgotten. Decided by the stored slots, so that a replica
-    /// that read them anew decides the same.
+    /// Whether a write whose name was created at `since` may have been executed and forgotten. Call
+    /// it after [`session`](Self::session) has returned `None`. The stored slots decide, so a
+    /// replica that has reloaded them decides the same.
     pub(super) fn may_have_forgotten(&self, since: WallMs) -> Result<bool, PortError> {
         let Some(known) = &self.sessions.known else {
             unreachable!("the sessions were just looked at");
@@ -197,7 +199,8 @@ impl<V: StateView> StateMachine<'_, V> {
         Ok(session.number != newest_forgotten || session.stamp >= since)
     }
 
-    /// Remembers the write with this name, which [`session`](Self::session) has just not found.
+    /// Remembers the write with this name. Call it after [`session`](Self::session) has returned
+    /// `None`.
     pub(super) fn remember(&mut self, name: u128, fingerprint: u64, outcome: &Outcome) {
         let stamp = self.record.stamp;
         let count_max = self.sessions.count_max as usize;
@@ -240,7 +243,7 @@ impl<V: StateView> StateMachine<'_, V> {
 }
 
 impl Known {
-    /// Whether it takes too much, and more than its newest write alone.
+    /// Whether the sessions exceed their byte limit. A single session never does.
     fn is_over_budget(&self) -> bool {
         self.bytes > SESSION_BYTES_MAX && self.order.len() > 1
     }

@@ -1,4 +1,4 @@
-//! What the state machine needs of a store.
+//! The state machine's read interface to a store.
 
 use bytes::Bytes;
 
@@ -18,7 +18,7 @@ pub(crate) trait StateView {
 
 /// A walk through a range of a [`StateView`].
 pub(crate) trait Cursor {
-    /// The next key and value; `None` behind the last.
+    /// The next key and value; `None` after the last.
     fn next(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError>;
 
     /// After [`next`](Self::next) has returned `None`: a key after the range, with no stored key

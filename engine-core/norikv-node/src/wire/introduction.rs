@@ -1,8 +1,8 @@
 //! The introduction: the first thing that a node sends on a connection.
 //!
-//! **Invariant: a reader ignores the bytes behind the fields that it knows**, so that a later release
-//! appends fields and is still understood. Only a layout that older nodes must not read gets another
-//! [`FORMAT`].
+//! **Invariant: a reader ignores the bytes after the fields that it knows**, so that a later
+//! release appends fields and is still understood. Only a layout that older nodes must not read
+//! gets another [`FORMAT`].
 
 use alloc::vec::Vec;
 
@@ -27,7 +27,7 @@ pub(crate) struct Introduction {
     pub(crate) version_max: u16,
 }
 
-/// What every introduction has.
+/// The fields that every introduction has.
 #[derive(Serialize, Deserialize)]
 struct Founding {
     nodes: Vec<NodeId>,

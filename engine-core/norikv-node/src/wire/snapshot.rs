@@ -27,7 +27,7 @@ pub(crate) struct SnapshotOffer {
     pub(crate) term: Term,
     /// The node that has a snapshot.
     pub(crate) source: NodeId,
-    /// The log begins behind this index: a snapshot that shows less is of no use.
+    /// The leader's log begins after this index, so an older snapshot is useless.
     pub(crate) at_least: LogIndex,
 }
 
@@ -91,7 +91,7 @@ pub(crate) struct SnapshotProgress {
     pub(crate) state: SnapshotState,
 }
 
-/// How far a snapshot is on its way in.
+/// The state of an incoming snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum SnapshotState {
     /// It is queued, or coming in.

@@ -1,8 +1,8 @@
-//! A piece of a group's snapshot, as it travels.
+//! The wire format of a snapshot's chunks.
 //!
-//! **Invariant: a chunk proves that it is whole, and says where it belongs**: to which group, to
-//! which export (by the (term, index) that it shows) and at which place in it. Chunks of two
-//! exports of one (term, index) may be mixed: their content is the same.
+//! **Invariant: a chunk has a checksum, and names its group, its export and its number.** An export
+//! is named by its (term, index). Chunks of two exports of one (term, index) may be mixed: their
+//! content is the same.
 //!
 //! Layout, little-endian: magic `NKVS` ‖ format u8 (1) ‖ last u8 (0 or 1) ‖ zero u16 ‖ group u32 ‖
 //! number u32 ‖ term u64 ‖ index u64 ‖ items length u32 ‖ items ‖ CRC-32 u32 of all before. An
@@ -19,19 +19,19 @@ pub(super) struct ChunkHead {
     pub(super) group: GroupId,
     /// Its place in the export, from 0.
     pub(super) number: u32,
-    /// What the export shows.
+    /// The applied (term, index) of the export.
     pub(super) at: Version,
     /// Whether the export ends with it.
     pub(super) last: bool,
 }
 
-/// Why bytes are no chunk.
+/// Why a chunk cannot be decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(super) enum ChunkError {
-    /// They are too few.
+    /// It is too short.
     #[error("{0} bytes are no chunk")]
     Length(u64),
-    /// They are not what was sent.
+    /// Its checksum does not match.
     #[error("checksum {got:#010x} where the chunk says {expected:#010x}")]
     Checksum { expected: u32, got: u32 },
     /// Not a chunk at all.
@@ -99,7 +99,7 @@ pub(super) fn item_bytes(key: &[u8], value: &[u8]) -> u64 {
     8 + (key.len() + value.len()) as u64
 }
 
-/// Reads a chunk from outside. Its items share `bytes`.
+/// Verifies and decodes an untrusted chunk. Its items share `bytes`.
 pub(super) fn read(bytes: &Bytes) -> Result<(ChunkHead, ChunkItems), ChunkError> {
     let length = ChunkError::Length(bytes.len() as u64);
     let body_bytes = bytes.len().checked_sub(CHECKSUM_BYTES).ok_or(length)?;
@@ -140,7 +140,7 @@ pub(super) fn read(bytes: &Bytes) -> Result<(ChunkHead, ChunkItems), ChunkError>
 }
 
 impl ChunkItems {
-    /// The next key and value; `None` behind the last.
+    /// The next key and value; `None` after the last.
     pub(super) fn next(&mut self) -> Result<Option<(Bytes, Bytes)>, ChunkError> {
         if self.rest.is_empty() {
             return Ok(None);

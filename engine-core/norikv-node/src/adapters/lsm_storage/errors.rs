@@ -1,4 +1,4 @@
-//! The LSM's errors as the few kinds that a node tells apart.
+//! Converts the LSM's errors to port errors.
 
 use alloc::string::ToString;
 
@@ -7,7 +7,7 @@ use nori_lsm::Error;
 
 use crate::{PortError, PortErrorKind};
 
-/// Folds an error of the LSM. Its text names object, offset and check.
+/// Converts an error of the LSM. Its text names object, offset and check.
 #[expect(
     clippy::needless_pass_by_value,
     reason = "the shape that `map_err` wants"
@@ -26,7 +26,7 @@ pub(super) fn from_lsm(error: Error) -> PortError {
     PortError::new(kind, error.to_string())
 }
 
-/// Folds an error of the store below the LSM.
+/// Converts an error of the store below the LSM.
 #[expect(
     clippy::needless_pass_by_value,
     reason = "the shape that `map_err` wants"

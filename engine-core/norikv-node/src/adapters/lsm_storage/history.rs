@@ -25,7 +25,7 @@ pub(super) struct History {
     seen: LogIndex,
 }
 
-/// Events behind a position, as many as were asked for.
+/// One page of the events after a position.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct EventPage {
     pub(super) events: Vec<WatchEvent>,

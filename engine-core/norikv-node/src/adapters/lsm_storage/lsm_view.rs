@@ -10,7 +10,7 @@ use crate::{PortError, PortErrorKind};
 
 use super::errors::from_lsm;
 
-/// A snapshot with the store it is of.
+/// An LSM and one of its snapshots.
 #[derive(Debug)]
 pub(super) struct LsmView {
     lsm: Lsm,

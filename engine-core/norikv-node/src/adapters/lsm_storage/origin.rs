@@ -1,10 +1,10 @@
-//! How a replica began, kept beside the groups.
+//! Stores the [`Origin`] of each replica.
 //!
 //! **Invariant: these records are this node's own**: they lie outside every group's ranges, so no
-//! snapshot carries or replaces them. Key `00 ‖ group u32` big-endian, value `01` and one byte: 1 for
-//! cleared, 2 for invited; or 3 and behind it, as big-endian u64 each, the term and index at which its
-//! leader's log ended when the replica began. No record: as the plan says. 3 is written only where the
-//! cluster has a map.
+//! snapshot carries or replaces them. Key `00 ‖ group u32` big-endian, value `01` and one byte: 1
+//! for cleared, 2 for invited; or 3, followed by the term and index at which the leader's log ended
+//! when the replica began, each a big-endian u64. Only clusters with a map write 3. Without a
+//! record the origin is [`Origin::Plan`].
 
 use core::ops::Range;
 

@@ -20,9 +20,9 @@ use super::errors::{from_io, from_lsm};
 
 /// Chunks of a snapshot, kept in an object of the LSM's store until they are installed.
 ///
-/// **Invariant: nothing that is taken here touches the group before [`install`](Staging::install)**,
-/// and memory holds one chunk at most. The object goes when this is dropped; after a crash the next
-/// start removes it.
+/// **Invariant: staged chunks do not change the group before [`install`](Staging::install)**, and
+/// memory holds one chunk at most. Dropping this deletes the object; after a crash the next start
+/// removes it.
 #[derive(Debug)]
 pub(super) struct LsmStaging {
     inner: Arc<Inner>,
@@ -51,7 +51,7 @@ struct Spool {
 }
 
 impl LsmStaging {
-    /// A place for a snapshot of `group`.
+    /// An empty staging area for a snapshot of `group`.
     pub(super) const fn new(inner: Arc<Inner>, group: GroupId) -> Self {
         Self {
             inner,
@@ -183,7 +183,7 @@ impl Staging for LsmStaging {
         let replaced = self.inner.lsm.replace_ranges(&ranges, &mut || {
             items.next().map_err(|error| {
                 failed = Some(error);
-                // Any error ends the replacement; the one above is the one that counts.
+                // This error only aborts the replacement. The caller gets `failed`.
                 nori_lsm::Error::Stalled
             })
         });

@@ -1,8 +1,8 @@
 //! Reads entries back while the log is written to.
 //!
 //! **Invariant: the result is what the group's log holds now, or held when it was asked.** An entry
-//! counts only with the term that the log has at its index, so a truncated entry is never taken for
-//! the one that replaced it.
+//! is returned only if it has the term that the log has at its index, so a truncated entry is never
+//! taken for the one that replaced it.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -56,7 +56,7 @@ impl WalLog {
         Ok(entries)
     }
 
-    /// Reads on from `next` within its span, as far as there is room.
+    /// Reads the entries of a span from `next` on, until `room` bytes are used.
     pub(super) fn fetch_span(
         &self,
         group: GroupId,

@@ -1,7 +1,7 @@
 //! What the log holds of one group, and in which segments.
 //!
 //! **Invariant: the spans are disjoint, ascend, and cover exactly the entries above `start`,** so
-//! each entry that counts is in exactly one segment.
+//! each live entry is in exactly one segment.
 
 use alloc::vec::Vec;
 
@@ -20,13 +20,13 @@ pub(super) struct GroupState {
     pub(super) hard_state: HardState,
     /// Entries at or below are not needed any more.
     pub(super) start: Version,
-    /// The `start` that the log itself states last.
+    /// The newest `start` that is written in the log.
     pub(super) logged_start: Version,
     spans: Vec<Span>,
     /// How far the log reached, if its end is lost to damage, with the term of the hard state at
     /// that time.
     pub(super) lost: Option<Version>,
-    /// Damage may have taken a newer hard state.
+    /// Damage may have destroyed a newer hard state.
     pub(super) is_doubtful: bool,
     /// Where each term begins, ascending.
     terms: Vec<Version>,
@@ -40,15 +40,15 @@ pub(super) struct Span {
     pub(super) high: LogIndex,
     /// About how many bytes they take.
     pub(super) bytes: u64,
-    /// The first of them stands at or after this position, the others after it.
+    /// Reading the log from this position finds all of them.
     pub(super) at: Lsn,
 }
 
-/// Where a record stands.
+/// The location of a record in the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Place {
     pub(super) segment: u64,
-    /// At this position or after it.
+    /// The record is at this position or after it.
     pub(super) lsn: Lsn,
 }
 
@@ -85,7 +85,7 @@ impl GroupState {
         }
     }
 
-    /// The group as a table states it.
+    /// The group's row in a table.
     pub(super) fn row(&self, group: GroupId) -> Row {
         let Self {
             hard_state, start, ..
@@ -187,7 +187,7 @@ impl GroupState {
         self.spans.last().map_or(self.start.index, |span| span.high)
     }
 
-    /// The oldest segment in which an entry counts.
+    /// The oldest segment with a live entry.
     pub(super) fn oldest_segment(&self) -> Option<u64> {
         self.spans.iter().map(|span| span.segment).min()
     }
@@ -208,7 +208,7 @@ impl GroupState {
             .copied()
     }
 
-    /// Whether the entry at `index` counts in `segment`.
+    /// Whether `segment` has the live copy of the entry at `index`.
     pub(super) fn is_live_in(&self, segment: u64, index: LogIndex) -> bool {
         self.spans_in(segment)
             .any(|span| (span.low..=span.high).contains(&index))
@@ -223,7 +223,7 @@ impl GroupState {
             self.last(),
             self.start.index
         );
-        // An entry that replaces others begins a new span: the replaced ones still stand before it.
+        // An entry that replaces others begins a new span: their records are still in the old span.
         let cuts = at.index <= self.last();
         if cuts {
             self.cut(at.index);
@@ -244,7 +244,7 @@ impl GroupState {
         if self.terms.last().is_none_or(|begin| begin.term != at.term) {
             self.terms.push(at);
         }
-        // Whole again: as long as before, or with a later term than all that was lost.
+        // The lost end no longer matters once the log is as long again, or has a later term.
         if self
             .lost
             .is_some_and(|lost| at.index >= lost.index || at.term > lost.term)
@@ -264,7 +264,7 @@ impl GroupState {
         self.terms.retain(|begin| begin.index < index);
     }
 
-    /// Moves the entry at `index` to `segment`, where it counts from now on.
+    /// Moves the entry at `index` to the segment of `place`, which has its live copy from now on.
     fn rewrite(&mut self, at: Version, bytes: u64, place: Place) {
         let (Place { segment, lsn }, index) = (place, at.index);
         if index <= self.start.index {

@@ -30,7 +30,7 @@ pub(super) enum WalRecord<E = Entry, T = Table> {
         group: GroupId,
         hard_state: HardState,
     },
-    /// The group's log begins anew behind `at`.
+    /// The group's log is emptied and restarts after `at`.
     Reset { group: GroupId, at: Version },
     /// Entries at or below are not needed any more.
     Release { group: GroupId, up_to: Version },
@@ -41,8 +41,9 @@ pub(super) enum WalRecord<E = Entry, T = Table> {
 /// A record to be written. It borrows its entry, and its table is already encoded.
 pub(super) type WalRecordRef<'a> = WalRecord<&'a Entry, &'a [u8]>;
 
-/// Memory for commands that are read back. Small commands of one group share an allocation: one for
-/// each would take more than the command itself, and they are released in order.
+/// Memory for commands that are read back. Small commands of one group share an allocation: the
+/// overhead of separate allocations would exceed the commands' size, and the commands are released
+/// in order anyway.
 #[derive(Debug, Default)]
 pub(super) struct Arena(BytesMut);
 
@@ -56,7 +57,7 @@ const NOOP: u8 = 0;
 const COMMAND: u8 = 1;
 const CONFIGURATION: u8 = 2;
 const ELIDED: u8 = 3;
-/// Bytes that small commands share; all of them stay as long as one of the commands.
+/// The size of a shared allocation. It is freed with the last of its commands.
 const ARENA_BYTES: usize = 4 << 10;
 /// A larger command has memory of its own.
 const SHARED_BYTES_MAX: usize = ARENA_BYTES / 4;

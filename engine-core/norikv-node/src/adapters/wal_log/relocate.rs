@@ -16,18 +16,18 @@ use super::record::{Arena, WalRecord, WalRecordRef};
 use super::{WalLog, port_error};
 use crate::{PortError, PortErrorKind};
 
-/// A segment is emptied if at most one part in this many has to be rewritten.
+/// A segment is emptied if at most 1/`WORTH_PART` of it has to be rewritten.
 const WORTH_PART: u64 = 4;
 
 /// Entries that were read back.
 type Found = BTreeMap<(GroupId, LogIndex), Entry>;
 
 impl WalLog {
-    /// Rewrites the entries that still count in the oldest segment, durably; `None` if they are too
-    /// many. Returns those that cannot be read, the first time that it finds them.
+    /// Rewrites the live entries of the oldest segment, durably; `None` if they are too many.
+    /// Returns those that cannot be read, the first time that it finds them.
     ///
     /// # Errors
-    /// `Corrupt` when an entry that counts is not where it should be; I/O. The segment stays.
+    /// `Corrupt` when a live entry is not where it should be; I/O. The segment stays.
     pub(super) fn empty_oldest(&self) -> Result<Option<Vec<(GroupId, Stretch)>>, PortError> {
         let segments = self.wal.segments();
         let [oldest, .., _active] = segments.as_slice() else {
@@ -94,7 +94,7 @@ impl WalLog {
         Ok(())
     }
 
-    /// Reads the entries that still count in a damaged segment, as far as possible.
+    /// Reads the live entries of a damaged segment, as far as possible.
     ///
     /// # Errors
     /// Those of the log, except damage.
@@ -126,7 +126,7 @@ impl WalLog {
         Ok(())
     }
 
-    /// How many entries count in `segment`, and about how many bytes they take.
+    /// How many live entries `segment` has, and about how many bytes they take.
     fn live_in(&self, segment: u64) -> (u64, u64) {
         let state = self.state.lock();
         state
@@ -138,12 +138,12 @@ impl WalLog {
             })
     }
 
-    /// Stages the entries of `found` that still count in `old`.
+    /// Stages the entries of `found` that are still live in the segment `old`.
     fn rewrite(&self, old: u64, found: &Found) -> Result<(), PortError> {
         let mut entries = found.iter().peekable();
         while entries.peek().is_some() {
             // Locked for a batch at a time, so that appends go on in between. Entries that they
-            // truncate do not count any more and are not rewritten.
+            // truncate are no longer live and are not rewritten.
             let mut state = self.state.lock();
             let mut batch: Vec<WalRecordRef<'_>> = Vec::new();
             let mut bytes = 0;

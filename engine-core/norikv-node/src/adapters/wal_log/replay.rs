@@ -1,16 +1,16 @@
 //! Reads the log back: from the oldest table on, record by record.
 //!
-//! **Invariant: the result is what the records say in their order, without gaps, or an error.**
-//! Entries may come in any order in between: a rewritten entry stands after entries with higher
+//! **Invariant: replay applies the records in order, and yields logs without unexplained gaps or an
+//! error.** Entries may be read out of order: a rewritten entry follows entries with higher
 //! indexes.
 //!
 //! Corrupt bytes may have truncated, replaced or released anything. So after them the state of a
-//! group is not proven until a table states it. An entry from before the damage still counts if it
-//! was committed then, or if the log is known to hold that entry's term at a later index: the
-//! leader of that term had the entry, too (log matching, Raft §5.3). All others up to the last
-//! index are damaged. A group without a table after the damage is doubtful. Later records give its
-//! hard state a lower bound: a term is stored before its entries, and an entry before it is known
-//! to be committed.
+//! group is unproven until the next table. An entry from before the damage is valid if it was
+//! committed then, or if the log is known to hold that entry's term at a later index: the leader of
+//! that term had the entry, too (log matching, Raft §5.3). All others up to the last index are
+//! damaged. A group without a table after the damage is doubtful. Later records give its hard state
+//! a lower bound: a term is stored before its entries, and an entry before it is known to be
+//! committed.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -28,7 +28,7 @@ use super::runs::Runs;
 use super::table::{self, Table};
 use crate::{GroupLog, PortError, PortErrorKind};
 
-/// What was read so far.
+/// The state of all groups after the records replayed so far.
 #[derive(Debug, Default)]
 pub(super) struct Replay {
     groups: BTreeMap<GroupId, ReplayedGroup>,
@@ -214,7 +214,8 @@ impl Replay {
         }
     }
 
-    /// A group. An unknown one is doubtful if damage may have taken its records.
+    /// The state of a group. A group that is new here is doubtful if damage may have destroyed its
+    /// records.
     fn held(&mut self, group: GroupId) -> &mut ReplayedGroup {
         let is_doubtful = self.is_partial;
         self.groups.entry(group).or_insert_with(|| ReplayedGroup {
@@ -272,7 +273,7 @@ impl ReplayedGroup {
         }
     }
 
-    /// Doubts everything that the damage after it may have changed.
+    /// Marks the hard state and the uncommitted entries as suspect: corrupt records follow them.
     fn doubt(&mut self) {
         self.resolve();
         self.is_doubtful = true;

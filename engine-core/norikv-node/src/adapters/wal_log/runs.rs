@@ -11,7 +11,7 @@ use nori_raft::{Entry, Stretch};
 use nori_wal::Lsn;
 use norikv_types::LogIndex;
 
-/// Entries of one group and where each stands in the log; indexes may be missing.
+/// Entries of one group and the position of each in the log; indexes may be missing.
 #[derive(Debug, Default)]
 pub(super) struct Runs {
     /// By their first index. None is empty or longer than [`RUN_MAX`].
@@ -90,7 +90,7 @@ impl Runs {
         self.runs.values().flatten()
     }
 
-    /// Those of `from..=up_to`, which is not empty.
+    /// The entries in `from..=up_to`. The range must not be empty.
     pub(super) fn range(
         &self,
         Stretch { from, up_to }: Stretch,
@@ -115,7 +115,7 @@ impl Runs {
     }
 }
 
-/// Where `index` stands in a run that begins at `first`; 0 if it stands before it.
+/// The offset of `index` in a run that begins at `first`; 0 if `index` is lower.
 fn offset(first: LogIndex, index: LogIndex) -> usize {
     usize::try_from(index.0.saturating_sub(first.0)).unwrap_or(usize::MAX)
 }

@@ -34,7 +34,7 @@ pub(super) struct Row {
     pub(super) start: Version,
     /// The last entry; term 0 where that is not known.
     pub(super) last: Version,
-    /// Damage may have taken a newer hard state, and newer entries.
+    /// Damage may have destroyed a newer hard state, and newer entries.
     pub(super) is_doubtful: bool,
 }
 
