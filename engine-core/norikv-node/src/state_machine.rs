@@ -5,8 +5,8 @@
 //! log hold byte-identical records, sessions included. Values and idempotency keys expire by the
 //! highest stamp of the executed commands, not by a clock of the replica.
 //!
-//! It reads a [`StateView`], any ordered map, and returns [`Changes`], which the storage adapter
-//! writes in one atomic batch. [`keys`] and [`records`] describe how the state is laid out.
+//! It reads a [`StateView`], any ordered map, and returns [`Changes`](changes::Changes), which the
+//! storage adapter writes in one atomic batch. [`keys`] and [`records`] describe the layout.
 
 mod apply;
 mod changes;

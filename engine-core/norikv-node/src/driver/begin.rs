@@ -14,7 +14,7 @@ use crate::{
 /// replicas that have something stored. Does nothing without a beginning, or if the node is not a
 /// founder.
 ///
-/// A host calls it before [`restore`](super::restore), and between storing the decision about the
+/// A host calls it before [`restore`](super::restore()), and between storing the decision about the
 /// founding and [`Input::Settled`](crate::Input::Settled). So a crash in between loses no
 /// beginning.
 ///

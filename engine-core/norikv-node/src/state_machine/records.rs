@@ -13,7 +13,7 @@
 //! | a named write | 04 | number varint ‖ hash of the name, varint of 128 bits ‖ fingerprint varint ‖ stamp varint ‖ its outcome |
 //!
 //! Varints are postcard's: seven bits a byte, lowest first. The outcome is in postcard, too: the
-//! number of the variant of [`Outcome`](crate::Outcome), then its fields. Times are milliseconds
+//! number of the variant of [`Outcome`], then its fields. Times are milliseconds
 //! since 1970. A value `hello` written at term 3, index 300 is `01 03 ac 02 68 65 6c 6c 6f`; if it
 //! expires at time 300, it is `02 03 ac 02 ac 02 68 65 6c 6c 6f`.
 
