@@ -11,7 +11,6 @@ use alloc::vec::Vec;
 
 use nori_env::sync::MutexGuard;
 use nori_env::{BlockObject, IoError, IoErrorKind};
-use norikv_types::{Mutant, breaks};
 
 use crate::format::{FRAME_HEADER_LEN, FrameBuf, Kind, aligned};
 use crate::state::{Health, State};
@@ -171,21 +170,24 @@ impl Wal {
         mut frame: FrameBuf,
     ) -> Result<MutexGuard<'a, State>, Error> {
         let segment = Arc::clone(state.active());
-        let watermark = match breaks(Mutant::WatermarkNotCarried) {
-            true => segment.base,
-            false => state.durable,
-        };
+        let watermark = state.durable;
+        #[cfg(feature = "mutants")]
+        let watermark = crate::mutants::stale_watermark(&segment).unwrap_or(watermark);
         let leader = self.lead(&mut state);
         drop(state);
         let offset = segment.offset(frame.lsn);
         frame.finish(segment.uid, offset, watermark, self.align);
         let written = append(segment.object.as_ref(), offset, frame.bytes());
-        let group = frame.kind == Kind::Group;
-        let durable = !group || self.options.sync.is_durable();
-        let unsynced = !durable || (breaks(Mutant::CommitUnsynced) && group);
-        let written = written.and_then(|()| match (!unsynced).then(|| segment.object.sync()) {
-            Some(synced) if !breaks(Mutant::SyncErrorSwallowed) => synced,
-            _ => Ok(()),
+        let durable = frame.kind != Kind::Group || self.options.sync.is_durable();
+        let written = written.and_then(|()| {
+            if !durable {
+                return Ok(());
+            }
+            #[cfg(feature = "mutants")]
+            if crate::mutants::fakes_sync(&segment, frame.kind) {
+                return Ok(());
+            }
+            segment.object.sync()
         });
         let mut state = leader.done();
         let result = match written {

@@ -21,6 +21,8 @@ pub mod fuzz;
 mod inspect;
 mod iter;
 mod lsn;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod options;
 mod prepare;
 mod record;

@@ -14,6 +14,8 @@
 
 mod bridge;
 mod inventory;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod replay;
 
 use alloc::collections::VecDeque;

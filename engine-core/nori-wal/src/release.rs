@@ -7,7 +7,6 @@
 use alloc::sync::Arc;
 
 use nori_env::{BlockObject, BlockStore, IoError, IoErrorKind, ObjectId};
-use norikv_types::{Mutant, breaks};
 
 use crate::event::Event;
 use crate::prepare::Spare;
@@ -85,10 +84,12 @@ impl Wal {
             let spare = spare.map(|object| Spare { object, stale });
             state.spares.extend(spare);
             drop(state);
-            // Make each release durable before the next: a gap in the middle would look like loss.
-            if !breaks(Mutant::ReleaseWithoutBarrier) {
-                self.store.barrier()?;
+            #[cfg(feature = "mutants")]
+            if crate::mutants::releases_without_barrier(self) {
+                continue;
             }
+            // Make each release durable before the next: a gap in the middle would look like loss.
+            self.store.barrier()?;
             self.state.lock().segments.pop_front();
         }
     }

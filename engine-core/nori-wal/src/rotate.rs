@@ -7,7 +7,6 @@
 use alloc::sync::Arc;
 
 use nori_env::{BlockObject, BlockStore, IoError, IoErrorKind, ObjectId};
-use norikv_types::{Mutant, breaks};
 
 use crate::commit::append;
 use crate::event::Event;
@@ -130,12 +129,14 @@ impl Wal {
             is_first: false,
         };
         let next = begin(self.store.as_ref(), &self.options, size, spare, head)?;
-        let linked = append(old.object.as_ref(), offset, link.bytes());
-        let synced = || match breaks(Mutant::RotationUnsynced) {
-            true => Ok(()),
-            false => old.object.sync(),
-        };
-        match linked.and_then(|()| synced()) {
+        let linked = append(old.object.as_ref(), offset, link.bytes()).and_then(|()| {
+            #[cfg(feature = "mutants")]
+            if crate::mutants::skips_link_sync() {
+                return Ok(());
+            }
+            old.object.sync()
+        });
+        match linked {
             Ok(()) => Ok(next),
             Err(error) => {
                 if error.kind == IoErrorKind::NoSpace {

@@ -3,8 +3,7 @@
 //! **Invariant: the bridge is synced last, and counts only if it is complete.** Until then the old
 //! end of the log is in force, from then on the new one.
 
-use nori_env::{BlockStore, Entropy, IoError, ObjectId};
-use norikv_types::{Mutant, breaks};
+use nori_env::{BlockObject, BlockStore, Entropy, IoError, ObjectId};
 
 use crate::Options;
 use crate::commit::append;
@@ -91,10 +90,7 @@ pub(super) fn write(
     let size = Sizing::new(store, options, base).first(table);
     let active = begin(store, options, size, None, head)?;
     let object = store.create(ObjectId::log(number), None)?;
-    append(object.as_ref(), 0, &bytes)?;
-    if !breaks(Mutant::BridgeUnsynced) {
-        object.sync()?;
-    }
+    write_durably(object.as_ref(), &bytes)?;
     let len = bytes.len() as u64;
     let bridge = Segment::new(number, bridge.uid, base, data_start, object, len);
     bridge.advance(base, head.base);
@@ -106,4 +102,13 @@ pub(super) fn write(
         active,
         next_number: number + 2,
     })
+}
+
+fn write_durably(bridge: &dyn BlockObject, bytes: &[u8]) -> Result<(), IoError> {
+    append(bridge, 0, bytes)?;
+    #[cfg(feature = "mutants")]
+    if super::mutants::skips_bridge_sync() {
+        return Ok(());
+    }
+    bridge.sync()
 }

@@ -3,8 +3,6 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use norikv_types::{Mutant, breaks};
-
 use crate::format::{FrameBuf, Kind, Name, link_target};
 use crate::record::Records;
 use crate::segment::Segment;
@@ -98,7 +96,8 @@ impl<'a> Replay<'a> {
         self.watermark = self.watermark.max(self.at);
         let mut later = chain.iter().skip(1);
         for piece in &chain {
-            if breaks(Mutant::OneSegmentReplayed) && !self.pieces.is_empty() {
+            #[cfg(feature = "mutants")]
+            if super::mutants::stops_replay(self.pieces.len()) {
                 break;
             }
             let next = later
@@ -421,7 +420,10 @@ impl<'a> Replay<'a> {
             lsns: LsnRange::new(self.at, lsn_end),
             damage,
         };
-        if self.mode == OpenMode::Strict && !breaks(Mutant::BadRecordSkipped) {
+        let is_strict = self.mode == OpenMode::Strict;
+        #[cfg(feature = "mutants")]
+        let is_strict = is_strict && !super::mutants::skips_bad_records();
+        if is_strict {
             return Err(Error::Corrupt(range));
         }
         self.corrupt.push(range);
