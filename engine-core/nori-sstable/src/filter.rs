@@ -10,7 +10,6 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_types::{Mutant, breaks};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::{
@@ -60,11 +59,10 @@ impl FilterBuilder {
         if self.bits_per_key == 0 {
             return;
         }
-        let cut = match breaks(Mutant::FilterHashesPrefix) {
-            true => user.len().min(8),
-            false => user.len(),
-        };
-        self.hashes.push(hash(&user[..cut]));
+        let key_hash = hash(user);
+        #[cfg(feature = "mutants")]
+        let key_hash = crate::mutants::truncated_key_hash(user).unwrap_or(key_hash);
+        self.hashes.push(key_hash);
         let prefix = self.extractor.and_then(|e| e.extract(user));
         if let Some(hash) = prefix.map(prefix_hash)
             && self.last_prefix != Some(hash)

@@ -28,6 +28,8 @@ pub mod inspect;
 mod iter;
 mod key;
 mod meta;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod options;
 mod prefix;
 mod properties;

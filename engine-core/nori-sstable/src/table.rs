@@ -10,7 +10,6 @@ use core::fmt;
 use bytes::Bytes;
 use nori_env::sync::{AtomicU64, Ordering};
 use nori_env::{BlockObject, ObjectId};
-use norikv_types::{Mutant, breaks};
 
 use crate::{
     BlockCache, Damage, Error, InternalKeyRef, IterOptions, Properties, RangeTombstones, SeqNo,
@@ -159,14 +158,14 @@ impl Table {
         {
             return Ok(None);
         }
-        let boundary = match breaks(Mutant::BoundaryKeyMissed) {
-            true => 0,
-            false => bound,
-        };
         let fill_cache = true;
         let index = self.partition_block(partition, fill_cache)?;
         let in_index = |what| self.corrupt(partition.index.offset, what);
-        let slot = index.search_index(user_key, boundary).map_err(in_index)?;
+        let slot = index.search_index(user_key, bound).map_err(in_index)?;
+        #[cfg(feature = "mutants")]
+        let slot = crate::mutants::slot_past_boundary(&index, user_key)
+            .map_err(in_index)?
+            .unwrap_or(slot);
         let (block, offset) = match self.linked_block(partition, slot) {
             Some(linked) => linked,
             None => {
