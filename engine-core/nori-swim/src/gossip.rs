@@ -7,7 +7,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
-use norikv_types::{Mutant, NodeId, breaks};
+use norikv_types::NodeId;
 
 use crate::scale::log2_ceil;
 
@@ -77,13 +77,15 @@ impl Gossip {
                 }
             }
         }
+        #[cfg(feature = "mutants")]
+        let bound = crate::mutants::single_transmission().unwrap_or(bound);
         for node in taken {
             let Some(rumour) = self.rumours.get_mut(&node) else {
                 continue;
             };
             self.order.remove(&rumour.key(node));
             rumour.sent += 1;
-            if rumour.sent < bound && !breaks(Mutant::RumourSentOnce) {
+            if rumour.sent < bound {
                 self.order.insert(rumour.key(node));
             } else {
                 self.rumours.remove(&node);

@@ -20,6 +20,8 @@ mod event;
 mod gossip;
 mod health;
 mod member;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod packet;
 mod probe;
 mod proxy;

@@ -13,7 +13,7 @@ use core::cmp::Ordering;
 use core::fmt;
 
 use bytes::Bytes;
-use norikv_types::{Mutant, NodeId, breaks};
+use norikv_types::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Error;
@@ -93,9 +93,9 @@ impl Member {
     /// Whether this statement overrides `known`, which is about the same member.
     #[must_use]
     pub(crate) fn overrides(&self, known: &Self) -> bool {
-        let revives = self.state == MemberState::Alive && self.incarnation == known.incarnation;
-        if breaks(Mutant::OldAliveRevives) && revives {
-            return known.state != MemberState::Alive;
+        #[cfg(feature = "mutants")]
+        if let Some(overrides) = crate::mutants::old_alive_overrides(self, known) {
+            return overrides;
         }
         match (self.incarnation, self.state).cmp(&(known.incarnation, known.state)) {
             Ordering::Greater => true,

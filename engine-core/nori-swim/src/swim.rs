@@ -6,6 +6,8 @@
 mod broadcasting;
 mod dissemination;
 mod exchange;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod probing;
 mod roster;
 

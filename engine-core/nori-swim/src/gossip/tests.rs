@@ -1,5 +1,7 @@
 use alloc::vec;
 
+use norikv_types::Mutant;
+
 use super::*;
 
 /// Sends one packet with room for `room` rumours.

@@ -1,7 +1,7 @@
 //! How news is taken in, contradicted and passed on (SWIM §4.1, §4.2).
 
 use bytes::Bytes;
-use norikv_types::{Mono, Mutant, NodeId, breaks};
+use norikv_types::{Mono, NodeId};
 
 use super::Swim;
 use super::exchange::Joining;
@@ -39,7 +39,10 @@ impl Swim {
     pub(super) fn hear(&mut self, now: Mono, record: &Record) {
         let Record { member, accuser } = record;
         let node = member.node;
-        if node == self.config.id && !breaks(Mutant::BelievesOthersOfItself) {
+        let is_self = node == self.config.id;
+        #[cfg(feature = "mutants")]
+        let is_self = is_self && !super::mutants::believes_others();
+        if is_self {
             self.hear_of_self(now, member);
             return;
         }
@@ -95,14 +98,16 @@ impl Swim {
         if said == own {
             return;
         }
-        let mut refuted = own.clone();
-        refuted.incarnation = match breaks(Mutant::RefutationNotRaised) {
-            true => said.incarnation,
-            false => said.incarnation.next(),
+        let incarnation = said.incarnation.next();
+        #[cfg(feature = "mutants")]
+        let incarnation = super::mutants::unraised_incarnation(said).unwrap_or(incarnation);
+        let refuted = Member {
+            incarnation,
+            ..own.clone()
         };
         self.tell(Event::Refuted {
             state: said.state,
-            incarnation: refuted.incarnation,
+            incarnation,
         });
         self.table.set(refuted);
         self.spread(now, self.config.id, None);

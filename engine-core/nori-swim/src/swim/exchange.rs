@@ -8,7 +8,7 @@
 use alloc::vec::Vec;
 use core::num::NonZeroU32;
 
-use norikv_types::{Mono, Mutant, NodeId, breaks};
+use norikv_types::{Mono, NodeId};
 
 use super::{Swim, header};
 use crate::packet::{Builder, Message, Record, Room, table_room};
@@ -99,10 +99,12 @@ impl Swim {
             self.sync_at = now + self.config.sync_interval;
             self.sync();
         }
-        if self.recover_at <= now && breaks(Mutant::FaultyNeverTriedAgain) {
+        if self.recover_at <= now {
             self.recover_at = now + self.config.recover_interval;
-        } else if self.recover_at <= now {
-            self.recover_at = now + self.config.recover_interval;
+            #[cfg(feature = "mutants")]
+            if super::mutants::skips_recovery() {
+                return;
+            }
             self.recover();
         }
     }
