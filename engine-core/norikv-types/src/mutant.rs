@@ -1,8 +1,20 @@
-//! Mutants: rules that are broken on purpose, to show that the checks notice.
+//! Mutants: bugs that are planted on purpose, to show that the checks find them.
 //!
-//! **Invariant: without the feature `mutants` every rule holds.** [`breaks`] is then a constant,
-//! and the wrong branch is compiled away. A build with the feature and without debug assertions,
-//! such as a release, fails. A thread has at most one mutant at a time, while its guard lives.
+//! **Invariant: without the feature `mutants` no planted bug is compiled.** A build with the feature
+//! and without debug assertions, such as a release, fails. A thread has at most one mutant at a
+//! time, while its guard lives.
+//!
+//! This file lists the mutants. The body of each is in a file `mutants.rs` beside the rule that it
+//! breaks; only those files and tests call [`breaks`]. The product code states the correct rule,
+//! and one separate statement under the feature calls the body:
+//!
+//! ```text
+//! let watermark = state.durable;
+//! #[cfg(feature = "mutants")]
+//! let watermark = crate::mutants::stale_watermark(&segment).unwrap_or(watermark);
+//! ```
+//!
+//! A crate's bugs need that crate's own feature `mutants`, which also enables the feature here.
 
 #[cfg(all(feature = "mutants", not(debug_assertions)))]
 compile_error!("the feature `mutants` breaks rules on purpose and is no part of a release");
