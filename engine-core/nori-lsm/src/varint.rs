@@ -1,17 +1,9 @@
-//! Unsigned LEB128: seven bits a byte, the low ones first, the top bit set on all but the last.
+//! Writes and reads the fields of batches and manifest edits. Numbers are canonical LEB128 varints.
 
 use alloc::vec::Vec;
 
-/// Appends `value`; 1 to 10 bytes.
-pub(crate) fn put(out: &mut Vec<u8>, mut value: u64) {
-    while value >= 0x80 {
-        let [low, ..] = value.to_le_bytes();
-        out.push(low | 0x80);
-        value >>= 7;
-    }
-    let [low, ..] = value.to_le_bytes();
-    out.push(low);
-}
+pub(crate) use norikv_types::varint::put;
+use norikv_types::varint::read_canonical;
 
 /// Appends the length of `bytes` and `bytes`.
 pub(crate) fn put_slice(out: &mut Vec<u8>, bytes: &[u8]) {
@@ -19,8 +11,7 @@ pub(crate) fn put_slice(out: &mut Vec<u8>, bytes: &[u8]) {
     out.extend_from_slice(bytes);
 }
 
-/// Reads untrusted bytes from front to back; every method returns `None` when they do not hold what
-/// is asked for.
+/// Reads untrusted bytes from front to back. A truncated or malformed field gives `None`.
 #[derive(Debug, Clone)]
 pub(crate) struct Reader<'a> {
     bytes: &'a [u8],
@@ -49,19 +40,9 @@ impl<'a> Reader<'a> {
 
     /// Refuses more than ten bytes, more than 64 bits and padding with zero groups.
     pub(crate) fn varint(&mut self) -> Option<u64> {
-        let mut value = 0_u64;
-        for shift in (0..70).step_by(7) {
-            let byte = self.u8()?;
-            let group = u64::from(byte & 0x7f);
-            if shift == 63 && group > 1 {
-                return None;
-            }
-            value |= group << shift;
-            if byte & 0x80 == 0 {
-                return (byte != 0 || shift == 0).then_some(value);
-            }
-        }
-        None
+        let (value, next) = read_canonical(self.bytes, self.at)?;
+        self.at = next;
+        Some(value)
     }
 
     pub(crate) fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
@@ -77,14 +58,14 @@ impl<'a> Reader<'a> {
         Some(taken)
     }
 
-    /// All that is left.
+    /// The unread bytes.
     pub(crate) fn rest(&mut self) -> &'a [u8] {
         let rest = &self.bytes[self.at..];
         self.at = self.bytes.len();
         rest
     }
 
-    /// A slice behind its length.
+    /// Reads a length, then that many bytes.
     pub(crate) fn slice(&mut self) -> Option<&'a [u8]> {
         let len = self.varint()?;
         self.take(len)

@@ -19,11 +19,12 @@ use core::hint;
 use core::ops::Range;
 
 use bytes::Bytes;
+use norikv_types::varint;
 
 use crate::{
     Damage,
     block_builder::{BUCKET_COLLISION, BUCKET_EMPTY, HAS_HASH_INDEX, bucket_of, common_prefix},
-    key, varint,
+    key,
 };
 
 /// A checked block payload, with data that speeds up the search.

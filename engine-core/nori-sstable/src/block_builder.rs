@@ -2,7 +2,9 @@
 
 use alloc::vec::Vec;
 
-use crate::{filter, varint};
+use norikv_types::varint;
+
+use crate::filter;
 
 /// Entries with shared prefixes, then restart points: see [`Block`](crate::block::Block).
 #[derive(Debug)]

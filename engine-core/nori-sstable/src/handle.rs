@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use crate::varint;
+use norikv_types::varint;
 
 /// What a parent stores about one child block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -36,7 +36,6 @@ mod properties;
 mod range_tombstones;
 mod table;
 mod value_file;
-mod varint;
 mod verify;
 
 pub use builder::TableBuilder;

@@ -9,10 +9,9 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use norikv_types::varint;
 
-use crate::{
-    Compression, Damage, InternalKeyRef, PrefixExtractor, SeqNo, TableOptions, ValueKind, varint,
-};
+use crate::{Compression, Damage, InternalKeyRef, PrefixExtractor, SeqNo, TableOptions, ValueKind};
 
 /// Facts about a table, counted while it was built.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

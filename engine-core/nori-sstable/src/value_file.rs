@@ -15,6 +15,7 @@ use core::fmt;
 
 use bytes::Bytes;
 use nori_env::{BlockObject, ObjectId};
+use norikv_types::varint;
 use serde::{Deserialize, Serialize};
 
 use self::footer::{FOOTER_BYTES, Footer};
@@ -23,7 +24,7 @@ use crate::footer::Refused;
 use crate::frame::{self, BlockKind};
 use crate::handle::BlockHandle;
 use crate::table::load::read_block;
-use crate::{BlockCache, Damage, Error, IterOptions, error, varint};
+use crate::{BlockCache, Damage, Error, IterOptions, error};
 
 pub use self::builder::ValueFileBuilder;
 pub use self::pointer::ValuePointer;

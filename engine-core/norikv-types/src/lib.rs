@@ -1,4 +1,5 @@
 //! The types that all NoriKV crates share: ids, time, versions, seeded randomness, error kinds.
+//! The [`varint`] codec of the storage formats is here too.
 //!
 //! **Invariant: these types are values only.** Two integers that could be swapped by mistake have
 //! different types. Every type has the same size and order on every target.
@@ -6,11 +7,15 @@
 #![forbid(unsafe_code)]
 #![doc = include_str!("../README.md")]
 
+#[cfg(test)]
+extern crate std;
+
 mod error_kind;
 mod id;
 mod mutant;
 mod prng;
 mod time;
+pub mod varint;
 mod version;
 
 pub use error_kind::{Applied, ErrorKind, Remedy};

@@ -11,10 +11,11 @@
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use norikv_types::varint;
 
 use crate::{
     Damage, KEY_BYTES_MAX, RangeTombstones, SeqNo, block_builder::common_prefix,
-    range_tombstones::RangeFragment, varint,
+    range_tombstones::RangeFragment,
 };
 
 pub(crate) fn encode(set: &RangeTombstones) -> Vec<u8> {

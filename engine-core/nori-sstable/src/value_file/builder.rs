@@ -8,10 +8,11 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use nori_env::BlockObject;
+use norikv_types::varint;
 
 use super::footer::{FOOTER_BYTES, Footer};
 use crate::frame::{BlockKind, Framer};
-use crate::{Compression, Error, VALUE_BYTES_MAX, ValueFileMeta, ValuePointer, varint};
+use crate::{Compression, Error, VALUE_BYTES_MAX, ValueFileMeta, ValuePointer};
 
 /// Builds one value file into an empty object. Dropped before [`finish`](Self::finish), it leaves
 /// debris that no manifest names.

@@ -4,7 +4,9 @@
 
 use alloc::vec::Vec;
 
-use crate::{handle::BlockHandle, varint};
+use norikv_types::varint;
+
+use crate::handle::BlockHandle;
 
 /// Where a value lies. Encoded: `u64 uid ‖ varint offset ‖ varint length ‖ u32 checksum`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
