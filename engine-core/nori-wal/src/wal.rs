@@ -187,7 +187,10 @@ impl Wal {
     /// [`stage`](Self::stage) and [`commit`](Self::commit); returns the end of the batch.
     ///
     /// # Errors
-    /// As those two.
+    /// As those two. **Do not repeat a failed `append`.** If its commit failed with `NoSpace`, the
+    /// batch stays staged, and the next commit of any caller writes it. A second `append` would
+    /// write the batch twice. The error does not say which step failed: to retry on a full disk,
+    /// call `stage` and `commit` yourself and repeat only the call that failed.
     pub fn append(&self, batch: &[&[u8]]) -> Result<Lsn, Error> {
         self.append_to(LogId::MAIN, batch)
     }

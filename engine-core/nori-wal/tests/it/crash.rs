@@ -312,3 +312,22 @@ fn a_group_that_found_no_space_is_committed_later() {
         assert_eq!(refused, u32::from(!disk.armed()));
     }
 }
+
+/// The contract that the documentation of `Wal::append` states.
+#[test]
+fn a_batch_whose_append_found_no_space_stays_staged() {
+    type Retry = fn(&Wal) -> Result<Lsn, Error>;
+    let by_commit: Retry = Wal::commit;
+    let by_append: Retry = |wal| wal.append(&[b"batch"]);
+    for (retry, copies) in [(by_commit, 1), (by_append, 2)] {
+        let disk = CrashDisk::new(64, true, false);
+        let entropy = Seeded::new(11);
+        let (wal, ..) = open(Arc::new(disk.clone()), &entropy, &options()).unwrap();
+        disk.arm(disk.ops(), Fault::NoSpace);
+        assert!(matches!(wal.append(&[b"batch"]), Err(Error::Io(_))));
+        retry(&wal).unwrap();
+        drop(wal);
+        let (_, _, seen) = open(Arc::new(disk.crash(|_| 0)), &entropy, &options()).unwrap();
+        assert_eq!(seen.payloads(), vec![b"batch"; copies]);
+    }
+}
