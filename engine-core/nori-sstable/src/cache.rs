@@ -1,9 +1,9 @@
 //! The block cache that all tables share.
 //!
-//! **Invariant: what is in the cache was verified, and the cache together with what open tables pin
-//! holds at most its budget** (unless the pins alone are more: then it caches nothing). A block is
-//! found by (table uid, offset); uids are never reused, so a deleted table's blocks can
-//! only age out. Which blocks stay depends on the order of look-ups alone.
+//! **Invariant: every cached block was verified, and cached and pinned bytes together stay within
+//! the budget.** If the pinned bytes alone exceed it, nothing is cached. The key of a block is
+//! (table uid, offset, checksum), so a deleted table's blocks need no removal: they age out.
+//! Eviction depends only on the order of look-ups.
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;
@@ -57,11 +57,14 @@ pub(crate) enum Cached {
     Value(Bytes),
 }
 
-/// The name of a block.
+/// Identifies a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct CacheKey {
     pub(crate) uid: u64,
     pub(crate) offset: u64,
+    /// The checksum that the block's parent stores. It tells the blocks of two files apart if a
+    /// caller gave both the same uid. That is rare, so the hash leaves it out.
+    pub(crate) checksum: u32,
 }
 
 /// Bytes a shard should have at least, so that one large block does not empty it.
@@ -203,7 +206,7 @@ impl Cached {
 }
 
 impl CacheKey {
-    /// A 64×64→128-bit multiplication, folded: all bits of both parts reach all bits of the hash.
+    /// A 64×64→128-bit multiplication, folded: each bit of uid and offset affects the whole hash.
     #[inline]
     fn hash(self) -> u64 {
         let a = self.uid ^ 0x9E37_79B9_7F4A_7C15;

@@ -347,6 +347,7 @@ impl Table {
         CacheKey {
             uid: self.meta.uid,
             offset: handle.offset,
+            checksum: handle.checksum,
         }
     }
 }

@@ -206,6 +206,7 @@ impl ValueFile {
         CacheKey {
             uid: self.meta.uid,
             offset: pointer.offset,
+            checksum: pointer.checksum,
         }
     }
 

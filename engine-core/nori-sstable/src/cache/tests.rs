@@ -13,7 +13,11 @@ fn block(bytes: usize) -> Cached {
 }
 
 fn key(offset: u64) -> CacheKey {
-    CacheKey { uid: 1, offset }
+    CacheKey {
+        uid: 1,
+        offset,
+        checksum: 0,
+    }
 }
 
 #[test]
@@ -80,11 +84,11 @@ fn tables_with_the_same_offsets_do_not_meet() {
     let cache = BlockCache::new(1 << 20);
     for uid in 0..20 {
         let size = usize::try_from(uid).unwrap();
-        cache.insert(CacheKey { uid, offset: 0 }, block(size));
+        cache.insert(CacheKey { uid, ..key(0) }, block(size));
     }
     let empty = block(0).weight();
     for uid in 0..20 {
-        let found = cache.find(CacheKey { uid, offset: 0 }).unwrap();
+        let found = cache.find(CacheKey { uid, ..key(0) }).unwrap();
         assert_eq!(found.weight() - empty, uid);
     }
 }

@@ -1,9 +1,11 @@
-//! Tables under several threads and one small cache.
+//! Tables that share threads or a cache.
 
 use std::sync::Arc;
 
-use nori_env::MemStore;
-use nori_sstable::{SeqNo, TableOptions, ValueKind};
+use nori_env::{BlockStore, MemStore, ObjectId};
+use nori_sstable::{
+    BlockCache, Compression, SeqNo, Table, TableOptions, ValueFile, ValueFileBuilder, ValueKind,
+};
 use norikv_types::Prng;
 
 use crate::common::{self, Version};
@@ -37,6 +39,35 @@ fn threads_that_share_a_table_and_a_cache_that_is_too_small_read_right_values() 
             });
         }
     });
+}
+
+#[test]
+fn tables_with_one_uid_in_one_cache_read_their_own_blocks() {
+    let cache = BlockCache::new(1 << 20);
+    for value in [b"one", b"two"] {
+        let entries = vec![(b"key".to_vec(), 1, ValueKind::Put, value.to_vec())];
+        let store = MemStore::new();
+        let meta = common::build(&store, &entries, TableOptions::default());
+        let object = store.open(common::ID).unwrap();
+        let table = Table::open(object, &meta, Arc::clone(&cache)).unwrap();
+        let found = table.get(b"key", SeqNo::MAX).unwrap().unwrap();
+        assert_eq!(*found.value, *value);
+        assert_eq!(common::scan(&table).unwrap(), entries);
+    }
+}
+
+#[test]
+fn value_files_with_one_uid_in_one_cache_read_their_own_values() {
+    let cache = BlockCache::new(1 << 20);
+    for value in [b"one", b"two"] {
+        let object = MemStore::new().create(ObjectId::values(1), None).unwrap();
+        let mut builder =
+            ValueFileBuilder::new(Arc::clone(&object), common::UID, Compression::None);
+        let pointer = builder.add(value).unwrap();
+        let meta = builder.finish().unwrap();
+        let file = ValueFile::open(object, &meta, Arc::clone(&cache)).unwrap();
+        assert_eq!(*file.read(&pointer, true).unwrap(), *value);
+    }
 }
 
 #[test]
