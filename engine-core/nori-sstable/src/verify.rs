@@ -112,14 +112,14 @@ impl Verifier {
             return Ok(Some(self.verified));
         }
         self.is_over = true;
-        let stepped = self.step_on(budget);
+        let stepped = self.check_blocks(budget);
         if matches!(stepped, Ok(None)) {
             self.is_over = false;
         }
         stepped
     }
 
-    fn step_on(&mut self, budget: u64) -> Result<Option<Verified>, Error> {
+    fn check_blocks(&mut self, budget: u64) -> Result<Option<Verified>, Error> {
         let enough = self.verified.bytes.saturating_add(budget);
         let table = Arc::clone(&self.table);
         if self.verified.blocks == 0
@@ -146,13 +146,13 @@ impl Verifier {
             return Ok(false);
         };
         let handle = partition.index;
-        self.expect_at(self.index_at, handle)?;
+        self.check_offset(self.index_at, handle)?;
         let payload = self.read(handle, BlockKind::Index)?;
         let block = Block::new(payload).map_err(|what| table.corrupt(handle.offset, what))?;
         self.index_at = handle.offset + u64::from(handle.length);
         let filter = match partition.filter {
             Some(handle) => {
-                self.expect_at(self.index_at, handle)?;
+                self.check_offset(self.index_at, handle)?;
                 self.index_at = handle.offset + u64::from(handle.length);
                 self.verified.bytes += u64::from(handle.length);
                 self.verified.blocks += 1;
@@ -245,7 +245,7 @@ impl Verifier {
         handle: BlockHandle,
         filter: Option<&Filter>,
     ) -> Result<(), Error> {
-        self.expect_at(self.data_at, handle)?;
+        self.check_offset(self.data_at, handle)?;
         let damage = |what| table.corrupt(handle.offset, what);
         let payload = self.read(handle, BlockKind::Data)?;
         self.counted.raw_bytes += payload.len() as u64;
@@ -331,7 +331,7 @@ impl Verifier {
         let mut at = self.index_at;
         for (handle, kind) in tail {
             let Some(handle) = handle else { continue };
-            self.expect_at(at, handle)?;
+            self.check_offset(at, handle)?;
             let payload = self.read(handle, kind)?;
             let damage = |what| table.corrupt(handle.offset, what);
             match kind {
@@ -410,7 +410,7 @@ impl Verifier {
         }
     }
 
-    fn expect_at(&self, at: u64, handle: BlockHandle) -> Result<(), Error> {
+    fn check_offset(&self, at: u64, handle: BlockHandle) -> Result<(), Error> {
         match handle.offset == at {
             true => Ok(()),
             false => Err(self.table.corrupt(at, Damage::Gap)),
