@@ -2,6 +2,8 @@ use norikv_types::Prng;
 
 use super::*;
 
+const PAGE: &str = include_str!("../../../../../docs/formats/extent-store.md");
+
 fn layout() -> Layout {
     Layout::new(512, 64)
 }
@@ -31,8 +33,7 @@ fn example() -> Table {
 
 #[test]
 fn the_page_shows_the_bytes_of_the_example() {
-    let page = include_str!("../../../../../docs/formats/extent-store.md");
-    let example = page
+    let example = PAGE
         .split("```hex")
         .nth(1)
         .and_then(|rest| rest.split("```").next());
@@ -124,5 +125,37 @@ fn a_table_that_verifies_and_makes_no_sense_is_refused() {
             }
         });
         prng.next_u64();
+    }
+}
+
+/// Lists variants of `$enum`, and does not compile unless they are all of them.
+macro_rules! every {
+    ($enum:ident: $($variant:ident),*) => {{
+        let _exhaustive = |kind| match kind {
+            $($enum::$variant)|* => (),
+        };
+        [$($enum::$variant),*]
+    }};
+}
+
+#[test]
+fn the_page_lists_every_kind_of_object() {
+    let kinds = every!(ObjectKind: Log, Table, Manifest, Meta, Incoming, Values);
+    assert_eq!(kinds, ObjectKind::ALL);
+    let rows = PAGE
+        .lines()
+        .skip_while(|line| !line.starts_with("| kind | object |"));
+    let rows: Vec<_> = rows.skip(2).take_while(|line| !line.is_empty()).collect();
+    assert_eq!(rows.len(), kinds.len(), "{rows:#?}");
+    for (row, kind) in rows.into_iter().zip(kinds) {
+        let (number, extension) = (kind as u8, kind.word());
+        assert!(
+            row.starts_with(&alloc::format!("| {number} |")),
+            "{kind:?}: {row}"
+        );
+        assert!(
+            row.ends_with(&alloc::format!("| `{extension}` |")),
+            "{kind:?}: {row}"
+        );
     }
 }
