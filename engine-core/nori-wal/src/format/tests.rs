@@ -1,6 +1,8 @@
 use super::*;
 use crate::record::LogId;
 
+const PAGE: &str = include_str!("../../../../docs/formats/wal.md");
+
 fn header() -> SegmentHeader {
     SegmentHeader {
         bridge: true,
@@ -109,4 +111,28 @@ fn a_frame_of_another_file_or_place_does_not_verify() {
     assert!(decode(frame.bytes(), 77, 96).is_some());
     assert_eq!(decode(frame.bytes(), 78, 96), None);
     assert_eq!(decode(frame.bytes(), 77, 104), None);
+}
+
+/// Lists variants of `$enum`, and does not compile unless they are all of them.
+macro_rules! every {
+    ($enum:ident: $($variant:ident),*) => {{
+        let _exhaustive = |kind| match kind {
+            $($enum::$variant)|* => (),
+        };
+        [$($enum::$variant),*]
+    }};
+}
+
+#[test]
+fn the_page_lists_every_kind_of_frame() {
+    let kinds = every!(Kind: Group, Table, Seal, Link, Close);
+    let rows = PAGE.lines().skip_while(|line| *line != "| kind | body |");
+    let rows: Vec<_> = rows.skip(2).take_while(|line| !line.is_empty()).collect();
+    assert_eq!(rows.len(), kinds.len(), "{rows:#?}");
+    for (row, kind) in rows.into_iter().zip(kinds) {
+        let name = std::format!("{kind:?}").to_lowercase();
+        let start = std::format!("| `{}` {name} |", char::from(kind as u8));
+        assert!(row.starts_with(&start), "{start}: {row}");
+        assert_eq!(Kind::of(&[b'N', b'W', b'F', kind as u8]), Some(kind));
+    }
 }

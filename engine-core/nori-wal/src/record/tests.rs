@@ -83,3 +83,20 @@ fn a_forged_size_of_a_compressed_record_is_refused_before_memory_is_asked_for() 
         assert!(record.payload().is_none() && !record.is_whole(), "{forged}");
     }
 }
+
+#[test]
+fn the_page_lists_every_flag_of_a_record() {
+    // A further flag must take a bit from the length, and then the page has to change.
+    assert_eq!(LEN_MASK | LZ4 | OTHER_LOG, u32::MAX);
+    let page = include_str!("../../../../docs/formats/wal.md");
+    for stated in [
+        std::format!("bits 0–{}: length", LEN_MASK.ilog2()),
+        std::format!("bit {}: LZ4", LZ4.ilog2()),
+        std::format!(
+            "bit {}: the record belongs to another log",
+            OTHER_LOG.ilog2()
+        ),
+    ] {
+        assert!(page.contains(&stated), "{stated}");
+    }
+}
