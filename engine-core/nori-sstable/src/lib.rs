@@ -35,6 +35,8 @@ mod prefix;
 mod properties;
 mod range_tombstones;
 mod table;
+#[cfg(test)]
+mod tests;
 mod value_file;
 mod verify;
 
