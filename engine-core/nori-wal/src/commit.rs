@@ -3,8 +3,8 @@
 //! **Invariant: at most one leader, and only the leader touches the active object.** The lock is
 //! never held during I/O.
 //!
-//! If commits do not wait for syncs, one caller at a time syncs what the leaders have written,
-//! while they continue to write.
+//! If commits do not wait for syncs, one caller at a time syncs the written frames, while leaders
+//! continue to write.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -17,8 +17,8 @@ use crate::state::{Health, State};
 use crate::wal::LINK_LEN;
 use crate::{Error, Lsn, Wal};
 
-/// The role of the caller that writes, or that syncs meanwhile. If a panic drops it, it poisons the
-/// log instead of blocking it for ever.
+/// The exclusive right to write, or to sync beside the writer. If a panic drops this guard, it
+/// poisons the log, so other callers do not wait for ever.
 #[derive(Debug)]
 pub(crate) struct Leader<'a> {
     wal: &'a Wal,
@@ -33,7 +33,7 @@ enum Role {
 }
 
 impl Wal {
-    /// Sleeps until something changed.
+    /// Sleeps until another thread changes the state.
     pub(crate) fn wait<'a>(&'a self, state: MutexGuard<'a, State>) -> MutexGuard<'a, State> {
         let ticket = self.park.ticket();
         drop(state);
@@ -41,7 +41,7 @@ impl Wal {
         self.state.lock()
     }
 
-    /// Leads or follows until `target` is written, and durable where the policy says so.
+    /// Leads or follows until `target` is written, and synced if the policy requires it.
     pub(crate) fn reach<'a>(
         &'a self,
         mut state: MutexGuard<'a, State>,
@@ -100,8 +100,8 @@ impl Wal {
         Ok(self.state.lock())
     }
 
-    /// Leads or follows until nothing is staged, nobody writes, and everything is durable; staging
-    /// waits from then on, until [`reopen_staging`](Self::reopen_staging).
+    /// Commits and syncs all staged batches, and waits for the leader to finish. Staging is blocked
+    /// until [`reopen_staging`](Self::reopen_staging).
     pub(crate) fn stop_staging(&self) -> Result<MutexGuard<'_, State>, Error> {
         let mut state = self.state.lock();
         while state.rolling {
@@ -162,8 +162,8 @@ impl Wal {
         self.write(state, frame)
     }
 
-    /// Appends one frame to the active segment, outside the lock, and syncs it unless it is a group
-    /// and the policy leaves that for later.
+    /// Appends one frame to the active segment, outside the lock, and syncs it. The policy may
+    /// defer the sync of a group.
     pub(crate) fn write<'a>(
         &'a self,
         mut state: MutexGuard<'a, State>,
@@ -226,7 +226,7 @@ impl Wal {
         Ok(self.state.lock())
     }
 
-    /// Writes a frame without a body at the end of the log; staging was stopped before.
+    /// Writes a mark (a seal or a close) at the end of the log. Staging must be stopped.
     pub(crate) fn mark<'a>(
         &'a self,
         state: MutexGuard<'a, State>,
@@ -238,7 +238,7 @@ impl Wal {
         Ok(state)
     }
 
-    /// Whether a mark and then a link fit into the active segment.
+    /// Whether a seal or a close, and then a link, fit into the active segment.
     pub(crate) fn mark_fits(&self, state: &State) -> bool {
         let active = state.active();
         let end = aligned(

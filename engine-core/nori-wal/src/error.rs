@@ -25,7 +25,7 @@ pub enum Error {
         limit: Limit,
         /// Its value in bytes.
         max: u64,
-        /// What was asked for in bytes.
+        /// The size of the batch or table in bytes.
         got: u64,
     },
     /// An earlier sync or append failed: batches that were not acknowledged by then may or may not
@@ -41,7 +41,7 @@ pub enum Error {
     NoRecord {
         /// The position asked for.
         lsn: Lsn,
-        /// What can be read.
+        /// The range that can be read.
         held: LsnRange,
     },
     /// The segment was written by a later version of this crate. Nothing changed.

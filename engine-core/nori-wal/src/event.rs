@@ -10,7 +10,7 @@ use nori_env::{IoError, IoErrorKind, ObjectId};
 
 use crate::{CorruptRange, Lsn, LsnRange};
 
-/// Something that happened to a log; [`Wal::drain_events`](crate::Wal::drain_events) hands them out.
+/// An event of a log, as [`Wal::drain_events`](crate::Wal::drain_events) returns it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Event {
@@ -75,7 +75,7 @@ impl Events {
         self.kept.push_back(event);
     }
 
-    /// Adds to the last event if that is a sync, too.
+    /// Records a sync. Consecutive syncs are merged into one event.
     pub(crate) fn synced(&mut self, upto: u64) {
         if let Some(Event::Synced { end, syncs }) = self.kept.back_mut() {
             *end = (*end).max(Lsn(upto));

@@ -25,7 +25,8 @@ use crate::record::{self, Outgoing, Records};
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SegmentHeader {
-    /// Written by opening: holds what was above the watermark, and counts only if it is complete.
+    /// The segment is a bridge: recovery wrote it, with copies of the frames above the watermark.
+    /// It is valid only if it is complete.
     pub bridge: bool,
     /// The bytes after the frames may be old ones of a recycled object.
     pub recycled: bool,
@@ -41,7 +42,7 @@ pub(crate) struct SegmentHeader {
     pub align: u32,
     /// Preallocated bytes: if the object is shorter, something other than this log cut it.
     pub reserve: u64,
-    /// Where the header stands a second time; 0 in version 1, which has no copy.
+    /// The offset of the header's copy; 0 in version 1, which has no copy.
     pub copy_at: u32,
 }
 
@@ -56,8 +57,8 @@ pub(crate) struct Name {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NotAHeader {
     Bad,
-    /// A header of version 1 from an earlier use of the object. Old records stand where a copy
-    /// would.
+    /// A header of version 1 from an earlier use of the object. The offset of the copy holds old
+    /// records.
     StaleVersion1,
     Version(u16),
 }
@@ -121,7 +122,7 @@ impl SegmentHeader {
         bytes
     }
 
-    /// The header as it stands at `offset`.
+    /// Encodes the header, with the checksum for `offset`.
     fn encode(&self, offset: u32) -> [u8; HEADER_LEN] {
         let mut out = [0; HEADER_LEN];
         let flag = |set: bool, flag: u16| if set { flag } else { 0 };
@@ -235,7 +236,7 @@ impl FrameHeader {
         sane.then_some(header)
     }
 
-    /// Whether `rest`, everything after the head, is what was written.
+    /// Whether `rest`, the bytes after the head, match the body's checksum.
     pub(crate) fn verifies(&self, rest: &[u8], uid: u64, offset: u64) -> bool {
         let body = rest.get(..self.body as usize).unwrap_or_default();
         let shape = match self.kind {
@@ -401,7 +402,7 @@ pub(crate) fn checksum(uid: u64, offset: u64, bytes: &[u8]) -> u32 {
     hasher.finalize()
 }
 
-/// Where the copy of a header stands: in the first unit that holds no byte of the header.
+/// The offset of a header's copy: the first unit that holds no byte of the header.
 pub(crate) fn copy_at(unit: u32) -> u32 {
     u32::try_from(aligned(HEADER_LEN as u64, unit.max(STEP))).expect("a unit is below 4 GiB")
 }
@@ -437,7 +438,7 @@ pub(crate) const LINK_BODY_LEN: usize = 16;
 /// Frames start at multiples of this, whatever their alignment.
 pub(crate) const STEP: u32 = 8;
 pub(crate) const VERSION: u16 = 2;
-/// Positions stay far below, so that adding lengths to them cannot overflow.
+/// Positions stay below this, so that adding lengths to them cannot overflow.
 const POSITION_MAX: u64 = 1 << 62;
 const HEADER_MAGIC: [u8; 4] = *b"NWAL";
 const FRAME_MAGIC: [u8; 3] = *b"NWF";

@@ -1,7 +1,7 @@
-//! Looking into segments without opening the log, damaged ones too.
+//! Inspects segments, including damaged ones, without opening the log.
 //!
-//! **Invariant: nothing is written, no lock is taken, and no byte is trusted that does not
-//! verify**: a damaged segment is reported frame by frame, with the bad ranges between them.
+//! **Invariant: nothing is written, no lock is taken, and only verified bytes are trusted**: a
+//! damaged segment is reported frame by frame, with the bad ranges between them.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -19,8 +19,8 @@ use crate::{Error, LogId, Lsn, OpenMode, Wal};
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Inspected<'a> {
-    /// The header or its copy verified. Always first; without it `Bad` comes first. If only one of
-    /// the two verified, `Bad` follows for the other.
+    /// The header or its copy verified. This is the first part. If only one of the two verified,
+    /// `Bad` follows for the other; if neither did, `Bad` is the first part.
     Header(HeaderInfo),
     /// A frame verified.
     Frame(FrameInfo),
@@ -127,7 +127,7 @@ pub enum FrameKind {
     Close,
 }
 
-/// What bad bytes should have been.
+/// The part of a segment that does not verify.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum BadPart {
@@ -157,11 +157,11 @@ pub enum Rest {
 pub struct Verified {
     /// What opening in salvage mode would find.
     pub recovery: Recovery,
-    /// Every object of the log's kind, by number.
+    /// Every log object in the store, by number.
     pub segments: Vec<VerifiedSegment>,
 }
 
-/// One object of the log's kind.
+/// One log object: a segment or a spare.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct VerifiedSegment {
@@ -280,16 +280,17 @@ impl Wal {
     /// nothing. Segments of a log that is written to meanwhile may look torn or be gone.
     ///
     /// # Errors
-    /// `Io` other than `Media`, `Version`. Damage is no error but part of what is returned.
+    /// `Io` other than `Media`, `Version`. Damage is reported in the result, not as an error.
     pub fn verify(store: &dyn BlockStore) -> Result<Verified, Error> {
         let recovery = match read_all(store, OpenMode::Salvage, &mut |_| {}) {
             Ok(recovery) => Ok(recovery),
-            // Too little is left to tell where the log begins; its segments can be looked at.
+            // The log is too damaged to find its beginning, but each segment can still be checked.
             Err(Error::Corrupt(range)) => Ok(Recovery::hopeless(range)),
             Err(error) => Err(error),
         }?;
         let mut segments = Vec::new();
-        // The highest watermark so far, and for each segment the one that proves its head synced.
+        // The highest watermark so far, and for each segment the watermark that would prove that
+        // its header was synced.
         let (mut watermark, mut proofs) = (0, Vec::new());
         for object in logs(store)? {
             let mut segment = VerifiedSegment {
@@ -311,7 +312,7 @@ impl Wal {
                 }
                 Inspected::Frame(frame) => {
                     watermark = watermark.max(frame.watermark.0);
-                    // A frame that was written after the segment was named.
+                    // A frame that was written after the segment was linked.
                     if head.is_some_and(|head| !head.bridge && frame.watermark >= head.base) {
                         proof = 0;
                     }

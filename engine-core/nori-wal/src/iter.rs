@@ -1,7 +1,7 @@
 //! Reads durable records by position.
 //!
-//! **Invariant: nothing is returned that is not durable or does not verify.** If a segment is
-//! released while it is read, the reader gets `NoRecord`, never other bytes.
+//! **Invariant: every returned record is durable and verified.** If a segment is released while it
+//! is read, the reader gets `NoRecord`, never other bytes.
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -22,7 +22,7 @@ use crate::{CorruptRange, Damage, Error, Lsn, LsnRange, Wal};
 #[derive(Debug)]
 pub struct Iter<'a> {
     wal: &'a Wal,
-    /// No record below is wanted.
+    /// Records below this position are skipped.
     next: u64,
     /// The log whose records are wanted; `None`: all.
     only: Option<LogId>,
@@ -229,7 +229,7 @@ impl<'a> Iter<'a> {
                 self.walk = Some((Arc::clone(segment), walker));
                 Ok(true)
             }
-            // What stood here was lost to damage before the log was opened.
+            // The records here were lost to damage before the log was opened.
             Some(behind) if self.next >= held.start.0 => Err(Error::Corrupt(CorruptRange {
                 object: ObjectId::log(behind.number),
                 start: 0,

@@ -1,7 +1,7 @@
 //! A write-ahead log that tells a torn tail from corruption.
 //!
-//! **Invariant: what was acknowledged is replayed after any crash, or reported as damaged. It is
-//! never cut silently.** Every commit group carries a watermark: all bytes below it had been
+//! **Invariant: every acknowledged record is replayed after any crash, or reported as damaged. It
+//! is never cut silently.** Every commit group carries a watermark: all bytes below it had been
 //! synced. Bytes that do not verify are corruption below the highest watermark, and a torn tail
 //! above it.
 #![no_std]

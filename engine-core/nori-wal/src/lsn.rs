@@ -6,7 +6,7 @@
 use core::fmt;
 
 /// A byte position in the endless log: the base of a segment plus the distance from its first
-/// frame. Segment headers take no room in it.
+/// frame. Segment headers are not counted.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Lsn(pub u64);
 

@@ -28,8 +28,8 @@ pub struct Options {
     /// The owner that takes the store's lock; `None` draws a new one. If the host has acquired the
     /// store itself, this is the host's owner.
     pub owner: Option<Owner>,
-    /// The host needs all records from this position on. If the log begins after it, or ends before
-    /// it, segments were removed, which the log itself cannot tell. 0: no check.
+    /// The host needs all records from this position on. If the log begins after it or ends before
+    /// it, segments were removed. The log cannot detect that by itself. 0: no check.
     pub from: Lsn,
 }
 
@@ -46,27 +46,28 @@ pub enum OpenMode {
     Salvage,
 }
 
-/// What a batch waits for before it counts as committed, and so what a power cut may take.
+/// When commits are synced, and therefore which batches a power cut may lose.
 ///
-/// In every policy a batch is handed to the store before [`Wal::commit`](crate::Wal::commit)
-/// returns, so a process that is killed loses nothing; in every policy what survives a power cut is
-/// a prefix of the log without holes; and a rotation syncs the segment that it ends.
+/// Three rules hold under every policy. A batch is written to the store before
+/// [`Wal::commit`](crate::Wal::commit) returns, so a killed process loses nothing. A power cut
+/// leaves a prefix of the log, without holes. A rotation syncs the segment that it ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SyncPolicy {
-    /// A sync of its own for every batch.
+    /// A commit waits for a separate sync of each batch.
     Always,
-    /// A sync, which concurrent commits share.
+    /// A commit waits for a sync, which concurrent commits share.
     Group,
-    /// Nothing; what was written is synced when it is about this old, if the host calls
-    /// [`Wal::sync_due`](crate::Wal::sync_due).
+    /// A commit does not wait for a sync. Written batches are synced when they are about this old,
+    /// if the host calls [`Wal::sync_due`](crate::Wal::sync_due).
     Interval(Duration),
-    /// Nothing; what was written is synced by rotations, and by `sync_due` once
-    /// [`Wal::UNSYNCED_BYTES_MAX`](crate::Wal::UNSYNCED_BYTES_MAX) bytes are unsynced.
+    /// A commit does not wait for a sync. Written batches are synced by rotations, and by
+    /// `sync_due` once [`Wal::UNSYNCED_BYTES_MAX`](crate::Wal::UNSYNCED_BYTES_MAX) bytes are
+    /// unsynced.
     Never,
 }
 
 impl SyncPolicy {
-    /// Whether what is committed is durable.
+    /// Whether a commit waits for a sync.
     #[must_use]
     pub const fn is_durable(self) -> bool {
         matches!(self, Self::Always | Self::Group)

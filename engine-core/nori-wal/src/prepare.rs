@@ -1,7 +1,7 @@
 //! Preallocates the next segment before a rotation needs it.
 //!
-//! **Invariant: a preallocated segment holds no records, and no segment names it**, so a crash may
-//! keep or lose it.
+//! **Invariant: a preallocated segment holds no records, and no segment links to it**, so a crash
+//! may keep or lose it.
 
 use alloc::sync::Arc;
 
@@ -33,8 +33,8 @@ impl Wal {
         })
     }
 
-    /// Whether the active segment is half full and no other is ready to follow it:
-    /// [`prepare`](Self::prepare) then spares the next rotation the wait for a new one.
+    /// Whether the active segment is half full and no other is ready to follow it: call
+    /// [`prepare`](Self::prepare) then, so that the next rotation need not wait for a new segment.
     pub fn wants_segment(&self) -> bool {
         let state = self.state.lock();
         let active = state.active();
@@ -97,6 +97,6 @@ impl State {
     }
 }
 
-/// Numbers for rotations and releases while a segment is preallocated, which takes less time than
-/// filling one.
+/// Object numbers kept for the rotations and releases that happen during a preallocation. A few
+/// suffice: preallocating a segment is faster than filling one.
 const RESERVED: u64 = 16;

@@ -1,7 +1,7 @@
-//! Records, as they stand in the body of a group.
+//! The encoding of records in the body of a group.
 //!
-//! **Invariant: a record has its own checksum**, so that it can be read without its group. No
-//! length in it is trusted beyond the bytes that are there.
+//! **Invariant: a record has its own checksum**, so that it can be read without its group. Every
+//! length in it is checked against the available bytes.
 //!
 //! ```text
 //! 0  4  CRC-32 of what follows, salted (uid, lsn of the record)
@@ -23,7 +23,7 @@ use crate::format::{FRAME_HEADER_LEN, RECORD_HEADER_LEN, checksum, u32_at};
 pub struct LogId(pub u32);
 
 impl LogId {
-    /// The log of callers that name none.
+    /// The default log.
     pub const MAIN: Self = Self(0);
 }
 
@@ -43,7 +43,7 @@ pub(crate) struct Record<'a> {
     /// Length of the payload, where `data` is an LZ4 block.
     raw_len: Option<u32>,
     data: &'a [u8],
-    /// All of it.
+    /// The whole encoded record.
     bytes: &'a [u8],
 }
 
@@ -97,8 +97,8 @@ impl<'a> Record<'a> {
             return Some(Cow::Borrowed(self.data));
         };
         let raw_len = raw_len as usize;
-        // No LZ4 block expands to more and no batch is longer, so a forged length allocates no
-        // memory.
+        // Bound the length by LZ4's highest ratio and by the largest batch, so that a forged length
+        // allocates no memory.
         let most = self.data.len().saturating_mul(LZ4_RATIO_MAX);
         if raw_len > most.min(LEN_MASK as usize) {
             return None;

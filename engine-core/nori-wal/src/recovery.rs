@@ -1,9 +1,9 @@
 //! Opening: finds the log's segments, its end, and any damage.
 //!
 //! **Invariant: bytes below the highest verified watermark were synced once, so if they do not
-//! verify, they are reported and never cut. Bytes at or above it were never proven durable: the
-//! first of them that does not verify ends the log.** Frames that verify above the watermark may
-//! not be synced, so they are rewritten and synced before opening returns.
+//! verify, they are reported and never cut. Bytes at or above it were never proven durable: the log
+//! ends at the first bad one.** Frames that verify above the watermark may not be synced, so they
+//! are rewritten and synced before opening returns.
 //!
 //! 1. [`Inventory`] reads every header and finds the newest segment that counts.
 //! 2. [`Replay`] walks the chain that ends there, hands out its records, and decides where it ends.
@@ -40,10 +40,11 @@ use replay::Replay;
 /// What opening found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recovery {
-    /// The torn tail that was cut: nothing in it had been proven durable. If a record in it was
-    /// acknowledged as durable, it was damaged in the one way that cannot be told from a crash.
+    /// The torn tail that was cut: nothing in it had been proven durable. It holds an acknowledged
+    /// record in one case only: the record was damaged after its sync and before a later frame
+    /// proved it durable. That looks like a crash.
     pub uncertain: Option<LsnRange>,
-    /// What was synced once and does not verify now; only in salvage mode.
+    /// Ranges that were synced once and do not verify now; only in salvage mode.
     pub corrupt: Vec<CorruptRange>,
     /// The log was closed, or never written to.
     pub clean: bool,
@@ -58,7 +59,7 @@ pub struct Recovery {
 }
 
 impl Recovery {
-    /// The result for a log that opens in no mode.
+    /// The result for a log that not even salvage mode can open.
     pub(crate) fn hopeless(range: CorruptRange) -> Self {
         Self {
             uncertain: None,
@@ -83,7 +84,7 @@ impl Recovery {
     }
 }
 
-/// What is missing, from `from` on, in a log that reaches from `first` to `end`.
+/// The range from `from` on that a log of `first..end` lacks.
 fn lacks(first: u64, end: u64, from: Lsn) -> Option<CorruptRange> {
     let is_held = first <= from.0 && from.0 <= end;
     (from.0 > 0 && !is_held).then(|| CorruptRange {
@@ -95,10 +96,10 @@ fn lacks(first: u64, end: u64, from: Lsn) -> Option<CorruptRange> {
     })
 }
 
-/// What opening hands out.
+/// An item that opening passes to the replay callback.
 #[derive(Debug)]
 pub enum Replayed<'a> {
-    /// The table at the head of a segment. What it says is true at its position in the log.
+    /// The table at the head of a segment. It describes the state at its position in the log.
     Table(&'a [u8]),
     /// One record.
     Record {
@@ -110,9 +111,9 @@ pub enum Replayed<'a> {
         payload: &'a [u8],
     },
     /// Bytes that were synced once do not verify; only in salvage mode. Their content is unknown;
-    /// what is handed out next came after them.
+    /// the next item follows them in the log.
     Corrupt(CorruptRange),
-    /// Everything was handed out. What is put here becomes the table of the new segment.
+    /// Replay is complete. The callback may fill in the table of the new segment.
     End {
         /// Empty: no table.
         table: &'a mut Vec<u8>,
@@ -170,8 +171,8 @@ pub(crate) fn open(
         }
     }
     if freed {
-        // Make this durable before anything is released: an object that a crash brought back would
-        // lie below the oldest segment, and released segments between them would look missing.
+        // Make the deletes durable before any release. Otherwise a crash could bring back an object
+        // below the oldest segment, and the released segments between the two would look lost.
         store.barrier()?;
     }
     segments.extend([Arc::new(new.bridge), Arc::new(new.active)]);
@@ -218,7 +219,7 @@ pub(crate) fn open(
     Ok((state, recovery))
 }
 
-/// Hands out what the log in `store` holds, and changes nothing.
+/// Replays the log in `store` without changing it.
 pub(crate) fn read_all(
     store: &dyn BlockStore,
     mode: OpenMode,

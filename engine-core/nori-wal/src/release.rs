@@ -1,8 +1,8 @@
 //! Releases the oldest segments.
 //!
-//! **Invariant: segments are released from the oldest on, each durably before the next**, so that
-//! the others have no gap. The predecessor of the active segment goes only once a frame in the
-//! active one proves that it was named.
+//! **Invariant: segments are released from the oldest on, each durably before the next**, so the
+//! remaining ones have no gap. The predecessor of the active segment is released only after the
+//! active segment has a frame of its own, which proves that it was linked.
 
 use alloc::sync::Arc;
 
@@ -23,8 +23,8 @@ impl Wal {
         self.release(|oldest| oldest.end() <= lsn.0)
     }
 
-    /// `log` needs none of its records below `lsn` any more. Frees the oldest segments as long as
-    /// every log that has records in them has released those. Reopening forgets this, so release
+    /// Releases the records of `log` below `lsn`. A segment is freed, oldest first, once all logs
+    /// have released their records in it. These positions are not stored: after reopening, release
     /// the records of each log again.
     ///
     /// # Errors
@@ -55,7 +55,7 @@ impl Wal {
             };
             if !state.rooted {
                 // Without its predecessor, only a frame in the active segment proves that it was
-                // named.
+                // linked.
                 drop(state);
                 self.prove()?;
                 continue;
@@ -69,8 +69,9 @@ impl Wal {
             let spare = keep.then(|| state.allot());
             drop(state);
             let spare = free(self.store.as_ref(), oldest.number, spare)?;
-            // Note the spare before anything can fail: an unknown one would lie below segments that
-            // are released later, which would then look lost.
+            // Record the spare before anything can fail. A forgotten spare would have a lower
+            // number than segments that are released later, and recovery would report those as
+            // lost.
             let from = ObjectId::log(oldest.number);
             let mut state = self.state.lock();
             state.events.push(match &spare {

@@ -1,8 +1,8 @@
 //! Ends the active segment and begins the next one.
 //!
-//! **Invariant: a segment receives records only after its predecessor durably names it.** So a
-//! named segment that does not verify is corruption, and a segment that is not named holds no
-//! records.
+//! **Invariant: a segment receives records only after the link frame that names it is durable in
+//! its predecessor.** So a linked segment that does not verify is corrupt, and an unlinked segment
+//! holds no records.
 
 use alloc::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::state::{Health, State};
 use crate::wal::{LINK_LEN, frame_align};
 use crate::{Error, Lsn, Options, Wal};
 
-/// What stands at the head of a new segment.
+/// The header fields and the table of a new segment.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Head<'a> {
     pub name: Name,
@@ -140,7 +140,7 @@ impl Wal {
             Ok(()) => Ok(next),
             Err(error) => {
                 if error.kind == IoErrorKind::NoSpace {
-                    // No segment names it. If it cannot be deleted now, the next opening deletes
+                    // No segment links to it. If it cannot be deleted now, the next opening deletes
                     // it.
                     drop(self.store.delete(ObjectId::log(name.number)));
                 }
@@ -159,7 +159,7 @@ impl Wal {
         self.mark_and_reopen(state, Kind::Seal)
     }
 
-    /// Writes a mark while staging is stopped, then resumes staging.
+    /// Writes a seal or a close while staging is stopped, then resumes staging.
     pub(crate) fn mark_and_reopen(
         &self,
         state: nori_env::sync::MutexGuard<'_, State>,
@@ -278,7 +278,7 @@ pub(crate) fn begin(
     };
     if let Err(error) = written {
         if error.kind == IoErrorKind::NoSpace {
-            // No segment names it. If it cannot be deleted now, the next opening deletes it.
+            // No segment links to it. If it cannot be deleted now, the next opening deletes it.
             drop(store.delete(ObjectId::log(number)));
         }
         return Err(error);

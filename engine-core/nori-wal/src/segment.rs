@@ -1,6 +1,6 @@
 //! One segment of the running log.
 //!
-//! **Invariant: `end` never lies above what was synced**, so records below it survive a crash.
+//! **Invariant: `end` never exceeds the synced position**, so records below it survive a crash.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -110,7 +110,7 @@ impl Segment {
         others.chain([last]).collect()
     }
 
-    /// Cuts what stands at or above `end`.
+    /// Cuts the frames at or above `end`.
     pub(crate) fn cut(&self, end: u64) {
         self.end.fetch_min(end, Ordering::AcqRel);
     }
@@ -120,8 +120,8 @@ impl Segment {
         u64::from(self.data_start) + (lsn - self.base)
     }
 
-    /// A walk that starts at or shortly before `lsn`, over what is durable now: frames that are
-    /// written later must not be read before they are complete.
+    /// A walker that starts at or shortly before `lsn`. It stops at the present durable end,
+    /// because later frames may be incomplete.
     pub(crate) fn walk_near(&self, lsn: u64, unit: u32) -> Result<Walker, IoError> {
         let end = self.offset(self.end());
         let start = {

@@ -2,9 +2,9 @@
 //!
 //! **Invariant: a segment has room for its table and for the batch that it was begun for.**
 //!
-//! Preallocation costs space and time in proportion to the size. So a preallocated segment is as
-//! large as all that was written since opening, until segments have their full size. Bytes that
-//! were released count too: a busy log must reach the full size, at which segments are recycled.
+//! Preallocation costs space and time in proportion to the size. So a preallocated segment has as
+//! many bytes as were written since opening, until segments have their full size. Bytes that were
+//! released count too: a busy log must reach the full size, at which segments are recycled.
 
 use nori_env::BlockStore;
 
@@ -32,9 +32,9 @@ pub(crate) struct Sizing {
 /// The size of one segment.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Size {
-    /// Of a new object.
+    /// The size of a new object.
     pub bytes: u64,
-    /// A spare of this size will do.
+    /// The smallest spare that is large enough.
     pub bytes_min: u64,
 }
 

@@ -17,7 +17,7 @@ use crate::segment::Segment;
 use crate::sizing::Sizing;
 use crate::{Error, SyncPolicy, Wal};
 
-/// What opening hands to the running log.
+/// The mutable state of a log. Recovery builds it.
 #[derive(Debug)]
 pub(crate) struct State {
     /// Oldest first; the last one is written to.
@@ -26,21 +26,22 @@ pub(crate) struct State {
     pub open: FrameBuf,
     /// A finished frame for which there was no space; it is written before `open`.
     pub refused: Option<FrameBuf>,
-    /// The buffer of the last frame, for the next.
+    /// The buffer of the last frame, kept for reuse.
     pub idle: Vec<u8>,
-    /// Everything below was handed to the store.
+    /// All frames below this position were written to the store.
     pub written: u64,
-    /// Everything below was synced.
+    /// All frames below this position were synced.
     pub durable: u64,
     /// When [`Wal::sync_due`] last synced.
     pub synced_at: Mono,
-    /// The last frame proves everything before it, or there is nothing to prove.
+    /// The last frame's watermark proves all records durable, or the segment is empty.
     pub sealed: bool,
-    /// The active segment holds a frame that was written after its predecessor named it.
+    /// The active segment holds a durable frame that was written after its predecessor linked to
+    /// it.
     pub rooted: bool,
     /// As `rooted`, but that frame may not be synced yet.
     pub grown: bool,
-    /// A leader writes.
+    /// A leader is writing.
     pub busy: bool,
     /// A sync beside the leaders' writes is running.
     pub syncing: bool,
@@ -53,7 +54,7 @@ pub(crate) struct State {
     pub spares: VecDeque<Spare>,
     /// The next segment is being preallocated.
     pub preparing: bool,
-    /// That failed since the last rotation.
+    /// Preallocation has failed since the last rotation.
     pub unprepared: bool,
     pub sizing: Sizing,
     pub events: Events,
@@ -90,7 +91,7 @@ impl State {
         !self.spares.is_empty() || self.preparing || self.unprepared
     }
 
-    /// Where what was staged ends.
+    /// The end of the last staged batch.
     pub(crate) fn staged_end(&self) -> u64 {
         let room = if self.open.is_empty() {
             0

@@ -1,9 +1,9 @@
 //! The running log: staging, group commit, rotation, release.
 //!
-//! **Invariant: `durable` only ever becomes the end of a frame whose append and sync returned `Ok`,
-//! and every frame before it had become durable first.** One leader writes at a time; the frame
-//! it writes carries `durable` as its watermark, so a later frame proves the ones that were synced
-//! before it. `written` runs ahead of `durable` where the policy does not wait for syncs.
+//! **Invariant: `durable` advances only to the end of a frame whose append and sync returned `Ok`,
+//! and frames become durable in order.** One leader writes at a time. Each frame carries `durable`
+//! as its watermark, which proves that the frames below it were synced. `written` runs ahead of
+//! `durable` if the policy does not wait for syncs.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -71,9 +71,9 @@ impl Wal {
         Ok((Self::new(store, entropy, options, state), recovery))
     }
 
-    /// Replays what the log in `store` holds, as [`open`](Self::open) does, without opening it:
-    /// takes no lock and changes nothing. [`Replayed::End`] is not handed out. Records that are not
-    /// proven durable are replayed too, although a power cut may still lose them.
+    /// Replays the log in `store`, as [`open`](Self::open) does, without opening it: takes no lock
+    /// and changes nothing. [`Replayed::End`] is not handed out. Records that are not proven
+    /// durable are replayed too, although a power cut may still lose them.
     ///
     /// # Errors
     /// As [`open`](Self::open).
@@ -170,10 +170,9 @@ impl Wal {
         }
     }
 
-    /// Hands everything staged before the call to the store, in one append for all of it, and makes
-    /// it durable where [`SyncPolicy`](crate::SyncPolicy) says so. Concurrent callers share the
-    /// append and the sync. Returns the committed position: everything below is as safe as the
-    /// policy promises.
+    /// Writes all batches that were staged before the call in one append, and syncs them if the
+    /// [`SyncPolicy`](crate::SyncPolicy) requires it. Concurrent callers share the append and the
+    /// sync. Returns the committed position: everything below is as safe as the policy promises.
     ///
     /// # Errors
     /// `Io` with `NoSpace`: nothing of the group is durable; it stays staged. Any other `Io` and
@@ -221,9 +220,9 @@ impl Wal {
         self.state.lock().next_sync(self.options.sync)
     }
 
-    /// Syncs what was written if it is time to; returns whether it did. Appends continue meanwhile.
-    /// With [`SyncPolicy::Interval`](crate::SyncPolicy::Interval) the host must call this at
-    /// [`next_sync`](Self::next_sync), or the tail of a burst is never synced.
+    /// Syncs the written frames if a sync is due; returns whether it did. Appends continue
+    /// meanwhile. With [`SyncPolicy::Interval`](crate::SyncPolicy::Interval) the host must call
+    /// this at [`next_sync`](Self::next_sync), or the tail of a burst is never synced.
     ///
     /// # Errors
     /// `Io`: the log is poisoned, and time counts from the last successful sync. `Poisoned`.
@@ -273,22 +272,22 @@ impl Wal {
         self.mark_and_reopen(state, Kind::Close)
     }
 
-    /// Everything below is durable.
+    /// The position below which all records are durable.
     pub fn durable_lsn(&self) -> Lsn {
         Lsn(self.state.lock().durable)
     }
 
-    /// Everything below was handed to the store.
+    /// The position below which all records were written to the store. They may be unsynced.
     pub fn written_lsn(&self) -> Lsn {
         Lsn(self.state.lock().written)
     }
 
-    /// Everything below is staged.
+    /// The end of the last staged batch.
     pub fn end_lsn(&self) -> Lsn {
         Lsn(self.state.lock().staged_end())
     }
 
-    /// The oldest position that is held.
+    /// The oldest position that the log still holds.
     pub fn first_lsn(&self) -> Lsn {
         let state = self.state.lock();
         Lsn(state
@@ -297,7 +296,7 @@ impl Wal {
             .map_or(state.durable, |oldest| oldest.base))
     }
 
-    /// What happened since the last call, oldest first. The log keeps the last 256 events.
+    /// The events since the last call, oldest first. The log keeps the last 256 events.
     pub fn drain_events(&self) -> Vec<Event> {
         self.state.lock().events.drain()
     }
@@ -326,7 +325,7 @@ impl Wal {
     /// Bytes that each record takes besides its payload.
     pub const RECORD_OVERHEAD: u64 = RECORD_HEADER_LEN as u64;
 
-    /// What can be read now, and in which segments.
+    /// The range that can be read now, and the segments that hold it.
     pub(crate) fn readable(&self) -> (LsnRange, Vec<Arc<Segment>>) {
         let state = self.state.lock();
         let first = state

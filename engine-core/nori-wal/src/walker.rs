@@ -1,7 +1,7 @@
 //! Reads a segment from front to back and finds every frame that verifies.
 //!
-//! **Invariant: nothing is returned that does not verify**, and bad bytes never hide a good frame
-//! that follows them: the walker tries every position where a frame could start.
+//! **Invariant: every returned frame is verified**, and bad bytes never hide a good frame that
+//! follows them: the walker tries every position where a frame could start.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -17,15 +17,15 @@ pub(crate) struct Walker {
     uid: u64,
     /// Readable bytes of the object.
     extent: u64,
-    /// Everything after this offset is zero; the extent, until a walk has reached the end.
+    /// Everything after this offset is zero. It equals `extent` until a walk has reached the end.
     content: u64,
-    /// Position of offset 0, modulo 2⁶⁴; `None` until the first frame tells.
+    /// Position of offset 0, modulo 2⁶⁴; `None` until the first frame is read.
     origin: Option<u64>,
     /// Where the next frame is looked for.
     at: u64,
     window: Vec<u8>,
     window_start: u64,
-    /// The least that the next read asks for. It doubles each time, because few walks go far.
+    /// The minimum length of the next read. It doubles each time, because few walks go far.
     read_len: u64,
     unit: u32,
     /// Frames whose head verified but whose body did not: offset and length.
@@ -129,8 +129,8 @@ impl Walker {
         Ok(None)
     }
 
-    /// The highest watermark in anything formed like the head of a frame; 0 without one. For
-    /// segments whose uid is lost, so that no frame in them verifies.
+    /// The highest watermark in any bytes that look like a frame head; 0 if there are none. It
+    /// serves segments whose uid is lost, where no frame can be verified.
     pub(crate) fn claimed_watermark(&mut self) -> Result<u64, IoError> {
         let mut highest = 0;
         while self.seek()? {

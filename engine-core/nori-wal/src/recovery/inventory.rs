@@ -1,8 +1,8 @@
-//! Which objects are segments, and which of them count.
+//! Finds the objects that are segments of the log.
 //!
-//! **Invariant: a segment counts only if its predecessor names it, or if it holds a frame that was
-//! written after it was named.** A bridge counts only if it is complete. All other segments were
-//! never part of the log.
+//! **Invariant: a segment counts as part of the log only if its predecessor names it in a link
+//! frame, or if it holds a frame that was written after that link.** A bridge counts only if it is
+//! complete. All other segments were never part of the log.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -16,7 +16,7 @@ use crate::format::{
 use crate::walker::Walker;
 use crate::{CorruptRange, Damage, Error, LsnRange};
 
-/// Every object of the log's kind, by number.
+/// Every log object in the store, by number.
 #[derive(Debug)]
 pub(super) struct Inventory {
     items: Vec<Item>,
@@ -28,14 +28,14 @@ pub(super) struct Inventory {
 pub(super) struct Item {
     pub id: ObjectId,
     pub object: Arc<dyn BlockObject>,
-    /// `None`: neither it nor its copy verifies.
+    /// `None`: neither the header nor its copy verifies.
     pub header: Option<SegmentHeader>,
     /// Everything after this offset is zero, as earlier walks have found. So the unused end of a
     /// preallocated segment is read only once.
     content: Cell<u64>,
 }
 
-/// One link of the chain, oldest first.
+/// One segment of the chain.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Piece<'a> {
     pub name: Name,
@@ -50,7 +50,8 @@ impl Inventory {
         let mut items = Vec::new();
         for id in super::logs(store)? {
             if id.number > ObjectId::NUMBER_MAX {
-                // This log never uses such a number, and there would be none above it.
+                // The log never uses such a number, and no higher one would be left for a new
+                // segment.
                 return Err(Error::Corrupt(CorruptRange {
                     object: id,
                     start: 0,
@@ -192,7 +193,7 @@ impl Inventory {
         Ok(Vec::new())
     }
 
-    /// The segment of that name; `None` if it was released, with all before it.
+    /// The segment `name`; `None` if it and all older ones were released.
     pub(super) fn piece(&self, name: Name) -> Option<Piece<'_>> {
         let item = self.find(name.number);
         let oldest = self.items.first().map_or(0, |item| item.id.number);
@@ -235,8 +236,8 @@ impl Inventory {
                 named = link;
             }
         }
-        // If the newest segment names a successor, the successor's header does not verify, or it
-        // would be the newest itself: look at its frames.
+        // A successor of the newest segment has a damaged header; otherwise it would be the newest.
+        // Read the watermarks of its frames.
         while let Some((name, item)) = named.and_then(|name| Some((name, self.find(name.number)?)))
         {
             let mut walker = Walker::new(&item.object, name.uid, None, 0, self.unit)?;
@@ -247,12 +248,12 @@ impl Inventory {
         Ok(watermark)
     }
 
-    /// The segments above `number` whose headers are damaged, and how far each says that the log
-    /// was synced. No verified segment names them, or they would be in the chain.
+    /// The segments above `number` that have damaged headers, each with its highest watermark. They
+    /// are outside the chain, because no verified segment links to them.
     ///
-    /// Preallocated objects, and recycled ones with their old header, are not among them. Frame
-    /// heads that nothing verifies count only if the device cannot read the header: a crash never
-    /// causes that.
+    /// Preallocated objects, and recycled ones with their old header, are not among them.
+    /// Unverified frame heads are trusted only if the device cannot read the header, which a crash
+    /// never causes.
     pub(super) fn nameless(&self, number: u64) -> Result<Vec<(&Item, u64)>, Error> {
         let headless = |item: &&Item| item.id.number > number && item.header.is_none();
         let mut nameless = Vec::new();
@@ -315,15 +316,16 @@ impl Inventory {
         Ok(link.is_some_and(|to| to.number == header.number && to.uid == header.uid))
     }
 
-    /// Whether everything before the segment was released. That is done only once a frame in it
-    /// proves that it was named, so it proves the same if that frame is damaged. The predecessor is
-    /// missing after an interrupted first opening, too, but then the watermark is 0.
+    /// Whether all older segments were released. They are released only after a frame in this
+    /// segment proves that it was linked. So their absence proves the link even if that frame is
+    /// damaged. An interrupted first opening also leaves no predecessor, but then the watermark is
+    /// 0.
     fn is_oldest_left(&self, item: &Item, header: &SegmentHeader) -> bool {
         let oldest = self.items.first().map(|oldest| oldest.id);
         oldest == Some(item.id) && header.predecessor.is_some() && header.watermark > 0
     }
 
-    /// The segment of this very name, if its header verified.
+    /// The segment with this number and uid, if its header verified.
     fn named(&self, name: Name) -> Option<&Item> {
         let item = self.find(name.number)?;
         let header = item.header.as_ref()?;

@@ -19,11 +19,11 @@ pub(super) struct Replay<'a> {
     mode: OpenMode,
     /// Everything below was proven durable.
     pub watermark: u64,
-    /// Every frame below was dealt with: handed out, or reported.
+    /// Every frame below this position was replayed or reported.
     pub at: u64,
     pub uncertain: Option<LsnRange>,
     pub corrupt: Vec<CorruptRange>,
-    /// How many of those were handed out.
+    /// How many of the corrupt ranges the callback has got.
     told: usize,
     pub clean: bool,
     pub records: u64,
@@ -59,7 +59,7 @@ impl<'a> Replay<'a> {
         }
     }
 
-    /// Hands out everything in `chain`, and in what its last segment names.
+    /// Replays the segments of `chain`, and then the successors of its last segment.
     pub(super) fn run(
         &mut self,
         chain: Vec<Piece<'a>>,
@@ -70,7 +70,7 @@ impl<'a> Replay<'a> {
         Ok(())
     }
 
-    /// Hands out what was found corrupt since the last time.
+    /// Passes the new corrupt ranges to `replay`.
     fn tell(&mut self, replay: &mut dyn FnMut(Replayed<'_>)) {
         for range in self.corrupt.iter().skip(self.told) {
             replay(Replayed::Corrupt(*range));
@@ -92,7 +92,7 @@ impl<'a> Replay<'a> {
             .and_then(|item| item.header)
             .map(|header| header.base);
         self.at = base.unwrap_or(0);
-        // What came before was released, so it had been synced.
+        // Older frames were released, so they had been synced.
         self.watermark = self.watermark.max(self.at);
         let mut later = chain.iter().skip(1);
         for piece in &chain {
@@ -103,8 +103,8 @@ impl<'a> Replay<'a> {
             let next = later
                 .next()
                 .map(|next| next.item.and_then(|item| item.header));
-            // Frames at or above the next base are cut. Where the next header does not tell, this
-            // piece ends where its frames do.
+            // Frames at or above the next base are cut. Without a valid next header, this piece
+            // ends with its last frame.
             let last = next.is_none();
             self.piece(
                 piece,
@@ -113,8 +113,7 @@ impl<'a> Replay<'a> {
                 replay,
             )?;
         }
-        // If the newest segment names a successor, the successor's header does not verify, or it
-        // would be the newest itself.
+        // A successor of the newest segment has a damaged header; otherwise it would be the newest.
         while let Some(name) = self.link.take().filter(|_| !self.ended) {
             let item = self.inventory.find(name.number);
             self.piece(&Piece { name, item }, None, true, replay)?;
@@ -139,9 +138,9 @@ impl<'a> Replay<'a> {
         Ok(())
     }
 
-    /// Checks that everything below the watermark was handed out or reported, and that everything
-    /// above it is carried. Anything else is damage that no single segment shows, as after a disk
-    /// lied about a sync.
+    /// Checks that every frame below the watermark was replayed or reported, and that every frame
+    /// above it was copied for the bridge. A gap is damage that no single segment shows, for
+    /// example after a disk lied about a sync.
     fn account(&mut self) -> Result<(), Error> {
         self.nameless()?;
         let carried: u64 = self.carried.iter().map(FrameBuf::room).sum();
@@ -161,7 +160,7 @@ impl<'a> Replay<'a> {
     }
 
     /// The segments that stay, oldest first, cut at the watermark. Their frames above it, and all
-    /// other segments, are carried.
+    /// other segments, are copied into the bridge.
     pub(super) fn kept(&self) -> impl Iterator<Item = Arc<Segment>> {
         let kept = self
             .pieces
@@ -358,11 +357,11 @@ impl<'a> Replay<'a> {
         }
         let reserve = item.header.map_or(0, |header| header.reserve);
         if walker.extent() < reserve {
-            // Its length was durable before it was named: something other than this log cut it.
+            // Its length was durable before it was linked, so another program truncated it.
             let end = self.at + reserve.saturating_sub(offset);
             self.report(item.id, walker.extent(), reserve, end, Damage::Frame)?;
         } else if headless && offset == 0 {
-            // A segment that was named, and nothing of it verifies.
+            // The segment was linked, but no part of it verifies.
             let end = self.at + walker.extent().max(UNKNOWN_EXTENT);
             self.report(item.id, 0, walker.extent(), end, Damage::Header)?;
         } else if last && limit.is_none() && !self.clean {
@@ -437,5 +436,5 @@ impl<'a> Replay<'a> {
     }
 }
 
-/// The most that a segment may have held of which nothing is known. Its positions are not reused.
+/// The assumed length of a segment whose real length is unknown. Its positions are not reused.
 const UNKNOWN_EXTENT: u64 = 1 << 40;
