@@ -36,10 +36,10 @@ pub(crate) struct Block {
     restart_count: u32,
     /// Buckets of the hash index, behind the restart points; 0: there is none.
     bucket_count: u16,
-    /// Bytes that the keys at the first and the last restart point share at their start.
+    /// Length of the common prefix of the keys at the first and the last restart point.
     common: u32,
-    /// For each restart point, the eight bytes of its key behind the common ones, as a number. They
-    /// order most keys without a look at the entries.
+    /// For each restart point, the eight bytes of its key after the common prefix, as a number.
+    /// Most comparisons need only these, not the entries.
     heads: Heads,
 }
 
@@ -53,13 +53,13 @@ enum Heads {
 
 const FEW: usize = 4;
 const CACHE_LINE_BYTES: usize = 64;
-/// About what lies between two restart points.
+/// About the distance between two restart points.
 const PRELOAD_BYTES: usize = 2 << 10;
 
 /// One entry, located.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Entry {
-    /// Bytes of user key taken over from the entry before.
+    /// Bytes of user key shared with the previous entry.
     pub(crate) shared: usize,
     /// First byte of the rest of the user key.
     pub(crate) rest_start: usize,
@@ -205,8 +205,8 @@ impl Block {
         entry(entries, at).ok_or(Damage::Entry)
     }
 
-    /// The first entry that is not before (`user`, `bound`), in a block whose every entry is a
-    /// restart point, by number; their count if there is none.
+    /// The number of the first entry at or after (`user`, `bound`); the number of entries if there
+    /// is none. Every entry of the block must be a restart point.
     #[inline]
     pub(crate) fn search_index(&self, user: &[u8], bound: u64) -> Result<u32, Damage> {
         self.restarts_before(user, bound)
@@ -232,8 +232,9 @@ impl Block {
         self.find_from(start, user, bound)
     }
 
-    /// Loads the entries from byte `start` on into the processor's cache. A search finds each entry
-    /// only through the one before it, and would wait for memory at each; these loads overlap.
+    /// Loads the entries from byte `start` on into the processor's cache. A search reaches each
+    /// entry through the previous one, so its cache misses would come one after another. These
+    /// loads run in parallel.
     #[inline]
     pub(crate) fn preload(&self, start: usize) {
         // With one restart point the block has few entries, and the rest would be values.
@@ -265,10 +266,11 @@ impl Block {
         }
     }
 
-    /// The first entry of `user` at or behind the restart point at byte `at` that is not before
-    /// `bound`.
+    /// The first entry of `user` that is not before `bound`. The search starts at the restart point
+    /// at byte `at`.
     fn find_from(&self, mut at: usize, user: &[u8], bound: u64) -> Result<Option<Entry>, Damage> {
-        // Bytes that the target shares with the entry before, which is smaller than the target.
+        // Bytes that the target shares with the previous entry. That entry is smaller than the
+        // target.
         let mut matched = 0;
         while at < self.entries_end as usize {
             let entry = self.entry(at)?;
@@ -321,9 +323,9 @@ impl Block {
         self.guess_restarts_before(user, bound)
     }
 
-    /// As [`restarts_before`](Self::restarts_before), if `user` begins with the bytes that all
-    /// restart points share. Otherwise it is before or behind them all, and the result may be any
-    /// of them: a search from there on still finds an entry of `user` if there is one.
+    /// As [`restarts_before`](Self::restarts_before), if `user` has the common prefix of all
+    /// restart points. Otherwise `user` sorts before or after all of them, and the result may be
+    /// any restart point. A search from there still finds an entry of `user` if there is one.
     fn guess_restarts_before(&self, user: &[u8], bound: u64) -> Result<u32, Damage> {
         let wanted = head(user, self.common as usize);
         let (mut low, mut high) = match &self.heads {

@@ -15,15 +15,15 @@ pub(crate) struct BlockBuilder {
     /// Entries since the last restart point.
     run: u32,
     last_key: Vec<u8>,
-    /// For the hash index: of each key its hash and the restart point before it.
+    /// For the hash index: each key's hash and the restart point before the key.
     hashes: Option<Vec<(u64, u32)>>,
 }
 
-/// Marks a bucket of the hash index whose keys stand behind several restart points.
+/// Marks a bucket of the hash index whose keys belong to several restart points.
 pub(crate) const BUCKET_COLLISION: u8 = 254;
 /// Marks a bucket without keys.
 pub(crate) const BUCKET_EMPTY: u8 = 255;
-/// Set in the number of restart points when a hash index stands before it.
+/// Set in the count of restart points if the block has a hash index.
 pub(crate) const HAS_HASH_INDEX: u32 = 1 << 31;
 
 impl BlockBuilder {
@@ -60,7 +60,7 @@ impl BlockBuilder {
         self.run += 1;
         let rest = user.get(shared..).unwrap_or(&[]);
         let (shared_bytes, rest_bytes, value_bytes) = (shared, rest.len(), value.len());
-        // Mostly each of them fits one byte.
+        // Usually each length fits one byte.
         match (
             u8::try_from(shared_bytes),
             u8::try_from(rest_bytes),
@@ -161,7 +161,7 @@ fn hash_index_bytes(keys: usize) -> usize {
     }
 }
 
-/// Three keys to four buckets.
+/// Four buckets for every three keys.
 fn buckets_for(keys: usize) -> usize {
     keys + keys.div_ceil(3)
 }

@@ -2,7 +2,7 @@
 //!
 //! **Invariant: entries arrive in strictly ascending internal order, and a table that has a
 //! [`TableMeta`] is durable.** Data blocks are appended as they fill; index partitions wait in
-//! memory (well under 1 % of the table), so that data lies in one run.
+//! memory (well under 1 % of the table), so that the data blocks are contiguous.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -24,8 +24,8 @@ use crate::{
 
 mod index;
 
-/// Builds one table into an empty object. Dropped before [`finish`](Self::finish), it leaves debris
-/// that no manifest names.
+/// Builds one table into an empty object. If it is dropped before [`finish`](Self::finish), it
+/// leaves an incomplete object that no manifest names.
 #[derive(Debug)]
 pub struct TableBuilder {
     object: Arc<dyn BlockObject>,
@@ -58,7 +58,8 @@ pub struct TableBuilder {
 const APPEND_BYTES: usize = 256 << 10;
 
 impl TableBuilder {
-    /// A builder into `object`, which has to be empty. `uid` is drawn at random for each table.
+    /// A builder into `object`, which has to be empty. Draw `uid` at random for each table: it
+    /// salts the checksums, so that a block of another table fails them.
     #[must_use]
     pub fn new(object: Arc<dyn BlockObject>, uid: u64, options: TableOptions) -> Self {
         Self {
@@ -210,7 +211,7 @@ impl TableBuilder {
             + self.range_bytes
     }
 
-    /// Entries so far, range tombstones apart.
+    /// Entries so far, without range tombstones.
     #[must_use]
     pub fn entries(&self) -> u64 {
         self.properties.entries
@@ -219,7 +220,7 @@ impl TableBuilder {
     /// Writes the rest and syncs the object.
     ///
     /// # Errors
-    /// `Empty`: nothing was added and nothing written. `Io`: the object is debris.
+    /// `Empty`: nothing was added and nothing written. `Io`: the object is incomplete; delete it.
     pub fn finish(mut self) -> Result<TableMeta, Error> {
         if self.properties.entries == 0 && self.range_tombstones.is_empty() {
             return Err(Error::Empty);

@@ -29,14 +29,14 @@ pub struct BlockCache {
     linked_hits: AtomicU64,
 }
 
-/// What a cache did so far.
+/// The counters of a cache.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct CacheStats {
     /// Look-ups that found their block.
     pub hits: u64,
     /// Look-ups that did not.
     pub misses: u64,
-    /// Blocks that made room for others.
+    /// Blocks that were evicted.
     pub evicted: u64,
     /// Blocks held now.
     pub blocks: u64,
@@ -46,7 +46,7 @@ pub struct CacheStats {
     pub pinned: u64,
 }
 
-/// What a look-up gives; clones share it.
+/// A cached item; clones share it.
 #[derive(Debug, Clone)]
 pub(crate) enum Cached {
     /// A data block or an index partition.
@@ -95,7 +95,7 @@ impl BlockCache {
         self.capacity
     }
 
-    /// What it did so far.
+    /// Its counters.
     #[must_use]
     pub fn stats(&self) -> CacheStats {
         let mut sum = CacheStats {
@@ -143,7 +143,7 @@ impl BlockCache {
         }
     }
 
-    /// Puts a block in; if another thread was first, its block stays.
+    /// Inserts a block, unless another thread has inserted it already.
     pub(crate) fn insert(&self, key: CacheKey, cached: Cached) {
         let hash = key.hash();
         if let Some(shard) = self.shard(hash) {
@@ -151,7 +151,7 @@ impl BlockCache {
         }
     }
 
-    /// Takes off the budget the bytes that an open table holds outside the cache.
+    /// Subtracts `bytes` from the budget: an open table holds them outside the cache.
     pub(crate) fn pin(&self, bytes: u64) {
         self.pinned.fetch_add(bytes, Ordering::Relaxed);
         self.resize();

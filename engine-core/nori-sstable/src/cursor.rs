@@ -74,7 +74,7 @@ impl Cursor {
         self.entry.map_or(0, |entry| entry.trailer)
     }
 
-    /// Bytes that the current user key takes over from the one before it.
+    /// Bytes that the current user key shares with the previous one.
     pub(crate) fn shared(&self) -> usize {
         self.entry.map_or(0, |entry| entry.shared)
     }

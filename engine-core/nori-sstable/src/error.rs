@@ -16,7 +16,8 @@ pub enum Error {
         /// Which check it fails.
         what: Damage,
     },
-    /// The host failed. While reading: nothing changed. While building: the object is debris.
+    /// The host failed. While reading: nothing changed. While building: the object is incomplete;
+    /// delete it.
     #[error(transparent)]
     Io(#[from] IoError),
     /// The table was written by another version of this crate. Nothing changed.
@@ -72,7 +73,8 @@ pub enum Damage {
         /// As computed over its bytes.
         got: u32,
     },
-    /// The block is whole, but it is not the one that its parent names: stale or misdirected.
+    /// The block passes its own checksum, but its parent stores another: it is stale or
+    /// misdirected.
     #[error("checksum {got:#010x} where the parent says {expected:#010x}")]
     NotTheChild {
         /// As stored in the parent.
@@ -127,7 +129,7 @@ pub enum Damage {
     /// The hash index of a block does not find a key of the block.
     #[error("the hash index misses a key")]
     HashIndex,
-    /// A filter denies a key that is there.
+    /// A filter rejects a key that is in the table.
     #[error("the filter denies a key that is there")]
     FilterDenies,
     /// The counted values differ from those in the properties or the parent.

@@ -1,7 +1,7 @@
-//! Filters over user keys and their prefixes: kinds behind an id.
+//! Filters over user keys and their prefixes.
 //!
-//! **Invariant: a filter never denies a key that was added, nor the prefix that the extractor takes
-//! from it.**
+//! **Invariant: a filter has no false negatives, neither for an added key nor for its extracted
+//! prefix.**
 //!
 //! The first byte of a payload is its kind: 1 [`bloom`], 2 [`fuse`]. The hash of a key is
 //! `xxh3_64(key)`, that of a prefix `xxh3_64(prefix) xor 0xA5A5_A5A5_A5A5_A5A5`, so that a prefix
@@ -72,12 +72,12 @@ impl FilterBuilder {
         }
     }
 
-    /// Bytes of the filter if it were finished now, nearly.
+    /// The approximate size of the filter in bytes if it were finished now.
     pub(crate) fn len(&self) -> u64 {
         (self.hashes.len() as u64 * u64::from(self.bits_per_key)).div_ceil(8)
     }
 
-    /// The payload of a filter over what was added since the last call; `None` if that is nothing.
+    /// The payload of a filter over the keys added since the last call; `None` if there are none.
     pub(crate) fn finish(&mut self) -> Option<Vec<u8>> {
         self.last_prefix = None;
         let mut hashes = core::mem::take(&mut self.hashes);

@@ -1,7 +1,7 @@
-//! A table as it lies on disk, for people and tools.
+//! Shows the blocks of a table as they are stored, for people and tools.
 //!
-//! [`meta_of`] makes the [`TableMeta`] of a table out of the table alone, so that a single file can
-//! be opened; [`blocks`] walks over everything in it.
+//! [`meta_of`] derives the [`TableMeta`] from the table itself, so that a single file can be
+//! opened; [`blocks`] walks over everything in it.
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -32,8 +32,8 @@ pub struct BlockInfo {
     pub is_compressed: bool,
     /// Its checksum, which its parent has too.
     pub checksum: u32,
-    /// For data blocks and index partitions: the user key of their entry in the parent. None of
-    /// their keys is behind it.
+    /// For data blocks and index partitions: the user key of their entry in the parent. No key in
+    /// the block is greater.
     pub separator: Option<Bytes>,
     handle: BlockHandle,
 }
@@ -47,7 +47,7 @@ pub struct Entry {
     pub value: Bytes,
 }
 
-/// The blocks of a table in the order in which they lie.
+/// The blocks of a table in file order.
 #[derive(Debug)]
 pub struct Blocks {
     table: Arc<Table>,
@@ -127,7 +127,7 @@ pub fn blocks(table: &Arc<Table>) -> Blocks {
     }
 }
 
-/// The entries of a data block, in order; of another block none.
+/// The entries of a data block, in order; empty for other kinds of block.
 ///
 /// # Errors
 /// `Corrupt` or `Io`.

@@ -1,6 +1,6 @@
 //! Iterates over a table, in both directions.
 //!
-//! **Invariant: a valid iterator stands on an entry of a verified block; after an error it is
+//! **Invariant: a valid iterator points to an entry of a verified block; after an error it is
 //! invalid until the next seek.** A block is loaded when the iterator enters it. From the second
 //! uncached block in one direction, the iterator reads ahead in growing ranges.
 
@@ -149,7 +149,7 @@ impl TableIter {
         self.settle(result)
     }
 
-    /// Whether the iterator stands on an entry.
+    /// Whether the iterator points to an entry.
     #[must_use]
     #[inline]
     pub fn is_valid(&self) -> bool {
@@ -404,7 +404,8 @@ impl TableIter {
         moved.map_err(|what| self.table.corrupt(offset, what))
     }
 
-    /// Ends every move: the iterator stands on an entry of a known kind, or is invalid.
+    /// Runs after every move. Afterwards the iterator points to an entry of a known kind, or is
+    /// invalid.
     #[inline]
     fn settle(&mut self, result: Result<(), Error>) -> Result<(), Error> {
         let settled = result.and_then(|()| {

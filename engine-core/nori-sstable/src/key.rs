@@ -1,8 +1,8 @@
 //! Internal keys: one version of one user key.
 //!
 //! **Invariant: user keys ascend bytewise, and the versions of one user key descend by sequence
-//! number.** The trailer is compared apart from the user key, never as more bytes of it: otherwise
-//! `a` with a large trailer would sort behind `ab`.
+//! number.** The user key and the trailer are compared separately. As one byte string, `a` with a
+//! large trailer would sort after `ab`.
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 )]
 pub struct SeqNo(pub u64);
 
-/// What a version says about its key.
+/// The kind of write that made a version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[repr(u8)]
 pub enum ValueKind {
@@ -26,12 +26,13 @@ pub enum ValueKind {
     Put = 1,
     /// A merge operand, to be applied to the older versions.
     Merge = 2,
-    /// The key has a value until a time: the milliseconds (u64, little-endian), then the value.
+    /// The key has a value that expires. Stored: the expiry in milliseconds (u64, little-endian),
+    /// then the value.
     Expiring = 3,
     /// The key has a value that lies in a value file: a [`ValuePointer`](crate::ValuePointer).
     Pointer = 4,
-    /// The key has a value in a value file until a time: the milliseconds (u64, little-endian),
-    /// then the pointer.
+    /// The key has a value that expires and lies in a value file. Stored: the expiry in
+    /// milliseconds (u64, little-endian), then the pointer.
     ExpiringPointer = 5,
 }
 
@@ -39,7 +40,7 @@ pub enum ValueKind {
 /// `seqno << 8 | kind`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InternalKey {
-    /// The key as its writer named it.
+    /// The user key.
     pub user: Bytes,
     /// The sequence number of the write.
     pub seqno: SeqNo,
@@ -50,7 +51,7 @@ pub struct InternalKey {
 /// One version of one user key, borrowed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct InternalKeyRef<'a> {
-    /// The key as its writer named it.
+    /// The user key.
     pub user: &'a [u8],
     /// The sequence number of the write.
     pub seqno: SeqNo,

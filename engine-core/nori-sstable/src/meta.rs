@@ -18,12 +18,12 @@ pub struct TableMeta {
     pub tombstones: u64,
     /// Its range tombstones; they are not among the entries.
     pub range_tombstones: u64,
-    /// The first user key that an entry has or a range tombstone deletes.
+    /// The smallest user key among the entries and the deleted ranges.
     pub smallest: Bytes,
-    /// The last such key, or the first key behind it if
+    /// The largest such key, or the exclusive end of a deleted range if
     /// [`largest_is_exclusive`](Self::largest_is_exclusive).
     pub largest: Bytes,
-    /// Whether `largest` is the end of a range tombstone, thus itself not in the table.
+    /// Whether `largest` is the end of a range tombstone, and so is not in the table.
     pub largest_is_exclusive: bool,
     /// The oldest write in it.
     pub seqno_min: SeqNo,

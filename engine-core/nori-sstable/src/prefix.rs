@@ -1,20 +1,20 @@
-//! Which part of a key a filter knows as its prefix.
+//! Extracts the prefix of a key for the filter.
 //!
 //! **Invariant: if the extractor finds a prefix in some bytes, it finds the same prefix in every
 //! key that begins with them.** So if a filter lacks that prefix, it lacks all those keys.
 
-/// Takes a prefix off a user key.
+/// The rule that finds the prefix of a user key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PrefixExtractor {
-    /// The first bytes, this many; shorter keys have no prefix.
+    /// This many leading bytes; shorter keys have no prefix.
     Fixed(u16),
-    /// Everything up to and including the first such `byte` behind the first `skip` bytes; keys
-    /// without one have no prefix.
+    /// Everything up to and including the first `byte` after the first `skip` bytes; keys without
+    /// one have no prefix.
     Separator {
         /// The byte that ends a prefix.
         byte: u8,
-        /// Bytes at the start of a key in which it does not count.
+        /// Leading bytes of a key that are not searched for `byte`.
         skip: u16,
     },
 }
@@ -36,8 +36,8 @@ impl PrefixExtractor {
         key.get(..length)
     }
 
-    /// The extractor for the same keys with so many `bytes` more in front. These belong to the
-    /// prefix.
+    /// The extractor for the same keys with `bytes` more bytes in front of them. Those bytes become
+    /// part of the prefix.
     #[must_use]
     pub const fn behind(self, bytes: u16) -> Self {
         match self {

@@ -55,11 +55,12 @@ pub struct Properties {
     pub index_bytes: u64,
     /// The kind of filter: 0 none, 1 blocked Bloom, 2 binary fuse.
     pub filter_kind: u64,
-    /// The compression of data blocks that it makes smaller: 0 none, 1 LZ4.
+    /// The compression of data blocks: 0 none, 1 LZ4. Blocks that do not shrink are stored
+    /// uncompressed.
     pub compression: u64,
-    /// Which prefixes of keys the filters know besides whole keys.
+    /// Selects the prefixes that the filters contain besides whole keys.
     pub prefix_extractor: Option<PrefixExtractor>,
-    /// Pairs that the table's builder was given: name and value, by name.
+    /// User-defined properties as (name, value), sorted by name.
     pub user: Vec<(Bytes, Bytes)>,
 }
 

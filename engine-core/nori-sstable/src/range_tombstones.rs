@@ -1,7 +1,7 @@
-//! Deletions of whole ranges of user keys, cut where they overlap.
+//! Deletions of ranges of user keys. Overlapping ranges are split into fragments.
 //!
 //! **Invariant: fragments ascend and are disjoint, none is empty, and the sequence numbers of each
-//! strictly descend.** So the tombstones over one key stand in one fragment, which a binary search
+//! strictly descend.** So the tombstones over one key are in one fragment, which a binary search
 //! finds.
 
 use alloc::collections::BTreeMap;
@@ -20,7 +20,7 @@ pub(crate) mod codec;
 pub struct RangeTombstone {
     /// The first user key that it deletes.
     pub start: Bytes,
-    /// The first user key behind it that it does not delete.
+    /// The exclusive end of the range.
     pub end: Bytes,
     /// The place of the deletion in the order of writes.
     pub seqno: SeqNo,
@@ -139,7 +139,7 @@ impl RangeTombstones {
         })
     }
 
-    /// The part of the set at or behind `from` and before `to`; `None` is no bound.
+    /// The part of the set at or after `from` and before `to`; `None` is no bound.
     #[must_use]
     pub fn clip(&self, from: Option<&[u8]>, to: Option<&[u8]>) -> Self {
         let first = from.map_or(0, |from| self.locate(from));
@@ -173,7 +173,7 @@ impl RangeTombstones {
         self.count
     }
 
-    /// The first key that any of them deletes, and the first behind the last.
+    /// The start of the first fragment and the exclusive end of the last.
     #[must_use]
     pub fn bounds(&self) -> Option<(&Bytes, &Bytes)> {
         Some((&self.fragments.first()?.start, &self.fragments.last()?.end))
@@ -188,7 +188,7 @@ impl RangeTombstones {
         self.fragments.iter().map(bytes).sum()
     }
 
-    /// The first fragment that ends behind `user_key`.
+    /// The first fragment that ends after `user_key`.
     #[inline]
     fn locate(&self, user_key: &[u8]) -> usize {
         self.fragments
@@ -219,7 +219,7 @@ impl RangeFragment {
         &self.start
     }
 
-    /// The first user key behind it.
+    /// Its exclusive end.
     #[must_use]
     pub fn end(&self) -> &Bytes {
         &self.end
@@ -246,7 +246,7 @@ impl FromIterator<RangeTombstone> for RangeTombstones {
     }
 }
 
-/// Visits all bounds in order, and tracks which tombstones cover the keys behind each; `keep`
+/// Visits all bounds in order, and tracks which tombstones cover the keys after each; `keep`
 /// selects those that are stored. Neighbours with equal tombstones become one fragment.
 fn sweep(
     list: impl IntoIterator<Item = RangeTombstone>,

@@ -49,7 +49,7 @@ pub struct Table {
 pub struct Found {
     /// The sequence number of the write.
     pub seqno: SeqNo,
-    /// What the version says about its key.
+    /// The kind of the write.
     pub kind: ValueKind,
     /// The value. It shares the memory of its block, and keeps the block alive.
     pub value: Bytes,
@@ -177,7 +177,7 @@ impl Table {
                 (block, handle.offset)
             }
         };
-        // A block's separator may lie behind its last key: then the key is in no block.
+        // The key may lie between the block's last key and its separator. Then it is in no block.
         let entry = block
             .find(user_key, hash, bound)
             .map_err(|what| self.corrupt(offset, what))?;

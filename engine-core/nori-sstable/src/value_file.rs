@@ -1,8 +1,8 @@
 //! Values stored outside the tables that have their keys.
 //!
-//! **Invariant: a read gives the value that the pointer means or a typed error.** A value's checksum
-//! stands in the pointer and in the file's index (value ← index ← footer ← the manifest's
-//! [`ValueFileMeta`]), salted with the file's uid and the value's offset.
+//! **Invariant: a read returns the value that the pointer refers to, or a typed error.** A value's
+//! checksum is stored in the pointer and in the file's index (value ← index ← footer ← the
+//! manifest's [`ValueFileMeta`]), salted with the file's uid and the value's offset.
 //!
 //! ```text
 //! value file := value+  index  footer       value, index := block (see `frame`)

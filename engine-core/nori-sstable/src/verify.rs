@@ -1,9 +1,9 @@
 //! Checks a whole table.
 //!
-//! **Invariant: a table that passes is undamaged.** Every byte lies in a block whose checksum its
-//! parent keeps, keys ascend over all blocks, each is found by the index, the hash index and the
-//! filter, and the counts are those of the properties and of the [`TableMeta`](crate::TableMeta).
-//! The cache is neither read nor filled.
+//! **Invariant: a table that passes is undamaged.** Every byte lies in a block that matches the
+//! checksum in its parent. Keys ascend across all blocks. The index, the hash index and the filter
+//! find every key. The counts match the properties and the [`TableMeta`](crate::TableMeta). The
+//! cache is neither read nor filled.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -53,7 +53,7 @@ pub struct Verifier {
     smallest: Vec<u8>,
     /// A block is damaged, so the counts are incomplete and not checked.
     is_damaged: bool,
-    /// The check has ended, by its result or by damage that hides what lies behind it.
+    /// The check is complete, or damage makes the remaining blocks unreachable.
     is_over: bool,
 }
 
@@ -102,11 +102,12 @@ impl Table {
 }
 
 impl Verifier {
-    /// Checks blocks of about `budget` bytes, one at least; gives the sum once all is done.
+    /// Checks about `budget` bytes of blocks, at least one block. Returns the totals when the whole
+    /// table is checked.
     ///
     /// # Errors
     /// `Corrupt` with the damage that is met, or `Io`. After a damaged data block, the next call
-    /// continues behind it. Any other damage ends the check.
+    /// continues with the next block. Any other damage ends the check.
     pub fn step(&mut self, budget: u64) -> Result<Option<Verified>, Error> {
         if self.is_over {
             return Ok(Some(self.verified));
@@ -319,7 +320,7 @@ impl Verifier {
         }
     }
 
-    /// Checks what lies behind the index, and the counts.
+    /// Checks the blocks after the index partitions, and the counts.
     fn finish(&mut self, table: &Table) -> Result<Verified, Error> {
         let footer = table.reread_footer()?;
         let tail = [

@@ -51,7 +51,7 @@ impl IndexBuilder {
         self.open.len() >= self.partition_bytes as usize
     }
 
-    /// Ends the open partition, if there is one; `filter` is that of the keys of its blocks.
+    /// Ends the open partition, if there is one; `filter` covers the keys of its blocks.
     pub(super) fn close(&mut self, filter: Option<Vec<u8>>) {
         if self.open.is_empty() {
             return;

@@ -1,8 +1,8 @@
-//! Direct links from a pinned index partition to those of its data blocks that are cached.
+//! Direct links from a pinned index partition to its cached data blocks.
 //!
 //! **Invariant: a link leads to a block only while the cache holds it.** The block's shard sets and
 //! clears the link under its lock. A read through a link skips the index entry and the shard's hash
-//! table, each of which waits for memory twice.
+//! table, which cost two memory accesses each.
 
 use alloc::sync::Arc;
 
@@ -18,7 +18,7 @@ pub(crate) struct Links(Arc<[Link]>);
 struct Link {
     /// The block and its offset in the table.
     target: RwLock<Option<(Arc<Block>, u64)>>,
-    /// Reads that the shard does not know of yet; an estimate.
+    /// Reads that the shard has not counted yet; an estimate.
     reads: AtomicU32,
 }
 

@@ -1,8 +1,9 @@
 //! Kind 2, a binary fuse filter (Graf and Lemire, 2022) with fingerprints of 1 to 16 bits.
 //!
-//! A hash passes if the fingerprints at three positions, in three adjacent segments, xor to its
-//! own. With r bits, 2⁻ʳ of absent keys pass, whatever the number of keys. At 10 bits a key r is 8
-//! (0.39 %) and 10⁶ keys take 9.0 bits each, 10⁴ keys 10, fewer a little more.
+//! A hash selects a position in each of three adjacent segments. It passes if the xor of the three
+//! fingerprints there equals its own fingerprint. With r bits, 2⁻ʳ of absent keys pass, whatever
+//! the number of keys. At 10 bits a key r is 8 (0.39 %) and 10⁶ keys take 9.0 bits each, 10⁴ keys
+//! 10, fewer a little more.
 //!
 //! ```text
 //! u8 kind = 2 ‖ u8 r ‖ u8 s ‖ zero byte ‖ u32 segments ‖ u64 seed ‖ fingerprints ‖ 4 zero bytes
@@ -27,7 +28,7 @@ const HEADER_BYTES: usize = 16;
 const PADDING: usize = 4;
 const WIDTH_MAX: u32 = 16;
 const SEGMENT_LOG_MAX: u32 = 18;
-/// Fewer segments than this: positions stay below 2³².
+/// A filter has fewer segments than this, so positions stay below 2³².
 const SEGMENTS_MAX: u32 = 1 << (31 - SEGMENT_LOG_MAX);
 /// Seeds that are tried; a seed fails for fewer than one set in ten.
 const ATTEMPTS: u64 = 100;
@@ -173,7 +174,7 @@ impl Layout {
     }
 }
 
-/// The memory of a construction: which hashes meet at which position.
+/// The working memory of a construction: the hashes that map to each position.
 struct Peeling {
     layout: Layout,
     /// Four times the number of hashes at a position, and the xor of their parts (0, 1, 2).

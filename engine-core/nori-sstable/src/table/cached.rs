@@ -14,7 +14,8 @@ impl Table {
         self.walk_cached(user_key, at).is_some()
     }
 
-    /// Follows the way of `get`; `None` at the first block that is not in memory or is damaged.
+    /// Visits the blocks that `get` would read; `None` at the first block that is not in memory or
+    /// is damaged.
     fn walk_cached(&self, user_key: &[u8], at: SeqNo) -> Option<()> {
         let hash = filter::hash(user_key);
         let may_contain = (self.filter.as_ref()).is_none_or(|filter| filter.may_contain(hash));

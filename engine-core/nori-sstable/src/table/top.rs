@@ -84,7 +84,7 @@ impl TopIndex {
             .map_or(0, |first| first.index.offset)
     }
 
-    /// Bytes that it takes in memory, pinned partitions apart.
+    /// Bytes that it takes in memory, without pinned partitions.
     pub(crate) fn weight(&self) -> u64 {
         self.block.weight() + PARTITION_WEIGHT * u64::from(self.len())
     }

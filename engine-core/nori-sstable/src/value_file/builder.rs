@@ -14,8 +14,8 @@ use super::footer::{FOOTER_BYTES, Footer};
 use crate::frame::{BlockKind, Framer};
 use crate::{Compression, Error, VALUE_BYTES_MAX, ValueFileMeta, ValuePointer};
 
-/// Builds one value file into an empty object. Dropped before [`finish`](Self::finish), it leaves
-/// debris that no manifest names.
+/// Builds one value file into an empty object. If it is dropped before [`finish`](Self::finish), it
+/// leaves an incomplete object that no manifest names.
 pub struct ValueFileBuilder {
     object: Arc<dyn BlockObject>,
     uid: u64,
@@ -81,7 +81,7 @@ impl ValueFileBuilder {
     /// Writes the rest and syncs the object.
     ///
     /// # Errors
-    /// `Empty`: nothing was added and nothing written. `Io`: the object is debris.
+    /// `Empty`: nothing was added and nothing written. `Io`: the object is incomplete; delete it.
     pub fn finish(mut self) -> Result<ValueFileMeta, Error> {
         if self.values == 0 {
             return Err(Error::Empty);

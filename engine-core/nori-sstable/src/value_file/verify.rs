@@ -1,7 +1,7 @@
-//! Reading all of a value file to see whether it is what was written.
+//! Checks a whole value file.
 //!
 //! **Invariant: every byte is covered by a check**: each value against the index, the index against
-//! the footer, the footer against the parent; and they lie one behind the other without a gap.
+//! the footer, the footer against the parent. The blocks must be contiguous.
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -24,7 +24,8 @@ impl ValueFileVerifier {
         Self { file, left: None }
     }
 
-    /// Checks values of about `budget` bytes, one at least; true once all is done.
+    /// Checks about `budget` bytes of values, at least one value. Returns true when the whole file
+    /// is checked.
     ///
     /// # Errors
     /// `Corrupt` with the first damage that is met, or `Io`; then the check is over.
@@ -37,7 +38,7 @@ impl ValueFileVerifier {
         let mut spent = 0;
         while spent < budget {
             let values = left.as_slice();
-            // As many as are worth one read.
+            // Take as many values as fit into one read.
             let bytes = values.iter().scan(0, |sum, value| {
                 *sum += u64::from(value.stored_bytes);
                 Some(*sum)
