@@ -1,7 +1,8 @@
-//! The user's broadcasts: which are still to be sent, and which were seen.
+//! The queue of user broadcasts, and the set of those already seen.
 //!
-//! **Invariant: a broadcast dies out.** It carries the time that it has left, and every member
-//! takes some off. A member remembers it for longer than that, so it reports and relays it once.
+//! **Invariant: every broadcast expires.** It carries its remaining lifetime, and each member that
+//! relays it subtracts some. A member remembers a broadcast for longer than its lifetime, so it
+//! reports and relays it only once.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
@@ -14,7 +15,7 @@ use norikv_types::{Mono, NodeId};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Broadcast {
     pub(crate) origin: NodeId,
-    /// Tells it from the origin's other broadcasts.
+    /// Unique among the origin's broadcasts.
     pub(crate) id: u64,
     /// How much longer it is relayed.
     pub(crate) life_ms: u16,
@@ -24,7 +25,7 @@ pub(crate) struct Broadcast {
 /// The broadcasts that a member knows.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Broadcasts {
-    /// Each with the end of its life.
+    /// Each with its expiry time.
     queue: BTreeMap<Place, (Broadcast, Mono)>,
     /// Broadcasts that were ever queued.
     stamp: u64,
@@ -41,8 +42,8 @@ pub(crate) struct Place {
 }
 
 impl Broadcasts {
-    /// Notes `broadcast`; returns whether it is new. With too many in memory none is new: to forget
-    /// one early would report it twice.
+    /// Records `broadcast`; returns whether it is new. Returns false while `seen` is full: evicting
+    /// an entry early could report a broadcast twice.
     pub(crate) fn see(&mut self, now: Mono, broadcast: &Broadcast) -> bool {
         while let Some((_, name)) = self.forget.pop_front_if(|(at, _)| *at <= now) {
             self.seen.remove(&name);
@@ -90,7 +91,7 @@ impl Broadcasts {
     }
 
     /// Offers the broadcasts after those in `taken` to `fits`, in order, until it refuses one. Adds
-    /// the others to `taken`.
+    /// the accepted ones to `taken`.
     pub(crate) fn offer(&self, taken: &mut Vec<Place>, mut fits: impl FnMut(&Broadcast) -> bool) {
         let rest = self.queue.iter().skip(taken.len());
         let fitting = rest.take_while(|(_, (broadcast, _))| fits(broadcast));
@@ -101,7 +102,7 @@ impl Broadcasts {
         self.queue.is_empty()
     }
 
-    /// Whether so many wait that this member should add none of its own.
+    /// Whether the queue is too long to accept this member's own broadcasts.
     pub(crate) fn is_busy(&self) -> bool {
         self.queue.len() >= BUSY
     }
@@ -113,7 +114,7 @@ impl Broadcasts {
 
 /// The life of a new broadcast.
 pub(crate) const LIFE_MS: u16 = 60_000;
-/// What each member takes off for the time in the network, which no member can measure.
+/// The lifetime that each hop subtracts for network delay, which members cannot measure.
 const HOP_MS: u16 = 1_000;
 /// How long a broadcast is remembered.
 const MEMORY: Duration = Duration::from_millis(2 * LIFE_MS as u64);

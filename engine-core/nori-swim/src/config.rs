@@ -38,7 +38,7 @@ pub struct Config {
     pub suspicion_multiplier: u32,
     /// Longest suspicion, as a multiple of the shortest.
     pub suspicion_max_factor: u32,
-    /// Confirmations that make a suspicion as short as it gets, k (Lifeguard §III), at most 8.
+    /// Confirmations that shorten a suspicion to its minimum, k (Lifeguard §III), at most 8.
     pub suspicion_confirmations: u32,
     /// Highest local health score (Lifeguard §III), at most 64.
     pub health_max: u32,
@@ -137,7 +137,7 @@ impl Config {
 
 const INTERVAL_MIN: Duration = Duration::from_millis(1);
 const INTERVAL_MAX: Duration = Duration::from_secs(3_600);
-/// The smallest takes any message with two of the longest records; the largest is UDP's limit.
+/// The minimum fits any message with two of the longest records; the maximum is UDP's limit.
 const PACKET_BYTES: core::ops::RangeInclusive<u32> = 400..=65_507;
 
 #[cfg(test)]

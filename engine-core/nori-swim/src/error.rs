@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Incarnation;
 
-/// A refused call. The machine is as it was, or was not made.
+/// A refused call. It changed nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -100,7 +100,7 @@ pub enum PacketError {
         /// The cluster it names.
         got: u64,
     },
-    /// It names another sender than the transport does.
+    /// Its sender differs from the one that the transport reports.
     #[error("the packet claims to be from {claimed}")]
     Sender {
         /// The node it names.
@@ -139,7 +139,7 @@ pub enum PacketError {
     /// A flag that is neither 0 nor 1, or a range that ends before it begins.
     #[error("a field of the message makes no sense")]
     Field,
-    /// Bytes follow what it announces.
+    /// Extra bytes follow its last field.
     #[error("{extra} bytes follow the last record")]
     Trailing {
         /// Their number.

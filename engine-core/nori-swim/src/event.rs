@@ -1,4 +1,4 @@
-//! What a member tells its host about.
+//! The events that a member reports to its host.
 
 use alloc::vec::Vec;
 
@@ -45,7 +45,7 @@ pub enum Event {
         /// The member.
         node: NodeId,
     },
-    /// The local health score changed; 0 is well.
+    /// The local health score changed; 0 is healthy.
     HealthChanged {
         /// The score.
         score: u32,
@@ -62,7 +62,7 @@ pub enum Event {
         /// Why.
         reason: PacketError,
     },
-    /// The news that this member leaves was sent as often as it will be; the host may stop.
+    /// This member has finished announcing that it leaves; the host may stop.
     LeaveFinished,
     /// The join failed: no seed answered in [ten attempts](crate::Swim::set_join_attempts). The
     /// seeds are still asked, and this event is repeated after as many more attempts.
@@ -81,7 +81,7 @@ pub enum Event {
         state: MemberState,
     },
     /// A member reports that another does not answer. The first report makes the other a suspect.
-    /// The next few, each told once, shorten its time to refute.
+    /// The next few shorten its time to refute. Each accuser is reported once.
     Accused {
         /// The suspect.
         node: NodeId,

@@ -33,7 +33,7 @@ pub(crate) fn retransmissions(multiplier: u32, live: u32) -> u32 {
 }
 
 impl Gossip {
-    /// Queues what is now known of `node`, in place of what was queued before.
+    /// Queues the current record of `node`, replacing any queued one.
     pub(crate) fn spread(&mut self, node: NodeId, accuser: Option<NodeId>) {
         self.forget(node);
         self.stamp += 1;
@@ -58,7 +58,7 @@ impl Gossip {
 
     /// Offers the rumours in order of urgency to `fits`, which says whether the packet took one.
     /// Stops after a few refusals: the packet is then almost full, and a thousand rumours may be
-    /// left. Those taken count as sent once more and are dropped at `bound`.
+    /// left. An accepted rumour is dropped once it was sent `bound` times.
     pub(crate) fn take(
         &mut self,
         bound: u32,

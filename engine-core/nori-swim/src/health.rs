@@ -22,7 +22,8 @@ impl Health {
         self.score = self.score.saturating_sub(1);
     }
 
-    /// `points` signs that the fault may be here: a failed probe, missed nacks, a refuted suspicion.
+    /// Adds `points` for signs that this node is at fault: a failed probe, missed nacks, a refuted
+    /// suspicion.
     pub(crate) fn worsen(&mut self, points: u32) {
         self.score = self.score.saturating_add(points).min(self.max);
     }
@@ -31,7 +32,7 @@ impl Health {
         self.score
     }
 
-    /// `base`, stretched by ill health.
+    /// `base`, scaled by the local health multiplier.
     pub(crate) fn stretch(&self, base: Duration) -> Duration {
         base.saturating_mul(self.score + 1)
     }

@@ -1,9 +1,9 @@
-//! What is said about a member, and which of two statements wins.
+//! Statements about a member, and their order of precedence.
 //!
-//! **Invariant: statements about one member are totally ordered by (incarnation, state, metadata), and
-//! a member's record only ever moves up.** So every exchange, in any order, any number of times, brings
-//! two tables closer, and two tables that heard the same are the same (SWIM §4.2, with the rule that
-//! an `Alive` of a higher incarnation also overrides `Faulty` and `Left`, which lets nodes return).
+//! **Invariant: statements about one member are totally ordered by (incarnation, state, metadata),
+//! and a member's record only ever moves up.** So tables converge even if statements are reordered
+//! or repeated: two nodes that received the same statements have the same table (SWIM §4.2). An
+//! `Alive` of a higher incarnation also overrides `Faulty` and `Left`, so nodes can return.
 //!
 //! Metadata has no version of its own: a member that changes it takes the next incarnation, so the
 //! newest wins. Only a member that restarted can have two values at one incarnation. All nodes then
@@ -56,7 +56,7 @@ pub struct Member {
 pub const METADATA_BYTES_MAX: u8 = 128;
 
 impl Incarnation {
-    /// The highest there is. A packet that claims more is refused.
+    /// The highest incarnation. A packet that claims more is refused.
     pub const MAX: Self = Self(u32::MAX - 1);
 
     /// The next one; stays at [`Incarnation::MAX`].

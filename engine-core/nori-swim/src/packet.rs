@@ -23,7 +23,7 @@ pub(crate) struct Packet {
     pub(crate) broadcasts: Vec<Broadcast>,
 }
 
-/// What every packet says first.
+/// The fields at the start of every packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Header {
     pub(crate) cluster: u64,
@@ -35,22 +35,22 @@ pub(crate) struct Header {
 /// What a packet is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Message {
-    /// "Are you there?" (SWIM §3.1)
+    /// A direct probe (SWIM §3.1).
     Ping { sequence: u32 },
-    /// "I am", or "it is", with the sequence of the request.
+    /// The answer to a `Ping` or a `PingReq`, with the sequence of that request.
     Ack { sequence: u32 },
-    /// "Is it there? I get no answer." (SWIM §3.1)
+    /// Asks the recipient to probe `target`, which did not answer the sender (SWIM §3.1).
     PingReq { sequence: u32, target: NodeId },
-    /// "I got no answer from it either." (Lifeguard §III)
+    /// The target of a `PingReq` did not answer the sender either (Lifeguard §III).
     Nack { sequence: u32 },
     /// Nothing but records and broadcasts.
     Gossip,
-    /// "I am new; tell me everything."
+    /// Asks to join; the recipient answers with its whole table.
     Join,
-    /// "This is the hash of my table."
+    /// The hash of the sender's table, for anti-entropy.
     Digest { digest: u64 },
-    /// Everything that the sender knows of the ids `first..=last`. Unless this is an answer, the
-    /// sender asks for what it lacks there.
+    /// The sender's records for the ids `first..=last`. Unless this is an answer, the recipient
+    /// replies with its newer or additional records in that range.
     Table {
         first: NodeId,
         last: NodeId,
@@ -58,7 +58,7 @@ pub(crate) enum Message {
     },
 }
 
-/// A statement about a member, with the accuser where it is a suspicion.
+/// A statement about a member, with the accuser if it is a suspicion.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Record {
     pub(crate) member: Member,

@@ -100,8 +100,9 @@ impl Probe {
         self.again_at = (self.repeats < REPEATS_MAX).then_some(now + share);
     }
 
-    /// By how much its failure worsens local health: one point for each missing nack, since the
-    /// fault may then be this node's, or one if no other member could be asked (Lifeguard §III).
+    /// The points that its failure adds to the local health score. Each missing nack adds one,
+    /// since this node may be at fault. If no other member could be asked, it adds one (Lifeguard
+    /// §III).
     pub(crate) fn blame(&self) -> u32 {
         if self.asked.is_empty() {
             return 1;

@@ -1,4 +1,4 @@
-//! Members that left or died, and since when: after a while they are forgotten.
+//! Tracks when members left or died, so that they can be forgotten later.
 //!
 //! **Invariant: a member in here is neither alive nor suspect in the table.** Forgetting it keeps
 //! the table from growing for ever where members come and go.
@@ -24,7 +24,7 @@ impl Reaper {
         self.0.remove(&node);
     }
 
-    /// Those that have been gone for `time`.
+    /// The members that left or died at least `time` ago.
     pub(crate) fn due(&self, now: Mono, time: Duration) -> Vec<NodeId> {
         let due = self
             .0

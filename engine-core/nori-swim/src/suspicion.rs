@@ -38,7 +38,8 @@ pub(crate) struct Timing {
 
 impl Timing {
     /// For `live` members, this node included: min = multiplier·max(1, log₁₀ live)·period, max =
-    /// factor·min. A cluster too small for the wanted confirmations waits for none.
+    /// factor·min. If the cluster is too small for the wanted confirmations, the minimum applies at
+    /// once.
     pub(crate) fn new(config: &Config, live: u32) -> Self {
         let scale = log10_milli(live).max(1_000);
         let min = config.probe_interval * config.suspicion_multiplier * scale / 1_000;
@@ -109,7 +110,7 @@ impl Suspicions {
         self.0.values().map(Suspicion::deadline).min()
     }
 
-    /// Gives every suspect `by` more time, because this node did not listen for so long.
+    /// Gives every suspect `by` more time, because this node was paused for that long.
     pub(crate) fn postpone(&mut self, by: Duration) {
         for suspicion in self.0.values_mut() {
             suspicion.since += by;

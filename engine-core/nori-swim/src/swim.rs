@@ -1,7 +1,8 @@
 //! The machine: one member of the cluster.
 //!
-//! **Invariant: this node's incarnation and every record it holds only move up, and it never believes
-//! anything about itself but that it is alive (or, after [`Input::Leave`], that it left).**
+//! **Invariant: this node's incarnation never decreases, and a record is replaced only by one that
+//! overrides it. The node's own state is alive or, after [`Input::Leave`], left, whatever others
+//! report.**
 
 mod broadcasting;
 mod dissemination;
@@ -69,7 +70,7 @@ pub struct Swim {
     stats: Stats,
 }
 
-/// What a host tells the machine.
+/// An input from the host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Input {
     /// A packet came.
@@ -90,7 +91,7 @@ pub enum Input {
     Timeout,
 }
 
-/// What the machine wants of its host.
+/// An output for the host to carry out.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Output {
     /// Send a packet; losing it is allowed.
@@ -203,7 +204,8 @@ impl Swim {
     ///
     /// # Errors
     /// [`Error::Left`] for [`Input::Join`] and [`Input::Leave`] after this member left; nothing
-    /// changed. A bad packet is no error: it is counted and told as [`Event::PacketDropped`].
+    /// changed. A bad packet is not an error: it is counted and reported as
+    /// [`Event::PacketDropped`].
     pub fn handle_input(&mut self, now: Mono, input: Input) -> Result<(), Error> {
         match input {
             Input::Packet { from, bytes } => self.receive(now, from, &bytes),
@@ -257,7 +259,7 @@ impl Swim {
         self.table.own().incarnation
     }
 
-    /// The local health score; 0 is well.
+    /// The local health score; 0 is healthy.
     #[must_use]
     pub const fn health(&self) -> u32 {
         self.health.score()
@@ -383,9 +385,9 @@ impl Swim {
         }
     }
 
-    /// Whether `node` reports other metadata than is known at the same incarnation: it restarted
-    /// and has forgotten its state. The welcome tells it its old record, and it overrides that with
-    /// a higher incarnation, which all other members accept.
+    /// Whether `node` reports other metadata than is known at the same incarnation: it has
+    /// restarted and lost its state. The answer to its join contains its old record. It then
+    /// overrides that record with a higher incarnation, which all other members accept.
     fn differs_in_metadata(&self, node: NodeId, record: &Record) -> bool {
         let said = &record.member;
         let differs = |known: &Member| {
@@ -394,7 +396,7 @@ impl Swim {
         said.node == node && self.table.get(node).is_some_and(differs)
     }
 
-    /// Does everything whose time has come.
+    /// Handles all expired timers.
     fn tick(&mut self, now: Mono) {
         let late = self
             .poll_timeout()
@@ -425,8 +427,8 @@ impl Swim {
         }
     }
 
-    /// This node did not listen for `late`, because it was paused or starved. An answer that it
-    /// missed in that time proves nothing, so no member is suspected for it.
+    /// Handles a pause: this node did not run for `late`. It may have missed answers in that time,
+    /// so it suspects no member for them.
     fn wake(&mut self, now: Mono, late: Duration) {
         self.suspicions.postpone(late);
         self.prober.current = None;
@@ -460,7 +462,8 @@ impl Swim {
         }
         let told = about.is_some();
         let bound = retransmissions(config.retransmit_multiplier, table.live());
-        // Broadcasts take up to half of the packet first, and at the end what is left.
+        // Broadcasts first get up to half of the packet, and finally any space that the records
+        // leave.
         let mut taken = Vec::new();
         if message == Message::Gossip {
             broadcasts.offer(&mut taken, |it| builder.push_broadcast(it, Share::Half));

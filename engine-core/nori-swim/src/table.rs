@@ -12,7 +12,7 @@ use xxhash_rust::xxh64::Xxh64;
 use crate::{Member, MemberState};
 
 /// All members, ascending by id. A sorted list rather than a tree: it takes less memory, and a
-/// random member can be drawn without a list of all.
+/// random member can be drawn by index.
 #[derive(Debug, Clone)]
 pub(crate) struct Table {
     members: Vec<Member>,
@@ -107,7 +107,7 @@ impl Table {
     ) -> Vec<NodeId> {
         let count = usize::try_from(count).unwrap_or(usize::MAX);
         let mut drawn = Vec::new();
-        // Most members are wanted most of the time: a few draws find them without a list of all.
+        // Usually most members qualify, so a few random draws avoid building a list of candidates.
         for _ in 0..DRAWS {
             if drawn.len() == count {
                 return drawn;
@@ -151,7 +151,7 @@ impl Table {
     }
 }
 
-/// Draws before the wanted members are listed.
+/// Random draws to try before building a list of candidates.
 const DRAWS: usize = 16;
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! How news is taken in, contradicted and passed on (SWIM §4.1, §4.2).
+//! Applies, refutes and spreads statements about members (SWIM §4.1, §4.2).
 
 use bytes::Bytes;
 use norikv_types::{Mono, NodeId};
@@ -123,8 +123,8 @@ impl Swim {
         self.schedule_gossip(now);
     }
 
-    /// The next round of gossip goes out at once, unless the last one went out less than an
-    /// interval ago: news crosses an idle cluster without delay, and a busy one sends no more.
+    /// Schedules the next round of gossip: at once, or one interval after the last round. So news
+    /// crosses an idle cluster without delay, and a busy cluster sends no extra packets.
     pub(super) fn schedule_gossip(&mut self, now: Mono) {
         let next = self.gossip_from.max(now);
         self.gossip_at.get_or_insert(next);

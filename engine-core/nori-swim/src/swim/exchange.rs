@@ -1,9 +1,10 @@
-//! Exchange of whole tables: joining, anti-entropy, and the return of members taken for faulty.
+//! Exchange of whole tables: joining, anti-entropy, and the return of members that were declared
+//! faulty.
 //!
 //! Two nodes reconcile their tables like this: A sends the digest of its table. B, whose digest
 //! differs, sends its table in pieces, each with everything that B knows of a range of ids. A
-//! applies each piece and answers with what it knows better in that range. Each packet helps by
-//! itself, and the next exchange makes up for lost ones.
+//! applies each piece and answers with its newer records in that range. Each packet is useful on
+//! its own, and the next exchange makes up for lost ones.
 
 use alloc::vec::Vec;
 use core::num::NonZeroU32;
@@ -67,8 +68,8 @@ impl Swim {
         Ok(())
     }
 
-    /// Sets after how many attempts without an answer [`Event::JoinFailed`] is reported, and again
-    /// after as many more; 10 unless set. The seeds are still asked.
+    /// Reports [`Event::JoinFailed`] after every `attempts` unanswered attempts; the default is 10.
+    /// The seeds are still asked.
     pub const fn set_join_attempts(&mut self, attempts: NonZeroU32) {
         self.join_attempts = attempts.get();
     }
@@ -115,7 +116,8 @@ impl Swim {
         self.ask_to_join(self.joining.seeds.clone());
     }
 
-    /// Asks `seeds`, but only some of many, since each answers with its whole table.
+    /// Sends a join to at most [`SEEDS_AT_ONCE`] of `seeds`, since each answers with its whole
+    /// table.
     fn ask_to_join(&mut self, mut seeds: Vec<NodeId>) {
         if seeds.len() > SEEDS_AT_ONCE {
             self.prng.shuffle(&mut seeds);
@@ -126,7 +128,7 @@ impl Swim {
         }
     }
 
-    /// Shows a random live member the digest of this table.
+    /// Sends the digest of this table to a random live member.
     fn sync(&mut self) {
         let me = self.config.id;
         let chosen = self
@@ -138,8 +140,8 @@ impl Swim {
         }
     }
 
-    /// Pings one faulty member, telling it so, and asks one seed that is not in the table. That is
-    /// how the sides of a healed partition find each other again.
+    /// Pings one faulty member with its faulty record, and asks one seed that is not in the table.
+    /// This is how the sides of a healed partition find each other again.
     fn recover(&mut self) {
         let me = self.config.id;
         let faulty = |state| state == MemberState::Faulty;
@@ -164,8 +166,8 @@ impl Swim {
         self.send_all(from, pieces);
     }
 
-    /// Answers a digest that differs with the table: at most [`SYNC_PIECES_MAX`] packets, from a
-    /// random place on.
+    /// If the digest differs from this table's, sends the table: at most [`SYNC_PIECES_MAX`]
+    /// packets, from a random place on.
     pub(super) fn compare(&mut self, from: NodeId, digest: u64) {
         if digest == self.table.digest() {
             return;
@@ -208,7 +210,8 @@ impl Swim {
         }
     }
 
-    /// Sends back what this node knows better about the ids `first..=last` than `said`.
+    /// Replies with this node's records for the ids `first..=last` that are newer than those in
+    /// `said` or missing there.
     pub(super) fn complete(&mut self, from: NodeId, first: NodeId, last: NodeId, said: &[Record]) {
         let news = self.table.range(first, last).filter(|known| {
             let same = said.iter().find(|it| it.member.node == known.node);
@@ -239,7 +242,7 @@ impl Swim {
         for member in members {
             if !left.take(member) {
                 // The ranges begin at 0 and end at the highest id, so that both sides also compare
-                // what only one of them knows.
+                // the members that only one of them knows.
                 let first = if groups.is_empty() {
                     NodeId(0)
                 } else {

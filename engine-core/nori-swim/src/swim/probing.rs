@@ -21,7 +21,8 @@ impl Swim {
         }
     }
 
-    /// Pings the next member (SWIM §3.1). A node in ill health takes longer (Lifeguard §III).
+    /// Pings the next member (SWIM §3.1). A worse local health score lengthens the period
+    /// (Lifeguard §III).
     fn begin_period(&mut self, now: Mono) {
         self.prober.period_end = now + self.health.stretch(self.config.probe_interval);
         let Some(target) = self.prober.next(&self.table, &mut self.prng) else {
@@ -73,7 +74,8 @@ impl Swim {
         }
     }
 
-    /// Ends the period: a target that answered no member is suspected (SWIM §4.2).
+    /// Ends the period: the target becomes a suspect if no ack came, directly or indirectly (SWIM
+    /// §4.2).
     fn judge(&mut self, now: Mono) {
         let Some(probe) = self.prober.current.take() else {
             return;
@@ -93,7 +95,7 @@ impl Swim {
         self.hear(now, &Record { member, accuser });
     }
 
-    /// Declares a suspect faulty that did not refute in time (SWIM §4.2).
+    /// Declares a suspect faulty: it did not refute in time (SWIM §4.2).
     pub(super) fn convict(&mut self, now: Mono, node: NodeId) {
         self.suspicions.stop(node);
         if let Some(known) = self.table.get(node) {

@@ -37,9 +37,9 @@ impl Swim {
         self.add_seeds(now, nodes)
     }
 
-    /// How long a member that left or died is remembered, to within a protocol period; a day unless set.
-    /// All members should use the same time. If it is shorter than a minute or two, members may hear anew
-    /// of a death that they forgot.
+    /// How long a member that left or died is remembered, to within a protocol period; a day unless
+    /// set. All members should use the same time. If it is shorter than a minute or two, gossip may
+    /// report a forgotten member as dead again.
     pub const fn set_reap_after(&mut self, time: Duration) {
         self.reap_after = time;
     }
@@ -50,9 +50,9 @@ impl Swim {
         roster.is_none_or(|nodes| nodes.binary_search(&node).is_ok())
     }
 
-    /// Drops statements about nodes that do not belong to the cluster, and from tables those about
-    /// dead members that this node does not know: nodes forget them at different times, so tables
-    /// would bring them back for ever.
+    /// Drops statements about nodes outside the cluster. From a table it also drops dead members
+    /// that this node does not know. Nodes forget dead members at different times, so table
+    /// exchanges would otherwise bring them back for ever.
     pub(super) fn drop_strangers(
         &mut self,
         from: NodeId,
