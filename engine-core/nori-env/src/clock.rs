@@ -1,4 +1,4 @@
-//! Time and randomness as arguments: the engine has neither of its own.
+//! The sources of time and randomness. The host provides them to the engine.
 
 use core::fmt;
 
@@ -6,7 +6,7 @@ use norikv_types::{Mono, WallMs};
 
 /// A source of time. It cannot sleep: code that has to wait returns a deadline.
 pub trait Clock: Send + Sync + fmt::Debug {
-    /// Nanoseconds that never go back and that go on while the machine is suspended.
+    /// Monotonic time in nanoseconds. It keeps running while the machine is suspended.
     fn now(&self) -> Mono;
 
     /// Milliseconds since the Unix epoch; may jump either way.

@@ -1,4 +1,4 @@
-//! The suite that every store passes: what the engine relies on, checked from outside.
+//! A black-box test suite for stores. It checks the behaviour that the engine relies on.
 //!
 //! **Invariant: a store that passes behaves like every other store that passes**, as far as that
 //! can be seen without a crash. A failed check panics and says what it expected.
@@ -227,7 +227,7 @@ fn a_reader_does_not_disturb_the_writer(store: &dyn BlockStore) {
     assert_eq!(read(reader.as_ref(), 0, 6), b"onetwo");
 }
 
-/// Left out where a panic ends the process.
+/// Skipped on targets where a panic aborts the process.
 fn an_append_that_goes_back_is_a_bug(store: &dyn BlockStore) {
     #[cfg(any(test, unix, windows))]
     {

@@ -1,7 +1,7 @@
 //! A raw device: numbered blocks of one size.
 //!
-//! **Invariant: what was written before a `flush` that returned `Ok` survives any later crash.** Of
-//! the blocks written since, a crash leaves any subset, each old, new or torn.
+//! **Invariant: blocks written before a successful `flush` survive any later crash.** Of the blocks
+//! written since, a crash leaves any subset, each old, new or torn.
 
 use core::fmt;
 
@@ -24,8 +24,8 @@ pub trait BlockDevice: Send + Sync + fmt::Debug {
     /// Fills `dst`, a whole number of blocks, from block `lba` on.
     ///
     /// # Errors
-    /// `ShortRead` beyond the last block; `Media` where the device gives up. `dst` is unspecified
-    /// then.
+    /// `ShortRead` beyond the last block; `Media` if the device cannot read them. `dst` is
+    /// unspecified then.
     fn read(&self, lba: u64, dst: &mut [u8]) -> Result<(), IoError>;
 
     /// Writes `src`, a whole number of blocks, from block `lba` on.
@@ -37,8 +37,8 @@ pub trait BlockDevice: Send + Sync + fmt::Debug {
     /// Makes every block written before the call durable.
     ///
     /// # Errors
-    /// `SyncFailed`: blocks written since the last good flush may be lost, and no later flush can
-    /// tell.
+    /// `SyncFailed`: blocks written since the last good flush may be lost, even if a later flush
+    /// succeeds.
     fn flush(&self) -> Result<(), IoError>;
 
     /// A hint that the content of `blocks` blocks from `lba` is not needed any more. They may read

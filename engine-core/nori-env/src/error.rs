@@ -48,7 +48,7 @@ pub enum IoErrorKind {
     )]
     Fenced,
     /// A sync failed. **The object is poisoned: bytes appended since the last good sync may be
-    /// lost, and no later sync can tell.**
+    /// lost, even if a later sync succeeds.**
     #[error("a sync failed; what was written since the last good one may be lost")]
     SyncFailed,
     /// This store cannot do that.
@@ -143,7 +143,7 @@ impl fmt::Display for IoError {
 
 impl core::error::Error for IoError {}
 
-/// An operating system's number in its own words: `No space left on device (os error 28)`.
+/// Formats an `errno` with the operating system's message: `No space left on device (os error 28)`.
 struct SystemWords(i32);
 
 impl fmt::Display for SystemWords {

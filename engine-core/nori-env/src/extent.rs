@@ -1,7 +1,7 @@
 //! The object store on a raw device. `docs/formats/extent-store.md` has the bytes.
 //!
-//! **Invariant: a block is written only if no table that a crash may leave behind refers to it**,
-//! except behind the last append of an object.
+//! **Invariant: no block is written while a table that could survive a crash refers to it**, except
+//! to append to the block's object.
 //!
 //! ```text
 //! | slot A | slot B | data …                                   |

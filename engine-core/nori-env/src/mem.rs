@@ -20,7 +20,7 @@ pub struct MemStore {
     handle: Arc<Handle>,
 }
 
-/// One opening of the store. Objects keep it alive, and with it the lock.
+/// An open handle of the store. Its objects keep it alive, and so keep the lock.
 #[derive(Debug)]
 struct Handle {
     disk: Arc<Disk>,
@@ -67,7 +67,7 @@ struct Content {
 struct MemObject {
     id: ObjectId,
     data: Arc<MemData>,
-    /// Where the last append through this opening ended.
+    /// Where the last append through this handle ended.
     end: AtomicU64,
     handle: Arc<Handle>,
 }

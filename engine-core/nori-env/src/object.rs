@@ -50,7 +50,8 @@ pub trait BlockObject: Send + Sync + fmt::Debug {
     /// Fills `dst` from byte `offset`.
     ///
     /// # Errors
-    /// `ShortRead` beyond the end; `Media` where the device gives up. `dst` is unspecified then.
+    /// `ShortRead` beyond the end; `Media` if the device cannot read the bytes. `dst` is
+    /// unspecified then.
     fn read_at(&self, offset: u64, dst: &mut [u8]) -> Result<(), IoError>;
 
     /// Reads several ranges; a host may do so in parallel.
@@ -89,7 +90,7 @@ pub enum ObjectKind {
     Manifest = 3,
     /// A small fact about the store: its owner, its cluster.
     Meta = 4,
-    /// Bytes on their way in: a snapshot being received.
+    /// A snapshot that is being received.
     Incoming = 5,
     /// Values that tables point to.
     Values = 6,
@@ -216,7 +217,7 @@ impl ObjectKind {
         Self::Values,
     ];
 
-    /// The word that stands for the kind in file names and messages.
+    /// The kind's file extension, which messages use too.
     #[must_use]
     pub const fn word(self) -> &'static str {
         match self {

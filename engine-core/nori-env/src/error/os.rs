@@ -1,8 +1,8 @@
 //! The operating system's own number for recent failures.
 //!
-//! **Invariant: an [`IoError`] stays a plain value of four public fields**, which programs build by
-//! literal and compare. The system's number is not one of them: this module keeps it, keyed by the
-//! failure. Equal failures share the latest number; the oldest entries are dropped.
+//! **Invariant: an [`IoError`] stays a plain value of four public fields**, because programs build
+//! it with a struct literal and compare it. So the `errno` cannot be a field. This module keeps it,
+//! keyed by the failure. Equal failures share the latest number; the oldest entries are dropped.
 
 use super::IoError;
 use crate::sync::Mutex;

@@ -1,6 +1,6 @@
 //! The free blocks of a device.
 //!
-//! **Invariant: runs are disjoint and do not touch**: neighbours are one run.
+//! **Invariant: runs are disjoint and never adjacent**: adjacent runs are merged.
 
 use alloc::collections::BTreeMap;
 
@@ -24,8 +24,8 @@ impl Extent {
 }
 
 impl FreeMap {
-    /// Takes up to `want` blocks in one run: where `after` ends if that is free, else the first run
-    /// that is long enough, else the longest. `None` when nothing is free.
+    /// Takes up to `want` contiguous blocks. It prefers the blocks right after `after`, then the
+    /// first run that is long enough, then the longest run. `None` when nothing is free.
     pub(super) fn take(&mut self, after: Option<Extent>, want: u64) -> Option<Extent> {
         let next = after.and_then(|extent| self.runs.get_key_value(&extent.end()));
         let fit = || self.runs.iter().find(|(_, blocks)| **blocks >= want);
@@ -46,7 +46,7 @@ impl FreeMap {
         })
     }
 
-    /// Takes exactly this run; `false`, and nothing is taken, when not all of it is free.
+    /// Takes exactly this run. Returns `false` and takes nothing if any part of it is in use.
     pub(super) fn claim(&mut self, extent: Extent) -> bool {
         let Some((&start, &blocks)) = self.runs.range(..=extent.start).next_back() else {
             return false;

@@ -1,4 +1,4 @@
-//! One opening of an object on a device.
+//! An open handle of an object on a device.
 //!
 //! **Invariant: rewriting a block does not change its bytes before the end of the last append.** So
 //! a torn write harms no synced byte if the device has power-safe overwrite.
@@ -20,12 +20,12 @@ pub(super) struct ExtentObject {
     writer: Mutex<Writer>,
 }
 
-/// Where this opening appends.
+/// The append position of this handle.
 #[derive(Debug)]
 struct Writer {
     /// Where the last append ended.
     end: u64,
-    /// The bytes of the last block up to `end`, if this opening wrote them.
+    /// The bytes of the last block up to `end`, if this handle wrote them.
     tail: Option<Vec<u8>>,
 }
 

@@ -1,7 +1,7 @@
-//! Names, and the table that makes them durable.
+//! The names of a device's objects, and the commits that make them durable.
 //!
-//! **Invariant: the table on the device is the one in memory as it was at the last commit**, and
-//! blocks that it refers to are given to no other object.
+//! **Invariant: the device holds the table of the last commit**, and its blocks are not given to
+//! other objects.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -447,7 +447,7 @@ impl State {
         self.names.values().filter(same).count()
     }
 
-    /// Grows `node` to `need` blocks in total; false, and it stays as it was, when there is no
+    /// Grows `node` to `need` blocks in total. Returns false and changes nothing if there is no
     /// room.
     fn grow(&mut self, layout: &Layout, node: &Node, need: u64) -> bool {
         let mut map = node.map.write();
@@ -569,7 +569,7 @@ fn read_slot(device: &dyn BlockDevice, second: Option<Layout>) -> Result<Slot, I
     })
 }
 
-/// An object grows by as much as it has, but by at most this unless an append needs more.
+/// A growing object doubles its size, but adds at most this many bytes unless an append needs more.
 const GROWTH_BYTES: u64 = 256 << 10;
 
 #[cfg(test)]

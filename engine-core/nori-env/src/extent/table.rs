@@ -1,7 +1,7 @@
 //! The bytes of a slot: which objects there are, and where.
 //!
-//! **Invariant: a table that decodes is one that was encoded for this device**: every extent lies in
-//! the data, none overlaps another, and each object's extents hold its length.
+//! **Invariant: a decoded table is valid for this device**: every extent lies in the data, none
+//! overlaps another, and each object's extents hold its length.
 
 use alloc::collections::BTreeMap;
 use alloc::vec;
@@ -92,7 +92,7 @@ impl Table {
             + names * NAME_LEN as u64
     }
 
-    /// The whole blocks of a slot that hold this.
+    /// Encodes the table, padded to whole blocks.
     pub(super) fn encode(&self, layout: &Layout) -> Vec<u8> {
         let mut bytes = vec![0; HEAD_LEN];
         for object in &self.objects {

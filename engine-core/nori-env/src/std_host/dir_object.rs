@@ -143,7 +143,7 @@ impl BlockObject for DirObject {
             Advice::Random => Hint::Random,
             Advice::DontNeed => Hint::DontNeed,
         };
-        // A hint: nothing depends on its being taken.
+        // This is only a hint, so a failure is ignored.
         let _taken = self.with_file(|file| Ok(rustix::fs::fadvise(file, 0, None, hint)?));
     }
 

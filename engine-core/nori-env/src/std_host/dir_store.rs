@@ -20,10 +20,10 @@ use crate::{BlockObject, BlockStore, Geometry, IoError, IoErrorKind, IoOp, Objec
 /// the process ends, even by a crash.
 ///
 /// # Open files
-/// The stores of a process that hold their lock keep at most a quarter of its limit of files open
-/// (`ulimit -n`), all together. They close idle files and open them again on demand. These files
-/// stay open even beyond the bound: those with unsynced writes, logs and manifests that were
-/// appended to, and objects that were deleted or recycled while a handle is alive.
+/// All locked stores of a process share one bound on open files: a quarter of the process's limit
+/// (`ulimit -n`). They close idle files and open them again on demand. These files stay open even
+/// beyond the bound: those with unsynced writes, logs and manifests that were appended to, and
+/// objects that were deleted or recycled while a handle is alive.
 ///
 /// A store without the lock does not learn of a writer's deletes. So it keeps all its files open,
 /// unless the process runs out of descriptors or [`with_open_files_max`](Self::with_open_files_max)
@@ -33,11 +33,11 @@ pub struct DirStore {
     dir: Arc<Dir>,
 }
 
-/// The directory; objects keep it alive, and with it the lock.
+/// The directory. Its objects keep it alive, and so keep the lock.
 #[derive(Debug)]
 pub(super) struct Dir {
     path: PathBuf,
-    /// `path` from the root: files are opened again after the working directory has changed.
+    /// `path` made absolute, because files may be reopened after the working directory has changed.
     absolute: PathBuf,
     /// Open for syncing.
     entries: File,
@@ -51,7 +51,8 @@ pub(super) struct Dir {
     is_bounded: AtomicBool,
     /// The live handles, by object and serial number.
     handles: Mutex<BTreeMap<(ObjectId, u64), Handle>>,
-    /// Read while an object is opened, written while a name is removed: so no removal misses a handle.
+    /// Opening an object takes the read lock and removing a name takes the write lock, so a removal
+    /// sees every handle.
     names: RwLock<()>,
 }
 

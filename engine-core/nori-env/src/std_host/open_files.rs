@@ -108,7 +108,8 @@ impl OpenFiles {
         }
     }
 
-    /// Opens the file of `slot` and keeps it open from now on: its name is about to go.
+    /// Opens the file of `slot` and keeps it open from now on, because its name is about to be
+    /// removed.
     pub(super) fn pin(&self, slot: &Arc<Slot>) -> io::Result<()> {
         let mut state = slot.state.write();
         self.reopen(slot, &mut state)?;
@@ -132,8 +133,8 @@ impl OpenFiles {
         }
     }
 
-    /// Closes half of the files; returns whether it closed any. Without a bound so far, the number
-    /// that is left becomes the bound, so that the rest of the process can open files too.
+    /// Closes half of the files; returns whether it closed any. If there was no bound, the number
+    /// of remaining files becomes the bound, so that the rest of the process can open files too.
     fn shed(&self) -> bool {
         let mut clock = self.clock.lock();
         let before = clock.open.len();

@@ -1,7 +1,7 @@
 //! A few threads that run the work the engine hands out.
 //!
-//! **Invariant: work that was taken is finished before the pool is gone.** Work still queued when
-//! the pool is dropped is finished too.
+//! **Invariant: dropping the pool waits for all submitted work**, whether it is running or still
+//! queued.
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;

@@ -1,7 +1,7 @@
-//! Waiting for another thread, or doing its work where there is none.
+//! Waits for another thread. On a single-threaded host the waiter does the work itself.
 //!
-//! **Invariant: a wake after [`Park::ticket`] is never missed by the wait that holds the ticket.**
-//! Take the ticket, look at the condition, then wait.
+//! **Invariant: a wait never misses a wake that came after its [`Park::ticket`].** Take the ticket,
+//! look at the condition, then wait.
 
 use core::fmt;
 use core::time::Duration;
@@ -39,7 +39,7 @@ impl Park {
         Self::default()
     }
 
-    /// The wakes so far, for [`wait`](Self::wait).
+    /// The number of wakes so far, to pass to [`wait`](Self::wait).
     #[must_use]
     pub fn ticket(&self) -> u64 {
         self.wakes.load(Ordering::Acquire)

@@ -13,7 +13,7 @@ use rustix::time::{ClockId, clock_gettime};
 
 use crate::IoErrorKind;
 
-/// Tells a file from a later one of the same name.
+/// Distinguishes a file from a later one of the same name.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Identity {
     device: u64,

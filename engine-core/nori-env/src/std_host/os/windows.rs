@@ -11,7 +11,7 @@ use winapi_util::file::information;
 
 use crate::IoErrorKind;
 
-/// Tells a file from a later one of the same name.
+/// Distinguishes a file from a later one of the same name.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Identity {
     volume: u64,
