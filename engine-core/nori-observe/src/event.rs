@@ -1,4 +1,4 @@
-//! Where typed events go.
+//! Sinks for typed events.
 //!
 //! **Invariant: a sink never blocks for long, fails or grows without bound**; it counts the events
 //! that it cannot keep.
@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use norikv_types::Mono;
 use spin::Mutex;
 
-/// Takes events of one type. Each machine has an event type of its own.
+/// Receives events of one type.
 pub trait EventSink<E>: Send + Sync {
     /// Takes `event`, which happened at `at`.
     fn emit(&self, at: Mono, event: E);
@@ -27,7 +27,7 @@ struct Kept<E> {
     dropped: u64,
 }
 
-/// What a [`Ring`] held when it was emptied.
+/// The result of [`Ring::drain`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Drained<E> {
     /// Oldest first.
@@ -52,7 +52,7 @@ impl<E> Ring<E> {
         })))
     }
 
-    /// Takes everything out.
+    /// Removes and returns all events.
     #[must_use]
     pub fn drain(&self) -> Drained<E> {
         let mut kept = self.0.lock();

@@ -1,10 +1,10 @@
-//! What the hot path holds: a counter and a gauge.
+//! The handles of counters and gauges.
 
 use alloc::sync::Arc;
 
 use portable_atomic::{AtomicI64, AtomicU64, Ordering};
 
-/// A number that only grows. Clones count together.
+/// A number that only grows. Clones share it.
 #[derive(Debug, Clone, Default)]
 pub struct Counter(Arc<AtomicU64>);
 

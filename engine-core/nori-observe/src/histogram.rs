@@ -1,4 +1,4 @@
-//! A histogram with fixed logarithmic buckets, four to the octave.
+//! A histogram with fixed logarithmic buckets, four for each power of two.
 //!
 //! **Invariant: every u64 falls into exactly one bucket, and a bucket's upper bound exceeds its
 //! lower bound by less than a quarter of it.** Values 0 to 7 have buckets of their own.
@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use portable_atomic::{AtomicU64, Ordering};
 
-/// A distribution of values. Clones record together.
+/// A distribution of values. Clones share it.
 #[derive(Debug, Clone)]
 pub struct Histogram(Arc<Cells>);
 
@@ -19,7 +19,7 @@ struct Cells {
     sum: AtomicU64,
 }
 
-/// What a histogram held when it was read.
+/// A snapshot of a histogram.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Distribution {
     count: u64,
@@ -44,8 +44,8 @@ impl Histogram {
         self.0.sum.fetch_add(value, Ordering::Relaxed);
     }
 
-    /// What was recorded so far. The count always fits the buckets; under concurrent recording the
-    /// sum may be ahead of them or behind.
+    /// A snapshot of the recorded values. The count always matches the buckets. During concurrent
+    /// recording the sum may include more or fewer values.
     #[must_use]
     pub fn distribution(&self) -> Distribution {
         let mut read = Distribution {
@@ -89,8 +89,8 @@ impl Distribution {
         below.map(|(_, held)| held).sum()
     }
 
-    /// A bound that at least `per_mille` thousandths of the values do not exceed, at most a quarter
-    /// above the true quantile; 0 for an empty distribution.
+    /// An upper bound of the `per_mille`/1,000 quantile, at most a quarter above the true value; 0
+    /// for an empty distribution.
     #[must_use]
     pub fn quantile(&self, per_mille: u32) -> u64 {
         let rank = (u128::from(self.count) * u128::from(per_mille.min(1_000))).div_ceil(1_000);

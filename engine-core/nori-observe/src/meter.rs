@@ -1,4 +1,4 @@
-//! The registry: makes handles, reads them all.
+//! The registry, which creates handles and takes snapshots.
 //!
 //! **Invariant: a snapshot is ordered by name, then labels, and no two of its series are the same.**
 //! The lock is taken to register and to read, never to record.
@@ -66,7 +66,7 @@ impl Meter {
     /// A new gauge, at 0.
     ///
     /// # Errors
-    /// Any [`Error`] but those of suffixes; the meter is as it was.
+    /// Any [`Error`] but the two about suffixes; the meter is as it was.
     pub fn gauge(&self, name: &str, help: &str, labels: &[(&str, &str)]) -> Result<Gauge, Error> {
         let gauge = Gauge::default();
         let handle = Handle::Gauge(gauge.clone());
@@ -77,7 +77,7 @@ impl Meter {
     /// A new histogram of plain numbers, such as bytes; 2 KiB each.
     ///
     /// # Errors
-    /// Any [`Error`] but those of suffixes; the meter is as it was.
+    /// Any [`Error`] but the two about suffixes; the meter is as it was.
     pub fn histogram(
         &self,
         name: &str,

@@ -17,7 +17,7 @@ pub struct Sample {
     pub(crate) value: Value,
 }
 
-/// What a series held.
+/// The value of a series.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Value {
     /// Of a counter.
@@ -47,7 +47,7 @@ pub enum Unit {
 }
 
 impl Sample {
-    /// The metric's name, without what an encoder appends.
+    /// The metric's name, without the suffixes that an encoder adds.
     #[must_use]
     pub fn name(&self) -> &str {
         &self.name
@@ -71,7 +71,7 @@ impl Sample {
         &self.labels
     }
 
-    /// What it held.
+    /// Its value when the snapshot was taken.
     #[must_use]
     pub const fn value(&self) -> &Value {
         &self.value
