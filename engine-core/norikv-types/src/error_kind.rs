@@ -22,11 +22,11 @@ pub enum Applied {
 pub enum Remedy {
     /// The same call may succeed later.
     Retry,
-    /// The same call belongs to another node.
+    /// Send the same call to another node.
     Redirect,
     /// The call itself is wrong; change it.
     Fix,
-    /// No call helps; an operator has to look.
+    /// No retry helps; an operator must intervene.
     Stop,
 }
 
@@ -41,7 +41,7 @@ pub enum ErrorKind {
     TooLarge,
     /// No such key.
     NotFound,
-    /// A compare-and-set met another version.
+    /// A compare-and-set found another version than it expected.
     PreconditionFailed,
     /// An idempotency key was used again for a different request.
     IdempotencyMismatch,

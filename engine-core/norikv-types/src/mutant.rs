@@ -95,7 +95,7 @@ mod planted {
 /// One entry a mutant: its name, the crate it lives in, the world that must catch it, what it does.
 macro_rules! mutants {
     ($($(#[$doc:meta])* $name:ident: $krate:literal, $world:ident, $what:literal;)*) => {
-        /// A rule that is broken on purpose. Each was a real bug somewhere, or could have been.
+        /// A rule that is broken on purpose. Each is a real or a plausible bug.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         #[non_exhaustive]
         pub enum Mutant {
@@ -118,7 +118,7 @@ macro_rules! mutants {
                 match self { $(Self::$name => $what,)* }
             }
 
-            /// The crate in which it sits.
+            /// The crate that contains it.
             #[must_use]
             pub const fn home(self) -> &'static str {
                 match self { $(Self::$name => $krate,)* }
