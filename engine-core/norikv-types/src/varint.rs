@@ -1,4 +1,4 @@
-//! Unsigned LEB128: seven bits a byte, the low bits first, the top bit set on all bytes but the last.
+//! Unsigned LEB128: seven bits a byte, low bits first, the top bit set on all bytes but the last.
 //!
 //! **Invariant: no reader panics, and each refuses more than ten bytes or more than 64 bits.** A
 //! varint may be padded with zero groups: `80 00` is 0. [`read_canonical`] refuses padding, the
