@@ -13,14 +13,10 @@ use core::time::Duration;
 
 use norikv_types::{Mono, Mutant, NodeId, Prng, Term, Version, breaks};
 
-use crate::config::{Config, PRIORITY_MAX};
-use crate::configuration::Configuration;
-use crate::error::{Error, Misuse};
-use crate::event::Event;
-use crate::message::Body;
-use crate::quorum::VoteResult;
-use crate::raft::{Raft, Standing};
-use crate::receiving::TERM_MAX;
+use crate::protocol::{
+    Body, Config, Configuration, Error, Event, Misuse, PRIORITY_MAX, VoteResult,
+};
+use crate::raft::{Raft, Standing, TERM_MAX};
 
 /// A replica's election timer.
 #[derive(Debug)]

@@ -36,54 +36,28 @@
 
 extern crate alloc;
 
-mod applying;
-mod asking;
-mod changing;
-mod config;
-mod configuration;
-mod durability;
 mod election;
-mod entries;
-mod entry;
-mod error;
-mod event;
-mod fetching;
-mod following;
-mod io;
-mod leading;
-mod lease;
 mod log;
 mod membership;
-mod message;
-mod progress;
+mod protocol;
 mod quiescence;
-mod quorum;
 mod raft;
 mod reads;
-mod receiving;
-mod recent;
-mod recovery;
 mod repair;
 mod replica;
-mod snapshot;
-mod status;
-mod transfer;
+mod replication;
 
-pub use config::{Config, PRIORITY_MAX};
-pub use configuration::{Change, Configuration, ConfigurationFault, MembershipChange};
-pub use durability::WriteId;
-pub use entries::Entries;
-pub use entry::{Entry, HardState, Payload, Restored, SnapshotMeta, Stretch};
-pub use error::{ConfigFault, Error, Misuse, RestoredFault};
-pub use event::Event;
-pub use io::{Input, Output, Persist, ProposalId, ReadId, ReadMode, Reader, Refusal};
-pub use message::{Append, AppendOutcome, AppendReply, Body, LogPiece, Message, ReadIndex};
+pub use log::WriteId;
+pub use protocol::{
+    Append, AppendOutcome, AppendReply, Body, Change, Config, ConfigFault, Configuration,
+    ConfigurationFault, Entries, Entry, Error, Event, HardState, Input, JointQuorum, LogPiece,
+    MajorityQuorum, MembershipChange, Message, Misuse, Output, PRIORITY_MAX, Payload, PeerState,
+    PeerStatus, Persist, ProposalId, ReadId, ReadIndex, ReadMode, Reader, Refusal, Restored,
+    RestoredFault, Role, SnapshotMeta, Status, Stretch, VoteResult,
+};
 pub use quiescence::{Quiesce, next_beat};
-pub use quorum::{JointQuorum, MajorityQuorum, VoteResult};
-pub use raft::Raft;
-pub use recovery::{Recovery, RecoveryFault};
+pub use raft::{Raft, Recovery, RecoveryFault};
 pub use replica::{Common, Replica};
-pub use status::{PeerState, PeerStatus, Role, Status};
 
 // The types of other crates that appear in this crate's signatures.
 pub use bytes::Bytes;

@@ -6,14 +6,21 @@
 //! Entries that are not durable, or were appended since the start and are not committed, are always
 //! in memory. Committed entries are never cut.
 
+mod applier;
+mod durability;
+mod recent;
+
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use norikv_types::{LogIndex, Term, Version};
 
-use crate::entries::Entries;
-use crate::entry::{Entry, SnapshotMeta};
-use crate::recent::Recent;
+use self::recent::Recent;
+use crate::protocol::{Entries, Entry, SnapshotMeta};
+
+pub(crate) use self::applier::Applying;
+pub(crate) use self::durability::Durability;
+pub use self::durability::WriteId;
 
 /// The log as far as the machine must know it.
 #[derive(Debug)]

@@ -9,8 +9,7 @@ use alloc::vec::Vec;
 
 use norikv_types::{LogIndex, Mutant, NodeId, breaks};
 
-use crate::configuration::Configuration;
-use crate::entry::{Entry, Payload};
+use crate::protocol::{Configuration, Entry, Payload};
 
 /// The configurations that may be in force, oldest first.
 #[derive(Debug)]

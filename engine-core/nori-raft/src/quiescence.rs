@@ -18,11 +18,9 @@ use core::time::Duration;
 
 use norikv_types::{LogIndex, Mono, Mutant, NodeId, Term, Version, breaks};
 
-use crate::entries::Entries;
-use crate::event::Event;
-use crate::message::{Append, Body, Message};
-use crate::progress::Progress;
+use crate::protocol::{Append, Body, Entries, Event, Message, Output};
 use crate::raft::{Raft, Standing};
+use crate::replication::Progress;
 
 /// Whether a replica sleeps, or is about to.
 #[derive(Debug)]
@@ -165,8 +163,7 @@ impl Raft {
         for to in to {
             let body = Body::Quiesce(Quiesce { at, round });
             let message = Message { term, body };
-            self.outputs
-                .push_back(crate::io::Output::Send { to, message });
+            self.outputs.push_back(Output::Send { to, message });
         }
         self.quiescence.sleep = Sleep::Asked {
             round,

@@ -3,31 +3,36 @@
 //! **Invariant: the term never falls, the commit index never falls, what was handed out for
 //! application is never handed out again.**
 
+mod fetch;
+mod follower;
+mod leader;
+mod membership;
+mod receive;
+mod recovery;
+mod snapshot;
+mod transfer;
+
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use norikv_types::{LogIndex, Mono, Mutant, NodeId, Term, breaks};
 
-use crate::applying::Applying;
-use crate::asking::Asking;
-use crate::config::Config;
-use crate::configuration::Configuration;
-use crate::durability::Durability;
+use self::follower::Following;
 use crate::election::{Election, Tally};
-use crate::entries::Entries;
-use crate::entry::{HardState, Payload, Restored, SnapshotMeta, Stretch};
-use crate::error::Error;
-use crate::event::Event;
-use crate::following::Following;
-use crate::io::{Input, Output, Persist, Refusal};
-use crate::leading::Reign;
-use crate::log::Log;
+use crate::log::{Applying, Durability, Log};
 use crate::membership::Membership;
-use crate::message::{Body, Message};
+use crate::protocol::{
+    Body, Config, Configuration, Entries, Error, Event, HardState, Input, Message, Output, Payload,
+    Persist, Refusal, Restored, Role, SnapshotMeta, Status, Stretch,
+};
 use crate::quiescence::Quiescence;
+use crate::reads::Asking;
 use crate::repair::Repair;
-use crate::status::{Role, Status};
+
+pub(crate) use self::leader::Reign;
+pub(crate) use self::receive::{INDEX_MAX, TERM_MAX};
+pub use self::recovery::{Recovery, RecoveryFault};
 
 /// One replica of a Raft group.
 ///

@@ -23,15 +23,12 @@ use alloc::vec::Vec;
 use norikv_types::{LogIndex, Mono, Mutant, NodeId, Term, Version, breaks};
 
 use self::hole::{Close, Hole};
-use crate::entries::Entries;
-use crate::entry::{Entry, Payload, Restored, Stretch};
-use crate::error::Misuse;
-use crate::event::Event;
-use crate::io::{Output, Reader};
-use crate::message::{Body, LogPiece};
-use crate::raft::{Raft, Standing};
-use crate::receiving::INDEX_MAX;
-use crate::status::PeerState;
+use crate::protocol::{
+    Body, Entries, Entry, Event, LogPiece, Misuse, Output, Payload, PeerState, Reader, Restored,
+    Stretch,
+};
+use crate::raft::{INDEX_MAX, Raft, Standing};
+use crate::replication::Progress;
 
 /// What a replica has lost of its log and votes.
 #[derive(Debug)]
@@ -293,7 +290,7 @@ impl Raft {
             // They are compacted here: a leader sends a snapshot instead.
             if let Standing::Leader(reign) = &mut self.standing
                 && let Some(peer) = reign.peer_mut(from)
-                && !matches!(peer.progress, crate::progress::Progress::Snapshot(_))
+                && !matches!(peer.progress, Progress::Snapshot(_))
             {
                 peer.lacks(wanted.from);
                 let export = peer.needs_snapshot(start);

@@ -13,17 +13,12 @@ use alloc::vec::Vec;
 
 use norikv_types::{LogIndex, Mono, NodeId, Term, Version};
 
-use crate::config::Config;
-use crate::configuration::Configuration;
-use crate::durability::Durability;
 use crate::election::{Election, Guard};
-use crate::entry::{HardState, Restored, SnapshotMeta};
-use crate::error::Error;
-use crate::io::{Input, Output};
-use crate::leading::Reign;
-use crate::log::Log;
-use crate::raft::{Raft, Standing};
-use crate::status::{Role, Status};
+use crate::log::{Durability, Log};
+use crate::protocol::{
+    Config, Configuration, Error, HardState, Input, Output, Restored, Role, SnapshotMeta, Status,
+};
+use crate::raft::{Raft, Reign, Standing};
 
 /// What the replicas of one host have in common. Made once, shared by all.
 #[derive(Debug)]

@@ -1,5 +1,3 @@
-use core::time::Duration;
-
 use super::*;
 
 fn config() -> Config {

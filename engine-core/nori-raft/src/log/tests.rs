@@ -1,5 +1,5 @@
 use super::*;
-use crate::entry::Payload;
+use crate::protocol::Payload;
 
 fn at(term: u64, index: u64) -> Version {
     Version {

@@ -1,7 +1,8 @@
 use alloc::vec;
 
-use super::*;
 use norikv_types::Term;
+
+use super::*;
 
 fn of(last: u64) -> Configuration {
     Configuration::new((1..=last).map(NodeId)).unwrap()

@@ -1,8 +1,7 @@
 use alloc::vec;
 
 use super::*;
-use crate::entry::{Entry, Payload};
-use crate::error::{ConfigFault, RestoredFault};
+use crate::protocol::{ConfigFault, Entry, RestoredFault};
 
 fn entry(term: u64, index: u64) -> Entry {
     Entry {

@@ -1,0 +1,27 @@
+//! The protocol's vocabulary: settings, entries, messages, configurations and their quorums, inputs,
+//! outputs and errors.
+//!
+//! This is plain data: it owns no state of a replica and uses no other module.
+
+mod config;
+mod configuration;
+mod entries;
+mod entry;
+mod error;
+mod event;
+mod io;
+mod message;
+mod quorum;
+mod status;
+
+pub use self::config::{Config, PRIORITY_MAX};
+pub use self::configuration::{Change, Configuration, ConfigurationFault, MembershipChange};
+pub(crate) use self::entries::Buffers;
+pub use self::entries::Entries;
+pub use self::entry::{Entry, HardState, Payload, Restored, SnapshotMeta, Stretch};
+pub use self::error::{ConfigFault, Error, Misuse, RestoredFault};
+pub use self::event::Event;
+pub use self::io::{Input, Output, Persist, ProposalId, ReadId, ReadMode, Reader, Refusal};
+pub use self::message::{Append, AppendOutcome, AppendReply, Body, LogPiece, Message, ReadIndex};
+pub use self::quorum::{JointQuorum, MajorityQuorum, VoteResult};
+pub use self::status::{PeerState, PeerStatus, Role, Status};

@@ -1,0 +1,133 @@
+//! How a leader changes the members of the group.
+//!
+//! **Invariant: one change at a time, and none before the leader knows what is committed.** A
+//! change is refused while another one is uncommitted or joint (dissertation §4.1), and before an
+//! entry of the leader's own term is committed. Otherwise two leaders could each have an
+//! uncommitted configuration, with majorities that share no voter (Ongaro, raft-dev, 10 July 2015).
+//! A leader that is no longer a voter leads, without counting itself, until that configuration is
+//! committed, and then steps down (dissertation §4.2.2).
+
+use norikv_types::{Mono, Mutant, NodeId, breaks};
+
+use super::leader::Reign;
+use super::{Raft, Standing};
+use crate::protocol::{
+    Configuration, ConfigurationFault, MembershipChange, Output, Payload, ProposalId, Refusal,
+};
+use crate::replication::Peer;
+
+impl Reign {
+    /// New members get entries. Removed ones get them for a while, to learn of their removal.
+    /// Witnesses get them without commands.
+    fn follow(&mut self, configuration: &Configuration, own: NodeId, now: Mono, told_by: Mono) {
+        let members = configuration.members();
+        // A removed witness gets nothing: it would no longer count as a witness and get commands.
+        let before = self.peers.len();
+        self.peers
+            .retain(|peer| !peer.witness || members.contains(&peer.id));
+        self.has_forgotten |= self.peers.len() < before;
+        for peer in &mut self.peers {
+            match (members.contains(&peer.id), peer.leaves_at) {
+                (true, None) => {}
+                // It may have erased its data.
+                (true, Some(_)) => {
+                    *peer = Peer::new(peer.id, self.first_index, now);
+                    peer.since_round = self.reads.round() + 1;
+                }
+                (false, leaves_at) => peer.leaves_at = leaves_at.or(Some(told_by)),
+            }
+        }
+        for id in members {
+            if id != own && self.peer(id).is_none() {
+                let mut peer = Peer::new(id, self.first_index, now);
+                // A node that was a member in this term before may have answered rounds then.
+                if self.has_forgotten {
+                    peer.since_round = self.reads.round() + 1;
+                }
+                self.peers.push(peer);
+            }
+        }
+        self.peers.sort_unstable_by_key(|peer| peer.id);
+        for peer in &mut self.peers {
+            peer.witness = configuration.is_witness(peer.id);
+        }
+    }
+
+    /// Drops removed members that had time to learn of it.
+    pub(crate) fn forget_removed(&mut self, now: Mono) {
+        let before = self.peers.len();
+        self.peers
+            .retain(|peer| peer.leaves_at.is_none_or(|at| now < at));
+        self.has_forgotten |= self.peers.len() < before;
+    }
+}
+
+impl Raft {
+    /// Appends another configuration, or refuses to.
+    pub(crate) fn change_membership(&mut self, proposal: ProposalId, change: &MembershipChange) {
+        match self.changed(change) {
+            Ok(next) => {
+                let version = self.append(Payload::Configuration(next.into()));
+                self.outputs
+                    .push_back(Output::Appended { proposal, version });
+            }
+            Err(reason) => self.drop_proposal(proposal, reason),
+        }
+    }
+
+    fn changed(&self, change: &MembershipChange) -> Result<Configuration, Refusal> {
+        let Standing::Leader(reign) = &self.standing else {
+            return Err(Refusal::NotLeader);
+        };
+        if reign.transfer.is_some() {
+            return Err(Refusal::Transferring);
+        }
+        if self.commit_index < reign.first_index && !breaks(Mutant::ChangesBeforeFirstCommit) {
+            return Err(Refusal::TermNotCommitted);
+        }
+        if self.membership.is_uncommitted() && !breaks(Mutant::ChangesBeforeFirstCommit) {
+            return Err(Refusal::ChangeUnderWay);
+        }
+        let current = self.membership.current();
+        let next = current.change(change).map_err(|fault| match fault {
+            ConfigurationFault::Joint => Refusal::ChangeUnderWay,
+            fault => Refusal::BadChange(fault),
+        })?;
+        if next == *current {
+            return Err(Refusal::VoidChange);
+        }
+        Ok(next)
+    }
+
+    /// Another configuration is in force: a leader replicates to its members.
+    pub(crate) fn follow_configuration(&mut self) {
+        let (own, now) = (self.config.id, self.now);
+        if let Standing::Leader(reign) = &mut self.standing {
+            let told_by = now + TOLD_FOR * self.config.election_timeout_max;
+            reign.follow(self.membership.current(), own, now, told_by);
+        }
+    }
+
+    /// What a leader does once a configuration is committed: it leaves a joint one, and steps down
+    /// when it is no voter.
+    pub(crate) fn configuration_committed(&mut self) {
+        let Standing::Leader(reign) = &self.standing else {
+            return;
+        };
+        if self.commit_index < reign.first_index || self.membership.is_uncommitted() {
+            return;
+        }
+        let current = self.membership.current();
+        if current.is_joint() && current.leaves_by_itself() {
+            let Ok(next) = current.change(&MembershipChange::Leave) else {
+                unreachable!("a joint configuration can be left");
+            };
+            self.append(Payload::Configuration(next.into()));
+        } else if !current.is_voter(self.config.id) && !breaks(Mutant::RemovedLeaderCounts) {
+            self.resign();
+        }
+    }
+}
+
+/// Election timeouts for which a removed member still gets entries.
+const TOLD_FOR: u32 = 3;

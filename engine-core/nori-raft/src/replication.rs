@@ -1,0 +1,5 @@
+//! Log replication.
+
+mod progress;
+
+pub(crate) use self::progress::{Peer, Progress, Transfer};
