@@ -13,10 +13,8 @@ use core::time::Duration;
 
 use norikv_types::{Mono, Mutant, NodeId, Prng, Term, Version, breaks};
 
-use crate::protocol::{
-    Body, Config, Configuration, Error, Event, Misuse, PRIORITY_MAX, VoteResult,
-};
-use crate::raft::{Raft, Standing, TERM_MAX};
+use crate::protocol::{Body, Config, Configuration, Event, PRIORITY_MAX, TERM_MAX, VoteResult};
+use crate::raft::{Raft, Standing};
 
 /// A replica's election timer.
 #[derive(Debug)]
@@ -363,12 +361,6 @@ impl Raft {
     /// Raft §5.4.1: the later last term wins; in the same term the longer log.
     fn is_up_to_date(&self, last: Version) -> bool {
         last >= self.log.last() || breaks(Mutant::NoLogCheck)
-    }
-
-    /// # Errors
-    /// The error that names `from` and what it did.
-    pub(crate) const fn misuse(from: NodeId, term: Term, misuse: Misuse) -> Error {
-        Error::PeerMisuse { from, term, misuse }
     }
 }
 

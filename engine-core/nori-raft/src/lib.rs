@@ -47,17 +47,17 @@ mod repair;
 mod replica;
 mod replication;
 
-pub use log::WriteId;
 pub use protocol::{
     Append, AppendOutcome, AppendReply, Body, Change, Config, ConfigFault, Configuration,
     ConfigurationFault, Entries, Entry, Error, Event, HardState, Input, JointQuorum, LogPiece,
     MajorityQuorum, MembershipChange, Message, Misuse, Output, PRIORITY_MAX, Payload, PeerState,
-    PeerStatus, Persist, ProposalId, ReadId, ReadIndex, ReadMode, Reader, Refusal, Restored,
-    RestoredFault, Role, SnapshotMeta, Status, Stretch, VoteResult,
+    PeerStatus, Persist, ProposalId, Quiesce, ReadId, ReadIndex, ReadMode, Reader, Recovery,
+    RecoveryFault, Refusal, Restored, RestoredFault, Role, SnapshotMeta, Status, Stretch,
+    VoteResult, WriteId,
 };
-pub use quiescence::{Quiesce, next_beat};
-pub use raft::{Raft, Recovery, RecoveryFault};
+pub use raft::Raft;
 pub use replica::{Common, Replica};
+pub use replication::next_beat;
 
 // The types of other crates that appear in this crate's signatures.
 pub use bytes::Bytes;

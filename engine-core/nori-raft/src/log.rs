@@ -20,7 +20,6 @@ use crate::protocol::{Entries, Entry, SnapshotMeta};
 
 pub(crate) use self::applier::Applying;
 pub(crate) use self::durability::Durability;
-pub use self::durability::WriteId;
 
 /// The log as far as the machine must know it.
 #[derive(Debug)]

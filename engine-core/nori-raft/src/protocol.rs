@@ -12,6 +12,7 @@ mod event;
 mod io;
 mod message;
 mod quorum;
+mod recovery;
 mod status;
 
 pub use self::config::{Config, PRIORITY_MAX};
@@ -21,7 +22,13 @@ pub use self::entries::Entries;
 pub use self::entry::{Entry, HardState, Payload, Restored, SnapshotMeta, Stretch};
 pub use self::error::{ConfigFault, Error, Misuse, RestoredFault};
 pub use self::event::Event;
-pub use self::io::{Input, Output, Persist, ProposalId, ReadId, ReadMode, Reader, Refusal};
-pub use self::message::{Append, AppendOutcome, AppendReply, Body, LogPiece, Message, ReadIndex};
+pub use self::io::{
+    Input, Output, Persist, ProposalId, ReadId, ReadMode, Reader, Refusal, WriteId,
+};
+pub use self::message::{
+    Append, AppendOutcome, AppendReply, Body, LogPiece, Message, Quiesce, ReadIndex,
+};
+pub(crate) use self::message::{INDEX_MAX, TERM_MAX};
 pub use self::quorum::{JointQuorum, MajorityQuorum, VoteResult};
+pub use self::recovery::{Recovery, RecoveryFault};
 pub use self::status::{PeerState, PeerStatus, Role, Status};

@@ -14,11 +14,10 @@
 //! messages from late ones.
 
 use alloc::vec::Vec;
-use core::time::Duration;
 
 use norikv_types::{LogIndex, Mono, Mutant, NodeId, Term, Version, breaks};
 
-use crate::protocol::{Append, Body, Entries, Event, Message, Output};
+use crate::protocol::{Body, Event, Message, Output, Quiesce};
 use crate::raft::{Raft, Standing};
 use crate::replication::Progress;
 
@@ -267,36 +266,3 @@ impl Raft {
             && self.applied_index == self.commit_index
     }
 }
-
-/// A leader's heartbeat that asks to sleep.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct Quiesce {
-    /// The end of the leader's log, all of it committed and at every peer.
-    pub at: Version,
-    /// The round of heartbeats that this is.
-    pub round: u64,
-}
-
-impl Quiesce {
-    /// The ordinary heartbeat that it contains.
-    pub(crate) const fn as_append(&self) -> Append {
-        Append {
-            prev: self.at,
-            entries: Entries::new(),
-            commit_index: self.at.index,
-            round: self.round,
-        }
-    }
-}
-
-/// The next multiple of the heartbeat `interval` after `now`: heartbeats of all groups of a node
-/// fall on the same moments, so that one frame a peer carries them all.
-#[must_use]
-pub fn next_beat(interval: Duration, now: Mono) -> Mono {
-    let interval = u64::try_from(interval.as_nanos()).unwrap_or(u64::MAX);
-    let beats = now.as_nanos() / interval.max(1);
-    Mono::from_nanos((beats.saturating_add(1)).saturating_mul(interval))
-}
-
-#[cfg(test)]
-mod tests;

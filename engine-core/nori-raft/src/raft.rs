@@ -7,10 +7,13 @@ mod fetch;
 mod follower;
 mod leader;
 mod membership;
+mod output;
 mod receive;
 mod recovery;
+mod role;
 mod snapshot;
 mod transfer;
+mod validation;
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -19,20 +22,19 @@ use alloc::vec::Vec;
 use norikv_types::{LogIndex, Mono, Mutant, NodeId, Term, breaks};
 
 use self::follower::Following;
-use crate::election::{Election, Tally};
+use crate::election::Election;
 use crate::log::{Applying, Durability, Log};
 use crate::membership::Membership;
 use crate::protocol::{
-    Body, Config, Configuration, Entries, Error, Event, HardState, Input, Message, Output, Payload,
-    Persist, Refusal, Restored, Role, SnapshotMeta, Status, Stretch,
+    Config, Configuration, Error, Event, HardState, Input, Output, Payload, Restored, Role,
+    SnapshotMeta, Status, Stretch,
 };
 use crate::quiescence::Quiescence;
 use crate::reads::Asking;
 use crate::repair::Repair;
 
 pub(crate) use self::leader::Reign;
-pub(crate) use self::receive::{INDEX_MAX, TERM_MAX};
-pub use self::recovery::{Recovery, RecoveryFault};
+pub(crate) use self::role::Standing;
 
 /// One replica of a Raft group.
 ///
@@ -74,15 +76,6 @@ pub struct Raft {
     pub(crate) repair: Option<Box<Repair>>,
     /// The first of the committed entries that are being read back for application.
     pub(crate) fetching: Option<LogIndex>,
-}
-
-/// A role and its state.
-#[derive(Debug)]
-pub(crate) enum Standing {
-    Follower,
-    PreCandidate(Tally),
-    Candidate(Tally),
-    Leader(Box<Reign>),
 }
 
 impl Raft {
@@ -367,103 +360,6 @@ impl Raft {
         }
     }
 
-    pub(crate) fn become_follower(&mut self, term: Term, leader: Option<NodeId>) {
-        if term > self.term {
-            self.move_to_term(term);
-        }
-        self.set_leader(leader);
-        if !matches!(self.standing, Standing::Follower) {
-            if matches!(self.standing, Standing::Leader(_)) {
-                self.election.restart(&self.config, self.now);
-            }
-            self.set_standing(Standing::Follower);
-        }
-    }
-
-    pub(crate) fn move_to_term(&mut self, term: Term) {
-        assert!(term > self.term, "terms only grow");
-        self.rouse();
-        self.term = term;
-        self.voted_for = None;
-        self.durability.stage_hard_state();
-        // Held messages belong to the old term: their receivers would ignore them.
-        self.durability.drop_held();
-        self.following = Following::new(self.commit_index);
-        self.set_leader(None);
-        self.event(Event::TermChanged { term });
-    }
-
-    /// Takes another role. A leader's reads that got no answer are refused.
-    pub(crate) fn set_standing(&mut self, standing: Standing) {
-        let before = self.role();
-        let old = core::mem::replace(&mut self.standing, standing);
-        self.rouse();
-        if self.role() != before {
-            self.event(Event::RoleChanged {
-                role: self.role(),
-                term: self.term,
-            });
-        }
-        if let Standing::Leader(reign) = old {
-            if let Some(transfer) = reign.transfer {
-                let proposal = transfer.into_proposal();
-                self.outputs.push_back(Output::Transferred { proposal });
-            }
-            for read in reign.reads.into_unanswered() {
-                self.outputs.push_back(Output::ReadRefused {
-                    read,
-                    reason: Refusal::NotLeader,
-                    leader: self.leader,
-                });
-            }
-        }
-    }
-
-    pub(crate) fn set_leader(&mut self, leader: Option<NodeId>) {
-        if self.leader != leader {
-            self.leader = leader;
-            self.event(Event::LeaderChanged {
-                leader,
-                term: self.term,
-            });
-            self.give_up_asking();
-        }
-    }
-
-    pub(crate) fn event(&mut self, event: Event) {
-        self.outputs.push_back(Output::Event(event));
-    }
-
-    /// Sends a message once the current term and vote are durable.
-    pub(crate) fn say(&mut self, to: NodeId, body: Body) {
-        self.say_after(self.durability.hard_state_write(), to, body);
-    }
-
-    /// Sends a message once the write `needs` and all before it are durable.
-    pub(crate) fn say_after(&mut self, needs: u64, to: NodeId, body: Body) {
-        let message = Message {
-            term: self.term,
-            body,
-        };
-        if let Some(message) = self.durability.hold(needs, to, message) {
-            self.outputs.push_back(Output::Send { to, message });
-        }
-    }
-
-    pub(crate) fn say_to_voters(&mut self, body: &Body) {
-        let own = self.config.id;
-        let voters = self.membership.current().all_voters();
-        for to in voters.into_iter().filter(|id| *id != own) {
-            self.say(to, body.clone());
-        }
-    }
-
-    fn release_held(&mut self) {
-        while let Some((to, message)) = self.durability.release() {
-            self.outputs.push_back(Output::Send { to, message });
-        }
-    }
-
     pub(crate) fn commit(&mut self, index: LogIndex) {
         assert!(
             index > self.commit_index && index <= self.log.last_index(),
@@ -490,75 +386,6 @@ impl Raft {
             self.election.restart(&self.config, self.now);
         }
         self.follow_configuration();
-    }
-
-    /// Produces more outputs once all earlier ones are handed out.
-    fn refill(&mut self) {
-        if core::mem::take(&mut self.dirty) {
-            self.flush();
-        }
-        if self.outputs.is_empty() && self.is_quiescent() {
-            self.trim();
-        }
-    }
-
-    /// Turns the inputs since the last flush into writes, messages and entries to apply.
-    fn flush(&mut self) {
-        self.persist();
-        if let Standing::Leader(reign) = &self.standing
-            && reign.reads.wants_round()
-            && !reign.holds_rounds()
-        {
-            self.begin_round();
-        }
-        self.ask_leader();
-        self.replicate();
-        self.settle_repair();
-        self.hand_out();
-        self.log
-            .evict(self.held_by_all().min(self.handed_out_index), 0);
-        let settled = self.commit_index.min(self.durability.stored_index());
-        self.log.evict(settled, self.config.recent_bytes_max);
-    }
-
-    /// Up to here entries are committed, stored and, on a leader, in the log of every peer.
-    pub(crate) fn held_by_all(&self) -> LogIndex {
-        let settled = self.commit_index.min(self.durability.stored_index());
-        match &self.standing {
-            Standing::Leader(reign) => {
-                let held = reign.peers.iter().map(|peer| peer.match_index);
-                held.fold(settled, LogIndex::min)
-            }
-            Standing::Follower | Standing::PreCandidate(_) | Standing::Candidate(_) => settled,
-        }
-    }
-
-    fn persist(&mut self) {
-        let last = self.log.last_index();
-        let Some(staged) = self.durability.issue(self.term, last) else {
-            return;
-        };
-        let hard_state = staged.hard_state.then(|| HardState {
-            term: self.term,
-            voted_for: self.voted_for.filter(|_| !breaks(Mutant::VoteNotStored)),
-            commit_index: self.commit_index.min(self.durability.durable_index()),
-        });
-        let entries = match staged.entries_from {
-            Some(from) => self.log.share(from, last),
-            None => Entries::new(),
-        };
-        let rewrites = self.take_rewrites();
-        let (entries, rewrites) = match breaks(Mutant::RepairCuts) && entries.is_empty() {
-            true => (rewrites, entries),
-            false => (entries, rewrites),
-        };
-        self.outputs.push_back(Output::Persist(Persist {
-            write: staged.write,
-            hard_state,
-            reset: staged.reset,
-            entries,
-            rewrites,
-        }));
     }
 }
 

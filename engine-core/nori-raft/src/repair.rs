@@ -24,10 +24,10 @@ use norikv_types::{LogIndex, Mono, Mutant, NodeId, Term, Version, breaks};
 
 use self::hole::{Close, Hole};
 use crate::protocol::{
-    Body, Entries, Entry, Event, LogPiece, Misuse, Output, Payload, PeerState, Reader, Restored,
-    Stretch,
+    Body, Entries, Entry, Event, INDEX_MAX, LogPiece, Misuse, Output, Payload, PeerState, Reader,
+    Restored, Stretch,
 };
-use crate::raft::{INDEX_MAX, Raft, Standing};
+use crate::raft::{Raft, Standing};
 use crate::replication::Progress;
 
 /// What a replica has lost of its log and votes.

@@ -9,18 +9,8 @@
 use alloc::collections::VecDeque;
 
 use norikv_types::{LogIndex, Mutant, NodeId, Term, breaks};
-use serde::{Deserialize, Serialize};
 
-use crate::protocol::{Message, SnapshotMeta};
-
-/// The name of one write. Numbers grow by one from 1; the term is the replica's when it was issued.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct WriteId {
-    /// Its number; first, so that ids order by it.
-    pub number: u64,
-    /// The term it was issued in.
-    pub term: Term,
-}
+use crate::protocol::{Message, SnapshotMeta, WriteId};
 
 /// Writes under way and what waits for them.
 #[derive(Debug)]

@@ -4,8 +4,8 @@
 
 use norikv_types::{LogIndex, NodeId, Term};
 
-use crate::log::WriteId;
-use crate::raft::RecoveryFault;
+use super::io::WriteId;
+use super::recovery::RecoveryFault;
 
 /// Why a call was refused. The state is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

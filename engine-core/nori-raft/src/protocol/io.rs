@@ -12,8 +12,7 @@ use super::entries::Entries;
 use super::entry::{HardState, SnapshotMeta, Stretch};
 use super::event::Event;
 use super::message::Message;
-use crate::log::WriteId;
-use crate::raft::Recovery;
+use super::recovery::Recovery;
 
 /// The host's name for a proposal; the machine only hands it back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -22,6 +21,15 @@ pub struct ProposalId(pub u64);
 /// The host's name for a read; the machine only hands it back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ReadId(pub u64);
+
+/// The name of one write. Numbers grow by one from 1; the term is the replica's when it was issued.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct WriteId {
+    /// Its number; first, so that ids order by it.
+    pub number: u64,
+    /// The term it was issued in.
+    pub term: Term,
+}
 
 /// How a read is made linearizable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

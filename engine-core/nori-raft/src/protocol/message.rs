@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use super::entries::Entries;
 use super::entry::Stretch;
-use crate::quiescence::Quiesce;
 
 /// One message; the host adds the sender.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -125,6 +124,15 @@ pub struct Append {
     pub round: u64,
 }
 
+/// A leader's heartbeat that asks to sleep.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Quiesce {
+    /// The end of the leader's log, all of it committed and at every peer.
+    pub at: Version,
+    /// The round of heartbeats that this is.
+    pub round: u64,
+}
+
 /// A follower's answer to an [`Append`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppendReply {
@@ -180,3 +188,21 @@ impl Message {
         }
     }
 }
+
+impl Quiesce {
+    /// The ordinary heartbeat that it contains.
+    pub(crate) const fn as_append(&self) -> Append {
+        Append {
+            prev: self.at,
+            entries: Entries::new(),
+            commit_index: self.at.index,
+            round: self.round,
+        }
+    }
+}
+
+/// Largest term a peer may speak of: half of the range, so that no message can exhaust it.
+pub(crate) const TERM_MAX: Term = Term(u64::MAX >> 1);
+
+/// Largest index a peer may speak of.
+pub(crate) const INDEX_MAX: LogIndex = LogIndex(u64::MAX >> 1);

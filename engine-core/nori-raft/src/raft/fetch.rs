@@ -6,7 +6,8 @@
 
 use norikv_types::{LogIndex, Mutant, NodeId, Version, breaks};
 
-use super::{Raft, Standing};
+use super::Raft;
+use super::role::Standing;
 use crate::protocol::{Append, Body, Entries, Entry, Message, Output, Reader};
 use crate::replication::Progress;
 

@@ -7,10 +7,10 @@
 
 use norikv_types::{LogIndex, Mutant, NodeId, Term, Version, breaks};
 
-use super::receive::INDEX_MAX;
-use super::{Raft, Standing};
+use super::Raft;
+use super::role::Standing;
 use crate::protocol::{
-    Append, AppendOutcome, AppendReply, Body, Entries, Entry, Event, Misuse, Payload,
+    Append, AppendOutcome, AppendReply, Body, Entries, Entry, Event, INDEX_MAX, Payload,
 };
 
 /// What a follower knows of its leader's log, in the current term.
@@ -33,85 +33,6 @@ impl Following {
 }
 
 impl Raft {
-    /// # Errors
-    /// What no leader of `term` could send.
-    pub(crate) fn check_append(
-        &self,
-        from: NodeId,
-        term: Term,
-        append: &Append,
-    ) -> Result<(), Misuse> {
-        let prev = append.prev;
-        if term.0 == 0
-            || prev.index > INDEX_MAX
-            || append.entries.len() as u64 > INDEX_MAX.0
-            || (prev.index.0 == 0 && prev.term.0 != 0)
-        {
-            return Err(Misuse::OutOfRange);
-        }
-        self.check_leader(from, term)?;
-        if prev.term > term {
-            return Err(Misuse::EntryTerm);
-        }
-        self.check_agreement(term, prev)?;
-        let mut last = prev;
-        let witness = self.membership.current().is_witness(self.config.id);
-        for entry in &append.entries {
-            if entry.index != last.index.next() || entry.term < last.term || entry.term.0 == 0 {
-                return Err(Misuse::EntryOrder);
-            }
-            last = entry.version();
-            self.check_agreement(term, last)?;
-            self.check_kind(entry, witness)?;
-        }
-        if last.term > term {
-            return Err(Misuse::EntryTerm);
-        }
-        Ok(())
-    }
-
-    /// A replica that lacks commands must never pass for one that has them all, even if the
-    /// configuration that made it a witness was rolled back.
-    ///
-    /// # Errors
-    /// A command for a witness, or none for another member.
-    fn check_kind(&self, entry: &Entry, witness: bool) -> Result<(), Misuse> {
-        let fits = match &entry.payload {
-            Payload::Command(_) => !witness && !self.lacks_commands,
-            Payload::Elided => witness || !self.membership.current().contains(self.config.id),
-            Payload::Noop | Payload::Configuration(_) => true,
-        };
-        fits.then_some(()).ok_or(Misuse::WrongKind)
-    }
-
-    /// # Errors
-    /// Another node leads `term`, or this one does.
-    pub(crate) fn check_leader(&self, from: NodeId, term: Term) -> Result<(), Misuse> {
-        if term == self.term && self.leader.is_some_and(|leader| leader != from) {
-            return Err(Misuse::SecondLeader);
-        }
-        Ok(())
-    }
-
-    /// # Errors
-    /// `at` contradicts what is committed, or what the leader of this term sent itself.
-    fn check_agreement(&self, term: Term, at: Version) -> Result<(), Misuse> {
-        if at.index > self.commit_index
-            && (term > self.term || at.index > self.following.received_index)
-        {
-            return Ok(());
-        }
-        match self.log.term(at.index) {
-            _ if self.is_unknown(at.index) => Ok(()),
-            Some(own) if own != at.term => Err(if at.index <= self.commit_index {
-                Misuse::RewritesCommitted
-            } else {
-                Misuse::RewritesOwn
-            }),
-            _ => Ok(()),
-        }
-    }
-
     /// Follows the leader of `term`, which is not below this replica's term.
     pub(crate) fn follow(&mut self, from: NodeId, term: Term) {
         if term > self.term || !matches!(self.standing, Standing::Follower) {

@@ -11,15 +11,15 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use norikv_types::{LogIndex, Mono, Mutant, NodeId, Version, breaks};
 
+use super::Raft;
+use super::role::Standing;
 use super::transfer::LeadershipTransfer;
-use super::{Raft, Standing};
 use crate::protocol::{
-    Append, AppendOutcome, AppendReply, Body, Config, Entries, Entry, Event, Message, Misuse,
-    Output, Payload, PeerState, ProposalId, Reader, Refusal, VoteResult,
+    Append, AppendOutcome, AppendReply, Body, Config, Entries, Entry, Event, Message, Output,
+    Payload, PeerState, ProposalId, Reader, Refusal, VoteResult,
 };
-use crate::quiescence::next_beat;
 use crate::reads::{Lease, Reads};
-use crate::replication::{Peer, Progress};
+use crate::replication::{Peer, Progress, next_beat};
 
 /// The state of a leader.
 #[derive(Debug)]
@@ -376,41 +376,6 @@ impl Raft {
                     },
                 });
             }
-        }
-    }
-
-    /// # Errors
-    /// An answer to a message that this leader cannot have sent.
-    pub(crate) fn check_append_reply(&self, reply: &AppendReply) -> Result<(), Misuse> {
-        let Standing::Leader(reign) = &self.standing else {
-            return Ok(());
-        };
-        let last = self.log.last_index();
-        match reply.outcome {
-            AppendOutcome::Outdated => Ok(()),
-            _ if reply.round > reign.reads.round() => Err(Misuse::AnswersUnasked),
-            AppendOutcome::Accepted {
-                match_index,
-                received_index,
-                ..
-            } if match_index > received_index || received_index > last => {
-                Err(Misuse::AcknowledgesUnsent)
-            }
-            AppendOutcome::Rejected { prev_index, hint }
-                if prev_index > last || hint.index > prev_index =>
-            {
-                Err(Misuse::AcknowledgesUnsent)
-            }
-            AppendOutcome::Accepted { .. } | AppendOutcome::Rejected { .. } => Ok(()),
-        }
-    }
-
-    /// # Errors
-    /// An answer to a round that has not begun.
-    pub(crate) fn check_round(&self, round: u64) -> Result<(), Misuse> {
-        match &self.standing {
-            Standing::Leader(reign) if round > reign.reads.round() => Err(Misuse::AnswersUnasked),
-            _ => Ok(()),
         }
     }
 

@@ -9,8 +9,9 @@
 
 use norikv_types::{Mono, Mutant, NodeId, breaks};
 
+use super::Raft;
 use super::leader::Reign;
-use super::{Raft, Standing};
+use super::role::Standing;
 use crate::protocol::{
     Configuration, ConfigurationFault, MembershipChange, Output, Payload, ProposalId, Refusal,
 };

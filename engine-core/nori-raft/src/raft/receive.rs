@@ -1,67 +1,13 @@
-//! Checks a peer's message and passes it to its sub-protocol.
+//! Passes a peer's message, checked, to its sub-protocol.
 //!
-//! **Invariant: a message is checked in full before anything changes; its term is acted on before
-//! its content** (Raft §5.1).
+//! **Invariant: a message's term is acted on before its content** (Raft §5.1).
 
-use norikv_types::{LogIndex, Mutant, NodeId, Term, breaks};
+use norikv_types::{Mutant, NodeId, Term, breaks};
 
 use super::Raft;
-use crate::protocol::{Append, AppendOutcome, AppendReply, Body, Message, Misuse};
-use crate::quiescence::Quiesce;
+use crate::protocol::{Append, AppendOutcome, AppendReply, Body, Message, Quiesce};
 
 impl Raft {
-    pub(crate) fn check_peer(&self, from: NodeId, term: Term) -> Result<(), Misuse> {
-        // Leaders and candidates need not be part of this replica's configuration: theirs may be a
-        // later one (dissertation §4.1).
-        if from == self.config.id || from == NodeId(0) {
-            return Err(Misuse::Impostor);
-        }
-        if term > TERM_MAX {
-            return Err(Misuse::OutOfRange);
-        }
-        Ok(())
-    }
-
-    pub(crate) fn check_message(&self, from: NodeId, message: &Message) -> Result<(), Misuse> {
-        let term = message.term;
-        self.check_peer(from, term)?;
-        match &message.body {
-            Body::PreVote { campaign, last } => {
-                if *campaign != term.next() || last.index > INDEX_MAX || last.term > term {
-                    return Err(Misuse::OutOfRange);
-                }
-                Ok(())
-            }
-            Body::Vote { last } | Body::TransferVote { last, .. } => {
-                if term.0 == 0 || last.index > INDEX_MAX || last.term >= term {
-                    return Err(Misuse::OutOfRange);
-                }
-                Ok(())
-            }
-            Body::PreVoteReply {
-                campaign,
-                granted: true,
-            } if term >= *campaign || *campaign > self.term.next() => Err(Misuse::GrantsOtherTerm),
-            Body::VoteReply { granted: true } if term > self.term => Err(Misuse::GrantsOtherTerm),
-            Body::PreVoteReply { .. } | Body::VoteReply { .. } => Ok(()),
-            Body::Append(append) if term >= self.term => self.check_append(from, term, append),
-            Body::Append(_) => Ok(()),
-            Body::TimeoutNow { .. } if term >= self.term => self.check_leader(from, term),
-            Body::TimeoutNow { .. } | Body::ReadIndex(_) => Ok(()),
-            Body::ReadIndexReply { index, .. } if *index > INDEX_MAX => Err(Misuse::OutOfRange),
-            Body::ReadIndexReply { .. } => Ok(()),
-            Body::AppendReply(reply) if term == self.term => self.check_append_reply(reply),
-            Body::AppendReply(_) => Ok(()),
-            Body::FetchEntries(wanted) => Self::check_fetch(*wanted),
-            Body::Entries(piece) => Self::check_piece(term, piece),
-            Body::Quiesce(quiesce) if term >= self.term => {
-                self.check_append(from, term, &quiesce.as_append())
-            }
-            Body::QuiesceReply { round } if term == self.term => self.check_round(*round),
-            Body::Quiesce(_) | Body::QuiesceReply { .. } => Ok(()),
-        }
-    }
-
     pub(crate) fn receive(&mut self, from: NodeId, message: Message) {
         let Message { term, body } = message;
         match body {
@@ -131,9 +77,3 @@ impl Raft {
         }
     }
 }
-
-/// Largest term a peer may speak of: half of the range, so that no message can exhaust it.
-pub(crate) const TERM_MAX: Term = Term(u64::MAX >> 1);
-
-/// Largest index a peer may speak of.
-pub(crate) const INDEX_MAX: LogIndex = LogIndex(u64::MAX >> 1);

@@ -8,10 +8,10 @@
 
 use norikv_types::{LogIndex, Mutant, NodeId, Term, breaks};
 
-use super::receive::{INDEX_MAX, TERM_MAX};
-use super::{Raft, Standing};
+use super::Raft;
+use super::role::Standing;
 use crate::protocol::{
-    AppendOutcome, AppendReply, Body, Configuration, Event, Misuse, Output, SnapshotMeta,
+    AppendOutcome, AppendReply, Body, Configuration, Event, Output, SnapshotMeta,
 };
 use crate::replication::{Progress, Transfer};
 
@@ -50,23 +50,6 @@ impl Raft {
                 }
             }
         }
-    }
-
-    /// # Errors
-    /// A snapshot that no leader of `term` could send.
-    pub(crate) fn check_snapshot(
-        &self,
-        from: NodeId,
-        term: Term,
-        snapshot: SnapshotMeta,
-    ) -> Result<(), Misuse> {
-        if term > TERM_MAX || snapshot.index > INDEX_MAX {
-            return Err(Misuse::OutOfRange);
-        }
-        if snapshot.index.0 == 0 || snapshot.term.0 == 0 || snapshot.term > term {
-            return Err(Misuse::EmptySnapshot);
-        }
-        self.check_leader(from, term)
     }
 
     /// A snapshot has arrived in full and was checked.

@@ -9,7 +9,8 @@
 
 use norikv_types::{Mono, Mutant, NodeId, Term, breaks};
 
-use super::{Raft, Standing};
+use super::Raft;
+use super::role::Standing;
 use crate::protocol::{Body, Message, Output, ProposalId, Refusal};
 
 /// A transfer under way.

@@ -1,0 +1,47 @@
+//! An operator's request to continue without a majority, and why a replica refuses it.
+
+use alloc::vec::Vec;
+
+use norikv_types::{NodeId, Term, Version};
+use serde::{Deserialize, Serialize};
+
+/// What an operator and the survivors say about a group that lost its majority.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Recovery {
+    /// Nodes that never come back.
+    pub gone: Vec<NodeId>,
+    /// The latest term that any survivor knows.
+    pub term: Term,
+    /// The newest entry that any survivor knows to be committed; the default: there is none.
+    pub committed: Version,
+}
+
+/// Why a replica does not lead on alone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[non_exhaustive]
+pub enum RecoveryFault {
+    /// A leader spoke within an election timeout, or the replica started so lately that it cannot tell.
+    #[error("the group has a leader, or had one a moment ago")]
+    HasLeader,
+    /// The voters that are not gone can elect a leader.
+    #[error("the group still has a majority without the nodes that are gone")]
+    HasMajority,
+    /// The replica is on a node that is called gone.
+    #[error("the replica itself is on a node that is called gone")]
+    Gone,
+    /// The replica is no member, or a witness, which has no commands.
+    #[error("the replica holds no data of the group")]
+    NoData,
+    /// Entries or votes were lost with damaged bytes of its log.
+    #[error("the replica's log is damaged")]
+    Damaged,
+    /// A snapshot is being installed.
+    #[error("the replica is installing a snapshot")]
+    Installing,
+    /// Another survivor knows that an entry is committed which is not in this log.
+    #[error("the replica lacks committed entries that another survivor has")]
+    Behind,
+    /// No message can carry the next term.
+    #[error("no term is left")]
+    NoTerm,
+}

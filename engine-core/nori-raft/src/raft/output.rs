@@ -1,0 +1,112 @@
+//! Turns the replica's state into writes, messages and entries to apply.
+
+use norikv_types::{LogIndex, Mutant, NodeId, breaks};
+
+use super::Raft;
+use super::role::Standing;
+use crate::protocol::{Body, Entries, Event, HardState, Message, Output, Persist};
+
+impl Raft {
+    pub(crate) fn event(&mut self, event: Event) {
+        self.outputs.push_back(Output::Event(event));
+    }
+
+    /// Sends a message once the current term and vote are durable.
+    pub(crate) fn say(&mut self, to: NodeId, body: Body) {
+        self.say_after(self.durability.hard_state_write(), to, body);
+    }
+
+    /// Sends a message once the write `needs` and all before it are durable.
+    pub(crate) fn say_after(&mut self, needs: u64, to: NodeId, body: Body) {
+        let message = Message {
+            term: self.term,
+            body,
+        };
+        if let Some(message) = self.durability.hold(needs, to, message) {
+            self.outputs.push_back(Output::Send { to, message });
+        }
+    }
+
+    pub(crate) fn say_to_voters(&mut self, body: &Body) {
+        let own = self.config.id;
+        let voters = self.membership.current().all_voters();
+        for to in voters.into_iter().filter(|id| *id != own) {
+            self.say(to, body.clone());
+        }
+    }
+
+    pub(crate) fn release_held(&mut self) {
+        while let Some((to, message)) = self.durability.release() {
+            self.outputs.push_back(Output::Send { to, message });
+        }
+    }
+
+    /// Produces more outputs once all earlier ones are handed out.
+    pub(crate) fn refill(&mut self) {
+        if core::mem::take(&mut self.dirty) {
+            self.flush();
+        }
+        if self.outputs.is_empty() && self.is_quiescent() {
+            self.trim();
+        }
+    }
+
+    /// Turns the inputs since the last flush into writes, messages and entries to apply.
+    fn flush(&mut self) {
+        self.persist();
+        if let Standing::Leader(reign) = &self.standing
+            && reign.reads.wants_round()
+            && !reign.holds_rounds()
+        {
+            self.begin_round();
+        }
+        self.ask_leader();
+        self.replicate();
+        self.settle_repair();
+        self.hand_out();
+        self.log
+            .evict(self.held_by_all().min(self.handed_out_index), 0);
+        let settled = self.commit_index.min(self.durability.stored_index());
+        self.log.evict(settled, self.config.recent_bytes_max);
+    }
+
+    /// Up to here entries are committed, stored and, on a leader, in the log of every peer.
+    pub(crate) fn held_by_all(&self) -> LogIndex {
+        let settled = self.commit_index.min(self.durability.stored_index());
+        match &self.standing {
+            Standing::Leader(reign) => {
+                let held = reign.peers.iter().map(|peer| peer.match_index);
+                held.fold(settled, LogIndex::min)
+            }
+            Standing::Follower | Standing::PreCandidate(_) | Standing::Candidate(_) => settled,
+        }
+    }
+
+    fn persist(&mut self) {
+        let last = self.log.last_index();
+        let Some(staged) = self.durability.issue(self.term, last) else {
+            return;
+        };
+        let hard_state = staged.hard_state.then(|| HardState {
+            term: self.term,
+            voted_for: self.voted_for.filter(|_| !breaks(Mutant::VoteNotStored)),
+            commit_index: self.commit_index.min(self.durability.durable_index()),
+        });
+        let entries = match staged.entries_from {
+            Some(from) => self.log.share(from, last),
+            None => Entries::new(),
+        };
+        let rewrites = self.take_rewrites();
+        let (entries, rewrites) = match breaks(Mutant::RepairCuts) && entries.is_empty() {
+            true => (rewrites, entries),
+            false => (entries, rewrites),
+        };
+        self.outputs.push_back(Output::Persist(Persist {
+            write: staged.write,
+            hard_state,
+            reset: staged.reset,
+            entries,
+            rewrites,
+        }));
+    }
+}

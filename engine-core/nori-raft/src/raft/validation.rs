@@ -1,0 +1,203 @@
+//! Checks a peer's message before anything changes.
+//!
+//! **Invariant: a message that no correct peer sends is refused whole, its term included.**
+
+use norikv_types::{NodeId, Term, Version};
+
+use super::Raft;
+use super::role::Standing;
+use crate::protocol::{
+    Append, AppendOutcome, AppendReply, Body, Entry, Error, INDEX_MAX, Message, Misuse, Payload,
+    SnapshotMeta, TERM_MAX,
+};
+
+impl Raft {
+    pub(crate) fn check_peer(&self, from: NodeId, term: Term) -> Result<(), Misuse> {
+        // Leaders and candidates need not be part of this replica's configuration: theirs may be a
+        // later one (dissertation §4.1).
+        if from == self.config.id || from == NodeId(0) {
+            return Err(Misuse::Impostor);
+        }
+        if term > TERM_MAX {
+            return Err(Misuse::OutOfRange);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn check_message(&self, from: NodeId, message: &Message) -> Result<(), Misuse> {
+        let term = message.term;
+        self.check_peer(from, term)?;
+        match &message.body {
+            Body::PreVote { campaign, last } => {
+                if *campaign != term.next() || last.index > INDEX_MAX || last.term > term {
+                    return Err(Misuse::OutOfRange);
+                }
+                Ok(())
+            }
+            Body::Vote { last } | Body::TransferVote { last, .. } => {
+                if term.0 == 0 || last.index > INDEX_MAX || last.term >= term {
+                    return Err(Misuse::OutOfRange);
+                }
+                Ok(())
+            }
+            Body::PreVoteReply {
+                campaign,
+                granted: true,
+            } if term >= *campaign || *campaign > self.term.next() => Err(Misuse::GrantsOtherTerm),
+            Body::VoteReply { granted: true } if term > self.term => Err(Misuse::GrantsOtherTerm),
+            Body::PreVoteReply { .. } | Body::VoteReply { .. } => Ok(()),
+            Body::Append(append) if term >= self.term => self.check_append(from, term, append),
+            Body::Append(_) => Ok(()),
+            Body::TimeoutNow { .. } if term >= self.term => self.check_leader(from, term),
+            Body::TimeoutNow { .. } | Body::ReadIndex(_) => Ok(()),
+            Body::ReadIndexReply { index, .. } if *index > INDEX_MAX => Err(Misuse::OutOfRange),
+            Body::ReadIndexReply { .. } => Ok(()),
+            Body::AppendReply(reply) if term == self.term => self.check_append_reply(reply),
+            Body::AppendReply(_) => Ok(()),
+            Body::FetchEntries(wanted) => Self::check_fetch(*wanted),
+            Body::Entries(piece) => Self::check_piece(term, piece),
+            Body::Quiesce(quiesce) if term >= self.term => {
+                self.check_append(from, term, &quiesce.as_append())
+            }
+            Body::QuiesceReply { round } if term == self.term => self.check_round(*round),
+            Body::Quiesce(_) | Body::QuiesceReply { .. } => Ok(()),
+        }
+    }
+
+    /// # Errors
+    /// What no leader of `term` could send.
+    pub(crate) fn check_append(
+        &self,
+        from: NodeId,
+        term: Term,
+        append: &Append,
+    ) -> Result<(), Misuse> {
+        let prev = append.prev;
+        if term.0 == 0
+            || prev.index > INDEX_MAX
+            || append.entries.len() as u64 > INDEX_MAX.0
+            || (prev.index.0 == 0 && prev.term.0 != 0)
+        {
+            return Err(Misuse::OutOfRange);
+        }
+        self.check_leader(from, term)?;
+        if prev.term > term {
+            return Err(Misuse::EntryTerm);
+        }
+        self.check_agreement(term, prev)?;
+        let mut last = prev;
+        let witness = self.membership.current().is_witness(self.config.id);
+        for entry in &append.entries {
+            if entry.index != last.index.next() || entry.term < last.term || entry.term.0 == 0 {
+                return Err(Misuse::EntryOrder);
+            }
+            last = entry.version();
+            self.check_agreement(term, last)?;
+            self.check_kind(entry, witness)?;
+        }
+        if last.term > term {
+            return Err(Misuse::EntryTerm);
+        }
+        Ok(())
+    }
+
+    /// A replica that lacks commands must never pass for one that has them all, even if the
+    /// configuration that made it a witness was rolled back.
+    ///
+    /// # Errors
+    /// A command for a witness, or none for another member.
+    fn check_kind(&self, entry: &Entry, witness: bool) -> Result<(), Misuse> {
+        let fits = match &entry.payload {
+            Payload::Command(_) => !witness && !self.lacks_commands,
+            Payload::Elided => witness || !self.membership.current().contains(self.config.id),
+            Payload::Noop | Payload::Configuration(_) => true,
+        };
+        fits.then_some(()).ok_or(Misuse::WrongKind)
+    }
+
+    /// # Errors
+    /// Another node leads `term`, or this one does.
+    pub(crate) fn check_leader(&self, from: NodeId, term: Term) -> Result<(), Misuse> {
+        if term == self.term && self.leader.is_some_and(|leader| leader != from) {
+            return Err(Misuse::SecondLeader);
+        }
+        Ok(())
+    }
+
+    /// # Errors
+    /// `at` contradicts what is committed, or what the leader of this term sent itself.
+    fn check_agreement(&self, term: Term, at: Version) -> Result<(), Misuse> {
+        if at.index > self.commit_index
+            && (term > self.term || at.index > self.following.received_index)
+        {
+            return Ok(());
+        }
+        match self.log.term(at.index) {
+            _ if self.is_unknown(at.index) => Ok(()),
+            Some(own) if own != at.term => Err(if at.index <= self.commit_index {
+                Misuse::RewritesCommitted
+            } else {
+                Misuse::RewritesOwn
+            }),
+            _ => Ok(()),
+        }
+    }
+
+    /// # Errors
+    /// An answer to a message that this leader cannot have sent.
+    pub(crate) fn check_append_reply(&self, reply: &AppendReply) -> Result<(), Misuse> {
+        let Standing::Leader(reign) = &self.standing else {
+            return Ok(());
+        };
+        let last = self.log.last_index();
+        match reply.outcome {
+            AppendOutcome::Outdated => Ok(()),
+            _ if reply.round > reign.reads.round() => Err(Misuse::AnswersUnasked),
+            AppendOutcome::Accepted {
+                match_index,
+                received_index,
+                ..
+            } if match_index > received_index || received_index > last => {
+                Err(Misuse::AcknowledgesUnsent)
+            }
+            AppendOutcome::Rejected { prev_index, hint }
+                if prev_index > last || hint.index > prev_index =>
+            {
+                Err(Misuse::AcknowledgesUnsent)
+            }
+            AppendOutcome::Accepted { .. } | AppendOutcome::Rejected { .. } => Ok(()),
+        }
+    }
+
+    /// # Errors
+    /// An answer to a round that has not begun.
+    pub(crate) fn check_round(&self, round: u64) -> Result<(), Misuse> {
+        match &self.standing {
+            Standing::Leader(reign) if round > reign.reads.round() => Err(Misuse::AnswersUnasked),
+            _ => Ok(()),
+        }
+    }
+
+    /// # Errors
+    /// A snapshot that no leader of `term` could send.
+    pub(crate) fn check_snapshot(
+        &self,
+        from: NodeId,
+        term: Term,
+        snapshot: SnapshotMeta,
+    ) -> Result<(), Misuse> {
+        if term > TERM_MAX || snapshot.index > INDEX_MAX {
+            return Err(Misuse::OutOfRange);
+        }
+        if snapshot.index.0 == 0 || snapshot.term.0 == 0 || snapshot.term > term {
+            return Err(Misuse::EmptySnapshot);
+        }
+        self.check_leader(from, term)
+    }
+
+    /// # Errors
+    /// The error that names `from` and what it did.
+    pub(crate) const fn misuse(from: NodeId, term: Term, misuse: Misuse) -> Error {
+        Error::PeerMisuse { from, term, misuse }
+    }
+}
