@@ -14,11 +14,11 @@ use core::time::Duration;
 use norikv_types::{Mono, Mutant, NodeId, Prng, Term, Version, breaks};
 
 use crate::protocol::{Body, Config, Configuration, Event, PRIORITY_MAX, TERM_MAX, VoteResult};
-use crate::raft::{Raft, Standing};
+use crate::raft::{Raft, RoleState};
 
 /// A replica's election timer.
 #[derive(Debug)]
-pub(crate) struct Election {
+pub(crate) struct ElectionTimer {
     /// When to campaign unless a leader speaks first.
     deadline: Mono,
     /// After a restart: no vote before this time.
@@ -32,7 +32,7 @@ pub(crate) struct Election {
 
 /// What a sleeping replica keeps of its election timer: until when it must not vote.
 #[derive(Debug)]
-pub(crate) struct Guard {
+pub(crate) struct VoteGuard {
     until: Mono,
     /// When a leader last spoke; `Mono::MAX`: never.
     heard_at: Mono,
@@ -49,7 +49,7 @@ pub(crate) struct Tally {
     pub(crate) alone: Option<Box<Configuration>>,
 }
 
-impl Election {
+impl ElectionTimer {
     pub(crate) fn new(config: &Config, fresh: bool, now: Mono) -> Self {
         let guard = if fresh || breaks(Mutant::RestartForgetsTheLease) {
             now
@@ -68,8 +68,8 @@ impl Election {
     }
 
     /// What is kept while the replica sleeps.
-    pub(crate) fn guard(&self) -> Guard {
-        Guard {
+    pub(crate) fn guard(&self) -> VoteGuard {
+        VoteGuard {
             until: self.guard_until,
             heard_at: self.heard_at.unwrap_or(Mono::MAX),
             seed: self.prng.clone().next_u64(),
@@ -77,7 +77,7 @@ impl Election {
     }
 
     /// The stopped timer of a sleeping replica.
-    pub(crate) fn resumed(guard: &Guard) -> Self {
+    pub(crate) fn resumed(guard: &VoteGuard) -> Self {
         Self {
             deadline: Mono::MAX,
             guard_until: guard.until,
@@ -147,13 +147,13 @@ impl Election {
     }
 
     /// Whether the replica restarted so lately that it may support a lease that it has forgotten.
-    pub(crate) fn is_new_here(&self, now: Mono) -> bool {
+    pub(crate) fn restarted_recently(&self, now: Mono) -> bool {
         now < self.guard_until
     }
 
     /// Whether a vote now could break a lease.
     pub(crate) fn must_ignore_candidates(&self, config: &Config, now: Mono) -> bool {
-        self.is_new_here(now)
+        self.restarted_recently(now)
             || !breaks(Mutant::VotesDuringALease)
                 && self
                     .heard_at
@@ -192,7 +192,7 @@ impl Raft {
     /// does not count its own vote then, and stops campaigning once the entry is committed. A
     /// replica that has lost entries or votes does not campaign either.
     pub(crate) fn may_campaign(&self) -> bool {
-        !self.may_have_forgotten()
+        !self.may_have_lost_state()
             && self.config.priority > 0
             && self.membership.may_lead(self.config.id)
     }
@@ -200,7 +200,7 @@ impl Raft {
     /// The election timeout has passed: asks whether a campaign could succeed. A replica that may
     /// not campaign only forgets its leader.
     pub(crate) fn start_pre_vote(&mut self) {
-        self.election.begin_campaign(&self.config, self.now);
+        self.timer.begin_campaign(&self.config, self.now);
         self.set_leader(None);
         if !self.may_campaign() {
             self.become_follower(self.term, None);
@@ -208,41 +208,41 @@ impl Raft {
         }
         let mut tally = Tally::default();
         tally.count(self.config.id, true);
-        self.set_standing(Standing::PreCandidate(tally));
+        self.set_role(RoleState::PreCandidate(tally));
         let body = Body::PreVote {
             campaign: self.term.next(),
             last: self.log.last(),
         };
-        self.say_to_voters(&body);
+        self.send_to_voters(&body);
         self.count_votes();
     }
 
-    /// Asks for votes in the next term; its own counts once it is durable. `told_in` is the round
+    /// Asks for votes in the next term; its own counts once it is durable. `transfer_round` is the round
     /// in which the leader told this replica to campaign, if it did.
-    pub(crate) fn campaign(&mut self, told_in: Option<u64>) {
+    pub(crate) fn campaign(&mut self, transfer_round: Option<u64>) {
         assert!(self.term < TERM_MAX, "terms are used up one by one");
         self.move_to_term(self.term.next());
-        self.election.begin_vote(&self.config, self.now);
+        self.timer.begin_vote(&self.config, self.now);
         self.cast_vote(self.config.id);
-        self.set_standing(Standing::Candidate(Tally::default()));
+        self.set_role(RoleState::Candidate(Tally::default()));
         let last = self.log.last();
-        let body = match told_in {
+        let body = match transfer_round {
             Some(round) => Body::TransferVote { last, round },
             None => Body::Vote { last },
         };
-        self.say_to_voters(&body);
+        self.send_to_voters(&body);
     }
 
     /// Votes for itself and asks no other node: in `alone`, the configuration that it will lead by,
     /// it is the only voter.
     pub(crate) fn campaign_alone(&mut self, alone: Box<Configuration>) {
-        self.election.restart(&self.config, self.now);
+        self.timer.restart(&self.config, self.now);
         self.cast_vote(self.config.id);
         let tally = Tally {
             alone: Some(alone),
             ..Tally::default()
         };
-        self.set_standing(Standing::Candidate(tally));
+        self.set_role(RoleState::Candidate(tally));
     }
 
     fn cast_vote(&mut self, candidate: NodeId) {
@@ -257,7 +257,7 @@ impl Raft {
     /// The term and vote became durable: a candidate's own vote counts from now on.
     pub(crate) fn own_vote_durable(&mut self) {
         if self.durability.hard_state_durable()
-            && let Standing::Candidate(tally) = &mut self.standing
+            && let RoleState::Candidate(tally) = &mut self.role
         {
             tally.count(self.config.id, true);
             self.count_votes();
@@ -270,35 +270,36 @@ impl Raft {
         }
         let granted = campaign > self.term && self.is_up_to_date(last);
         if granted {
-            self.election.give_way(&self.config, self.now);
+            self.timer.give_way(&self.config, self.now);
         }
-        self.say(from, Body::PreVoteReply { campaign, granted });
+        self.send(from, Body::PreVoteReply { campaign, granted });
     }
 
     pub(crate) fn receive_pre_vote_reply(&mut self, from: NodeId, campaign: Term, granted: bool) {
         if campaign == self.term.next()
-            && let Standing::PreCandidate(tally) = &mut self.standing
+            && let RoleState::PreCandidate(tally) = &mut self.role
         {
             tally.count(from, granted);
             self.count_votes();
         }
     }
 
-    /// A candidate asks for this replica's vote; `told_in` is the round in which the leader told it
+    /// A candidate asks for this replica's vote; `transfer_round` is the round in which the leader told it
     /// to campaign.
     pub(crate) fn receive_vote(
         &mut self,
         from: NodeId,
         term: Term,
         last: Version,
-        told_in: Option<u64>,
+        transfer_round: Option<u64>,
     ) {
         if term < self.term {
-            self.say(from, Body::VoteReply { granted: false });
+            self.send(from, Body::VoteReply { granted: false });
             return;
         }
-        let heeds = told_in.is_some_and(|round| self.heeds_transfer(from, term, round));
-        if self.may_have_forgotten() || (self.ignores_candidates() && !heeds) {
+        let transferred =
+            transfer_round.is_some_and(|round| self.accepts_transfer(from, term, round));
+        if self.may_have_lost_state() || (self.ignores_candidates() && !transferred) {
             return;
         }
         if term > self.term {
@@ -311,18 +312,18 @@ impl Raft {
             if self.voted_for != Some(from) {
                 self.cast_vote(from);
             }
-            self.election.restart(&self.config, self.now);
+            self.timer.restart(&self.config, self.now);
         }
         if granted && breaks(Mutant::VoteNotDurable) {
-            self.say_after(0, from, Body::VoteReply { granted });
+            self.send_after(0, from, Body::VoteReply { granted });
         } else {
-            self.say(from, Body::VoteReply { granted });
+            self.send(from, Body::VoteReply { granted });
         }
     }
 
     pub(crate) fn receive_vote_reply(&mut self, from: NodeId, term: Term, granted: bool) {
         if (term == self.term || breaks(Mutant::CountsOldVotes))
-            && let Standing::Candidate(tally) = &mut self.standing
+            && let RoleState::Candidate(tally) = &mut self.role
         {
             tally.count(from, granted);
             self.count_votes();
@@ -330,7 +331,7 @@ impl Raft {
     }
 
     fn count_votes(&mut self) {
-        let (Standing::PreCandidate(tally) | Standing::Candidate(tally)) = &self.standing else {
+        let (RoleState::PreCandidate(tally) | RoleState::Candidate(tally)) = &self.role else {
             return;
         };
         let configuration = tally.alone.as_deref();
@@ -339,23 +340,23 @@ impl Raft {
         match quorum.vote_result(|voter| tally.vote(voter)) {
             VoteResult::Pending => {}
             VoteResult::Lost => self.become_follower(self.term, None),
-            VoteResult::Won => match &self.standing {
-                Standing::PreCandidate(_) => self.campaign(None),
+            VoteResult::Won => match &self.role {
+                RoleState::PreCandidate(_) => self.campaign(None),
                 _ => self.become_leader(),
             },
         }
     }
 
     /// Whether it may have lost entries that it acknowledged, or votes that it gave.
-    fn may_have_forgotten(&self) -> bool {
+    fn may_have_lost_state(&self) -> bool {
         self.is_damaged() && !breaks(Mutant::VotesWhileDamaged)
     }
 
     pub(crate) fn ignores_candidates(&self) -> bool {
         // A leader without a quorum has stepped down already (check-quorum).
-        self.may_have_forgotten()
-            || matches!(self.standing, Standing::Leader(_))
-            || self.election.must_ignore_candidates(&self.config, self.now)
+        self.may_have_lost_state()
+            || matches!(self.role, RoleState::Leader(_))
+            || self.timer.must_ignore_candidates(&self.config, self.now)
     }
 
     /// Raft §5.4.1: the later last term wins; in the same term the longer log.

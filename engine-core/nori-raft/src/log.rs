@@ -18,7 +18,7 @@ use norikv_types::{LogIndex, Term, Version};
 use self::recent::Recent;
 use crate::protocol::{Entries, Entry, SnapshotMeta};
 
-pub(crate) use self::applier::Applying;
+pub(crate) use self::applier::Applier;
 pub(crate) use self::durability::Durability;
 
 /// The log as far as the machine must know it.

@@ -18,7 +18,7 @@ use alloc::vec::Vec;
 use norikv_types::{LogIndex, Mono, Mutant, NodeId, Term, Version, breaks};
 
 use crate::protocol::{Body, Event, Message, Output, Quiesce};
-use crate::raft::{Raft, Standing};
+use crate::raft::{Raft, RoleState};
 use crate::replication::Progress;
 
 /// Whether a replica sleeps, or is about to.
@@ -58,7 +58,7 @@ impl Quiescence {
     }
 
     /// Withdraws the question whether the peers agree to sleep.
-    pub(crate) fn ask_no_more(&mut self) {
+    pub(crate) fn cancel_request(&mut self) {
         if matches!(self.sleep, Sleep::Asked { .. }) {
             self.sleep = Sleep::Awake;
         }
@@ -79,7 +79,7 @@ impl Raft {
     }
 
     /// A request came.
-    pub(crate) fn stir(&mut self) {
+    pub(crate) fn note_request(&mut self) {
         if self.quiescence.is_asleep() {
             self.wake(self.now);
         }
@@ -89,7 +89,7 @@ impl Raft {
     /// The role or the term changed: that always wakes the replica.
     pub(crate) fn rouse(&mut self) {
         if self.quiescence.is_asleep() {
-            self.election.resume(&self.config, self.now);
+            self.timer.resume(&self.config, self.now);
         }
         self.quiescence.rouse(self.now);
     }
@@ -101,18 +101,18 @@ impl Raft {
         }
         self.quiescence.rouse(self.now);
         self.event(Event::Woke { term: self.term });
-        if let Standing::Leader(reign) = &mut self.standing {
+        if let RoleState::Leader(leader) = &mut self.role {
             // The peers were silent because they slept: check-quorum counts from now.
-            for peer in &mut reign.peers {
+            for peer in &mut leader.peers {
                 peer.last_contact = self.now;
             }
-            reign.beat_after(self.config.heartbeat_interval, self.now);
+            leader.beat_after(self.config.heartbeat_interval, self.now);
             if breaks(Mutant::LeaseWhileAsleep) {
-                reign.lease.restart_at(self.now);
+                leader.lease.restart_at(self.now);
             }
             self.begin_round();
         } else {
-            self.election.resume(&self.config, heard.min(self.now));
+            self.timer.resume(&self.config, heard.min(self.now));
         }
     }
 
@@ -127,8 +127,8 @@ impl Raft {
             Body::Append(append) => {
                 message.term < self.term
                     || (message.term == self.term
-                        && (append.round < self.following.round
-                            || (append.round == self.following.round && append.entries.is_empty())))
+                        && (append.round < self.follower.round
+                            || (append.round == self.follower.round && append.entries.is_empty())))
             }
             // Late answers, unless they are of a later term.
             Body::AppendReply(_)
@@ -153,12 +153,12 @@ impl Raft {
             return false;
         }
         let (term, at) = (self.term, self.log.last());
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             return false;
         };
-        let round = reign.reads.begin();
-        reign.lease.begin(round, self.now);
-        let to: Vec<NodeId> = reign.peers.iter().map(|peer| peer.id).collect();
+        let round = leader.reads.begin();
+        leader.lease.begin(round, self.now);
+        let to: Vec<NodeId> = leader.peers.iter().map(|peer| peer.id).collect();
         for to in to {
             let body = Body::Quiesce(Quiesce { at, round });
             let message = Message { term, body };
@@ -175,13 +175,13 @@ impl Raft {
     pub(crate) fn receive_quiesce(&mut self, from: NodeId, term: Term, quiesce: Quiesce) {
         let Quiesce { at, round } = quiesce;
         // The leader has sent something newer since: the question is out of date.
-        let newest = term > self.term || round >= self.following.round;
+        let newest = term > self.term || round >= self.follower.round;
         if newest {
             self.wake(self.now);
         }
         self.receive_append(from, term, quiesce.as_append());
         if newest && self.follower_may_sleep(at) {
-            self.say(from, Body::QuiesceReply { round });
+            self.send(from, Body::QuiesceReply { round });
             self.fall_asleep();
         }
     }
@@ -189,7 +189,7 @@ impl Raft {
     /// A follower of this term stopped its clock in `round`.
     pub(crate) fn receive_quiesce_reply(&mut self, from: NodeId, round: u64) {
         let may = self.leader_may_sleep();
-        let Standing::Leader(reign) = &self.standing else {
+        let RoleState::Leader(leader) = &self.role else {
             return;
         };
         let Sleep::Asked {
@@ -203,7 +203,7 @@ impl Raft {
             return;
         }
         agreed.push(from);
-        let all = reign.peers.iter().all(|peer| agreed.contains(&peer.id));
+        let all = leader.peers.iter().all(|peer| agreed.contains(&peer.id));
         if all && may {
             self.fall_asleep();
         }
@@ -213,47 +213,47 @@ impl Raft {
     pub(crate) fn trim(&mut self) {
         self.outputs.shrink_to_fit();
         self.durability.trim();
-        self.asking.trim();
-        self.applying.trim();
+        self.follower_reads.trim();
+        self.applier.trim();
         let settled = self.commit_index.min(self.durability.stored_index());
         self.log.trim(settled);
-        if let Standing::Leader(reign) = &mut self.standing {
-            reign.trim();
+        if let RoleState::Leader(leader) = &mut self.role {
+            leader.trim();
         }
     }
 
     fn fall_asleep(&mut self) {
         self.quiescence.sleep = Sleep::Asleep;
-        if let Standing::Leader(reign) = &mut self.standing {
+        if let RoleState::Leader(leader) = &mut self.role {
             // No round renews it during sleep.
-            reign.lease.end();
+            leader.lease.end();
         }
         self.event(Event::Quiesced { term: self.term });
     }
 
     /// Whether the group is idle and every peer is up to date.
     fn leader_may_sleep(&self) -> bool {
-        let Standing::Leader(reign) = &self.standing else {
+        let RoleState::Leader(leader) = &self.role else {
             return false;
         };
         let last = self.log.last_index();
         let matches = |match_index: LogIndex| match_index == last;
         self.commit_index == last
-            && last >= reign.first_index
+            && last >= leader.first_index
             && self.is_settled()
             && !self.membership.current().is_joint()
-            && !reign.reads.any()
-            && reign.transfer.is_none()
+            && !leader.reads.any()
+            && leader.transfer.is_none()
             && (breaks(Mutant::SleepsWhileBehind)
-                || reign.peers.iter().all(|peer| {
+                || leader.peers.iter().all(|peer| {
                     matches(peer.match_index) && matches!(peer.progress, Progress::Replicate { .. })
                 }))
     }
 
     fn follower_may_sleep(&self, at: Version) -> bool {
-        matches!(self.standing, Standing::Follower)
+        matches!(self.role, RoleState::Follower)
             && self.config.quiesce_after.is_some()
-            && self.asking.is_idle()
+            && self.follower_reads.is_idle()
             && (breaks(Mutant::SleepsWhileBehind)
                 || (self.log.last() == at && self.commit_index == at.index && self.is_settled()))
     }

@@ -21,20 +21,20 @@ use alloc::vec::Vec;
 
 use norikv_types::{LogIndex, Mono, Mutant, NodeId, Term, breaks};
 
-use self::follower::Following;
-use crate::election::Election;
-use crate::log::{Applying, Durability, Log};
+use self::follower::FollowerState;
+use crate::election::ElectionTimer;
+use crate::log::{Applier, Durability, Log};
 use crate::membership::Membership;
 use crate::protocol::{
     Config, Configuration, Error, Event, HardState, Input, Output, Payload, Restored, Role,
     SnapshotMeta, Status, Stretch,
 };
 use crate::quiescence::Quiescence;
-use crate::reads::Asking;
+use crate::reads::FollowerReads;
 use crate::repair::Repair;
 
-pub(crate) use self::leader::Reign;
-pub(crate) use self::role::Standing;
+pub(crate) use self::leader::LeaderState;
+pub(crate) use self::role::RoleState;
 
 /// One replica of a Raft group.
 ///
@@ -50,14 +50,14 @@ pub struct Raft {
     pub(crate) voted_for: Option<NodeId>,
     /// The leader of `term`, where known.
     pub(crate) leader: Option<NodeId>,
-    pub(crate) standing: Standing,
-    pub(crate) election: Election,
-    pub(crate) following: Following,
+    pub(crate) role: RoleState,
+    pub(crate) timer: ElectionTimer,
+    pub(crate) follower: FollowerState,
     pub(crate) membership: Membership,
     /// The log has entries whose commands were left out because this replica is or was a witness.
     pub(crate) lacks_commands: bool,
     pub(crate) quiescence: Quiescence,
-    pub(crate) asking: Asking,
+    pub(crate) follower_reads: FollowerReads,
     pub(crate) log: Log,
     pub(crate) durability: Durability,
     /// Never falls; at or below the log's end.
@@ -66,7 +66,7 @@ pub struct Raft {
     pub(crate) handed_out_index: LogIndex,
     /// Applied, as the host said; at or below `handed_out_index`.
     pub(crate) applied_index: LogIndex,
-    pub(crate) applying: Applying,
+    pub(crate) applier: Applier,
     /// The snapshot that the host is installing.
     pub(crate) installing: Option<SnapshotMeta>,
     pub(crate) outputs: VecDeque<Output>,
@@ -122,11 +122,11 @@ impl Raft {
             term,
             voted_for,
             leader: None,
-            standing: Standing::Follower,
-            election: Election::new(&config, restored.fresh, now),
-            following: Following::new(commit_index),
+            role: RoleState::Follower,
+            timer: ElectionTimer::new(&config, restored.fresh, now),
+            follower: FollowerState::new(commit_index),
             quiescence: Quiescence::new(now),
-            asking: Asking::new(&config, now),
+            follower_reads: FollowerReads::new(&config, now),
             durability,
             membership,
             lacks_commands,
@@ -134,7 +134,7 @@ impl Raft {
             commit_index,
             handed_out_index: restored.applied,
             applied_index: restored.applied,
-            applying: Applying::default(),
+            applier: Applier::default(),
             installing: None,
             repair,
             fetching: None,
@@ -155,7 +155,7 @@ impl Raft {
     /// When the host contradicts itself: it reports as applied what it was not given, compacts or
     /// exports beyond what it applied, or installs a snapshot that it was not told to.
     pub fn handle_input(&mut self, now: Mono, input: Input) -> Result<(), Error> {
-        self.look_at_clock(now);
+        self.check_clock(now);
         self.now = self.now.max(now);
         match input {
             Input::Receive { from, message } => {
@@ -165,19 +165,19 @@ impl Raft {
                 self.receive(from, message);
             }
             Input::Propose { proposal, command } => {
-                self.stir();
+                self.note_request();
                 self.propose(proposal, command);
             }
             Input::Read { read, mode } => {
-                self.stir();
+                self.note_request();
                 self.read(read, mode);
             }
             Input::ChangeMembership { proposal, change } => {
-                self.stir();
+                self.note_request();
                 self.change_membership(proposal, &change);
             }
             Input::Transfer { proposal, to } => {
-                self.stir();
+                self.note_request();
                 self.transfer(proposal, to);
             }
             Input::Durable(write) => {
@@ -196,7 +196,7 @@ impl Raft {
                     "only what was handed out is applied"
                 );
                 self.applied_index = self.applied_index.max(index);
-                self.applying.applied(index);
+                self.applier.applied(index);
                 if self.handed_out_index == self.commit_index {
                     // No committed entry waits to be handed out, so there is nothing to flush.
                     return Ok(());
@@ -231,7 +231,7 @@ impl Raft {
             Input::Unreachable(peer) => self.peer_unreachable(peer),
             Input::PeerForgot(peer) => self.peer_forgot(peer),
             Input::Wake { heard } => self.wake(heard),
-            Input::ClockJumped => self.doubt_clock(),
+            Input::ClockJumped => self.end_lease(),
             Input::Timeout => self.time_out(),
             Input::Recover(recovery) => self
                 .recover(&recovery)
@@ -254,14 +254,17 @@ impl Raft {
     /// When to hand in [`Input::Timeout`]; `None`: never.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Mono> {
-        let due = match &self.standing {
+        let due = match &self.role {
             _ if self.is_quiescent() => None,
-            Standing::Leader(reign) => reign.wakes_at(),
+            RoleState::Leader(leader) => leader.deadline(),
             // A replica that may not campaign has a timeout only to notice that its leader is
             // silent.
-            Standing::Follower if self.leader.is_none() && !self.may_campaign() => None,
-            Standing::Follower | Standing::PreCandidate(_) | Standing::Candidate(_) => {
-                let (own, asks) = (self.election.deadline(), self.asking.deadline(&self.config));
+            RoleState::Follower if self.leader.is_none() && !self.may_campaign() => None,
+            RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
+                let (own, asks) = (
+                    self.timer.deadline(),
+                    self.follower_reads.deadline(&self.config),
+                );
                 Some(asks.map_or(own, |at| at.min(own)))
             }
         };
@@ -274,12 +277,12 @@ impl Raft {
     /// The replica at a glance.
     #[must_use]
     pub fn status(&self) -> Status {
-        let (lease_until, peers) = match &self.standing {
-            Standing::Leader(reign) => (
-                reign.lease.until(),
-                reign.peers.iter().map(|peer| peer.status()).collect(),
+        let (lease_until, peers) = match &self.role {
+            RoleState::Leader(leader) => (
+                leader.lease.until(),
+                leader.peers.iter().map(|peer| peer.status()).collect(),
             ),
-            Standing::Follower | Standing::PreCandidate(_) | Standing::Candidate(_) => {
+            RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
                 (None, Vec::new())
             }
         };
@@ -305,11 +308,11 @@ impl Raft {
     /// What this replica is in its group.
     #[must_use]
     pub const fn role(&self) -> Role {
-        match &self.standing {
-            Standing::Follower => Role::Follower,
-            Standing::PreCandidate(_) => Role::PreCandidate,
-            Standing::Candidate(_) => Role::Candidate,
-            Standing::Leader(_) => Role::Leader,
+        match &self.role {
+            RoleState::Follower => Role::Follower,
+            RoleState::PreCandidate(_) => Role::PreCandidate,
+            RoleState::Candidate(_) => Role::Candidate,
+            RoleState::Leader(_) => Role::Leader,
         }
     }
 
@@ -345,15 +348,15 @@ impl Raft {
     }
 
     fn time_out(&mut self) {
-        self.ask_for_entries();
-        match &self.standing {
+        self.request_repair();
+        match &self.role {
             _ if self.is_quiescent() => {}
-            Standing::Leader(_) => {
-                self.give_up_transfer();
+            RoleState::Leader(_) => {
+                self.expire_transfer();
                 self.heartbeat();
             }
-            Standing::Follower | Standing::PreCandidate(_) | Standing::Candidate(_) => {
-                if self.now >= self.election.deadline() {
+            RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
+                if self.now >= self.timer.deadline() {
                     self.start_pre_vote();
                 }
             }
@@ -367,7 +370,7 @@ impl Raft {
         );
         let old = core::mem::replace(&mut self.commit_index, index);
         let covers_configuration = self.membership.commit(index);
-        self.leader_committed(old);
+        self.leader_commit_advanced(old);
         self.event(Event::CommitAdvanced {
             commit_index: index,
         });
@@ -381,11 +384,11 @@ impl Raft {
     pub(crate) fn configuration_changed(&mut self) {
         let index = self.membership.index();
         self.event(Event::ConfigurationChanged { index });
-        if self.election.deadline() <= self.now {
+        if self.timer.deadline() <= self.now {
             // The election timer is not restarted while a replica may not campaign.
-            self.election.restart(&self.config, self.now);
+            self.timer.restart(&self.config, self.now);
         }
-        self.follow_configuration();
+        self.update_peers();
     }
 }
 

@@ -4,6 +4,6 @@ mod follower;
 mod lease;
 mod queue;
 
-pub(crate) use self::follower::Asking;
+pub(crate) use self::follower::FollowerReads;
 pub(crate) use self::lease::Lease;
-pub(crate) use self::queue::Reads;
+pub(crate) use self::queue::ReadQueue;

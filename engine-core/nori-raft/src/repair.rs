@@ -27,7 +27,7 @@ use crate::protocol::{
     Body, Entries, Entry, Event, INDEX_MAX, LogPiece, Misuse, Output, Payload, PeerState, Reader,
     Restored, Stretch,
 };
-use crate::raft::{Raft, Standing};
+use crate::raft::{Raft, RoleState};
 use crate::replication::Progress;
 
 /// What a replica has lost of its log and votes.
@@ -105,7 +105,7 @@ impl Repair {
     }
 
     /// The first entry that is not durable again.
-    fn first_lacking(&self) -> Option<LogIndex> {
+    fn first_missing(&self) -> Option<LogIndex> {
         self.holes.first().map(|hole| hole.from)
     }
 
@@ -150,11 +150,11 @@ impl Raft {
     }
 
     /// Up to here the log has no missing entries.
-    pub(crate) fn whole_to(&self) -> LogIndex {
+    pub(crate) fn intact_index(&self) -> LogIndex {
         let lacking = self
             .repair
             .as_ref()
-            .and_then(|repair| repair.first_lacking());
+            .and_then(|repair| repair.first_missing());
         lacking.map_or(INDEX_MAX, LogIndex::prev)
     }
 
@@ -224,7 +224,7 @@ impl Raft {
     }
 
     /// Asks the next peer for missing entries, the leader first.
-    pub(crate) fn ask_for_entries(&mut self) {
+    pub(crate) fn request_repair(&mut self) {
         if self.repair_at().is_none_or(|at| self.now < at) {
             return;
         }
@@ -250,7 +250,7 @@ impl Raft {
             _ => peers.get(turn / 2 % peers.len()).copied(),
         };
         if let Some(to) = to {
-            self.say(to, Body::FetchEntries(wanted));
+            self.send(to, Body::FetchEntries(wanted));
         }
     }
 
@@ -288,8 +288,8 @@ impl Raft {
         let start = self.log.start().index;
         if wanted.from <= start {
             // They are compacted here: a leader sends a snapshot instead.
-            if let Standing::Leader(reign) = &mut self.standing
-                && let Some(peer) = reign.peer_mut(from)
+            if let RoleState::Leader(leader) = &mut self.role
+                && let Some(peer) = leader.peer_mut(from)
                 && !matches!(peer.progress, Progress::Snapshot(_))
             {
                 peer.lacks(wanted.from);
@@ -304,7 +304,7 @@ impl Raft {
             }
             return;
         }
-        let durable = self.durability.durable_index().min(self.whole_to());
+        let durable = self.durability.durable_index().min(self.intact_index());
         let up_to = wanted.up_to.min(self.log.last_index().min(durable));
         if wanted.from > up_to {
             return;
@@ -346,7 +346,7 @@ impl Raft {
             entries,
             commit_index: self.commit_index,
         };
-        self.say(to, Body::Entries(piece));
+        self.send(to, Body::Entries(piece));
     }
 
     /// A peer's answer: entries that this replica lost.
@@ -419,8 +419,8 @@ impl Raft {
                 self.log.push(entry.clone());
                 self.durability.stage_entries(entry.index);
                 self.configuration_came_back(entry);
-                if leads && self.following.received_index == last.index {
-                    self.following.received_index = entry.index;
+                if leads && self.follower.received_index == last.index {
+                    self.follower.received_index = entry.index;
                 }
                 return Taken::Yes;
             }
@@ -504,7 +504,7 @@ impl Raft {
             if self.take_back(entry, entries.get(at + 1), true, true) == Taken::Conflicts {
                 // What follows is not the leader's either (Raft §5.3).
                 self.log.truncate(entry.index);
-                self.cut_damage(entry.index);
+                self.truncate_damage(entry.index);
                 self.event(Event::LogTruncated { from: entry.index });
                 if self.membership.truncate(entry.index) {
                     self.configuration_changed();
@@ -515,7 +515,7 @@ impl Raft {
     }
 
     /// The log was cut at `from`.
-    pub(crate) fn cut_damage(&mut self, from: LogIndex) {
+    pub(crate) fn truncate_damage(&mut self, from: LogIndex) {
         if let Some(repair) = &mut self.repair {
             repair.rewrites.retain(|entry| entry.index < from);
             repair.holes.retain(|hole| hole.from < from);
@@ -564,7 +564,7 @@ impl Raft {
         let Some(repair) = &mut self.repair else {
             return;
         };
-        let agreed = self.following.received_index.max(self.commit_index);
+        let agreed = self.follower.received_index.max(self.commit_index);
         let last = agreed.min(self.durability.durable_index());
         let term_at = self.log.term(last);
         for hole in &mut repair.holes {

@@ -13,12 +13,12 @@ use alloc::vec::Vec;
 
 use norikv_types::{LogIndex, Mono, NodeId, Term, Version};
 
-use crate::election::{Election, Guard};
+use crate::election::{ElectionTimer, VoteGuard};
 use crate::log::{Durability, Log};
 use crate::protocol::{
     Config, Configuration, Error, HardState, Input, Output, Restored, Role, SnapshotMeta, Status,
 };
-use crate::raft::{Raft, Reign, Standing};
+use crate::raft::{LeaderState, Raft, RoleState};
 
 /// What the replicas of one host have in common. Made once, shared by all.
 #[derive(Debug)]
@@ -38,8 +38,8 @@ pub struct Replica {
 
 #[derive(Debug)]
 enum State {
-    Out(Box<Raft>),
-    Away(Box<Dormant>),
+    Active(Box<Raft>),
+    Dormant(Box<Dormant>),
 }
 
 /// A sleeping replica, without what can be derived from the rest.
@@ -64,7 +64,7 @@ struct Dormant {
     round: u64,
     /// Number of the next write.
     next_write: u64,
-    guard: Guard,
+    guard: VoteGuard,
     /// `None`: that of [`Common`].
     configuration: Option<Box<Configuration>>,
     priority: u8,
@@ -110,7 +110,7 @@ impl Replica {
         assert!(same == common.settings, "what is shared is the same");
         Ok(Self {
             common: Arc::clone(common),
-            state: State::Out(Raft::new(settings, restored, now)?.into()),
+            state: State::Active(Raft::new(settings, restored, now)?.into()),
         })
     }
 
@@ -119,19 +119,19 @@ impl Replica {
     /// # Errors
     /// Those of [`Raft::handle_input`]; the state is unchanged.
     pub fn handle_input(&mut self, now: Mono, input: Input) -> Result<(), Error> {
-        self.take_out().handle_input(now, input)
+        self.activate().handle_input(now, input)
     }
 
     /// See [`Raft::poll_output`].
     pub fn poll_output(&mut self) -> Option<Output> {
-        let State::Out(raft) = &mut self.state else {
+        let State::Active(raft) = &mut self.state else {
             return None;
         };
         let output = raft.poll_output();
         if output.is_none()
             && let Some(dormant) = Dormant::of(raft, &self.common)
         {
-            self.state = State::Away(dormant.into());
+            self.state = State::Dormant(dormant.into());
         }
         output
     }
@@ -140,8 +140,8 @@ impl Replica {
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Mono> {
         match &self.state {
-            State::Out(raft) => raft.poll_timeout(),
-            State::Away(_) => None,
+            State::Active(raft) => raft.poll_timeout(),
+            State::Dormant(_) => None,
         }
     }
 
@@ -149,8 +149,8 @@ impl Replica {
     #[must_use]
     pub fn status(&self) -> Status {
         match &self.state {
-            State::Out(raft) => raft.status(),
-            State::Away(dormant) => dormant.wake(&self.common).status(),
+            State::Active(raft) => raft.status(),
+            State::Dormant(dormant) => dormant.wake(&self.common).status(),
         }
     }
 
@@ -158,8 +158,8 @@ impl Replica {
     #[must_use]
     pub fn configuration(&self) -> Option<&Configuration> {
         match &self.state {
-            State::Out(raft) => raft.configuration(),
-            State::Away(dormant) => Some(dormant.configuration(&self.common)),
+            State::Active(raft) => raft.configuration(),
+            State::Dormant(dormant) => Some(dormant.configuration(&self.common)),
         }
     }
 
@@ -167,9 +167,9 @@ impl Replica {
     #[must_use]
     pub fn role(&self) -> Role {
         match &self.state {
-            State::Out(raft) => raft.role(),
-            State::Away(dormant) if dormant.leads(&self.common) => Role::Leader,
-            State::Away(_) => Role::Follower,
+            State::Active(raft) => raft.role(),
+            State::Dormant(dormant) if dormant.leads(&self.common) => Role::Leader,
+            State::Dormant(_) => Role::Follower,
         }
     }
 
@@ -177,8 +177,8 @@ impl Replica {
     #[must_use]
     pub const fn term(&self) -> Term {
         match &self.state {
-            State::Out(raft) => raft.term(),
-            State::Away(dormant) => dormant.term,
+            State::Active(raft) => raft.term(),
+            State::Dormant(dormant) => dormant.term,
         }
     }
 
@@ -186,8 +186,8 @@ impl Replica {
     #[must_use]
     pub const fn leader(&self) -> Option<NodeId> {
         match &self.state {
-            State::Out(raft) => raft.leader(),
-            State::Away(dormant) => Some(dormant.leader),
+            State::Active(raft) => raft.leader(),
+            State::Dormant(dormant) => Some(dormant.leader),
         }
     }
 
@@ -195,8 +195,8 @@ impl Replica {
     #[must_use]
     pub const fn commit_index(&self) -> LogIndex {
         match &self.state {
-            State::Out(raft) => raft.commit_index(),
-            State::Away(dormant) => dormant.last.index,
+            State::Active(raft) => raft.commit_index(),
+            State::Dormant(dormant) => dormant.last.index,
         }
     }
 
@@ -204,9 +204,9 @@ impl Replica {
     #[must_use]
     pub const fn is_damaged(&self) -> bool {
         match &self.state {
-            State::Out(raft) => raft.is_damaged(),
+            State::Active(raft) => raft.is_damaged(),
             // A damaged replica does not sleep.
-            State::Away(_) => false,
+            State::Dormant(_) => false,
         }
     }
 
@@ -214,8 +214,8 @@ impl Replica {
     #[must_use]
     pub fn is_amnesic(&self) -> bool {
         match &self.state {
-            State::Out(raft) => raft.is_amnesic(),
-            State::Away(_) => false,
+            State::Active(raft) => raft.is_amnesic(),
+            State::Dormant(_) => false,
         }
     }
 
@@ -223,24 +223,24 @@ impl Replica {
     #[must_use]
     pub const fn is_quiescent(&self) -> bool {
         match &self.state {
-            State::Out(raft) => raft.is_quiescent(),
-            State::Away(_) => true,
+            State::Active(raft) => raft.is_quiescent(),
+            State::Dormant(_) => true,
         }
     }
 
     /// Whether it sleeps and is put away.
     #[must_use]
     pub const fn is_away(&self) -> bool {
-        matches!(self.state, State::Away(_))
+        matches!(self.state, State::Dormant(_))
     }
 
-    fn take_out(&mut self) -> &mut Raft {
-        if let State::Away(dormant) = &self.state {
-            self.state = State::Out(dormant.wake(&self.common).into());
+    fn activate(&mut self) -> &mut Raft {
+        if let State::Dormant(dormant) = &self.state {
+            self.state = State::Active(dormant.wake(&self.common).into());
         }
         match &mut self.state {
-            State::Out(raft) => raft,
-            State::Away(_) => unreachable!("it was just taken out"),
+            State::Active(raft) => raft,
+            State::Dormant(_) => unreachable!("it was just taken out"),
         }
     }
 }
@@ -257,21 +257,21 @@ impl Dormant {
             && raft.applied_index == last.index
             && raft.durability.durable_index() == last.index
             && raft.durability.is_idle()
-            && raft.asking.is_idle()
+            && raft.follower_reads.is_idle()
             && raft.repair.is_none()
             && raft.fetching.is_none()
             && !raft.membership.is_uncommitted();
-        let round = match &raft.standing {
-            Standing::Leader(reign) => {
+        let round = match &raft.role {
+            RoleState::Leader(leader) => {
                 // A recently removed member must still learn of it.
-                let mut peers = reign.peers.iter().map(|peer| peer.id);
+                let mut peers = leader.peers.iter().map(|peer| peer.id);
                 let members = configuration.members();
                 let others = members.into_iter().filter(|id| *id != raft.config.id);
                 let all = others.eq(peers.by_ref());
-                (all && reign.is_quiet(last.index)).then(|| reign.reads.round())?
+                (all && leader.is_quiet(last.index)).then(|| leader.reads.round())?
             }
-            Standing::Follower => raft.following.round,
-            Standing::PreCandidate(_) | Standing::Candidate(_) => return None,
+            RoleState::Follower => raft.follower.round,
+            RoleState::PreCandidate(_) | RoleState::Candidate(_) => return None,
         };
         settled.then(|| Self {
             now: raft.now,
@@ -283,7 +283,7 @@ impl Dormant {
             terms: raft.log.terms().map(Box::new),
             round,
             next_write: raft.durability.newest_write() + 1,
-            guard: raft.election.guard(),
+            guard: raft.timer.guard(),
             configuration: (*configuration != common.configuration)
                 .then(|| configuration.clone().into()),
             priority: raft.config.priority,
@@ -328,17 +328,18 @@ impl Dormant {
         let terms = self.terms.as_deref().map(Vec::as_slice);
         raft.log = Log::resumed(self.start, terms, self.last);
         raft.leader = Some(self.leader);
-        raft.election = Election::resumed(&self.guard);
+        raft.timer = ElectionTimer::resumed(&self.guard);
         raft.durability = Durability::resumed(self.next_write, self.last.index);
-        raft.following.received_index = self.last.index;
+        raft.follower.received_index = self.last.index;
         if self.leads(common) {
             let members = raft.membership.current().members();
             let peers = members.into_iter().filter(|id| *id != raft.config.id);
-            let reign = Reign::resumed(&raft.config, peers, self.last.index, self.round, self.now);
-            raft.standing = Standing::Leader(reign.into());
-            raft.follow_configuration();
+            let leader =
+                LeaderState::resumed(&raft.config, peers, self.last.index, self.round, self.now);
+            raft.role = RoleState::Leader(leader.into());
+            raft.update_peers();
         } else {
-            raft.following.round = self.round;
+            raft.follower.round = self.round;
         }
         raft.quiescence.doze();
         raft

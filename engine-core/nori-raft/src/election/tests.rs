@@ -22,7 +22,7 @@ fn a_voter_counts_once_whatever_it_says_later() {
 #[test]
 fn a_leaders_word_puts_the_campaign_off_and_silences_candidates() {
     let config = config();
-    let mut election = Election::new(&config, true, Mono::ZERO);
+    let mut election = ElectionTimer::new(&config, true, Mono::ZERO);
     assert!(!election.must_ignore_candidates(&config, Mono::ZERO));
     election.heard(&config, ms(1_000));
     assert!(election.deadline() >= ms(1_150));
@@ -33,7 +33,7 @@ fn a_leaders_word_puts_the_campaign_off_and_silences_candidates() {
 #[test]
 fn a_restart_silences_candidates_for_the_minimum_timeout() {
     let config = config();
-    let election = Election::new(&config, false, ms(500));
+    let election = ElectionTimer::new(&config, false, ms(500));
     assert!(election.must_ignore_candidates(&config, ms(649)));
     assert!(!election.must_ignore_candidates(&config, ms(650)));
 }
@@ -41,7 +41,7 @@ fn a_restart_silences_candidates_for_the_minimum_timeout() {
 #[test]
 fn a_campaign_that_leads_nowhere_is_repeated_soon_and_then_less_and_less() {
     let config = config();
-    let mut election = Election::new(&config, true, Mono::ZERO);
+    let mut election = ElectionTimer::new(&config, true, Mono::ZERO);
     let mut now = ms(1_000);
     let mut waits = Vec::new();
     for _ in 0..6 {
@@ -61,7 +61,7 @@ fn a_campaign_that_leads_nowhere_is_repeated_soon_and_then_less_and_less() {
 #[test]
 fn whoever_grants_a_pre_vote_lets_the_other_one_campaign_first() {
     let config = config();
-    let mut election = Election::new(&config, true, Mono::ZERO);
+    let mut election = ElectionTimer::new(&config, true, Mono::ZERO);
     let due = election.deadline();
     election.give_way(&config, due);
     assert!(election.deadline() >= due + config.election_timeout_min / 4);
@@ -76,7 +76,7 @@ fn whoever_grants_a_pre_vote_lets_the_other_one_campaign_first() {
 fn a_broken_connection_to_the_leader_brings_the_campaign_forward_but_not_into_its_lease() {
     for seed in 0..50 {
         let config = Config::new(NodeId(1), (1..=3).map(NodeId), seed);
-        let mut election = Election::new(&config, true, Mono::ZERO);
+        let mut election = ElectionTimer::new(&config, true, Mono::ZERO);
         election.heard(&config, ms(1_000));
         let before = election.deadline();
         election.leader_lost(&config, ms(1_010));

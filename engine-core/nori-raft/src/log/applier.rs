@@ -13,9 +13,9 @@ use crate::protocol::{Config, Entries, Entry};
 
 /// Batches that were handed out and are not applied: the last entry of each, and the bytes up to its end.
 #[derive(Debug, Default)]
-pub(crate) struct Applying(VecDeque<(LogIndex, u64)>);
+pub(crate) struct Applier(VecDeque<(LogIndex, u64)>);
 
-impl Applying {
+impl Applier {
     /// Whether the next batch has to wait until something is applied.
     pub(crate) fn is_full(&self, config: &Config) -> bool {
         let (Some((_, first)), Some((_, last))) = (self.0.front(), self.0.back()) else {

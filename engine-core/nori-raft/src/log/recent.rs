@@ -109,7 +109,7 @@ impl Recent {
                 let kept = self.buffers.fill(kept.len(), kept.iter().cloned());
                 self.append(kept, true);
             }
-            self.let_go(batch);
+            self.recycle(batch);
         }
     }
 
@@ -120,7 +120,7 @@ impl Recent {
             && let Some(batch) = self.batches.pop_front_if(|batch| batch.last <= settled)
         {
             self.bytes -= batch.bytes;
-            self.let_go(batch);
+            self.recycle(batch);
         }
     }
 
@@ -272,7 +272,7 @@ impl Recent {
         }
     }
 
-    fn let_go(&mut self, batch: Batch) {
+    fn recycle(&mut self, batch: Batch) {
         if batch.own {
             self.buffers.give_back(batch.entries);
         }

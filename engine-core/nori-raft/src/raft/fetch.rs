@@ -7,7 +7,7 @@
 use norikv_types::{LogIndex, Mutant, NodeId, Version, breaks};
 
 use super::Raft;
-use super::role::Standing;
+use super::role::RoleState;
 use crate::protocol::{Append, Body, Entries, Entry, Message, Output, Reader};
 use crate::replication::Progress;
 
@@ -17,10 +17,10 @@ impl Raft {
         let settled = self.commit_index.min(self.durability.durable_index());
         let to = match breaks(Mutant::AppliesWhatItLost) {
             true => settled,
-            false => settled.min(self.whole_to()),
+            false => settled.min(self.intact_index()),
         };
         let waits = self.installing.is_some() || self.fetching.is_some();
-        if waits || to <= self.handed_out_index || self.applying.is_full(&self.config) {
+        if waits || to <= self.handed_out_index || self.applier.is_full(&self.config) {
             return;
         }
         let from = self.handed_out_index.next();
@@ -36,7 +36,7 @@ impl Raft {
             return;
         }
         let held_by_all = self.held_by_all();
-        while self.handed_out_index < to && !self.applying.is_full(&self.config) {
+        while self.handed_out_index < to && !self.applier.is_full(&self.config) {
             let from = self.handed_out_index.next();
             // After a restart a long log may be committed at once: in pieces, each can leave memory
             // once it is applied.
@@ -46,7 +46,7 @@ impl Raft {
                 false => self.log.share(from, end),
             };
             self.handed_out_index = end;
-            self.applying.hand_out(&entries);
+            self.applier.hand_out(&entries);
             self.outputs.push_back(Output::Apply { entries });
         }
     }
@@ -84,9 +84,9 @@ impl Raft {
         let settled = self.commit_index.min(self.durability.durable_index());
         let last = entries.last().map_or(from, |entry| entry.index);
         let next = from == self.handed_out_index.next();
-        if self.installing.is_none() && next && last <= settled.min(self.whole_to()) {
+        if self.installing.is_none() && next && last <= settled.min(self.intact_index()) {
             self.handed_out_index = last;
-            self.applying.hand_out(&entries);
+            self.applier.hand_out(&entries);
             self.outputs.push_back(Output::Apply { entries });
         }
     }
@@ -94,11 +94,11 @@ impl Raft {
     fn fetched_for(&mut self, id: NodeId, from: LogIndex, entries: Option<Entries>) {
         let prev = from.prev();
         let prev_term = self.log.term(prev);
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        let round = reign.reads.round();
-        let Some(peer) = reign.peer_mut(id) else {
+        let round = leader.reads.round();
+        let Some(peer) = leader.peer_mut(id) else {
             return;
         };
         if peer.fetching != Some(from) {
@@ -122,7 +122,7 @@ impl Raft {
                 term: prev_term,
                 index: prev,
             },
-            entries: peer.fit(entries),
+            entries: peer.adapt(entries),
             commit_index: self.commit_index,
             round,
         };

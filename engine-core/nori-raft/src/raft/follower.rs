@@ -8,21 +8,21 @@
 use norikv_types::{LogIndex, Mutant, NodeId, Term, Version, breaks};
 
 use super::Raft;
-use super::role::Standing;
+use super::role::RoleState;
 use crate::protocol::{
     Append, AppendOutcome, AppendReply, Body, Entries, Entry, Event, INDEX_MAX, Payload,
 };
 
 /// What a follower knows of its leader's log, in the current term.
 #[derive(Debug)]
-pub(crate) struct Following {
+pub(crate) struct FollowerState {
     /// Up to here the log matches the leader's.
     pub(crate) received_index: LogIndex,
     /// Newest round the leader began.
     pub(crate) round: u64,
 }
 
-impl Following {
+impl FollowerState {
     /// At the start of a term: what is committed is in every later leader's log (Raft §5.4.3).
     pub(crate) const fn new(commit_index: LogIndex) -> Self {
         Self {
@@ -35,19 +35,19 @@ impl Following {
 impl Raft {
     /// Follows the leader of `term`, which is not below this replica's term.
     pub(crate) fn follow(&mut self, from: NodeId, term: Term) {
-        if term > self.term || !matches!(self.standing, Standing::Follower) {
+        if term > self.term || !matches!(self.role, RoleState::Follower) {
             self.become_follower(term, Some(from));
         } else {
             self.set_leader(Some(from));
         }
-        self.election.heard(&self.config, self.now);
+        self.timer.heard(&self.config, self.now);
     }
 
     /// An append of this term or a later one, checked.
     pub(crate) fn receive_append(&mut self, from: NodeId, term: Term, append: Append) {
         self.follow(from, term);
-        let delayed = append.round < self.following.round;
-        self.following.round = self.following.round.max(append.round);
+        let delayed = append.round < self.follower.round;
+        self.follower.round = self.follower.round.max(append.round);
         let prev = append.prev;
         let start = self.log.start().index;
         if let Some(unfilled) = self.unfilled_from()
@@ -91,17 +91,17 @@ impl Raft {
         // From the first missing entry on the logs may differ.
         let end = (self.unfilled_from()).map_or(end, |unfilled| end.min(unfilled.prev()));
         self.take_entries(append.entries, end);
-        self.following.received_index = self.following.received_index.max(end);
+        self.follower.received_index = self.follower.received_index.max(end);
         if breaks(Mutant::DelayedAppendCuts) && delayed && end < self.log.last_index() {
             let keep = end.max(self.commit_index);
             self.log.truncate(keep.next());
             self.membership.truncate(keep.next());
-            self.following.received_index = keep;
+            self.follower.received_index = keep;
         }
         let verified = if breaks(Mutant::CommitsUnverified) {
             self.log.last_index()
         } else {
-            self.following.received_index
+            self.follower.received_index
         };
         let committed = append.commit_index.min(verified);
         if committed > self.commit_index {
@@ -124,11 +124,11 @@ impl Raft {
         let mut changed = false;
         if from <= self.log.last_index() {
             assert!(
-                from > self.commit_index && from > self.following.received_index,
+                from > self.commit_index && from > self.follower.received_index,
                 "committed entries, and the leader's own, are never cut"
             );
             self.log.truncate(from);
-            self.cut_damage(from);
+            self.truncate_damage(from);
             self.event(Event::LogTruncated { from });
             changed = self.membership.truncate(from);
         }
@@ -153,17 +153,17 @@ impl Raft {
     /// Tells the leader how much of its log is here. With `all` the answer waits until everything
     /// received is durable; without it, it says what is durable now.
     pub(crate) fn acknowledge(&mut self, round: u64, all: bool) {
-        if !matches!(self.standing, Standing::Follower) || self.is_amnesic() {
+        if !matches!(self.role, RoleState::Follower) || self.is_amnesic() {
             return;
         }
-        let whole_to = match breaks(Mutant::AcksWhatItLost) {
+        let intact_index = match breaks(Mutant::AcksWhatItLost) {
             true => INDEX_MAX,
-            false => self.whole_to(),
+            false => self.intact_index(),
         };
         let received_index = if breaks(Mutant::AcksWholeLog) {
             self.log.last_index()
         } else {
-            self.following.received_index.min(whole_to)
+            self.follower.received_index.min(intact_index)
         };
         let durable_index = self.durability.durable_index();
         let early = breaks(Mutant::AckBeforeDurable);
@@ -183,7 +183,7 @@ impl Raft {
         };
         let needs = self.durability.newest_write();
         match self.leader {
-            Some(leader) if wait => self.say_after(needs, leader, Body::AppendReply(reply)),
+            Some(leader) if wait => self.send_after(needs, leader, Body::AppendReply(reply)),
             Some(_) => self.reply_append(reply),
             None => {}
         }
@@ -193,7 +193,7 @@ impl Raft {
         // Even a rejection counts as support for the leader. A replica that may have forgotten a
         // vote in a later term must not give it.
         if let Some(leader) = self.leader.filter(|_| !self.is_amnesic()) {
-            self.say(leader, Body::AppendReply(reply));
+            self.send(leader, Body::AppendReply(reply));
         }
     }
 }

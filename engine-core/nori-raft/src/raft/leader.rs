@@ -12,26 +12,26 @@ use bytes::Bytes;
 use norikv_types::{LogIndex, Mono, Mutant, NodeId, Version, breaks};
 
 use super::Raft;
-use super::role::Standing;
+use super::role::RoleState;
 use super::transfer::LeadershipTransfer;
 use crate::protocol::{
     Append, AppendOutcome, AppendReply, Body, Config, Entries, Entry, Event, Message, Output,
     Payload, PeerState, ProposalId, Reader, Refusal, VoteResult,
 };
-use crate::reads::{Lease, Reads};
+use crate::reads::{Lease, ReadQueue};
 use crate::replication::{Peer, Progress, next_beat};
 
 /// The state of a leader.
 #[derive(Debug)]
-pub(crate) struct Reign {
+pub(crate) struct LeaderState {
     /// The first entry of the leader's term. Once it is committed, the leader knows all that is
     /// committed.
     pub(crate) first_index: LogIndex,
     /// The other members, by id, and recently removed ones.
     pub(crate) peers: Vec<Peer>,
     /// Whether a node that was a member in this term may be missing from `peers`.
-    pub(crate) has_forgotten: bool,
-    pub(crate) reads: Reads,
+    pub(crate) has_dropped_peers: bool,
+    pub(crate) reads: ReadQueue,
     pub(crate) lease: Lease,
     pub(crate) transfer: Option<LeadershipTransfer>,
     /// Command bytes above the commit index.
@@ -40,7 +40,7 @@ pub(crate) struct Reign {
     heartbeat_at: Mono,
 }
 
-impl Reign {
+impl LeaderState {
     /// A leader whose peers hold its whole log, up to `last`, which is committed.
     pub(crate) fn resumed(
         config: &Config,
@@ -54,8 +54,8 @@ impl Reign {
             peers: peers
                 .map(|id| Peer::matched(id, last, round, now))
                 .collect(),
-            has_forgotten: true,
-            reads: Reads::resumed(round),
+            has_dropped_peers: true,
+            reads: ReadQueue::resumed(round),
             lease: Lease::new(config.lease_duration()),
             transfer: None,
             uncommitted_bytes: 0,
@@ -91,7 +91,7 @@ impl Reign {
     }
 
     /// When to send, or to give up a transfer; `None` without peers.
-    pub(crate) fn wakes_at(&self) -> Option<Mono> {
+    pub(crate) fn deadline(&self) -> Option<Mono> {
         if self.peers.is_empty() {
             return None;
         }
@@ -100,9 +100,9 @@ impl Reign {
     }
 
     /// Whether a transfer prevents new rounds.
-    pub(crate) fn holds_rounds(&self) -> bool {
+    pub(crate) fn blocks_rounds(&self) -> bool {
         let transfer = self.transfer.as_ref();
-        transfer.is_some_and(LeadershipTransfer::holds_rounds)
+        transfer.is_some_and(LeadershipTransfer::blocks_rounds)
     }
 }
 
@@ -115,29 +115,29 @@ impl Raft {
             self.durability.hard_state_durable() && self.voted_for == Some(self.config.id),
             "a leader's own vote is durable before it counts"
         );
-        let alone = match &mut self.standing {
-            Standing::Candidate(tally) => tally.alone.take(),
-            Standing::Follower | Standing::PreCandidate(_) | Standing::Leader(_) => None,
+        let alone = match &mut self.role {
+            RoleState::Candidate(tally) => tally.alone.take(),
+            RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Leader(_) => None,
         };
         let first_index = self.log.last_index().next();
         let uncommitted = self
             .log
             .recent_bytes_in(self.commit_index, first_index.prev());
-        let mut reign = Reign {
+        let mut leader = LeaderState {
             first_index,
             peers: Vec::new(),
-            has_forgotten: false,
-            reads: Reads::default(),
+            has_dropped_peers: false,
+            reads: ReadQueue::default(),
             lease: Lease::new(self.config.lease_duration()),
             transfer: None,
             uncommitted_bytes: uncommitted,
             heartbeat_at: next_beat(self.config.heartbeat_interval, self.now),
         };
         // The first round travels with the no-op.
-        let round = reign.reads.begin();
-        reign.lease.begin(round, self.now);
-        self.set_standing(Standing::Leader(reign.into()));
-        self.follow_configuration();
+        let round = leader.reads.begin();
+        leader.lease.begin(round, self.now);
+        self.set_role(RoleState::Leader(leader.into()));
+        self.update_peers();
         self.set_leader(Some(self.config.id));
         self.append(match alone {
             Some(alone) => Payload::Configuration(alone),
@@ -152,16 +152,16 @@ impl Raft {
     /// Appends a command, or refuses it.
     pub(crate) fn propose(&mut self, proposal: ProposalId, command: Bytes) {
         let size = command.len() as u64;
-        let reason = match &self.standing {
-            Standing::Leader(reign) if reign.transfer.is_some() => Refusal::Transferring,
+        let reason = match &self.role {
+            RoleState::Leader(leader) if leader.transfer.is_some() => Refusal::Transferring,
             // This leader is about to step down. An entry appended now might reach only a witness,
             // and then no replica that can lead would win that witness's vote.
-            Standing::Leader(_) if !self.membership.current().is_voter(self.config.id) => {
+            RoleState::Leader(_) if !self.membership.current().is_voter(self.config.id) => {
                 Refusal::Transferring
             }
-            Standing::Leader(reign) => {
-                let total = reign.uncommitted_bytes.saturating_add(size);
-                if reign.uncommitted_bytes == 0 || total <= self.config.uncommitted_bytes_max {
+            RoleState::Leader(leader) => {
+                let total = leader.uncommitted_bytes.saturating_add(size);
+                if leader.uncommitted_bytes == 0 || total <= self.config.uncommitted_bytes_max {
                     let version = self.append(Payload::Command(command));
                     self.outputs
                         .push_back(Output::Appended { proposal, version });
@@ -169,7 +169,7 @@ impl Raft {
                 }
                 Refusal::Overloaded
             }
-            Standing::Follower | Standing::PreCandidate(_) | Standing::Candidate(_) => {
+            RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
                 Refusal::NotLeader
             }
         };
@@ -185,10 +185,10 @@ impl Raft {
     }
 
     pub(crate) fn append(&mut self, payload: Payload) -> Version {
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             unreachable!("only a leader appends");
         };
-        reign.uncommitted_bytes = reign.uncommitted_bytes.saturating_add(payload.size());
+        leader.uncommitted_bytes = leader.uncommitted_bytes.saturating_add(payload.size());
         let version = Version {
             term: self.term,
             index: self.log.last_index().next(),
@@ -212,17 +212,17 @@ impl Raft {
 
     /// The heartbeat is due: steps down without a quorum, else begins a round.
     pub(crate) fn heartbeat(&mut self) {
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        if self.now < reign.heartbeat_at {
+        if self.now < leader.heartbeat_at {
             return;
         }
-        reign.heartbeat_at = next_beat(self.config.heartbeat_interval, self.now);
+        leader.heartbeat_at = next_beat(self.config.heartbeat_interval, self.now);
         self.log.sweep();
         let patience = self.config.election_timeout_max;
         let heard = self.membership.current().quorum().vote_result(|id| {
-            let peer = reign.peer(id);
+            let peer = leader.peer(id);
             let lately = peer.is_some_and(|peer| self.now.since(peer.last_contact) < patience);
             Some(id == self.config.id || lately)
         });
@@ -230,14 +230,14 @@ impl Raft {
             self.become_follower(self.term, None);
             return;
         }
-        reign.forget_removed(self.now);
-        for peer in &mut reign.peers {
-            peer.look_for_losses(&self.config, self.now);
+        leader.forget_removed(self.now);
+        for peer in &mut leader.peers {
+            peer.detect_losses(&self.config, self.now);
         }
         if !self.ask_to_quiesce() {
-            self.quiescence.ask_no_more();
+            self.quiescence.cancel_request();
             self.begin_round();
-            self.go_on_with_transfer();
+            self.advance_transfer();
         }
     }
 
@@ -245,17 +245,17 @@ impl Raft {
     /// is their match index, which stays valid when messages are reordered. It also tells a peer
     /// that restarted in a quiet group that its log matches, so that the peer can commit it.
     pub(crate) fn begin_round(&mut self) {
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        let round = if reign.holds_rounds() {
-            reign.reads.round()
+        let round = if leader.blocks_rounds() {
+            leader.reads.round()
         } else {
-            let round = reign.reads.begin();
-            reign.lease.begin(round, self.now);
+            let round = leader.reads.begin();
+            leader.lease.begin(round, self.now);
             round
         };
-        for peer in &mut reign.peers {
+        for peer in &mut leader.peers {
             let index = match &peer.progress {
                 Progress::Probe { next_index, .. } => next_index.prev(),
                 Progress::Replicate { .. } | Progress::Snapshot(_) => peer.match_index,
@@ -285,14 +285,14 @@ impl Raft {
 
     /// Sends every peer what it lacks, as far as its window allows.
     pub(crate) fn replicate(&mut self) {
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
         let (last, recent_from) = (self.log.last_index(), self.log.recent_from());
         let start = self.log.start().index;
-        let round = reign.reads.round();
+        let round = leader.reads.round();
         let durable = self.durability.durable_index();
-        for peer in &mut reign.peers {
+        for peer in &mut leader.peers {
             // A witness gets only what is durable here. If this replica lost entries in a crash
             // that only the witness has, the witness would refuse every candidate, and it cannot
             // lead itself.
@@ -364,7 +364,7 @@ impl Raft {
                         term: prev_term,
                         index: prev,
                     },
-                    entries: peer.fit(entries),
+                    entries: peer.adapt(entries),
                     commit_index: self.commit_index,
                     round,
                 };
@@ -382,10 +382,10 @@ impl Raft {
     /// An answer of this term, checked.
     pub(crate) fn receive_append_reply(&mut self, from: NodeId, reply: AppendReply) {
         let start = self.log.start().index;
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        let Some(peer) = reign.peer_mut(from) else {
+        let Some(peer) = leader.peer_mut(from) else {
             return;
         };
         if reply.round < peer.since_round {
@@ -419,7 +419,7 @@ impl Raft {
             self.event(Event::PeerStateChanged { peer: from, state });
         }
         if match_index > matched {
-            self.go_on_with_transfer();
+            self.advance_transfer();
             if match_index > self.commit_index {
                 self.advance_commit();
             }
@@ -432,15 +432,15 @@ impl Raft {
     /// A peer has lost its log: its acknowledgements no longer count, and the entries are sent
     /// again. The group stays awake until the peer has them.
     pub(crate) fn peer_forgot(&mut self, id: NodeId) {
-        if matches!(self.standing, Standing::Leader(_)) {
+        if matches!(self.role, RoleState::Leader(_)) {
             self.wake(self.now);
         }
         let (next_index, now) = (self.log.last_index().next(), self.now);
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        let since_round = reign.reads.round() + 1;
-        let Some(peer) = reign.peer_mut(id) else {
+        let since_round = leader.reads.round() + 1;
+        let Some(peer) = leader.peer_mut(id) else {
             return;
         };
         // Skip this if it was done before and the peer has not answered since.
@@ -456,18 +456,18 @@ impl Raft {
         if self.leader == Some(id) {
             self.wake(self.now);
         }
-        if let Standing::Leader(reign) = &mut self.standing
-            && let Some(peer) = reign.peer_mut(id)
+        if let RoleState::Leader(leader) = &mut self.role
+            && let Some(peer) = leader.peer_mut(id)
         {
             peer.unreachable();
         } else if self.leader == Some(id) {
-            self.election.leader_lost(&self.config, self.now);
+            self.timer.leader_lost(&self.config, self.now);
         }
     }
 
     /// Commits what a quorum holds durably (Raft §5.3, §5.4.2).
     pub(crate) fn advance_commit(&mut self) {
-        let Standing::Leader(reign) = &self.standing else {
+        let RoleState::Leader(leader) = &self.role else {
             return;
         };
         let own = self.durability.durable_index();
@@ -476,37 +476,37 @@ impl Raft {
             if id == self.config.id {
                 return Some(own);
             }
-            reign.peer(id).map(|peer| peer.match_index)
+            leader.peer(id).map(|peer| peer.match_index)
         });
-        let index = index.max(self.miscounted(reign).unwrap_or_default());
+        let index = index.max(self.miscounted(leader).unwrap_or_default());
         if index <= self.commit_index {
             return;
         }
         // Raft §5.4.2: an entry of an earlier term is never committed by counting replicas.
-        if index >= reign.first_index || breaks(Mutant::CommitsOldTerm) {
+        if index >= leader.first_index || breaks(Mutant::CommitsOldTerm) {
             self.commit(index);
         }
     }
 
     /// A leader's bookkeeping when its commit index moves from `old`.
-    pub(crate) fn leader_committed(&mut self, old: LogIndex) {
+    pub(crate) fn leader_commit_advanced(&mut self, old: LogIndex) {
         let commit_index = self.commit_index;
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
         let bytes = self.log.recent_bytes_in(old, commit_index);
         assert!(
-            reign.uncommitted_bytes >= bytes,
+            leader.uncommitted_bytes >= bytes,
             "every byte above the commit index is counted"
         );
-        reign.uncommitted_bytes -= bytes;
-        if old < reign.first_index && commit_index >= reign.first_index {
-            reign.reads.term_committed(commit_index);
+        leader.uncommitted_bytes -= bytes;
+        if old < leader.first_index && commit_index >= leader.first_index {
+            leader.reads.term_committed(commit_index);
         }
     }
 
     /// The commit index of the mutants that count one replica too many.
-    fn miscounted(&self, reign: &Reign) -> Option<LogIndex> {
+    fn miscounted(&self, leader: &LeaderState) -> Option<LogIndex> {
         let one_too_many = breaks(Mutant::LeaderCountsTwice)
             || breaks(Mutant::LearnerCounts)
             || breaks(Mutant::RemovedLeaderCounts);
@@ -516,7 +516,7 @@ impl Raft {
         let configuration = self.membership.current();
         let own = self.durability.durable_index();
         let votes = |id: &NodeId| configuration.voters().contains(id);
-        let mut counted: Vec<LogIndex> = reign
+        let mut counted: Vec<LogIndex> = leader
             .peers
             .iter()
             .filter(|peer| votes(&peer.id) || breaks(Mutant::LearnerCounts))

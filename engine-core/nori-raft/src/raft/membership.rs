@@ -10,23 +10,23 @@
 use norikv_types::{Mono, Mutant, NodeId, breaks};
 
 use super::Raft;
-use super::leader::Reign;
-use super::role::Standing;
+use super::leader::LeaderState;
+use super::role::RoleState;
 use crate::protocol::{
     Configuration, ConfigurationFault, MembershipChange, Output, Payload, ProposalId, Refusal,
 };
 use crate::replication::Peer;
 
-impl Reign {
+impl LeaderState {
     /// New members get entries. Removed ones get them for a while, to learn of their removal.
     /// Witnesses get them without commands.
-    fn follow(&mut self, configuration: &Configuration, own: NodeId, now: Mono, told_by: Mono) {
+    fn follow(&mut self, configuration: &Configuration, own: NodeId, now: Mono, leaves_at: Mono) {
         let members = configuration.members();
         // A removed witness gets nothing: it would no longer count as a witness and get commands.
         let before = self.peers.len();
         self.peers
             .retain(|peer| !peer.witness || members.contains(&peer.id));
-        self.has_forgotten |= self.peers.len() < before;
+        self.has_dropped_peers |= self.peers.len() < before;
         for peer in &mut self.peers {
             match (members.contains(&peer.id), peer.leaves_at) {
                 (true, None) => {}
@@ -35,14 +35,14 @@ impl Reign {
                     *peer = Peer::new(peer.id, self.first_index, now);
                     peer.since_round = self.reads.round() + 1;
                 }
-                (false, leaves_at) => peer.leaves_at = leaves_at.or(Some(told_by)),
+                (false, earlier) => peer.leaves_at = earlier.or(Some(leaves_at)),
             }
         }
         for id in members {
             if id != own && self.peer(id).is_none() {
                 let mut peer = Peer::new(id, self.first_index, now);
                 // A node that was a member in this term before may have answered rounds then.
-                if self.has_forgotten {
+                if self.has_dropped_peers {
                     peer.since_round = self.reads.round() + 1;
                 }
                 self.peers.push(peer);
@@ -59,7 +59,7 @@ impl Reign {
         let before = self.peers.len();
         self.peers
             .retain(|peer| peer.leaves_at.is_none_or(|at| now < at));
-        self.has_forgotten |= self.peers.len() < before;
+        self.has_dropped_peers |= self.peers.len() < before;
     }
 }
 
@@ -77,13 +77,13 @@ impl Raft {
     }
 
     fn changed(&self, change: &MembershipChange) -> Result<Configuration, Refusal> {
-        let Standing::Leader(reign) = &self.standing else {
+        let RoleState::Leader(leader) = &self.role else {
             return Err(Refusal::NotLeader);
         };
-        if reign.transfer.is_some() {
+        if leader.transfer.is_some() {
             return Err(Refusal::Transferring);
         }
-        if self.commit_index < reign.first_index && !breaks(Mutant::ChangesBeforeFirstCommit) {
+        if self.commit_index < leader.first_index && !breaks(Mutant::ChangesBeforeFirstCommit) {
             return Err(Refusal::TermNotCommitted);
         }
         if self.membership.is_uncommitted() && !breaks(Mutant::ChangesBeforeFirstCommit) {
@@ -101,21 +101,21 @@ impl Raft {
     }
 
     /// Another configuration is in force: a leader replicates to its members.
-    pub(crate) fn follow_configuration(&mut self) {
+    pub(crate) fn update_peers(&mut self) {
         let (own, now) = (self.config.id, self.now);
-        if let Standing::Leader(reign) = &mut self.standing {
-            let told_by = now + TOLD_FOR * self.config.election_timeout_max;
-            reign.follow(self.membership.current(), own, now, told_by);
+        if let RoleState::Leader(leader) = &mut self.role {
+            let leaves_at = now + REMOVAL_GRACE_TIMEOUTS * self.config.election_timeout_max;
+            leader.follow(self.membership.current(), own, now, leaves_at);
         }
     }
 
     /// What a leader does once a configuration is committed: it leaves a joint one, and steps down
     /// when it is no voter.
     pub(crate) fn configuration_committed(&mut self) {
-        let Standing::Leader(reign) = &self.standing else {
+        let RoleState::Leader(leader) = &self.role else {
             return;
         };
-        if self.commit_index < reign.first_index || self.membership.is_uncommitted() {
+        if self.commit_index < leader.first_index || self.membership.is_uncommitted() {
             return;
         }
         let current = self.membership.current();
@@ -131,4 +131,4 @@ impl Raft {
 }
 
 /// Election timeouts for which a removed member still gets entries.
-const TOLD_FOR: u32 = 3;
+const REMOVAL_GRACE_TIMEOUTS: u32 = 3;

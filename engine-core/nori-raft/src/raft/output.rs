@@ -3,7 +3,7 @@
 use norikv_types::{LogIndex, Mutant, NodeId, breaks};
 
 use super::Raft;
-use super::role::Standing;
+use super::role::RoleState;
 use crate::protocol::{Body, Entries, Event, HardState, Message, Output, Persist};
 
 impl Raft {
@@ -12,12 +12,12 @@ impl Raft {
     }
 
     /// Sends a message once the current term and vote are durable.
-    pub(crate) fn say(&mut self, to: NodeId, body: Body) {
-        self.say_after(self.durability.hard_state_write(), to, body);
+    pub(crate) fn send(&mut self, to: NodeId, body: Body) {
+        self.send_after(self.durability.hard_state_write(), to, body);
     }
 
     /// Sends a message once the write `needs` and all before it are durable.
-    pub(crate) fn say_after(&mut self, needs: u64, to: NodeId, body: Body) {
+    pub(crate) fn send_after(&mut self, needs: u64, to: NodeId, body: Body) {
         let message = Message {
             term: self.term,
             body,
@@ -27,11 +27,11 @@ impl Raft {
         }
     }
 
-    pub(crate) fn say_to_voters(&mut self, body: &Body) {
+    pub(crate) fn send_to_voters(&mut self, body: &Body) {
         let own = self.config.id;
         let voters = self.membership.current().all_voters();
         for to in voters.into_iter().filter(|id| *id != own) {
-            self.say(to, body.clone());
+            self.send(to, body.clone());
         }
     }
 
@@ -54,13 +54,13 @@ impl Raft {
     /// Turns the inputs since the last flush into writes, messages and entries to apply.
     fn flush(&mut self) {
         self.persist();
-        if let Standing::Leader(reign) = &self.standing
-            && reign.reads.wants_round()
-            && !reign.holds_rounds()
+        if let RoleState::Leader(leader) = &self.role
+            && leader.reads.wants_round()
+            && !leader.blocks_rounds()
         {
             self.begin_round();
         }
-        self.ask_leader();
+        self.request_read_index();
         self.replicate();
         self.settle_repair();
         self.hand_out();
@@ -73,12 +73,12 @@ impl Raft {
     /// Up to here entries are committed, stored and, on a leader, in the log of every peer.
     pub(crate) fn held_by_all(&self) -> LogIndex {
         let settled = self.commit_index.min(self.durability.stored_index());
-        match &self.standing {
-            Standing::Leader(reign) => {
-                let held = reign.peers.iter().map(|peer| peer.match_index);
+        match &self.role {
+            RoleState::Leader(leader) => {
+                let held = leader.peers.iter().map(|peer| peer.match_index);
                 held.fold(settled, LogIndex::min)
             }
-            Standing::Follower | Standing::PreCandidate(_) | Standing::Candidate(_) => settled,
+            RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => settled,
         }
     }
 

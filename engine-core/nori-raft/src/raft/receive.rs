@@ -18,32 +18,32 @@ impl Raft {
             }
             Body::TimeoutNow { round } => self.receive_timeout_now(from, term, round),
             Body::ReadIndex(question) => {
-                self.catch_up(term);
+                self.observe_term(term);
                 // A sender in an earlier term asks again later.
                 if term == self.term {
                     self.receive_read_index(from, question);
                 }
             }
             Body::ReadIndexReply { question, index } => {
-                self.catch_up(term);
+                self.observe_term(term);
                 if term == self.term {
                     self.receive_read_index_reply(from, question, index);
                 }
             }
             Body::PreVoteReply { campaign, granted } => {
-                self.catch_up(term);
+                self.observe_term(term);
                 self.receive_pre_vote_reply(from, campaign, granted);
             }
             Body::VoteReply { granted } => {
-                self.catch_up(term);
+                self.observe_term(term);
                 self.receive_vote_reply(from, term, granted);
             }
             Body::FetchEntries(wanted) => {
-                self.catch_up(term);
+                self.observe_term(term);
                 self.receive_fetch(from, wanted);
             }
             Body::Entries(piece) => {
-                self.catch_up(term);
+                self.observe_term(term);
                 self.receive_piece(from, term, &piece);
             }
             Body::Append(Append { round, .. }) | Body::Quiesce(Quiesce { round, .. })
@@ -51,18 +51,18 @@ impl Raft {
             {
                 // Raft §5.1: a stale leader learns of the newer term.
                 let outcome = AppendOutcome::Outdated;
-                self.say(from, Body::AppendReply(AppendReply { round, outcome }));
+                self.send(from, Body::AppendReply(AppendReply { round, outcome }));
             }
             Body::Append(append) => self.receive_append(from, term, append),
             Body::Quiesce(quiesce) => self.receive_quiesce(from, term, quiesce),
             Body::QuiesceReply { round } => {
-                self.catch_up(term);
+                self.observe_term(term);
                 if term == self.term {
                     self.receive_quiesce_reply(from, round);
                 }
             }
             Body::AppendReply(reply) => {
-                self.catch_up(term);
+                self.observe_term(term);
                 if term == self.term || breaks(Mutant::AckWithoutTermCheck) {
                     self.receive_append_reply(from, reply);
                 }
@@ -71,7 +71,7 @@ impl Raft {
     }
 
     /// Raft §5.1: a replica that sees a later term moves to it and becomes a follower.
-    fn catch_up(&mut self, term: Term) {
+    fn observe_term(&mut self, term: Term) {
         if term > self.term {
             self.become_follower(term, None);
         }

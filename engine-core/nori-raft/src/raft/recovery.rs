@@ -14,7 +14,7 @@ use alloc::boxed::Box;
 use norikv_types::{LogIndex, Version};
 
 use super::Raft;
-use super::role::Standing;
+use super::role::RoleState;
 use crate::protocol::{
     Change, Configuration, MembershipChange, Recovery, RecoveryFault, TERM_MAX, VoteResult,
 };
@@ -25,7 +25,7 @@ impl Raft {
     /// # Errors
     /// See [`RecoveryFault`]; the state is unchanged.
     pub(crate) fn recover(&mut self, recovery: &Recovery) -> Result<(), RecoveryFault> {
-        if matches!(&self.standing, Standing::Candidate(tally) if tally.alone.is_some()) {
+        if matches!(&self.role, RoleState::Candidate(tally) if tally.alone.is_some()) {
             // It waits for its own vote already.
             return Ok(());
         }

@@ -5,18 +5,18 @@ use alloc::boxed::Box;
 use norikv_types::{NodeId, Term};
 
 use super::Raft;
-use super::follower::Following;
-use super::leader::Reign;
+use super::follower::FollowerState;
+use super::leader::LeaderState;
 use crate::election::Tally;
 use crate::protocol::{Event, Output, Refusal};
 
 /// A role and its state.
 #[derive(Debug)]
-pub(crate) enum Standing {
+pub(crate) enum RoleState {
     Follower,
     PreCandidate(Tally),
     Candidate(Tally),
-    Leader(Box<Reign>),
+    Leader(Box<LeaderState>),
 }
 
 impl Raft {
@@ -25,11 +25,11 @@ impl Raft {
             self.move_to_term(term);
         }
         self.set_leader(leader);
-        if !matches!(self.standing, Standing::Follower) {
-            if matches!(self.standing, Standing::Leader(_)) {
-                self.election.restart(&self.config, self.now);
+        if !matches!(self.role, RoleState::Follower) {
+            if matches!(self.role, RoleState::Leader(_)) {
+                self.timer.restart(&self.config, self.now);
             }
-            self.set_standing(Standing::Follower);
+            self.set_role(RoleState::Follower);
         }
     }
 
@@ -41,15 +41,15 @@ impl Raft {
         self.durability.stage_hard_state();
         // Held messages belong to the old term: their receivers would ignore them.
         self.durability.drop_held();
-        self.following = Following::new(self.commit_index);
+        self.follower = FollowerState::new(self.commit_index);
         self.set_leader(None);
         self.event(Event::TermChanged { term });
     }
 
     /// Takes another role. A leader's reads that got no answer are refused.
-    pub(crate) fn set_standing(&mut self, standing: Standing) {
+    pub(crate) fn set_role(&mut self, role: RoleState) {
         let before = self.role();
-        let old = core::mem::replace(&mut self.standing, standing);
+        let old = core::mem::replace(&mut self.role, role);
         self.rouse();
         if self.role() != before {
             self.event(Event::RoleChanged {
@@ -57,12 +57,12 @@ impl Raft {
                 term: self.term,
             });
         }
-        if let Standing::Leader(reign) = old {
-            if let Some(transfer) = reign.transfer {
+        if let RoleState::Leader(leader) = old {
+            if let Some(transfer) = leader.transfer {
                 let proposal = transfer.into_proposal();
                 self.outputs.push_back(Output::Transferred { proposal });
             }
-            for read in reign.reads.into_unanswered() {
+            for read in leader.reads.into_unanswered() {
                 self.outputs.push_back(Output::ReadRefused {
                     read,
                     reason: Refusal::NotLeader,
@@ -79,7 +79,7 @@ impl Raft {
                 leader,
                 term: self.term,
             });
-            self.give_up_asking();
+            self.refuse_follower_reads();
         }
     }
 }

@@ -9,11 +9,11 @@
 use norikv_types::{LogIndex, Mutant, NodeId, Term, breaks};
 
 use super::Raft;
-use super::role::Standing;
+use super::role::RoleState;
 use crate::protocol::{
     AppendOutcome, AppendReply, Body, Configuration, Event, Output, SnapshotMeta,
 };
-use crate::replication::{Progress, Transfer};
+use crate::replication::{Progress, SnapshotTransfer};
 
 impl Raft {
     /// The host exported a snapshot for a peer, or failed to: then it is asked again after the
@@ -23,13 +23,16 @@ impl Raft {
             snapshot.is_none_or(|snapshot| snapshot.index <= self.applied_index),
             "an export covers what is applied"
         );
-        if let Standing::Leader(reign) = &mut self.standing
-            && let Some(peer) = reign.peer_mut(to)
-            && matches!(peer.progress, Progress::Snapshot(Transfer::Exporting))
+        if let RoleState::Leader(leader) = &mut self.role
+            && let Some(peer) = leader.peer_mut(to)
+            && matches!(
+                peer.progress,
+                Progress::Snapshot(SnapshotTransfer::Exporting)
+            )
         {
             match snapshot {
                 Some(SnapshotMeta { index, .. }) => {
-                    peer.progress = Progress::Snapshot(Transfer::Sending { index });
+                    peer.progress = Progress::Snapshot(SnapshotTransfer::Sending { index });
                 }
                 None => peer.probe_from(peer.match_index.next(), true),
             }
@@ -38,13 +41,13 @@ impl Raft {
 
     /// The transfer ended.
     pub(crate) fn snapshot_sent(&mut self, to: NodeId, ok: bool) {
-        if let Standing::Leader(reign) = &mut self.standing {
-            let round = reign.reads.round();
-            if let Some(peer) = reign.peer_mut(to)
-                && let Progress::Snapshot(Transfer::Sending { index }) = peer.progress
+        if let RoleState::Leader(leader) = &mut self.role {
+            let round = leader.reads.round();
+            if let Some(peer) = leader.peer_mut(to)
+                && let Progress::Snapshot(SnapshotTransfer::Sending { index }) = peer.progress
             {
                 if ok {
-                    peer.progress = Progress::Snapshot(Transfer::Sent { index, round });
+                    peer.progress = Progress::Snapshot(SnapshotTransfer::Sent { index, round });
                 } else {
                     peer.probe_from(peer.match_index.next(), true);
                 }
@@ -59,7 +62,7 @@ impl Raft {
                 round: 0,
                 outcome: AppendOutcome::Outdated,
             };
-            self.say(from, Body::AppendReply(reply));
+            self.send(from, Body::AppendReply(reply));
             return;
         }
         self.follow(from, term);
@@ -70,7 +73,7 @@ impl Raft {
             self.installing = Some(snapshot);
             self.outputs.push_back(Output::InstallSnapshot { snapshot });
         }
-        self.acknowledge(self.following.round, false);
+        self.acknowledge(self.follower.round, false);
     }
 
     /// The snapshot is installed and durable.
@@ -101,28 +104,28 @@ impl Raft {
             self.durability.covered(snapshot.index);
         } else {
             assert!(
-                !matches!(self.standing, Standing::Leader(_)),
+                !matches!(self.role, RoleState::Leader(_)),
                 "a leader's log holds everything committed"
             );
             self.log.reset(snapshot);
             self.durability.stage_reset(snapshot);
         }
-        self.following.received_index = match log_kept {
-            true => self.following.received_index.max(snapshot.index),
+        self.follower.received_index = match log_kept {
+            true => self.follower.received_index.max(snapshot.index),
             false => snapshot.index,
         };
         self.membership
             .install(snapshot.index, configuration, log_kept);
         self.handed_out_index = snapshot.index;
         self.applied_index = snapshot.index;
-        self.applying.applied(snapshot.index);
+        self.applier.applied(snapshot.index);
         self.fetching = None;
         if snapshot.index > self.commit_index {
             self.commit(snapshot.index);
         }
         self.event(Event::SnapshotInstalled { snapshot, log_kept });
         self.configuration_changed();
-        self.acknowledge(self.following.round, false);
+        self.acknowledge(self.follower.round, false);
         self.advance_commit();
     }
 

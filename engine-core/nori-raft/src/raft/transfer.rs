@@ -10,7 +10,7 @@
 use norikv_types::{Mono, Mutant, NodeId, Term, breaks};
 
 use super::Raft;
-use super::role::Standing;
+use super::role::RoleState;
 use crate::protocol::{Body, Message, Output, ProposalId, Refusal};
 
 /// A transfer under way.
@@ -21,13 +21,13 @@ pub(crate) struct LeadershipTransfer {
     /// When the leader gives up and leads on.
     deadline: Mono,
     /// The round in which the target was told to campaign; no round begins after it.
-    told_in: Option<u64>,
+    transfer_round: Option<u64>,
 }
 
 impl LeadershipTransfer {
     /// Whether no round may begin.
-    pub(crate) const fn holds_rounds(&self) -> bool {
-        self.told_in.is_some()
+    pub(crate) const fn blocks_rounds(&self) -> bool {
+        self.transfer_round.is_some()
     }
 
     pub(crate) const fn deadline(&self) -> Mono {
@@ -45,23 +45,23 @@ impl Raft {
     pub(crate) fn transfer(&mut self, proposal: ProposalId, to: NodeId) {
         let configuration = self.membership.current();
         let eligible = configuration.is_voter(to) && !configuration.is_witness(to);
-        let reason = match &mut self.standing {
-            Standing::Leader(reign) if reign.transfer.is_some() => Refusal::Transferring,
-            Standing::Leader(_) if to == self.config.id || !eligible => Refusal::BadTarget,
-            Standing::Leader(reign) => {
+        let reason = match &mut self.role {
+            RoleState::Leader(leader) if leader.transfer.is_some() => Refusal::Transferring,
+            RoleState::Leader(_) if to == self.config.id || !eligible => Refusal::BadTarget,
+            RoleState::Leader(leader) => {
                 // "If leadership transfer does not complete after about an election timeout, the
                 // prior leader aborts the transfer" (dissertation §3.10).
-                reign.transfer = Some(LeadershipTransfer {
+                leader.transfer = Some(LeadershipTransfer {
                     proposal,
                     to,
                     deadline: self.now + self.config.election_timeout_max,
-                    told_in: None,
+                    transfer_round: None,
                 });
-                reign.lease.end();
-                self.go_on_with_transfer();
+                leader.lease.end();
+                self.advance_transfer();
                 return;
             }
-            Standing::Follower | Standing::PreCandidate(_) | Standing::Candidate(_) => {
+            RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
                 Refusal::NotLeader
             }
         };
@@ -69,30 +69,30 @@ impl Raft {
     }
 
     /// Tells the target to campaign once it has the whole log, and again with each heartbeat.
-    pub(crate) fn go_on_with_transfer(&mut self) {
+    pub(crate) fn advance_transfer(&mut self) {
         let last = self.log.last_index();
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        let Some(transfer) = &reign.transfer else {
+        let Some(transfer) = &leader.transfer else {
             return;
         };
         let to = transfer.to;
-        if reign.peer(to).is_some_and(|peer| peer.match_index == last) {
-            self.tell_to_campaign(to);
+        if leader.peer(to).is_some_and(|peer| peer.match_index == last) {
+            self.send_timeout_now(to);
         }
     }
 
     /// Gives up a transfer whose time is up: the leader still leads.
-    pub(crate) fn give_up_transfer(&mut self) {
-        let Standing::Leader(reign) = &mut self.standing else {
+    pub(crate) fn expire_transfer(&mut self) {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        if let Some(transfer) = reign
+        if let Some(transfer) = leader
             .transfer
             .take_if(|transfer| transfer.deadline <= self.now)
         {
-            reign.lease.end();
+            leader.lease.end();
             self.drop_proposal(transfer.proposal, Refusal::TransferTimedOut);
         }
     }
@@ -102,28 +102,28 @@ impl Raft {
     pub(crate) fn resign(&mut self) {
         let last = self.log.last_index();
         let configuration = self.membership.current();
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        let heir = reign.peers.iter().find(|peer| {
+        let successor = leader.peers.iter().find(|peer| {
             let id = peer.id;
             let eligible = configuration.is_voter(id) && !configuration.is_witness(id);
             eligible && peer.match_index == last
         });
-        if let Some(to) = heir.map(|peer| peer.id) {
-            self.tell_to_campaign(to);
+        if let Some(to) = successor.map(|peer| peer.id) {
+            self.send_timeout_now(to);
         }
         self.become_follower(self.term, None);
     }
 
-    fn tell_to_campaign(&mut self, to: NodeId) {
-        let Standing::Leader(reign) = &mut self.standing else {
+    fn send_timeout_now(&mut self, to: NodeId) {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        let round = reign.reads.round();
-        reign.lease.end();
-        if let Some(transfer) = &mut reign.transfer {
-            transfer.told_in = Some(round);
+        let round = leader.reads.round();
+        leader.lease.end();
+        if let Some(transfer) = &mut leader.transfer {
+            transfer.transfer_round = Some(round);
         }
         self.outputs.push_back(Output::Send {
             to,
@@ -141,25 +141,24 @@ impl Raft {
             return;
         }
         self.follow(from, term);
-        let heard_later = round < self.following.round && !breaks(Mutant::StaleTransferHeeded);
+        let heard_later = round < self.follower.round && !breaks(Mutant::StaleTransferHeeded);
         if self.may_campaign() && self.installing.is_none() && !heard_later {
             self.campaign(Some(round));
         }
     }
 
     /// Whether this replica considers a candidate that its leader told to campaign in `round`.
-    pub(crate) fn heeds_transfer(&self, from: NodeId, term: Term, round: u64) -> bool {
+    pub(crate) fn accepts_transfer(&self, from: NodeId, term: Term, round: u64) -> bool {
         if term != self.term.next() {
             return false;
         }
-        match &self.standing {
-            Standing::Leader(reign) => reign
-                .transfer
-                .as_ref()
-                .is_some_and(|transfer| transfer.to == from && transfer.told_in == Some(round)),
-            Standing::Follower | Standing::PreCandidate(_) | Standing::Candidate(_) => {
-                !self.election.is_new_here(self.now)
-                    && (round >= self.following.round || breaks(Mutant::StaleTransferHeeded))
+        match &self.role {
+            RoleState::Leader(leader) => leader.transfer.as_ref().is_some_and(|transfer| {
+                transfer.to == from && transfer.transfer_round == Some(round)
+            }),
+            RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
+                !self.timer.restarted_recently(self.now)
+                    && (round >= self.follower.round || breaks(Mutant::StaleTransferHeeded))
             }
         }
     }

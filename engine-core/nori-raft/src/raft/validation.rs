@@ -5,7 +5,7 @@
 use norikv_types::{NodeId, Term, Version};
 
 use super::Raft;
-use super::role::Standing;
+use super::role::RoleState;
 use crate::protocol::{
     Append, AppendOutcome, AppendReply, Body, Entry, Error, INDEX_MAX, Message, Misuse, Payload,
     SnapshotMeta, TERM_MAX,
@@ -128,7 +128,7 @@ impl Raft {
     /// `at` contradicts what is committed, or what the leader of this term sent itself.
     fn check_agreement(&self, term: Term, at: Version) -> Result<(), Misuse> {
         if at.index > self.commit_index
-            && (term > self.term || at.index > self.following.received_index)
+            && (term > self.term || at.index > self.follower.received_index)
         {
             return Ok(());
         }
@@ -146,13 +146,13 @@ impl Raft {
     /// # Errors
     /// An answer to a message that this leader cannot have sent.
     pub(crate) fn check_append_reply(&self, reply: &AppendReply) -> Result<(), Misuse> {
-        let Standing::Leader(reign) = &self.standing else {
+        let RoleState::Leader(leader) = &self.role else {
             return Ok(());
         };
         let last = self.log.last_index();
         match reply.outcome {
             AppendOutcome::Outdated => Ok(()),
-            _ if reply.round > reign.reads.round() => Err(Misuse::AnswersUnasked),
+            _ if reply.round > leader.reads.round() => Err(Misuse::AnswersUnasked),
             AppendOutcome::Accepted {
                 match_index,
                 received_index,
@@ -172,8 +172,10 @@ impl Raft {
     /// # Errors
     /// An answer to a round that has not begun.
     pub(crate) fn check_round(&self, round: u64) -> Result<(), Misuse> {
-        match &self.standing {
-            Standing::Leader(reign) if round > reign.reads.round() => Err(Misuse::AnswersUnasked),
+        match &self.role {
+            RoleState::Leader(leader) if round > leader.reads.round() => {
+                Err(Misuse::AnswersUnasked)
+            }
             _ => Ok(()),
         }
     }

@@ -16,7 +16,7 @@ use crate::raft::Raft;
 
 /// Reads that wait for the leader's answer.
 #[derive(Debug)]
-pub(crate) struct Asking {
+pub(crate) struct FollowerReads {
     /// Drawn when the replica started.
     nonce: u64,
     /// Number of the newest question; 0: none.
@@ -37,7 +37,7 @@ struct Waiting {
     lease: bool,
 }
 
-impl Asking {
+impl FollowerReads {
     pub(crate) fn new(config: &Config, now: Mono) -> Self {
         Self {
             nonce: Prng::new(config.seed ^ now.as_nanos()).next_u64(),
@@ -96,7 +96,7 @@ impl Asking {
 
 impl Raft {
     /// Lets `read` wait until the leader has confirmed an index.
-    pub(crate) fn read_here(&mut self, read: ReadId, lease: bool) {
+    pub(crate) fn follower_read(&mut self, read: ReadId, lease: bool) {
         if self.leader.is_none() {
             return self.refuse_read(read, Refusal::NotLeader);
         }
@@ -104,14 +104,14 @@ impl Raft {
             let index = self.commit_index;
             return self.outputs.push_back(Output::ReadReady { read, index });
         }
-        self.asking.add(read, lease);
+        self.follower_reads.add(read, lease);
     }
 
-    pub(crate) fn ask_leader(&mut self) {
+    pub(crate) fn request_read_index(&mut self) {
         if let Some(leader) = self.leader
-            && let Some(question) = self.asking.question(&self.config, self.now)
+            && let Some(question) = self.follower_reads.question(&self.config, self.now)
         {
-            self.say(leader, Body::ReadIndex(question));
+            self.send(leader, Body::ReadIndex(question));
         }
     }
 
@@ -123,17 +123,17 @@ impl Raft {
         index: LogIndex,
     ) {
         // No read waits for an earlier leader: they were refused when it changed.
-        if self.leader != Some(from) || question.nonce != self.asking.nonce {
+        if self.leader != Some(from) || question.nonce != self.follower_reads.nonce {
             return;
         }
-        while let Some(read) = self.asking.served(question.number) {
+        while let Some(read) = self.follower_reads.served(question.number) {
             self.outputs.push_back(Output::ReadReady { read, index });
         }
     }
 
     /// The leader changed, so no answer will come: refuses the reads that wait for one.
-    pub(crate) fn give_up_asking(&mut self) {
-        while let Some(waiting) = self.asking.waiting.pop_front() {
+    pub(crate) fn refuse_follower_reads(&mut self) {
+        while let Some(waiting) = self.follower_reads.waiting.pop_front() {
             self.refuse_read(waiting.read, Refusal::NotLeader);
         }
     }

@@ -11,7 +11,7 @@ use core::time::Duration;
 
 use norikv_types::{Mono, Mutant, breaks};
 
-use crate::raft::{Raft, Standing};
+use crate::raft::{Raft, RoleState};
 
 /// A lease and the rounds that may renew it.
 #[derive(Debug)]
@@ -77,22 +77,22 @@ impl Raft {
     /// timeouts ran out, as monotonic clocks do while a machine is suspended (`clock_gettime(2)`:
     /// "does not count time that the system is suspended"). The lease assumes a bounded drift
     /// (dissertation §6.4.1), so only a round sent from now on can renew it.
-    pub(crate) fn look_at_clock(&mut self, now: Mono) {
+    pub(crate) fn check_clock(&mut self, now: Mono) {
         if now == self.now {
             return;
         }
         let skipped = now.since(self.now) > SKIPPED_BEATS * self.config.heartbeat_interval;
         if now < self.now || skipped {
-            self.doubt_clock();
+            self.end_lease();
         }
     }
 
     /// The clock is in doubt: the lease ends.
-    pub(crate) fn doubt_clock(&mut self) {
-        if let Standing::Leader(reign) = &mut self.standing
+    pub(crate) fn end_lease(&mut self) {
+        if let RoleState::Leader(leader) = &mut self.role
             && !breaks(Mutant::LeaseOutlivesPause)
         {
-            reign.lease.end();
+            leader.lease.end();
         }
     }
 }

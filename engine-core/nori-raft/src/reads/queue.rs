@@ -12,38 +12,38 @@ use alloc::vec::Vec;
 use norikv_types::{LogIndex, Mutant, NodeId, breaks};
 
 use crate::protocol::{Body, Output, ReadId, ReadIndex, ReadMode, Refusal};
-use crate::raft::{Raft, Standing};
+use crate::raft::{Raft, RoleState};
 
 /// A leader's rounds and the reads that wait for them.
 #[derive(Debug, Default)]
-pub(crate) struct Reads {
+pub(crate) struct ReadQueue {
     /// Newest round begun; 0: none.
     round: u64,
     /// Newest round that a quorum answered.
     confirmed: u64,
     /// Arrived before an entry of this term was committed.
-    early: Vec<Asker>,
+    early: Vec<ReadOrigin>,
     /// In order of arrival; rounds never fall along it.
     waiting: VecDeque<Waiting>,
 }
 
 /// Where a read that waits for an index came from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Asker {
+pub(crate) enum ReadOrigin {
     /// A read here.
-    Here(ReadId),
+    Local(ReadId),
     /// Reads at another replica, which asked on their behalf.
-    There(NodeId, ReadIndex),
+    Remote(NodeId, ReadIndex),
 }
 
 #[derive(Debug)]
 struct Waiting {
-    asker: Asker,
+    origin: ReadOrigin,
     index: LogIndex,
     round: u64,
 }
 
-impl Reads {
+impl ReadQueue {
     /// The state of a leader that wakes: its newest round is over.
     pub(crate) fn resumed(round: u64) -> Self {
         Self {
@@ -54,23 +54,23 @@ impl Reads {
     }
 
     /// The read waits for the next round.
-    pub(crate) fn ask(&mut self, asker: Asker, index: LogIndex) {
+    pub(crate) fn push(&mut self, origin: ReadOrigin, index: LogIndex) {
         self.waiting.push_back(Waiting {
-            asker,
+            origin,
             index,
             round: self.round + u64::from(!breaks(Mutant::ReadJoinsRoundUnderWay)),
         });
     }
 
     /// Nothing of this term is committed yet.
-    pub(crate) fn ask_early(&mut self, asker: Asker) {
-        self.early.push(asker);
+    pub(crate) fn defer(&mut self, origin: ReadOrigin) {
+        self.early.push(origin);
     }
 
     /// The first entry of this term is committed.
     pub(crate) fn term_committed(&mut self, index: LogIndex) {
-        for asker in core::mem::take(&mut self.early) {
-            self.ask(asker, index);
+        for origin in core::mem::take(&mut self.early) {
+            self.push(origin, index);
         }
     }
 
@@ -111,13 +111,13 @@ impl Reads {
     }
 
     /// The next read that is confirmed.
-    pub(crate) fn ready(&mut self) -> Option<(Asker, LogIndex)> {
+    pub(crate) fn ready(&mut self) -> Option<(ReadOrigin, LogIndex)> {
         if self.waiting.front()?.round > self.confirmed && !breaks(Mutant::ReadWithoutARound) {
             return None;
         }
         self.waiting
             .pop_front()
-            .map(|front| (front.asker, front.index))
+            .map(|front| (front.origin, front.index))
     }
 
     /// Newest round begun.
@@ -127,25 +127,27 @@ impl Reads {
 
     /// Every read here that got no answer. Other replicas refuse theirs when the leader changes.
     pub(crate) fn into_unanswered(self) -> impl Iterator<Item = ReadId> {
-        let waiting = self.waiting.into_iter().map(|waiting| waiting.asker);
-        waiting.chain(self.early).filter_map(|asker| match asker {
-            Asker::Here(read) => Some(read),
-            Asker::There(..) => None,
+        let waiting = self.waiting.into_iter().map(|waiting| waiting.origin);
+        waiting.chain(self.early).filter_map(|origin| match origin {
+            ReadOrigin::Local(read) => Some(read),
+            ReadOrigin::Remote(..) => None,
         })
     }
 }
 
 impl Raft {
     pub(crate) fn read(&mut self, read: ReadId, mode: ReadMode) {
-        let leads = matches!(self.standing, Standing::Leader(_));
+        let leads = matches!(self.role, RoleState::Leader(_));
         match mode {
             _ if self.membership.current().is_witness(self.config.id) => {
                 self.refuse_read(read, Refusal::Witness);
             }
-            ReadMode::Linearizable if leads => self.find_index(Asker::Here(read), false),
-            ReadMode::Lease if leads => self.find_index(Asker::Here(read), true),
-            ReadMode::Follower { lease } if leads => self.find_index(Asker::Here(read), lease),
-            ReadMode::Follower { lease } => self.read_here(read, lease),
+            ReadMode::Linearizable if leads => self.leader_read(ReadOrigin::Local(read), false),
+            ReadMode::Lease if leads => self.leader_read(ReadOrigin::Local(read), true),
+            ReadMode::Follower { lease } if leads => {
+                self.leader_read(ReadOrigin::Local(read), lease)
+            }
+            ReadMode::Follower { lease } => self.follower_read(read, lease),
             ReadMode::Linearizable | ReadMode::Lease => {
                 self.refuse_read(read, Refusal::NotLeader);
             }
@@ -154,33 +156,33 @@ impl Raft {
 
     /// A replica asks on behalf of its reads.
     pub(crate) fn receive_read_index(&mut self, from: NodeId, question: ReadIndex) {
-        self.find_index(Asker::There(from, question), question.lease);
+        self.leader_read(ReadOrigin::Remote(from, question), question.lease);
     }
 
     /// As a leader, finds out from which index on a read is linearizable.
-    fn find_index(&mut self, asker: Asker, lease: bool) {
+    fn leader_read(&mut self, origin: ReadOrigin, lease: bool) {
         let (commit_index, now) = (self.commit_index, self.now);
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
         // Only a commit of its own term shows a leader what is committed (dissertation §6.4).
-        if commit_index < reign.first_index && !breaks(Mutant::ReadBeforeFirstCommit) {
-            reign.reads.ask_early(asker);
-        } else if lease && reign.lease.holds(now) && reign.transfer.is_none() {
-            self.answer(asker, commit_index);
+        if commit_index < leader.first_index && !breaks(Mutant::ReadBeforeFirstCommit) {
+            leader.reads.defer(origin);
+        } else if lease && leader.lease.holds(now) && leader.transfer.is_none() {
+            self.answer(origin, commit_index);
         } else {
-            reign.reads.ask(asker, commit_index);
+            leader.reads.push(origin, commit_index);
             if breaks(Mutant::ReadWithoutARound) {
                 self.confirm_rounds();
             }
         }
     }
 
-    fn answer(&mut self, asker: Asker, index: LogIndex) {
-        match asker {
-            Asker::Here(read) => self.outputs.push_back(Output::ReadReady { read, index }),
-            Asker::There(to, question) => {
-                self.say(to, Body::ReadIndexReply { question, index });
+    fn answer(&mut self, origin: ReadOrigin, index: LogIndex) {
+        match origin {
+            ReadOrigin::Local(read) => self.outputs.push_back(Output::ReadReady { read, index }),
+            ReadOrigin::Remote(to, question) => {
+                self.send(to, Body::ReadIndexReply { question, index });
             }
         }
     }
@@ -188,26 +190,26 @@ impl Raft {
     /// Counts answers to rounds; hands out the reads that are confirmed and renews the lease.
     pub(crate) fn confirm_rounds(&mut self) {
         let own = self.config.id;
-        let Standing::Leader(reign) = &mut self.standing else {
+        let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        let newest = reign.reads.round();
+        let newest = leader.reads.round();
         let round = self.membership.current().quorum().reached(|id| {
             if id == own {
                 return newest;
             }
-            reign.peer(id).map_or(0, |peer| peer.acked_round)
+            leader.peer(id).map_or(0, |peer| peer.acked_round)
         });
-        if reign.reads.confirm(round) {
-            reign.lease.confirm(round);
+        if leader.reads.confirm(round) {
+            leader.lease.confirm(round);
             if breaks(Mutant::LeaseFromReceive) {
-                reign.lease.restart_at(self.now);
+                leader.lease.restart_at(self.now);
             }
         }
-        while let Standing::Leader(reign) = &mut self.standing
-            && let Some((asker, index)) = reign.reads.ready()
+        while let RoleState::Leader(leader) = &mut self.role
+            && let Some((origin, index)) = leader.reads.ready()
         {
-            self.answer(asker, index);
+            self.answer(origin, index);
         }
     }
 }

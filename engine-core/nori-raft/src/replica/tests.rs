@@ -119,7 +119,7 @@ fn a_group_that_was_put_away_goes_on_where_it_was() {
         group.settle();
         assert!(!group.replicas[leader].is_away());
         group.run(40);
-        let log = &group.replicas[leader].take_out().log;
+        let log = &group.replicas[leader].activate().log;
         assert_eq!(
             log.start(),
             Version::default(),
@@ -147,7 +147,7 @@ fn a_replica_that_was_put_away_is_as_it_was() {
         let before = replica.status();
         assert_eq!(before.leader, Some(NodeId(leader as u64 + 1)));
         assert_eq!(before.lease_until, None);
-        let raft = replica.take_out();
+        let raft = replica.activate();
         assert!(raft.is_quiescent());
         assert_eq!(raft.poll_timeout(), None);
         assert_eq!(raft.status(), before);

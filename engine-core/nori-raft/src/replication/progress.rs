@@ -53,12 +53,12 @@ pub(crate) enum Progress {
         inflight: Inflight,
         last_sent: Mono,
     },
-    Snapshot(Transfer),
+    Snapshot(SnapshotTransfer),
 }
 
 /// How far a snapshot is on its way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Transfer {
+pub(crate) enum SnapshotTransfer {
     /// The host exports it.
     Exporting,
     /// The host sends it.
@@ -134,7 +134,7 @@ impl Peer {
     }
 
     /// The entries as they are sent to this peer: a witness gets no commands.
-    pub(crate) fn fit(&self, entries: Entries) -> Entries {
+    pub(crate) fn adapt(&self, entries: Entries) -> Entries {
         match self.witness && !breaks(Mutant::WitnessGetsCommands) {
             true => entries.for_witness(),
             false => entries,
@@ -186,7 +186,7 @@ impl Peer {
             Progress::Snapshot(transfer) => {
                 if received >= start && installing.is_none() {
                     self.replicate_from(received.next());
-                } else if let Transfer::Sent { round: sent, .. } = *transfer
+                } else if let SnapshotTransfer::Sent { round: sent, .. } = *transfer
                     && round > sent
                     && installing.is_none()
                 {
@@ -272,7 +272,7 @@ impl Peer {
     }
 
     /// Probes again if the peer answers, but never received entries that were sent a while ago.
-    pub(crate) fn look_for_losses(&mut self, config: &Config, now: Mono) {
+    pub(crate) fn detect_losses(&mut self, config: &Config, now: Mono) {
         if let Progress::Replicate {
             next_index,
             last_sent,
@@ -291,11 +291,11 @@ impl Peer {
     pub(crate) fn needs_snapshot(&mut self, start: LogIndex) -> bool {
         let installing = self.installing.filter(|index| *index >= start);
         self.progress = Progress::Snapshot(match installing {
-            Some(index) => Transfer::Sent {
+            Some(index) => SnapshotTransfer::Sent {
                 index,
                 round: self.acked_round,
             },
-            None => Transfer::Exporting,
+            None => SnapshotTransfer::Exporting,
         });
         installing.is_none()
     }
@@ -305,10 +305,10 @@ impl Peer {
             Progress::Probe { next_index, .. } | Progress::Replicate { next_index, .. } => {
                 *next_index
             }
-            Progress::Snapshot(Transfer::Exporting) => self.match_index.next(),
-            Progress::Snapshot(Transfer::Sending { index } | Transfer::Sent { index, .. }) => {
-                index.next()
-            }
+            Progress::Snapshot(SnapshotTransfer::Exporting) => self.match_index.next(),
+            Progress::Snapshot(
+                SnapshotTransfer::Sending { index } | SnapshotTransfer::Sent { index, .. },
+            ) => index.next(),
         }
     }
 

@@ -97,9 +97,9 @@ fn a_loss_is_seen_after_a_while_without_the_entries() {
     if let Progress::Replicate { next_index, .. } = &mut peer.progress {
         *next_index = LogIndex(9);
     }
-    peer.look_for_losses(&config, Mono::ZERO);
+    peer.detect_losses(&config, Mono::ZERO);
     assert_eq!(peer.state(), PeerState::Replicate, "give it time");
-    peer.look_for_losses(&config, Mono::ZERO + config.election_timeout_min);
+    peer.detect_losses(&config, Mono::ZERO + config.election_timeout_min);
     assert_eq!(
         (peer.state(), peer.next_index()),
         (PeerState::Probe, LogIndex(5))
@@ -111,7 +111,7 @@ fn a_slow_disk_is_no_loss() {
     let config = Config::new(NodeId(1), [NodeId(1), NodeId(2)], 0);
     let mut peer = probing(1);
     accept(&mut peer, 1, 4, 8);
-    peer.look_for_losses(&config, Mono::MAX);
+    peer.detect_losses(&config, Mono::MAX);
     assert_eq!(peer.state(), PeerState::Replicate);
 }
 
