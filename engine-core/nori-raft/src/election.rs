@@ -248,7 +248,7 @@ impl Raft {
     fn cast_vote(&mut self, candidate: NodeId) {
         self.voted_for = Some(candidate);
         self.durability.stage_hard_state();
-        self.event(Event::VoteCast {
+        self.outbox.event(Event::VoteCast {
             candidate,
             term: self.term,
         });

@@ -11,6 +11,7 @@ mod error;
 mod event;
 mod io;
 mod message;
+mod outbox;
 mod quorum;
 mod recovery;
 mod status;
@@ -29,6 +30,7 @@ pub use self::message::{
     Append, AppendOutcome, AppendReply, Body, LogPiece, Message, Quiesce, ReadIndex,
 };
 pub(crate) use self::message::{INDEX_MAX, TERM_MAX};
+pub(crate) use self::outbox::Outbox;
 pub use self::quorum::{JointQuorum, MajorityQuorum, VoteResult};
 pub use self::recovery::{Recovery, RecoveryFault};
 pub use self::status::{PeerState, PeerStatus, Role, Status};

@@ -100,7 +100,7 @@ impl Raft {
             return;
         }
         self.quiescence.rouse(self.now);
-        self.event(Event::Woke { term: self.term });
+        self.outbox.event(Event::Woke { term: self.term });
         if let RoleState::Leader(leader) = &mut self.role {
             // The peers were silent because they slept: check-quorum counts from now.
             for peer in &mut leader.peers {
@@ -162,7 +162,7 @@ impl Raft {
         for to in to {
             let body = Body::Quiesce(Quiesce { at, round });
             let message = Message { term, body };
-            self.outputs.push_back(Output::Send { to, message });
+            self.outbox.push(Output::Send { to, message });
         }
         self.quiescence.sleep = Sleep::Asked {
             round,
@@ -211,7 +211,7 @@ impl Raft {
 
     /// Frees the memory that an awake replica reuses; it holds nothing that is needed.
     pub(crate) fn trim(&mut self) {
-        self.outputs.shrink_to_fit();
+        self.outbox.trim();
         self.durability.trim();
         self.follower_reads.trim();
         self.applier.trim();
@@ -228,7 +228,7 @@ impl Raft {
             // No round renews it during sleep.
             leader.lease.end();
         }
-        self.event(Event::Quiesced { term: self.term });
+        self.outbox.event(Event::Quiesced { term: self.term });
     }
 
     /// Whether the group is idle and every peer is up to date.

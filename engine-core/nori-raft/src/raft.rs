@@ -16,7 +16,6 @@ mod transfer;
 mod validation;
 
 use alloc::boxed::Box;
-use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use norikv_types::{LogIndex, Mono, Mutant, NodeId, Term, breaks};
@@ -26,7 +25,7 @@ use crate::election::ElectionTimer;
 use crate::log::{Applier, Durability, Log};
 use crate::membership::Membership;
 use crate::protocol::{
-    Config, Configuration, Error, Event, HardState, Input, Output, Payload, Restored, Role,
+    Config, Configuration, Error, Event, HardState, Input, Outbox, Output, Payload, Restored, Role,
     SnapshotMeta, Status, Stretch,
 };
 use crate::quiescence::Quiescence;
@@ -69,7 +68,7 @@ pub struct Raft {
     pub(crate) applier: Applier,
     /// The snapshot that the host is installing.
     pub(crate) installing: Option<SnapshotMeta>,
-    pub(crate) outputs: VecDeque<Output>,
+    pub(crate) outbox: Outbox,
     /// Whether an input came since the last flush.
     dirty: bool,
     /// What it has lost of its log or votes; `None`: nothing.
@@ -100,10 +99,10 @@ impl Raft {
         }
         let commit_index = restored.hard_state.commit_index.max(restored.applied);
         let repair = Repair::of(&restored, now);
-        let found = |&Stretch { from, up_to }: &Stretch| {
-            Output::Event(Event::EntriesDamaged { from, up_to })
-        };
-        let outputs: VecDeque<Output> = restored.damaged.iter().map(found).collect();
+        let mut outbox = Outbox::default();
+        for &Stretch { from, up_to } in &restored.damaged {
+            outbox.event(Event::EntriesDamaged { from, up_to });
+        }
         // The commit index may lie in the lost end of the log.
         let commit_index = commit_index.min(restored.last_index());
         let founding = Configuration::new(config.founders.iter().copied());
@@ -138,7 +137,7 @@ impl Raft {
             installing: None,
             repair,
             fetching: None,
-            outputs,
+            outbox,
             dirty: true,
             config,
         })
@@ -245,10 +244,10 @@ impl Raft {
     /// and messages are then batched.
     #[inline]
     pub fn poll_output(&mut self) -> Option<Output> {
-        if self.outputs.is_empty() && (self.dirty || self.is_quiescent()) {
+        if self.outbox.is_empty() && (self.dirty || self.is_quiescent()) {
             self.refill();
         }
-        self.outputs.pop_front()
+        self.outbox.pop()
     }
 
     /// When to hand in [`Input::Timeout`]; `None`: never.
@@ -371,7 +370,7 @@ impl Raft {
         let old = core::mem::replace(&mut self.commit_index, index);
         let covers_configuration = self.membership.commit(index);
         self.leader_commit_advanced(old);
-        self.event(Event::CommitAdvanced {
+        self.outbox.event(Event::CommitAdvanced {
             commit_index: index,
         });
         if covers_configuration && breaks(Mutant::ConfigurationAtCommit) {
@@ -383,7 +382,7 @@ impl Raft {
     /// The configuration in force may have changed.
     pub(crate) fn configuration_changed(&mut self) {
         let index = self.membership.index();
-        self.event(Event::ConfigurationChanged { index });
+        self.outbox.event(Event::ConfigurationChanged { index });
         if self.timer.deadline() <= self.now {
             // The election timer is not restarted while a replica may not campaign.
             self.timer.restart(&self.config, self.now);

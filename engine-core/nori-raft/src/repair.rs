@@ -194,7 +194,7 @@ impl Raft {
         if from > up_to {
             return;
         }
-        self.event(Event::EntriesDamaged { from, up_to });
+        self.outbox.event(Event::EntriesDamaged { from, up_to });
         let now = self.now;
         let repair = self.repair.get_or_insert_with(|| {
             Box::new(Repair {
@@ -241,7 +241,7 @@ impl Raft {
         repair.turn += 1;
         // Each peer was asked at least once.
         if turn > 0 && turn.is_multiple_of(2 * peers.len().max(1)) {
-            self.event(Event::RepairStalled);
+            self.outbox.event(Event::RepairStalled);
         }
         let leader = self.leader.filter(|leader| *leader != self.config.id);
         let to = match leader {
@@ -294,12 +294,12 @@ impl Raft {
             {
                 peer.lacks(wanted.from);
                 let export = peer.needs_snapshot(start);
-                self.event(Event::PeerStateChanged {
+                self.outbox.event(Event::PeerStateChanged {
                     peer: from,
                     state: PeerState::Snapshot,
                 });
                 if export {
-                    self.outputs.push_back(Output::ExportSnapshot { to: from });
+                    self.outbox.push(Output::ExportSnapshot { to: from });
                 }
             }
             return;
@@ -311,7 +311,7 @@ impl Raft {
         }
         let bytes_max = u64::from(self.config.append_bytes_max);
         if wanted.from < self.log.recent_from() {
-            self.outputs.push_back(Output::FetchEntries {
+            self.outbox.push(Output::FetchEntries {
                 reader: Reader::Repair(from),
                 from: wanted.from,
                 up_to,
@@ -505,7 +505,7 @@ impl Raft {
                 // What follows is not the leader's either (Raft §5.3).
                 self.log.truncate(entry.index);
                 self.truncate_damage(entry.index);
-                self.event(Event::LogTruncated { from: entry.index });
+                self.outbox.event(Event::LogTruncated { from: entry.index });
                 if self.membership.truncate(entry.index) {
                     self.configuration_changed();
                 }
@@ -581,7 +581,7 @@ impl Raft {
         let done = repair.holes.is_empty() && repair.lost.is_none() && repair.rewrites.is_empty();
         if done && !repair.amnesia {
             self.repair = None;
-            self.event(Event::Repaired);
+            self.outbox.event(Event::Repaired);
         }
     }
 

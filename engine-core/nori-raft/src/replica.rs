@@ -248,7 +248,7 @@ impl Replica {
 impl Dormant {
     /// What is kept of a replica; `None` while it cannot be put away.
     fn of(raft: &Raft, common: &Common) -> Option<Self> {
-        if !raft.is_quiescent() || !raft.outputs.is_empty() || raft.installing.is_some() {
+        if !raft.is_quiescent() || !raft.outbox.is_empty() || raft.installing.is_some() {
             return None;
         }
         let last = raft.log.last();

@@ -27,7 +27,7 @@ impl Raft {
         let recent_from = self.log.recent_from();
         if from < recent_from {
             self.fetching = Some(from);
-            self.outputs.push_back(Output::FetchEntries {
+            self.outbox.push(Output::FetchEntries {
                 reader: Reader::Apply,
                 from,
                 up_to: to.min(recent_from.prev()),
@@ -47,7 +47,7 @@ impl Raft {
             };
             self.handed_out_index = end;
             self.applier.hand_out(&entries);
-            self.outputs.push_back(Output::Apply { entries });
+            self.outbox.push(Output::Apply { entries });
         }
     }
 
@@ -87,7 +87,7 @@ impl Raft {
         if self.installing.is_none() && next && last <= settled.min(self.intact_index()) {
             self.handed_out_index = last;
             self.applier.hand_out(&entries);
-            self.outputs.push_back(Output::Apply { entries });
+            self.outbox.push(Output::Apply { entries });
         }
     }
 
@@ -126,7 +126,7 @@ impl Raft {
             commit_index: self.commit_index,
             round,
         };
-        self.outputs.push_back(Output::Send {
+        self.outbox.push(Output::Send {
             to: id,
             message: Message {
                 term: self.term,

@@ -129,7 +129,7 @@ impl Raft {
             );
             self.log.truncate(from);
             self.truncate_damage(from);
-            self.event(Event::LogTruncated { from });
+            self.outbox.event(Event::LogTruncated { from });
             changed = self.membership.truncate(from);
         }
         for entry in new.clone() {

@@ -163,8 +163,7 @@ impl Raft {
                 let total = leader.uncommitted_bytes.saturating_add(size);
                 if leader.uncommitted_bytes == 0 || total <= self.config.uncommitted_bytes_max {
                     let version = self.append(Payload::Command(command));
-                    self.outputs
-                        .push_back(Output::Appended { proposal, version });
+                    self.outbox.push(Output::Appended { proposal, version });
                     return;
                 }
                 Refusal::Overloaded
@@ -177,7 +176,7 @@ impl Raft {
     }
 
     pub(crate) fn drop_proposal(&mut self, proposal: ProposalId, reason: Refusal) {
-        self.outputs.push_back(Output::Dropped {
+        self.outbox.push(Output::Dropped {
             proposal,
             reason,
             leader: self.leader,
@@ -267,7 +266,7 @@ impl Raft {
                     *waiting = true;
                 }
             }
-            self.outputs.push_back(Output::Send {
+            self.outbox.push(Output::Send {
                 to: peer.id,
                 message: Message {
                     term: self.term,
@@ -325,14 +324,12 @@ impl Raft {
                         "nothing beyond the log is sent"
                     );
                     let export = peer.needs_snapshot(start.max(peer.unreadable));
-                    self.outputs
-                        .push_back(Output::Event(Event::PeerStateChanged {
-                            peer: peer.id,
-                            state: PeerState::Snapshot,
-                        }));
+                    self.outbox.push(Output::Event(Event::PeerStateChanged {
+                        peer: peer.id,
+                        state: PeerState::Snapshot,
+                    }));
                     if export {
-                        self.outputs
-                            .push_back(Output::ExportSnapshot { to: peer.id });
+                        self.outbox.push(Output::ExportSnapshot { to: peer.id });
                     }
                     break;
                 };
@@ -340,7 +337,7 @@ impl Raft {
                     // Only one stretch at a time is read back for a peer.
                     if peer.fetching.is_none() {
                         peer.fetching = Some(next);
-                        self.outputs.push_back(Output::FetchEntries {
+                        self.outbox.push(Output::FetchEntries {
                             reader: Reader::Peer(peer.id),
                             from: next,
                             up_to: recent_from.prev(),
@@ -368,7 +365,7 @@ impl Raft {
                     commit_index: self.commit_index,
                     round,
                 };
-                self.outputs.push_back(Output::Send {
+                self.outbox.push(Output::Send {
                     to: peer.id,
                     message: Message {
                         term: self.term,
@@ -416,7 +413,8 @@ impl Raft {
         let changed = (peer.state() != state).then(|| peer.state());
         let (match_index, confirms) = (peer.match_index, peer.acked_round > answered);
         if let Some(state) = changed {
-            self.event(Event::PeerStateChanged { peer: from, state });
+            self.outbox
+                .event(Event::PeerStateChanged { peer: from, state });
         }
         if match_index > matched {
             self.advance_transfer();

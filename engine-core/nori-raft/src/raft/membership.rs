@@ -69,8 +69,7 @@ impl Raft {
         match self.changed(change) {
             Ok(next) => {
                 let version = self.append(Payload::Configuration(next.into()));
-                self.outputs
-                    .push_back(Output::Appended { proposal, version });
+                self.outbox.push(Output::Appended { proposal, version });
             }
             Err(reason) => self.drop_proposal(proposal, reason),
         }

@@ -4,13 +4,9 @@ use norikv_types::{LogIndex, Mutant, NodeId, breaks};
 
 use super::Raft;
 use super::role::RoleState;
-use crate::protocol::{Body, Entries, Event, HardState, Message, Output, Persist};
+use crate::protocol::{Body, Entries, HardState, Message, Output, Persist};
 
 impl Raft {
-    pub(crate) fn event(&mut self, event: Event) {
-        self.outputs.push_back(Output::Event(event));
-    }
-
     /// Sends a message once the current term and vote are durable.
     pub(crate) fn send(&mut self, to: NodeId, body: Body) {
         self.send_after(self.durability.hard_state_write(), to, body);
@@ -23,7 +19,7 @@ impl Raft {
             body,
         };
         if let Some(message) = self.durability.hold(needs, to, message) {
-            self.outputs.push_back(Output::Send { to, message });
+            self.outbox.push(Output::Send { to, message });
         }
     }
 
@@ -37,7 +33,7 @@ impl Raft {
 
     pub(crate) fn release_held(&mut self) {
         while let Some((to, message)) = self.durability.release() {
-            self.outputs.push_back(Output::Send { to, message });
+            self.outbox.push(Output::Send { to, message });
         }
     }
 
@@ -46,7 +42,7 @@ impl Raft {
         if core::mem::take(&mut self.dirty) {
             self.flush();
         }
-        if self.outputs.is_empty() && self.is_quiescent() {
+        if self.outbox.is_empty() && self.is_quiescent() {
             self.trim();
         }
     }
@@ -101,7 +97,7 @@ impl Raft {
             true => (rewrites, entries),
             false => (entries, rewrites),
         };
-        self.outputs.push_back(Output::Persist(Persist {
+        self.outbox.push(Output::Persist(Persist {
             write: staged.write,
             hard_state,
             reset: staged.reset,

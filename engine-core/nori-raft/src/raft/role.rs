@@ -43,7 +43,7 @@ impl Raft {
         self.durability.drop_held();
         self.follower = FollowerState::new(self.commit_index);
         self.set_leader(None);
-        self.event(Event::TermChanged { term });
+        self.outbox.event(Event::TermChanged { term });
     }
 
     /// Takes another role. A leader's reads that got no answer are refused.
@@ -52,7 +52,7 @@ impl Raft {
         let old = core::mem::replace(&mut self.role, role);
         self.rouse();
         if self.role() != before {
-            self.event(Event::RoleChanged {
+            self.outbox.event(Event::RoleChanged {
                 role: self.role(),
                 term: self.term,
             });
@@ -60,10 +60,10 @@ impl Raft {
         if let RoleState::Leader(leader) = old {
             if let Some(transfer) = leader.transfer {
                 let proposal = transfer.into_proposal();
-                self.outputs.push_back(Output::Transferred { proposal });
+                self.outbox.push(Output::Transferred { proposal });
             }
             for read in leader.reads.into_unanswered() {
-                self.outputs.push_back(Output::ReadRefused {
+                self.outbox.push(Output::ReadRefused {
                     read,
                     reason: Refusal::NotLeader,
                     leader: self.leader,
@@ -75,7 +75,7 @@ impl Raft {
     pub(crate) fn set_leader(&mut self, leader: Option<NodeId>) {
         if self.leader != leader {
             self.leader = leader;
-            self.event(Event::LeaderChanged {
+            self.outbox.event(Event::LeaderChanged {
                 leader,
                 term: self.term,
             });

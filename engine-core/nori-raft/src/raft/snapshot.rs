@@ -71,7 +71,7 @@ impl Raft {
             snapshot.index > self.commit_index || (fills && snapshot.index > self.handed_out_index);
         if helps && self.installing.is_none() {
             self.installing = Some(snapshot);
-            self.outputs.push_back(Output::InstallSnapshot { snapshot });
+            self.outbox.push(Output::InstallSnapshot { snapshot });
         }
         self.acknowledge(self.follower.round, false);
     }
@@ -123,7 +123,8 @@ impl Raft {
         if snapshot.index > self.commit_index {
             self.commit(snapshot.index);
         }
-        self.event(Event::SnapshotInstalled { snapshot, log_kept });
+        self.outbox
+            .event(Event::SnapshotInstalled { snapshot, log_kept });
         self.configuration_changed();
         self.acknowledge(self.follower.round, false);
         self.advance_commit();

@@ -125,7 +125,7 @@ impl Raft {
         if let Some(transfer) = &mut leader.transfer {
             transfer.transfer_round = Some(round);
         }
-        self.outputs.push_back(Output::Send {
+        self.outbox.push(Output::Send {
             to,
             message: Message {
                 term: self.term,

@@ -102,7 +102,7 @@ impl Raft {
         }
         if breaks(Mutant::FollowerDoesNotAsk) {
             let index = self.commit_index;
-            return self.outputs.push_back(Output::ReadReady { read, index });
+            return self.outbox.push(Output::ReadReady { read, index });
         }
         self.follower_reads.add(read, lease);
     }
@@ -127,7 +127,7 @@ impl Raft {
             return;
         }
         while let Some(read) = self.follower_reads.served(question.number) {
-            self.outputs.push_back(Output::ReadReady { read, index });
+            self.outbox.push(Output::ReadReady { read, index });
         }
     }
 
@@ -139,7 +139,7 @@ impl Raft {
     }
 
     pub(crate) fn refuse_read(&mut self, read: ReadId, reason: Refusal) {
-        self.outputs.push_back(Output::ReadRefused {
+        self.outbox.push(Output::ReadRefused {
             read,
             reason,
             leader: self.leader,

@@ -180,7 +180,7 @@ impl Raft {
 
     fn answer(&mut self, origin: ReadOrigin, index: LogIndex) {
         match origin {
-            ReadOrigin::Local(read) => self.outputs.push_back(Output::ReadReady { read, index }),
+            ReadOrigin::Local(read) => self.outbox.push(Output::ReadReady { read, index }),
             ReadOrigin::Remote(to, question) => {
                 self.send(to, Body::ReadIndexReply { question, index });
             }
