@@ -1,4 +1,8 @@
-//! The log as far as it is in memory: where terms begin, and the newest entries.
+//! The log, its way to the disk, and its way to the state machine.
+//!
+//! Owns [`Log`] (where terms begin, and the newest entries), [`Durability`] (writes under way, and
+//! the messages that wait for them) and [`Applier`] (what the state machine was given). Uses
+//! `protocol`.
 //!
 //! **Invariant: terms never fall along the log, and each index after `start` up to `last` lies in
 //! exactly one run of a term** (log matching, Raft §5.3). The entries in memory are the newest
@@ -8,6 +12,8 @@
 
 mod applier;
 mod durability;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod recent;
 
 use alloc::collections::VecDeque;
@@ -256,6 +262,18 @@ impl Log {
     /// Whether (term, index) is in the log, as far as the log reaches back.
     pub(crate) fn contains(&self, at: Version) -> bool {
         self.term(at.index) == Some(at.term)
+    }
+
+    /// Whether these are consecutive entries of the log from `from` on, one at least.
+    pub(crate) fn contains_all(&self, from: LogIndex, entries: &Entries) -> bool {
+        let expected = (from.0..).map(LogIndex);
+        let is_in_log = |(entry, index): (&Entry, LogIndex)| {
+            let same = self.contains(entry.version());
+            #[cfg(feature = "mutants")]
+            let same = same || mutants::ignores_fetched_term();
+            entry.index == index && same
+        };
+        !entries.is_empty() && entries.iter().zip(expected).all(is_in_log)
     }
 
     /// Entries `from..=to`, all in memory.

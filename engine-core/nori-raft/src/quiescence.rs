@@ -261,8 +261,8 @@ impl Raft {
     /// Everything here is durable and applied.
     fn is_settled(&self) -> bool {
         self.durability.is_idle()
-            && self.installing.is_none()
+            && self.applier.installing().is_none()
             && self.repair.is_none()
-            && self.applied_index == self.commit_index
+            && self.applier.applied_index() == self.commit_index
     }
 }

@@ -7,6 +7,8 @@ mod fetch;
 mod follower;
 mod leader;
 mod membership;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod output;
 mod receive;
 mod recovery;
@@ -26,7 +28,7 @@ use crate::log::{Applier, Durability, Log};
 use crate::membership::Membership;
 use crate::protocol::{
     Config, Configuration, Error, Event, HardState, Input, Outbox, Output, Payload, Restored, Role,
-    SnapshotMeta, Status, Stretch,
+    Status, Stretch,
 };
 use crate::quiescence::Quiescence;
 use crate::reads::FollowerReads;
@@ -61,20 +63,12 @@ pub struct Raft {
     pub(crate) durability: Durability,
     /// Never falls; at or below the log's end.
     pub(crate) commit_index: LogIndex,
-    /// Handed out in `Apply`; at or below the commit index and the durable index.
-    pub(crate) handed_out_index: LogIndex,
-    /// Applied, as the host said; at or below `handed_out_index`.
-    pub(crate) applied_index: LogIndex,
     pub(crate) applier: Applier,
-    /// The snapshot that the host is installing.
-    pub(crate) installing: Option<SnapshotMeta>,
     pub(crate) outbox: Outbox,
     /// Whether an input came since the last flush.
     dirty: bool,
     /// What it has lost of its log or votes; `None`: nothing.
     pub(crate) repair: Option<Box<Repair>>,
-    /// The first of the committed entries that are being read back for application.
-    pub(crate) fetching: Option<LogIndex>,
 }
 
 impl Raft {
@@ -131,12 +125,8 @@ impl Raft {
             lacks_commands,
             log,
             commit_index,
-            handed_out_index: restored.applied,
-            applied_index: restored.applied,
-            applier: Applier::default(),
-            installing: None,
+            applier: Applier::new(restored.applied),
             repair,
-            fetching: None,
             outbox,
             dirty: true,
             config,
@@ -190,13 +180,8 @@ impl Raft {
                 }
             }
             Input::Applied(index) => {
-                assert!(
-                    index <= self.handed_out_index,
-                    "only what was handed out is applied"
-                );
-                self.applied_index = self.applied_index.max(index);
                 self.applier.applied(index);
-                if self.handed_out_index == self.commit_index {
+                if self.applier.handed_out_index() == self.commit_index {
                     // No committed entry waits to be handed out, so there is nothing to flush.
                     return Ok(());
                 }
@@ -297,8 +282,8 @@ impl Raft {
             durable_index: self.durability.durable_index(),
             commit_index: self.commit_index,
             commit_term: self.commit_term(),
-            handed_out_index: self.handed_out_index,
-            applied_index: self.applied_index,
+            handed_out_index: self.applier.handed_out_index(),
+            applied_index: self.applier.applied_index(),
             lease_until,
             peers,
         }

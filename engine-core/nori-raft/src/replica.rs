@@ -248,18 +248,18 @@ impl Replica {
 impl Dormant {
     /// What is kept of a replica; `None` while it cannot be put away.
     fn of(raft: &Raft, common: &Common) -> Option<Self> {
-        if !raft.is_quiescent() || !raft.outbox.is_empty() || raft.installing.is_some() {
+        if !raft.is_quiescent() || !raft.outbox.is_empty() || raft.applier.installing().is_some() {
             return None;
         }
         let last = raft.log.last();
         let (leader, configuration) = (raft.leader?, raft.configuration()?);
         let settled = raft.commit_index == last.index
-            && raft.applied_index == last.index
+            && raft.applier.applied_index() == last.index
             && raft.durability.durable_index() == last.index
             && raft.durability.is_idle()
             && raft.follower_reads.is_idle()
             && raft.repair.is_none()
-            && raft.fetching.is_none()
+            && !raft.applier.is_fetching()
             && !raft.membership.is_uncommitted();
         let round = match &raft.role {
             RoleState::Leader(leader) => {

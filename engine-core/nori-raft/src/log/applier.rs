@@ -1,4 +1,4 @@
-//! Entries that were handed out and are not applied yet.
+//! Hands committed entries and snapshots to the state machine.
 //!
 //! **Invariant: after the batch that is being applied, at most [`Config::unapplied_bytes_max`]
 //! bytes of entries are handed out, and one batch more.** Later committed entries wait in the log,
@@ -7,39 +7,183 @@
 
 use alloc::collections::VecDeque;
 
-use norikv_types::{LogIndex, Mutant, breaks};
+use norikv_types::LogIndex;
 
-use crate::protocol::{Config, Entries, Entry};
+use super::Log;
+#[cfg(feature = "mutants")]
+use super::mutants;
+use crate::protocol::{Config, Entries, Entry, Outbox, Output, Reader, SnapshotMeta};
 
-/// Batches that were handed out and are not applied: the last entry of each, and the bytes up to its end.
-#[derive(Debug, Default)]
-pub(crate) struct Applier(VecDeque<(LogIndex, u64)>);
+/// How far the state machine is, and what it has been given.
+#[derive(Debug)]
+pub(crate) struct Applier {
+    /// Handed out in `Apply`; at or below the commit index and the durable index.
+    handed_out_index: LogIndex,
+    /// Applied, as the host reported; at or below `handed_out_index`.
+    applied_index: LogIndex,
+    /// Batches that were handed out and are not applied: the last entry of each, and the bytes up to
+    /// its end.
+    batches: VecDeque<(LogIndex, u64)>,
+    /// The first of the committed entries that are being read back.
+    fetching: Option<LogIndex>,
+    /// The snapshot that the host is installing. No entry is handed out meanwhile.
+    installing: Option<SnapshotMeta>,
+}
 
 impl Applier {
-    /// Whether the next batch has to wait until something is applied.
-    pub(crate) fn is_full(&self, config: &Config) -> bool {
-        let (Some((_, first)), Some((_, last))) = (self.0.front(), self.0.back()) else {
-            return false;
-        };
-        last - first >= config.unapplied_bytes_max && !breaks(Mutant::ApplierFlooded)
+    pub(crate) const fn new(applied_index: LogIndex) -> Self {
+        Self {
+            handed_out_index: applied_index,
+            applied_index,
+            batches: VecDeque::new(),
+            fetching: None,
+            installing: None,
+        }
     }
 
-    /// A batch is handed out.
-    pub(crate) fn hand_out(&mut self, entries: &Entries) {
-        if let Some(last) = entries.last() {
-            let before = self.0.back().map_or(0, |(_, end)| *end);
-            let bytes: u64 = entries.iter().map(Entry::size).sum();
-            self.0.push_back((last.index, before + bytes));
+    /// Hands out the entries up to `to`, or asks the host to read them back. Those up to
+    /// `held_by_all` leave memory.
+    #[inline]
+    pub(crate) fn hand_out(
+        &mut self,
+        to: LogIndex,
+        held_by_all: LogIndex,
+        log: &mut Log,
+        config: &Config,
+        outbox: &mut Outbox,
+    ) {
+        let waits = self.installing.is_some() || self.fetching.is_some();
+        if waits || to <= self.handed_out_index || self.is_full(config) {
+            return;
+        }
+        let from = self.handed_out_index.next();
+        let recent_from = log.recent_from();
+        if from < recent_from {
+            self.fetching = Some(from);
+            outbox.push(Output::FetchEntries {
+                reader: Reader::Apply,
+                from,
+                up_to: to.min(recent_from.prev()),
+                bytes_max: u64::from(config.append_bytes_max),
+            });
+            return;
+        }
+        while self.handed_out_index < to && !self.is_full(config) {
+            let from = self.handed_out_index.next();
+            // After a restart a long log may be committed at once: in pieces, each can leave memory
+            // once it is applied.
+            let end = log.piece_end(from, to);
+            let entries = match end <= held_by_all {
+                true => log.release(from, end),
+                false => log.share(from, end),
+            };
+            self.push(entries, end, outbox);
+        }
+    }
+
+    /// The host read entries back, or could not. Hands them out if they are next and end at or
+    /// below `to`.
+    pub(crate) fn fetched(
+        &mut self,
+        from: LogIndex,
+        entries: Option<Entries>,
+        to: LogIndex,
+        outbox: &mut Outbox,
+    ) {
+        if self.fetching != Some(from) {
+            return;
+        }
+        self.fetching = None;
+        let Some(entries) = entries else {
+            return;
+        };
+        let last = entries.last().map_or(from, |entry| entry.index);
+        if self.installing.is_none() && from == self.handed_out_index.next() && last <= to {
+            self.push(entries, last, outbox);
         }
     }
 
     /// Everything up to `index` is applied.
+    #[inline]
     pub(crate) fn applied(&mut self, index: LogIndex) {
-        while self.0.pop_front_if(|(last, _)| *last <= index).is_some() {}
+        assert!(
+            index <= self.handed_out_index,
+            "only what was handed out is applied"
+        );
+        self.applied_index = self.applied_index.max(index);
+        while self
+            .batches
+            .pop_front_if(|(last, _)| *last <= index)
+            .is_some()
+        {}
+    }
+
+    /// Asks the host to install `snapshot`, unless it is installing one.
+    pub(crate) fn install(&mut self, snapshot: SnapshotMeta, outbox: &mut Outbox) {
+        if self.installing.is_none() {
+            self.installing = Some(snapshot);
+            outbox.push(Output::InstallSnapshot { snapshot });
+        }
+    }
+
+    /// The snapshot is installed: application continues after it.
+    pub(crate) fn installed(&mut self, snapshot: SnapshotMeta) {
+        assert!(
+            self.installing.take() == Some(snapshot),
+            "only the snapshot that was asked for is installed"
+        );
+        assert!(
+            snapshot.index > self.handed_out_index,
+            "the state never goes back"
+        );
+        self.handed_out_index = snapshot.index;
+        self.fetching = None;
+        self.applied(snapshot.index);
     }
 
     /// Frees the buffer for batches, which is empty.
     pub(crate) fn trim(&mut self) {
-        self.0.shrink_to_fit();
+        self.batches.shrink_to_fit();
+    }
+
+    pub(crate) const fn handed_out_index(&self) -> LogIndex {
+        self.handed_out_index
+    }
+
+    pub(crate) const fn applied_index(&self) -> LogIndex {
+        self.applied_index
+    }
+
+    /// The last index of the snapshot that the host is installing.
+    pub(crate) fn installing(&self) -> Option<LogIndex> {
+        self.installing.map(|snapshot| snapshot.index)
+    }
+
+    /// Whether the host is reading entries back for application.
+    pub(crate) const fn is_fetching(&self) -> bool {
+        self.fetching.is_some()
+    }
+
+    /// Whether the next batch has to wait until something is applied.
+    fn is_full(&self, config: &Config) -> bool {
+        #[cfg(feature = "mutants")]
+        if mutants::floods_applier() {
+            return false;
+        }
+        let (Some((_, first)), Some((_, last))) = (self.batches.front(), self.batches.back())
+        else {
+            return false;
+        };
+        last - first >= config.unapplied_bytes_max
+    }
+
+    /// Hands out one batch, which ends at `last`.
+    #[inline]
+    fn push(&mut self, entries: Entries, last: LogIndex, outbox: &mut Outbox) {
+        let before = self.batches.back().map_or(0, |(_, end)| *end);
+        let bytes: u64 = entries.iter().map(Entry::size).sum();
+        self.batches.push_back((last, before + bytes));
+        self.handed_out_index = last;
+        outbox.push(Output::Apply { entries });
     }
 }

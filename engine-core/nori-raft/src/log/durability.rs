@@ -8,8 +8,10 @@
 
 use alloc::collections::VecDeque;
 
-use norikv_types::{LogIndex, Mutant, NodeId, Term, breaks};
+use norikv_types::{LogIndex, NodeId, Term};
 
+#[cfg(feature = "mutants")]
+use super::mutants;
 use crate::protocol::{Message, SnapshotMeta, WriteId};
 
 /// Writes under way and what waits for them.
@@ -173,9 +175,8 @@ impl Durability {
     pub(crate) fn complete(&mut self, write: WriteId) -> bool {
         if let Some(at) = self.position(write) {
             self.pending[at].done = true;
-            if breaks(Mutant::LaterWriteCompletesEarlier) {
-                (self.pending.range_mut(..at)).for_each(|pending| pending.done = true);
-            }
+            #[cfg(feature = "mutants")]
+            mutants::complete_earlier_writes(self.pending.range_mut(..at).map(|it| &mut it.done));
         }
         let before = self.completed;
         while let Some(pending) = self.pending.pop_front_if(|pending| pending.done) {
@@ -291,7 +292,8 @@ impl Durability {
     fn cut(&mut self, keep: LogIndex) {
         self.durable_index = self.durable_index.min(keep);
         self.stored_index = self.stored_index.min(keep);
-        if breaks(Mutant::CutWritesCount) {
+        #[cfg(feature = "mutants")]
+        if mutants::counts_cut_writes() {
             return;
         }
         for pending in self.pending.iter_mut().rev() {

@@ -178,7 +178,7 @@ impl Raft {
             outcome: AppendOutcome::Accepted {
                 match_index,
                 received_index,
-                installing: self.installing.map(|snapshot| snapshot.index),
+                installing: self.applier.installing(),
             },
         };
         let needs = self.durability.newest_write();

@@ -3,6 +3,8 @@
 use norikv_types::{LogIndex, Mutant, NodeId, breaks};
 
 use super::Raft;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use super::role::RoleState;
 use crate::protocol::{Body, Entries, HardState, Message, Output, Persist};
 
@@ -59,11 +61,27 @@ impl Raft {
         self.request_read_index();
         self.replicate();
         self.settle_repair();
-        self.hand_out();
+        let (to, held_by_all) = (self.applicable_index(), self.held_by_all());
+        #[cfg(feature = "mutants")]
+        let to = mutants::apply_past_damage(self).unwrap_or(to);
+        self.applier.hand_out(
+            to,
+            held_by_all,
+            &mut self.log,
+            &self.config,
+            &mut self.outbox,
+        );
         self.log
-            .evict(self.held_by_all().min(self.handed_out_index), 0);
+            .evict(held_by_all.min(self.applier.handed_out_index()), 0);
         let settled = self.commit_index.min(self.durability.stored_index());
         self.log.evict(settled, self.config.recent_bytes_max);
+    }
+
+    /// Up to here entries may be applied: they are committed, durable and not missing (Raft figure
+    /// 2, "rules for servers").
+    pub(crate) fn applicable_index(&self) -> LogIndex {
+        let settled = self.commit_index.min(self.durability.durable_index());
+        settled.min(self.intact_index())
     }
 
     /// Up to here entries are committed, stored and, on a leader, in the log of every peer.

@@ -49,7 +49,7 @@ impl Raft {
         if self.leader.is_some() || self.ignores_candidates() {
             return Err(RecoveryFault::HasLeader);
         }
-        if self.installing.is_some() {
+        if self.applier.installing().is_some() {
             return Err(RecoveryFault::Installing);
         }
         if gone.contains(&own) {

@@ -10,9 +10,7 @@ use norikv_types::{LogIndex, Mutant, NodeId, Term, breaks};
 
 use super::Raft;
 use super::role::RoleState;
-use crate::protocol::{
-    AppendOutcome, AppendReply, Body, Configuration, Event, Output, SnapshotMeta,
-};
+use crate::protocol::{AppendOutcome, AppendReply, Body, Configuration, Event, SnapshotMeta};
 use crate::replication::{Progress, SnapshotTransfer};
 
 impl Raft {
@@ -20,7 +18,7 @@ impl Raft {
     /// peer's next answer.
     pub(crate) fn snapshot_exported(&mut self, to: NodeId, snapshot: Option<SnapshotMeta>) {
         assert!(
-            snapshot.is_none_or(|snapshot| snapshot.index <= self.applied_index),
+            snapshot.is_none_or(|snapshot| snapshot.index <= self.applier.applied_index()),
             "an export covers what is applied"
         );
         if let RoleState::Leader(leader) = &mut self.role
@@ -67,11 +65,10 @@ impl Raft {
         }
         self.follow(from, term);
         let fills = (self.unfilled_from()).is_some_and(|unfilled| unfilled <= snapshot.index);
-        let helps =
-            snapshot.index > self.commit_index || (fills && snapshot.index > self.handed_out_index);
-        if helps && self.installing.is_none() {
-            self.installing = Some(snapshot);
-            self.outbox.push(Output::InstallSnapshot { snapshot });
+        let helps = snapshot.index > self.commit_index
+            || (fills && snapshot.index > self.applier.handed_out_index());
+        if helps {
+            self.applier.install(snapshot, &mut self.outbox);
         }
         self.acknowledge(self.follower.round, false);
     }
@@ -82,14 +79,7 @@ impl Raft {
         snapshot: SnapshotMeta,
         configuration: Option<Configuration>,
     ) {
-        assert!(
-            self.installing.take() == Some(snapshot),
-            "only the snapshot that was asked for is installed"
-        );
-        assert!(
-            snapshot.index > self.handed_out_index,
-            "the state never goes back"
-        );
+        self.applier.installed(snapshot);
         let log_kept = self.log.contains(snapshot.version())
             && !self.is_unknown(snapshot.index)
             && !breaks(Mutant::SnapshotDropsTail);
@@ -116,10 +106,6 @@ impl Raft {
         };
         self.membership
             .install(snapshot.index, configuration, log_kept);
-        self.handed_out_index = snapshot.index;
-        self.applied_index = snapshot.index;
-        self.applier.applied(snapshot.index);
-        self.fetching = None;
         if snapshot.index > self.commit_index {
             self.commit(snapshot.index);
         }
@@ -133,7 +119,7 @@ impl Raft {
     /// Forgets entries that the host no longer needs here.
     pub(crate) fn compact(&mut self, index: LogIndex) {
         assert!(
-            index <= self.applied_index,
+            index <= self.applier.applied_index(),
             "only what is applied may be forgotten"
         );
         self.skip_damage(index, None);

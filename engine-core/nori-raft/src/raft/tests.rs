@@ -1,7 +1,7 @@
 use alloc::vec;
 
 use super::*;
-use crate::protocol::{ConfigFault, Entry, Persist, RestoredFault};
+use crate::protocol::{ConfigFault, Entry, Persist, RestoredFault, SnapshotMeta};
 
 fn entry(term: u64, index: u64) -> Entry {
     Entry {

@@ -142,7 +142,7 @@ impl Raft {
         }
         self.follow(from, term);
         let heard_later = round < self.follower.round && !breaks(Mutant::StaleTransferHeeded);
-        if self.may_campaign() && self.installing.is_none() && !heard_later {
+        if self.may_campaign() && self.applier.installing().is_none() && !heard_later {
             self.campaign(Some(round));
         }
     }
