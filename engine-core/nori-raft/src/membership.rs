@@ -1,15 +1,22 @@
-//! Which of the log's configurations is in force.
+//! Which of the log's configurations is in force, and which may follow it.
+//!
+//! Owns [`Membership`]. Uses `protocol`.
 //!
 //! **Invariant: the newest configuration in the log is in force, committed or not** (dissertation
 //! §4.1). It is rolled back when its entry is cut. Committed entries are never cut, so only the
 //! newest committed configuration is kept. If the log has none, the state machine's is in force; if
 //! that has none, the founding one.
 
+#[cfg(feature = "mutants")]
+pub(crate) mod mutants;
+
 use alloc::vec::Vec;
 
-use norikv_types::{LogIndex, Mutant, NodeId, breaks};
+use norikv_types::{LogIndex, NodeId};
 
-use crate::protocol::{Configuration, Entry, Payload};
+use crate::protocol::{
+    Configuration, ConfigurationFault, Entry, MembershipChange, Payload, Refusal,
+};
 
 /// The configurations that may be in force, oldest first.
 #[derive(Debug)]
@@ -51,7 +58,8 @@ impl Membership {
 
     /// The configuration in force.
     pub(crate) fn current(&self) -> &Configuration {
-        if breaks(Mutant::ConfigurationAtCommit) {
+        #[cfg(feature = "mutants")]
+        if mutants::waits_for_commit() {
             return &self.base;
         }
         self.stack
@@ -80,7 +88,42 @@ impl Membership {
             .filter(|_| self.is_uncommitted())
             .chain(stack)
             .chain(core::iter::once(self.current()))
-            .any(|configuration| configuration.is_voter(id) && !configuration.is_witness(id))
+            .any(|configuration| configuration.can_lead(id))
+    }
+
+    /// The configuration that a leader appends for `change`. `term_committed`: it has committed an
+    /// entry of its own term.
+    ///
+    /// # Errors
+    /// Why the change is refused.
+    pub(crate) fn next(
+        &self,
+        change: &MembershipChange,
+        term_committed: bool,
+    ) -> Result<Configuration, Refusal> {
+        #[cfg(feature = "mutants")]
+        if mutants::changes_at_any_time() {
+            return self.after(change);
+        }
+        if !term_committed {
+            return Err(Refusal::TermNotCommitted);
+        }
+        if self.is_uncommitted() {
+            return Err(Refusal::ChangeUnderWay);
+        }
+        self.after(change)
+    }
+
+    /// The configuration that follows a joint one which the leader leaves by itself.
+    pub(crate) fn after_auto_leave(&self) -> Option<Configuration> {
+        let current = self.current();
+        if !current.is_joint() || !current.leaves_by_itself() {
+            return None;
+        }
+        let Ok(next) = current.change(&MembershipChange::Leave) else {
+            unreachable!("a joint configuration can be left");
+        };
+        Some(next)
     }
 
     /// An entry of the log carries `configuration`.
@@ -136,13 +179,28 @@ impl Membership {
         } else {
             self.stack.clear();
         }
+        #[cfg(feature = "mutants")]
+        if mutants::ignores_snapshot() {
+            return;
+        }
         if let Some(configuration) = configuration
             && index >= self.base_index
-            && !breaks(Mutant::SnapshotForgetsMembers)
         {
             self.base = configuration;
             self.base_index = index;
         }
+    }
+
+    fn after(&self, change: &MembershipChange) -> Result<Configuration, Refusal> {
+        let current = self.current();
+        let next = current.change(change).map_err(|fault| match fault {
+            ConfigurationFault::Joint => Refusal::ChangeUnderWay,
+            fault => Refusal::BadChange(fault),
+        })?;
+        if next == *current {
+            return Err(Refusal::VoidChange);
+        }
+        Ok(next)
     }
 }
 

@@ -11,6 +11,8 @@ mod error;
 mod event;
 mod io;
 mod message;
+#[cfg(feature = "mutants")]
+mod mutants;
 mod outbox;
 mod quorum;
 mod recovery;

@@ -20,7 +20,7 @@ mod validation;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use norikv_types::{LogIndex, Mono, Mutant, NodeId, Term, breaks};
+use norikv_types::{LogIndex, Mono, NodeId, Term};
 
 use self::follower::FollowerState;
 use crate::election::ElectionTimer;
@@ -353,12 +353,15 @@ impl Raft {
             "only what is in the log is committed, once"
         );
         let old = core::mem::replace(&mut self.commit_index, index);
-        let covers_configuration = self.membership.commit(index);
+        #[cfg(feature = "mutants")]
+        let switches = crate::membership::mutants::switches_at_commit(&self.membership, index);
+        self.membership.commit(index);
         self.leader_commit_advanced(old);
         self.outbox.event(Event::CommitAdvanced {
             commit_index: index,
         });
-        if covers_configuration && breaks(Mutant::ConfigurationAtCommit) {
+        #[cfg(feature = "mutants")]
+        if switches {
             self.configuration_changed();
         }
         self.configuration_committed();

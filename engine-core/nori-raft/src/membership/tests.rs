@@ -1,6 +1,6 @@
 use alloc::vec;
 
-use norikv_types::Term;
+use norikv_types::{Mutant, Term};
 
 use super::*;
 

@@ -226,6 +226,11 @@ impl Configuration {
         contains(&self.witnesses, id)
     }
 
+    /// Whether it is a voter that holds data.
+    pub(crate) fn can_lead(&self, id: NodeId) -> bool {
+        self.is_voter(id) && !self.is_witness(id)
+    }
+
     /// Whether it belongs to the group in any role.
     #[must_use]
     pub fn contains(&self, id: NodeId) -> bool {

@@ -4,7 +4,10 @@
 //! sets** (Raft §6). An empty set agrees to everything, so that a joint quorum with an empty half
 //! is a plain majority; no [`Configuration`](crate::Configuration) has an empty first half.
 
-use norikv_types::{LogIndex, Mutant, NodeId, breaks};
+use norikv_types::{LogIndex, NodeId};
+
+#[cfg(feature = "mutants")]
+use super::mutants;
 
 /// A majority of these voters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -99,7 +102,8 @@ impl JointQuorum<'_> {
     #[must_use]
     pub fn vote_result(self, vote: impl Fn(NodeId) -> Option<bool>) -> VoteResult {
         let incoming = self.incoming.vote_result(&vote);
-        if breaks(Mutant::JointByOneHalf) {
+        #[cfg(feature = "mutants")]
+        if mutants::ignores_outgoing_voters() {
             return incoming;
         }
         match (incoming, self.outgoing.vote_result(&vote)) {
@@ -112,7 +116,8 @@ impl JointQuorum<'_> {
     /// The highest number that both majorities have reached.
     pub(crate) fn reached(self, of: impl Fn(NodeId) -> u64) -> u64 {
         let incoming = self.incoming.reached(&of);
-        if breaks(Mutant::JointByOneHalf) {
+        #[cfg(feature = "mutants")]
+        if mutants::ignores_outgoing_voters() {
             return incoming;
         }
         incoming.min(self.outgoing.reached(of))

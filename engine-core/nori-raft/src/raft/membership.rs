@@ -7,14 +7,14 @@
 //! A leader that is no longer a voter leads, without counting itself, until that configuration is
 //! committed, and then steps down (dissertation §4.2.2).
 
-use norikv_types::{Mono, Mutant, NodeId, breaks};
+use norikv_types::{Mono, NodeId};
 
 use super::Raft;
 use super::leader::LeaderState;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use super::role::RoleState;
-use crate::protocol::{
-    Configuration, ConfigurationFault, MembershipChange, Output, Payload, ProposalId, Refusal,
-};
+use crate::protocol::{Configuration, MembershipChange, Output, Payload, ProposalId, Refusal};
 use crate::replication::Peer;
 
 impl LeaderState {
@@ -66,37 +66,23 @@ impl LeaderState {
 impl Raft {
     /// Appends another configuration, or refuses to.
     pub(crate) fn change_membership(&mut self, proposal: ProposalId, change: &MembershipChange) {
-        match self.changed(change) {
+        let next = match &self.role {
+            RoleState::Leader(leader) if leader.transfer.is_some() => Err(Refusal::Transferring),
+            RoleState::Leader(leader) => {
+                let term_committed = self.commit_index >= leader.first_index;
+                self.membership.next(change, term_committed)
+            }
+            RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
+                Err(Refusal::NotLeader)
+            }
+        };
+        match next {
             Ok(next) => {
                 let version = self.append(Payload::Configuration(next.into()));
                 self.outbox.push(Output::Appended { proposal, version });
             }
             Err(reason) => self.drop_proposal(proposal, reason),
         }
-    }
-
-    fn changed(&self, change: &MembershipChange) -> Result<Configuration, Refusal> {
-        let RoleState::Leader(leader) = &self.role else {
-            return Err(Refusal::NotLeader);
-        };
-        if leader.transfer.is_some() {
-            return Err(Refusal::Transferring);
-        }
-        if self.commit_index < leader.first_index && !breaks(Mutant::ChangesBeforeFirstCommit) {
-            return Err(Refusal::TermNotCommitted);
-        }
-        if self.membership.is_uncommitted() && !breaks(Mutant::ChangesBeforeFirstCommit) {
-            return Err(Refusal::ChangeUnderWay);
-        }
-        let current = self.membership.current();
-        let next = current.change(change).map_err(|fault| match fault {
-            ConfigurationFault::Joint => Refusal::ChangeUnderWay,
-            fault => Refusal::BadChange(fault),
-        })?;
-        if next == *current {
-            return Err(Refusal::VoidChange);
-        }
-        Ok(next)
     }
 
     /// Another configuration is in force: a leader replicates to its members.
@@ -117,13 +103,13 @@ impl Raft {
         if self.commit_index < leader.first_index || self.membership.is_uncommitted() {
             return;
         }
-        let current = self.membership.current();
-        if current.is_joint() && current.leaves_by_itself() {
-            let Ok(next) = current.change(&MembershipChange::Leave) else {
-                unreachable!("a joint configuration can be left");
-            };
+        if let Some(next) = self.membership.after_auto_leave() {
             self.append(Payload::Configuration(next.into()));
-        } else if !current.is_voter(self.config.id) && !breaks(Mutant::RemovedLeaderCounts) {
+        } else if !self.membership.current().is_voter(self.config.id) {
+            #[cfg(feature = "mutants")]
+            if mutants::leads_after_removal() {
+                return;
+            }
             self.resign();
         }
     }

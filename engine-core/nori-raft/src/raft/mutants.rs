@@ -9,3 +9,8 @@ pub(super) fn apply_past_damage(raft: &Raft) -> Option<LogIndex> {
     breaks(Mutant::AppliesWhatItLost)
         .then(|| raft.commit_index.min(raft.durability.durable_index()))
 }
+
+/// A leader does not step down when it is no longer a voter.
+pub(super) fn leads_after_removal() -> bool {
+    breaks(Mutant::RemovedLeaderCounts)
+}

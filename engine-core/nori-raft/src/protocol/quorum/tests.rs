@@ -1,5 +1,7 @@
 use alloc::vec::Vec;
 
+use norikv_types::Mutant;
+
 use super::*;
 
 fn nodes(count: u64) -> Vec<NodeId> {
