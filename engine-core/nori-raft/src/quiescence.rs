@@ -262,7 +262,7 @@ impl Raft {
     fn is_settled(&self) -> bool {
         self.durability.is_idle()
             && self.applier.installing().is_none()
-            && self.repair.is_none()
+            && !self.is_damaged()
             && self.applier.applied_index() == self.commit_index
     }
 }

@@ -12,12 +12,12 @@ mod mutants;
 mod output;
 mod receive;
 mod recovery;
+mod repair;
 mod role;
 mod snapshot;
 mod transfer;
 mod validation;
 
-use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use norikv_types::{LogIndex, Mono, NodeId, Term};
@@ -67,8 +67,7 @@ pub struct Raft {
     pub(crate) outbox: Outbox,
     /// Whether an input came since the last flush.
     dirty: bool,
-    /// What it has lost of its log or votes; `None`: nothing.
-    pub(crate) repair: Option<Box<Repair>>,
+    pub(crate) repair: Repair,
 }
 
 impl Raft {
@@ -92,7 +91,7 @@ impl Raft {
             durability.stage_hard_state();
         }
         let commit_index = restored.hard_state.commit_index.max(restored.applied);
-        let repair = Repair::of(&restored, now);
+        let repair = Repair::new(&restored, now);
         let mut outbox = Outbox::default();
         for &Stretch { from, up_to } in &restored.damaged {
             outbox.event(Event::EntriesDamaged { from, up_to });
@@ -191,7 +190,7 @@ impl Raft {
                 from,
                 entries,
             } => self.entries_fetched(reader, from, entries),
-            Input::Damaged(stretch) => self.damaged(stretch.from, stretch.up_to),
+            Input::Damaged(stretch) => self.damaged(stretch),
             Input::Compact(index) => self.compact(index),
             Input::SnapshotExported { to, snapshot } => self.snapshot_exported(to, snapshot),
             Input::SnapshotSent { to, ok } => self.snapshot_sent(to, ok),
@@ -252,7 +251,7 @@ impl Raft {
                 Some(asks.map_or(own, |at| at.min(own)))
             }
         };
-        match self.repair_at() {
+        match self.repair.deadline(self.log.last_index()) {
             Some(at) => Some(due.map_or(at, |due| due.min(at))),
             None => due,
         }
@@ -327,7 +326,7 @@ impl Raft {
 
     fn commit_term(&self) -> Term {
         let index = self.commit_index;
-        let known = !self.is_unknown(index);
+        let known = !self.repair.is_unknown(index);
         self.log.term(index).filter(|_| known).unwrap_or_default()
     }
 

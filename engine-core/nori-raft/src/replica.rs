@@ -258,7 +258,7 @@ impl Dormant {
             && raft.durability.durable_index() == last.index
             && raft.durability.is_idle()
             && raft.follower_reads.is_idle()
-            && raft.repair.is_none()
+            && !raft.is_damaged()
             && !raft.applier.is_fetching()
             && !raft.membership.is_uncommitted();
         let round = match &raft.role {

@@ -8,7 +8,7 @@ use norikv_types::{LogIndex, NodeId, Version};
 
 use super::Raft;
 use super::role::RoleState;
-use crate::protocol::{Append, Body, Entries, Message, Output, Reader};
+use crate::protocol::{Append, Body, Entries, Message, Output, Reader, Stretch};
 use crate::replication::Progress;
 
 impl Raft {
@@ -20,7 +20,7 @@ impl Raft {
         entries: Option<Entries>,
     ) {
         if entries.is_none() {
-            self.damaged(from, from);
+            self.damaged(Stretch { from, up_to: from });
         }
         let entries = entries.filter(|entries| self.log.contains_all(from, entries));
         match reader {

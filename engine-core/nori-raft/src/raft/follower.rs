@@ -50,7 +50,7 @@ impl Raft {
         self.follower.round = self.follower.round.max(append.round);
         let prev = append.prev;
         let start = self.log.start().index;
-        if let Some(unfilled) = self.unfilled_from()
+        if let Some(unfilled) = self.repair.unfilled_from()
             && prev.index >= unfilled
         {
             // The logs may agree at `prev`, but entries before it are missing here.
@@ -87,9 +87,9 @@ impl Raft {
             self.log.sweep();
         }
         let end = LogIndex(prev.index.0 + append.entries.len() as u64);
-        self.take_back_from_leader(&append.entries);
+        self.repair_from_append(&append.entries);
         // From the first missing entry on the logs may differ.
-        let end = (self.unfilled_from()).map_or(end, |unfilled| end.min(unfilled.prev()));
+        let end = (self.repair.unfilled_from()).map_or(end, |unfilled| end.min(unfilled.prev()));
         self.take_entries(append.entries, end);
         self.follower.received_index = self.follower.received_index.max(end);
         if breaks(Mutant::DelayedAppendCuts) && delayed && end < self.log.last_index() {
@@ -127,10 +127,7 @@ impl Raft {
                 from > self.commit_index && from > self.follower.received_index,
                 "committed entries, and the leader's own, are never cut"
             );
-            self.log.truncate(from);
-            self.truncate_damage(from);
-            self.outbox.event(Event::LogTruncated { from });
-            changed = self.membership.truncate(from);
+            changed = self.truncate(from);
         }
         for entry in new.clone() {
             if let Payload::Configuration(configuration) = &entry.payload {
@@ -150,6 +147,14 @@ impl Raft {
         }
     }
 
+    /// Drops the entries at and above `from`. Returns whether another configuration is in force.
+    pub(crate) fn truncate(&mut self, from: LogIndex) -> bool {
+        self.log.truncate(from);
+        self.repair.truncate(from);
+        self.outbox.event(Event::LogTruncated { from });
+        self.membership.truncate(from)
+    }
+
     /// Tells the leader how much of its log is here. With `all` the answer waits until everything
     /// received is durable; without it, it says what is durable now.
     pub(crate) fn acknowledge(&mut self, round: u64, all: bool) {
@@ -158,7 +163,7 @@ impl Raft {
         }
         let intact_index = match breaks(Mutant::AcksWhatItLost) {
             true => INDEX_MAX,
-            false => self.intact_index(),
+            false => self.repair.intact_index(),
         };
         let received_index = if breaks(Mutant::AcksWholeLog) {
             self.log.last_index()

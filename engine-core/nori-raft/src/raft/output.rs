@@ -60,7 +60,9 @@ impl Raft {
         }
         self.request_read_index();
         self.replicate();
-        self.settle_repair();
+        let agreed = self.follower.received_index.max(self.commit_index);
+        self.repair
+            .settle(agreed, &self.log, &self.durability, &mut self.outbox);
         let (to, held_by_all) = (self.applicable_index(), self.held_by_all());
         #[cfg(feature = "mutants")]
         let to = mutants::apply_past_damage(self).unwrap_or(to);
@@ -81,7 +83,7 @@ impl Raft {
     /// 2, "rules for servers").
     pub(crate) fn applicable_index(&self) -> LogIndex {
         let settled = self.commit_index.min(self.durability.durable_index());
-        settled.min(self.intact_index())
+        settled.min(self.repair.intact_index())
     }
 
     /// Up to here entries are committed, stored and, on a leader, in the log of every peer.
@@ -110,7 +112,7 @@ impl Raft {
             Some(from) => self.log.share(from, last),
             None => Entries::new(),
         };
-        let rewrites = self.take_rewrites();
+        let rewrites = self.repair.take_rewrites();
         let (entries, rewrites) = match breaks(Mutant::RepairCuts) && entries.is_empty() {
             true => (rewrites, entries),
             false => (entries, rewrites),

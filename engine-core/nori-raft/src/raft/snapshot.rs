@@ -64,7 +64,8 @@ impl Raft {
             return;
         }
         self.follow(from, term);
-        let fills = (self.unfilled_from()).is_some_and(|unfilled| unfilled <= snapshot.index);
+        let fills =
+            (self.repair.unfilled_from()).is_some_and(|unfilled| unfilled <= snapshot.index);
         let helps = snapshot.index > self.commit_index
             || (fills && snapshot.index > self.applier.handed_out_index());
         if helps {
@@ -81,22 +82,23 @@ impl Raft {
     ) {
         self.applier.installed(snapshot);
         let log_kept = self.log.contains(snapshot.version())
-            && !self.is_unknown(snapshot.index)
+            && !self.repair.is_unknown(snapshot.index)
             && !breaks(Mutant::SnapshotDropsTail);
-        let ended = self.log.last_index();
         if self.is_damaged() && log_kept {
             // Lost entries that the snapshot covers are no longer needed, and cannot be sent to a
             // peer.
             self.log.compact(snapshot.index);
         }
-        self.skip_damage(snapshot.index, (!log_kept).then_some(ended));
         if log_kept {
+            self.repair.compact(snapshot.index);
             self.durability.covered(snapshot.index);
         } else {
             assert!(
                 !matches!(self.role, RoleState::Leader(_)),
                 "a leader's log holds everything committed"
             );
+            self.repair
+                .reset(snapshot.index, self.log.last_index(), self.term);
             self.log.reset(snapshot);
             self.durability.stage_reset(snapshot);
         }
@@ -122,7 +124,7 @@ impl Raft {
             index <= self.applier.applied_index(),
             "only what is applied may be forgotten"
         );
-        self.skip_damage(index, None);
+        self.repair.compact(index);
         self.log.compact(index);
     }
 }

@@ -10,6 +10,7 @@ use crate::protocol::{
     Append, AppendOutcome, AppendReply, Body, Entry, Error, INDEX_MAX, Message, Misuse, Payload,
     SnapshotMeta, TERM_MAX,
 };
+use crate::repair::{check_fetch, check_piece};
 
 impl Raft {
     pub(crate) fn check_peer(&self, from: NodeId, term: Term) -> Result<(), Misuse> {
@@ -54,8 +55,8 @@ impl Raft {
             Body::ReadIndexReply { .. } => Ok(()),
             Body::AppendReply(reply) if term == self.term => self.check_append_reply(reply),
             Body::AppendReply(_) => Ok(()),
-            Body::FetchEntries(wanted) => Self::check_fetch(*wanted),
-            Body::Entries(piece) => Self::check_piece(term, piece),
+            Body::FetchEntries(wanted) => check_fetch(*wanted),
+            Body::Entries(piece) => check_piece(term, piece),
             Body::Quiesce(quiesce) if term >= self.term => {
                 self.check_append(from, term, &quiesce.as_append())
             }
@@ -133,7 +134,7 @@ impl Raft {
             return Ok(());
         }
         match self.log.term(at.index) {
-            _ if self.is_unknown(at.index) => Ok(()),
+            _ if self.repair.is_unknown(at.index) => Ok(()),
             Some(own) if own != at.term => Err(if at.index <= self.commit_index {
                 Misuse::RewritesCommitted
             } else {

@@ -13,14 +13,14 @@ pub(super) struct Hole {
     /// Up to here peers have sent the entries.
     pub(super) filled: LogIndex,
     /// What a peer's log says of the last entry, by the entry after it.
-    pub(super) close: Close,
+    pub(super) end: HoleEnd,
     /// The write that stores the repaired entries.
     pub(super) write: u64,
 }
 
 /// What is known of the last entry of a stretch whose term is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Close {
+pub(super) enum HoleEnd {
     /// Nothing, and no peer was asked.
     Unknown,
     /// A peer sent it without the entry after it: that one is asked for first.
@@ -38,7 +38,7 @@ impl Hole {
             up_to,
             is_term_known,
             filled: from.prev(),
-            close: Close::Unknown,
+            end: HoleEnd::Unknown,
             write: 0,
         }
     }

@@ -1,0 +1,181 @@
+//! Connects repair to the log, the membership and the leader.
+
+use norikv_types::{NodeId, Term, Version};
+
+use super::Raft;
+use super::role::RoleState;
+use crate::protocol::{Body, Entries, Event, LogPiece, Output, Payload, PeerState, Stretch};
+use crate::repair::{Offer, Verdict, read_piece};
+use crate::replication::Progress;
+
+impl Raft {
+    /// Whether the replica has lost entries or votes, and is not repaired yet.
+    #[must_use]
+    pub const fn is_damaged(&self) -> bool {
+        self.repair.is_damaged()
+    }
+
+    /// Whether the replica may have forgotten its term or its vote. If so, it never answers a
+    /// leader or a candidate again.
+    #[must_use]
+    pub fn is_amnesic(&self) -> bool {
+        self.repair.is_amnesic()
+    }
+
+    /// Stored entries cannot be read.
+    pub(crate) fn damaged(&mut self, stretch: Stretch) {
+        self.repair.damaged(
+            stretch,
+            &self.log,
+            &mut self.durability,
+            self.now,
+            &mut self.outbox,
+        );
+    }
+
+    /// Asks the next peer for missing entries, if that is due.
+    pub(crate) fn request_repair(&mut self) {
+        let request = self.repair.request(
+            self.log.last_index(),
+            self.leader,
+            self.membership.current(),
+            &self.config,
+            self.now,
+            &mut self.outbox,
+        );
+        if let Some((to, wanted)) = request {
+            self.send(to, Body::FetchEntries(wanted));
+        }
+    }
+
+    /// A peer asks for entries that it lost.
+    pub(crate) fn receive_fetch(&mut self, from: NodeId, wanted: Stretch) {
+        let start = self.log.start().index;
+        if wanted.from <= start {
+            // They are compacted here: a leader sends a snapshot instead.
+            if let RoleState::Leader(leader) = &mut self.role
+                && let Some(peer) = leader.peer_mut(from)
+                && !matches!(peer.progress, Progress::Snapshot(_))
+            {
+                peer.lacks(wanted.from);
+                let export = peer.needs_snapshot(start);
+                self.outbox.event(Event::PeerStateChanged {
+                    peer: from,
+                    state: PeerState::Snapshot,
+                });
+                if export {
+                    self.outbox.push(Output::ExportSnapshot { to: from });
+                }
+            }
+            return;
+        }
+        let durable = self
+            .durability
+            .durable_index()
+            .min(self.repair.intact_index());
+        let up_to = wanted.up_to.min(self.log.last_index().min(durable));
+        let wanted = Stretch { up_to, ..wanted };
+        if let Some(entries) = read_piece(from, wanted, &self.log, &self.config, &mut self.outbox) {
+            self.send_piece(from, entries);
+        }
+    }
+
+    /// Sends a peer entries that it lost.
+    pub(crate) fn send_piece(&mut self, to: NodeId, entries: Entries) {
+        let Some(first) = entries.first() else {
+            return;
+        };
+        let index = first.index.prev();
+        let Some(term) = self.log.term(index) else {
+            return;
+        };
+        let entries = match self.membership.current().is_witness(to) {
+            true => entries.for_witness(),
+            false => entries,
+        };
+        let piece = LogPiece {
+            prev: Version { term, index },
+            entries,
+            commit_index: self.commit_index,
+        };
+        self.send(to, Body::Entries(piece));
+    }
+
+    /// A peer's answer: entries that this replica lost.
+    pub(crate) fn receive_piece(&mut self, from: NodeId, term: Term, piece: &LogPiece) {
+        let from_leader = term == self.term && self.leader == Some(from);
+        let leader_term = from_leader.then_some(term);
+        let mut helped = self.repair.learn_hole_end(piece, leader_term, &self.log);
+        let mut prev = piece.prev;
+        for (at, entry) in piece.entries.iter().enumerate() {
+            // The entry before it here may conflict with the committed log: then this one does not
+            // follow it.
+            let follows = self.log.contains(prev) && !self.repair.is_unknown(prev.index);
+            let offer = Offer {
+                entry,
+                next: piece.entries.get(at + 1),
+                trusted: follows && (from_leader || entry.index <= piece.commit_index),
+                from_leader,
+            };
+            if let Verdict::Unproven | Verdict::Conflicts = self.accept_offer(offer) {
+                break;
+            }
+            helped = true;
+            prev = entry.version();
+        }
+        if helped {
+            self.repair.request_again(self.now);
+        }
+    }
+
+    /// Takes missing entries from an append of this term's leader, and cuts the log where it
+    /// conflicts with the leader's.
+    pub(crate) fn repair_from_append(&mut self, entries: &Entries) {
+        if !self.is_damaged() {
+            return;
+        }
+        for (at, entry) in entries.iter().enumerate() {
+            if self.repair.unfilled_from() != Some(entry.index) {
+                continue;
+            }
+            let offer = Offer {
+                entry,
+                next: entries.get(at + 1),
+                trusted: true,
+                from_leader: true,
+            };
+            if self.accept_offer(offer) == Verdict::Conflicts {
+                // The entries after it are not the leader's either (Raft §5.3).
+                if self.truncate(entry.index) {
+                    self.configuration_changed();
+                }
+                return;
+            }
+        }
+    }
+
+    fn accept_offer(&mut self, offer: Offer<'_>) -> Verdict {
+        let entry = offer.entry;
+        let verdict = self.repair.accept(
+            offer,
+            self.term,
+            self.commit_index,
+            &mut self.log,
+            &mut self.durability,
+        );
+        if let Verdict::Filled | Verdict::Appended = verdict
+            && let Payload::Configuration(configuration) = &entry.payload
+        {
+            self.membership
+                .insert(entry.index, (**configuration).clone());
+            self.configuration_changed();
+        }
+        if verdict == Verdict::Appended
+            && offer.from_leader
+            && self.follower.received_index == entry.index.prev()
+        {
+            self.follower.received_index = entry.index;
+        }
+        verdict
+    }
+}
