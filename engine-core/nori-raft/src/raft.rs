@@ -3,6 +3,7 @@
 //! **Invariant: the term never falls, the commit index never falls, what was handed out for
 //! application is never handed out again.**
 
+mod election;
 mod fetch;
 mod follower;
 mod leader;
@@ -23,7 +24,7 @@ use alloc::vec::Vec;
 use norikv_types::{LogIndex, Mono, NodeId, Term};
 
 use self::follower::FollowerState;
-use crate::election::ElectionTimer;
+use crate::election::{Ballot, ElectionTimer};
 use crate::log::{Applier, Durability, Log};
 use crate::membership::Membership;
 use crate::protocol::{
@@ -47,8 +48,7 @@ pub struct Raft {
     pub(crate) now: Mono,
     /// Latest term seen; never falls (Raft §5.1).
     pub(crate) term: Term,
-    /// The node that this replica voted for in `term`.
-    pub(crate) voted_for: Option<NodeId>,
+    pub(crate) ballot: Ballot,
     /// The leader of `term`, where known.
     pub(crate) leader: Option<NodeId>,
     pub(crate) role: RoleState,
@@ -112,7 +112,7 @@ impl Raft {
         Ok(Self {
             now,
             term,
-            voted_for,
+            ballot: Ballot::new(voted_for),
             leader: None,
             role: RoleState::Follower,
             timer: ElectionTimer::new(&config, restored.fresh, now),
@@ -273,7 +273,7 @@ impl Raft {
             id: self.config.id,
             role: self.role(),
             term: self.term,
-            voted_for: self.voted_for,
+            voted_for: self.ballot.voted_for(),
             leader: self.leader,
             configuration: self.configuration().cloned(),
             log_start: self.log.start(),

@@ -276,7 +276,7 @@ impl Dormant {
         settled.then(|| Self {
             now: raft.now,
             term: raft.term,
-            voted_for: raft.voted_for.unwrap_or(NodeId(0)),
+            voted_for: raft.ballot.voted_for().unwrap_or(NodeId(0)),
             leader,
             start: raft.log.start(),
             last,

@@ -1,4 +1,10 @@
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use norikv_types::{Mono, NodeId};
+
 use super::*;
+use crate::protocol::Config;
 
 fn config() -> Config {
     Config::new(NodeId(1), (1..=3).map(NodeId), 4)

@@ -2,8 +2,11 @@
 
 use alloc::collections::VecDeque;
 
+use norikv_types::{NodeId, Term};
+
 use super::event::Event;
 use super::io::Output;
+use super::message::{Body, Message};
 
 /// Outputs in the order in which the host must execute them.
 #[derive(Debug, Default)]
@@ -18,6 +21,13 @@ impl Outbox {
     #[inline]
     pub(crate) fn event(&mut self, event: Event) {
         self.push(Output::Event(event));
+    }
+
+    /// Sends a message at once. Only a leader may do this: its term and vote are durable.
+    #[inline]
+    pub(crate) fn send(&mut self, to: NodeId, term: Term, body: Body) {
+        let message = Message { term, body };
+        self.push(Output::Send { to, message });
     }
 
     #[inline]

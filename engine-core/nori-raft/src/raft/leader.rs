@@ -13,7 +13,7 @@ use norikv_types::{LogIndex, Mono, Mutant, NodeId, Version, breaks};
 
 use super::Raft;
 use super::role::RoleState;
-use super::transfer::LeadershipTransfer;
+use crate::election::LeadershipTransfer;
 use crate::protocol::{
     Append, AppendOutcome, AppendReply, Body, Config, Entries, Entry, Event, Message, Output,
     Payload, PeerState, ProposalId, Reader, Refusal, VoteResult,
@@ -112,11 +112,11 @@ impl Raft {
     /// lead alone, it opens its term with the configuration in which only it votes.
     pub(crate) fn become_leader(&mut self) {
         assert!(
-            self.durability.hard_state_durable() && self.voted_for == Some(self.config.id),
+            self.durability.hard_state_durable() && self.ballot.voted_for() == Some(self.config.id),
             "a leader's own vote is durable before it counts"
         );
         let alone = match &mut self.role {
-            RoleState::Candidate(tally) => tally.alone.take(),
+            RoleState::Candidate(tally) => tally.take_alone(),
             RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Leader(_) => None,
         };
         let first_index = self.log.last_index().next();

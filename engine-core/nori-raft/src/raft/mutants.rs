@@ -1,8 +1,9 @@
 //! Planted bugs of `raft`. Each function has no effect unless its mutant is planted.
 
-use norikv_types::{LogIndex, Mutant, breaks};
+use norikv_types::{LogIndex, Mutant, NodeId, Term, breaks};
 
 use super::Raft;
+use crate::protocol::{Body, Entries, HardState};
 
 /// An index to apply up to that ignores missing entries.
 pub(super) fn apply_past_damage(raft: &Raft) -> Option<LogIndex> {
@@ -13,4 +14,42 @@ pub(super) fn apply_past_damage(raft: &Raft) -> Option<LogIndex> {
 /// A leader does not step down when it is no longer a voter.
 pub(super) fn leads_after_removal() -> bool {
     breaks(Mutant::RemovedLeaderCounts)
+}
+
+/// Sends a vote before it is durable. Returns whether it did.
+pub(super) fn send_vote_early(raft: &mut Raft, to: NodeId, granted: bool) -> bool {
+    let early = granted && breaks(Mutant::VoteNotDurable);
+    if early {
+        raft.send_after(0, to, Body::VoteReply { granted });
+    }
+    early
+}
+
+/// The current term, for a vote of any term.
+pub(super) fn count_old_vote(raft: &Raft) -> Option<Term> {
+    breaks(Mutant::CountsOldVotes).then_some(raft.term)
+}
+
+/// Votes and campaigns with a damaged log.
+pub(super) fn votes_while_damaged() -> bool {
+    breaks(Mutant::VotesWhileDamaged)
+}
+
+/// Stores the term without the vote.
+pub(super) fn drop_vote(hard_state: HardState) -> HardState {
+    let voted_for = hard_state
+        .voted_for
+        .filter(|_| !breaks(Mutant::VoteNotStored));
+    HardState {
+        voted_for,
+        ..hard_state
+    }
+}
+
+/// Stores repaired entries as appended ones, which cut the entries after them.
+pub(super) fn append_rewrites(entries: Entries, rewrites: Entries) -> (Entries, Entries) {
+    match breaks(Mutant::RepairCuts) && entries.is_empty() {
+        true => (rewrites, entries),
+        false => (entries, rewrites),
+    }
 }

@@ -1,6 +1,6 @@
 //! Turns the replica's state into writes, messages and entries to apply.
 
-use norikv_types::{LogIndex, Mutant, NodeId, breaks};
+use norikv_types::{LogIndex, NodeId};
 
 use super::Raft;
 #[cfg(feature = "mutants")]
@@ -105,18 +105,18 @@ impl Raft {
         };
         let hard_state = staged.hard_state.then(|| HardState {
             term: self.term,
-            voted_for: self.voted_for.filter(|_| !breaks(Mutant::VoteNotStored)),
+            voted_for: self.ballot.voted_for(),
             commit_index: self.commit_index.min(self.durability.durable_index()),
         });
+        #[cfg(feature = "mutants")]
+        let hard_state = hard_state.map(mutants::drop_vote);
         let entries = match staged.entries_from {
             Some(from) => self.log.share(from, last),
             None => Entries::new(),
         };
         let rewrites = self.repair.take_rewrites();
-        let (entries, rewrites) = match breaks(Mutant::RepairCuts) && entries.is_empty() {
-            true => (rewrites, entries),
-            false => (entries, rewrites),
-        };
+        #[cfg(feature = "mutants")]
+        let (entries, rewrites) = mutants::append_rewrites(entries, rewrites);
         self.outbox.push(Output::Persist(Persist {
             write: staged.write,
             hard_state,

@@ -7,7 +7,7 @@ use norikv_types::{NodeId, Term};
 use super::Raft;
 use super::follower::FollowerState;
 use super::leader::LeaderState;
-use crate::election::Tally;
+use crate::election::{Ballot, Tally};
 use crate::protocol::{Event, Output, Refusal};
 
 /// A role and its state.
@@ -37,7 +37,7 @@ impl Raft {
         assert!(term > self.term, "terms only grow");
         self.rouse();
         self.term = term;
-        self.voted_for = None;
+        self.ballot = Ballot::default();
         self.durability.stage_hard_state();
         // Held messages belong to the old term: their receivers would ignore them.
         self.durability.drop_held();

@@ -71,7 +71,7 @@ fn a_snapshot_of_a_term_that_was_not_stored_yet_brings_its_term() {
     };
     early.applied = LogIndex(4);
     let mut raft = build(early).unwrap();
-    assert_eq!((raft.term(), raft.voted_for), (Term(5), None));
+    assert_eq!((raft.term(), raft.ballot.voted_for()), (Term(5), None));
     let first = raft.poll_output();
     assert!(matches!(
         first,

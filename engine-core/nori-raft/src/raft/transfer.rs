@@ -1,62 +1,27 @@
-//! How a leader hands over its leadership (dissertation §3.10).
-//!
-//! **Invariant: once a leader has told another replica to campaign, no earlier round gives the
-//! leader a lease.** Voters consider that replica's vote request even if they hear from the leader.
-//! So the request carries the leader's newest round, and a voter that has heard a later one ignores
-//! it. No round begins until the transfer has ended. If the leader gives up the transfer and the
-//! request arrives late, the voters that support the leader's new lease have heard a later round
-//! and ignore it.
+//! Leadership transfer at the leader, the target and the voters. `election/transfer.rs` states the
+//! invariant.
 
-use norikv_types::{Mono, Mutant, NodeId, Term, breaks};
+use norikv_types::{Mutant, NodeId, Term, breaks};
 
 use super::Raft;
 use super::role::RoleState;
-use crate::protocol::{Body, Message, Output, ProposalId, Refusal};
-
-/// A transfer under way.
-#[derive(Debug)]
-pub(crate) struct LeadershipTransfer {
-    proposal: ProposalId,
-    to: NodeId,
-    /// When the leader gives up and leads on.
-    deadline: Mono,
-    /// The round in which the target was told to campaign; no round begins after it.
-    transfer_round: Option<u64>,
-}
-
-impl LeadershipTransfer {
-    /// Whether no round may begin.
-    pub(crate) const fn blocks_rounds(&self) -> bool {
-        self.transfer_round.is_some()
-    }
-
-    pub(crate) const fn deadline(&self) -> Mono {
-        self.deadline
-    }
-
-    /// This replica no longer leads.
-    pub(crate) const fn into_proposal(self) -> ProposalId {
-        self.proposal
-    }
-}
+use crate::election::LeadershipTransfer;
+use crate::protocol::{Body, ProposalId, Refusal};
 
 impl Raft {
     /// Hands the leadership to `to`, or refuses to.
     pub(crate) fn transfer(&mut self, proposal: ProposalId, to: NodeId) {
-        let configuration = self.membership.current();
-        let eligible = configuration.is_voter(to) && !configuration.is_witness(to);
+        let eligible = self.membership.current().can_lead(to);
         let reason = match &mut self.role {
             RoleState::Leader(leader) if leader.transfer.is_some() => Refusal::Transferring,
             RoleState::Leader(_) if to == self.config.id || !eligible => Refusal::BadTarget,
             RoleState::Leader(leader) => {
-                // "If leadership transfer does not complete after about an election timeout, the
-                // prior leader aborts the transfer" (dissertation §3.10).
-                leader.transfer = Some(LeadershipTransfer {
+                leader.transfer = Some(LeadershipTransfer::new(
                     proposal,
                     to,
-                    deadline: self.now + self.config.election_timeout_max,
-                    transfer_round: None,
-                });
+                    &self.config,
+                    self.now,
+                ));
                 leader.lease.end();
                 self.advance_transfer();
                 return;
@@ -77,7 +42,7 @@ impl Raft {
         let Some(transfer) = &leader.transfer else {
             return;
         };
-        let to = transfer.to;
+        let to = transfer.target();
         if leader.peer(to).is_some_and(|peer| peer.match_index == last) {
             self.send_timeout_now(to);
         }
@@ -90,10 +55,10 @@ impl Raft {
         };
         if let Some(transfer) = leader
             .transfer
-            .take_if(|transfer| transfer.deadline <= self.now)
+            .take_if(|transfer| transfer.deadline() <= self.now)
         {
             leader.lease.end();
-            self.drop_proposal(transfer.proposal, Refusal::TransferTimedOut);
+            self.drop_proposal(transfer.into_proposal(), Refusal::TransferTimedOut);
         }
     }
 
@@ -107,7 +72,7 @@ impl Raft {
         };
         let successor = leader.peers.iter().find(|peer| {
             let id = peer.id;
-            let eligible = configuration.is_voter(id) && !configuration.is_witness(id);
+            let eligible = configuration.can_lead(id);
             eligible && peer.match_index == last
         });
         if let Some(to) = successor.map(|peer| peer.id) {
@@ -123,15 +88,9 @@ impl Raft {
         let round = leader.reads.round();
         leader.lease.end();
         if let Some(transfer) = &mut leader.transfer {
-            transfer.transfer_round = Some(round);
+            transfer.timeout_now_sent(round);
         }
-        self.outbox.push(Output::Send {
-            to,
-            message: Message {
-                term: self.term,
-                body: Body::TimeoutNow { round },
-            },
-        });
+        self.outbox.send(to, self.term, Body::TimeoutNow { round });
     }
 
     /// The leader of `term`, checked, wants this replica to take over: it campaigns at once, without
@@ -153,9 +112,10 @@ impl Raft {
             return false;
         }
         match &self.role {
-            RoleState::Leader(leader) => leader.transfer.as_ref().is_some_and(|transfer| {
-                transfer.to == from && transfer.transfer_round == Some(round)
-            }),
+            RoleState::Leader(leader) => leader
+                .transfer
+                .as_ref()
+                .is_some_and(|transfer| transfer.sponsors(from, round)),
             RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
                 !self.timer.restarted_recently(self.now)
                     && (round >= self.follower.round || breaks(Mutant::StaleTransferHeeded))

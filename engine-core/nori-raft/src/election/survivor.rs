@@ -1,0 +1,68 @@
+//! Whether a survivor may lead alone after a majority of the voters is lost.
+
+use norikv_types::{LogIndex, NodeId, Term, Version};
+
+use crate::log::Log;
+use crate::protocol::{
+    Change, Configuration, MembershipChange, Recovery, RecoveryFault, TERM_MAX, VoteResult,
+};
+
+/// A replica that an operator asks to lead alone.
+#[derive(Debug)]
+pub(crate) struct Survivor<'a> {
+    pub(crate) id: NodeId,
+    pub(crate) term: Term,
+    pub(crate) log: &'a Log,
+    /// The configuration in force.
+    pub(crate) configuration: &'a Configuration,
+    /// The log has entries without their commands.
+    pub(crate) lacks_commands: bool,
+}
+
+impl Survivor<'_> {
+    /// The configuration in which only this replica votes, and the other survivors are learners.
+    ///
+    /// # Errors
+    /// Why it may not lead alone.
+    pub(crate) fn sole_voter_configuration(
+        &self,
+        recovery: &Recovery,
+    ) -> Result<Configuration, RecoveryFault> {
+        let Recovery {
+            gone,
+            term,
+            committed,
+        } = recovery;
+        let (own, current) = (self.id, self.configuration);
+        if gone.contains(&own) {
+            return Err(RecoveryFault::Gone);
+        }
+        if self.term.max(*term) >= TERM_MAX {
+            return Err(RecoveryFault::NoTerm);
+        }
+        let alone = Configuration::new([own]).map_err(|_node_zero| RecoveryFault::NoData)?;
+        let is_empty = current.voters().is_empty() && self.log.last_index() == LogIndex(0);
+        if is_empty && *committed == Version::default() {
+            // No survivor has anything of the group: it begins anew.
+            return Ok(alone);
+        }
+        if !current.contains(own) || current.is_witness(own) || self.lacks_commands {
+            return Err(RecoveryFault::NoData);
+        }
+        if current.quorum().vote_result(|id| Some(!gone.contains(&id))) == VoteResult::Won {
+            return Err(RecoveryFault::HasMajority);
+        }
+        // Compacted entries are committed, so they match.
+        if committed.index >= self.log.start().index && !self.log.contains(*committed) {
+            return Err(RecoveryFault::Behind);
+        }
+        let survivors = current.members().into_iter();
+        let survivors = survivors.filter(|id| {
+            // A witness has no data to continue from.
+            *id != own && !gone.contains(id) && !current.is_witness(*id)
+        });
+        let learners = survivors.map(Change::AddLearner).collect();
+        let learnt = alone.change(&MembershipChange::Simple(learners));
+        learnt.map_err(|_node_zero| RecoveryFault::NoData)
+    }
+}

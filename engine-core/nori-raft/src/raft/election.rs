@@ -1,0 +1,185 @@
+//! Campaigns and votes: the role changes that an election causes.
+
+use alloc::boxed::Box;
+
+use norikv_types::{NodeId, Term, Version};
+
+use super::Raft;
+#[cfg(feature = "mutants")]
+use super::mutants;
+use super::role::RoleState;
+use crate::election::{Ballot, Tally, is_up_to_date};
+use crate::protocol::{Body, Configuration, Event, TERM_MAX, VoteResult};
+
+impl Raft {
+    /// Whether this replica may campaign. "A server that is not part of its own latest
+    /// configuration should still start new elections, as it might still be needed until the C-new
+    /// entry is committed" (dissertation §4.2.2): it may be the only one that has that entry. It
+    /// does not count its own vote then, and stops campaigning once the entry is committed. A
+    /// replica that has lost entries or votes does not campaign either.
+    pub(crate) fn may_campaign(&self) -> bool {
+        !self.may_have_lost_state()
+            && self.config.priority > 0
+            && self.membership.may_lead(self.config.id)
+    }
+
+    /// The election timeout has passed: asks whether a campaign could succeed. A replica that may
+    /// not campaign only forgets its leader.
+    pub(crate) fn start_pre_vote(&mut self) {
+        self.timer.begin_campaign(&self.config, self.now);
+        self.set_leader(None);
+        if !self.may_campaign() {
+            self.become_follower(self.term, None);
+            return;
+        }
+        let mut tally = Tally::default();
+        tally.count(self.config.id, true);
+        self.set_role(RoleState::PreCandidate(tally));
+        let body = Body::PreVote {
+            campaign: self.term.next(),
+            last: self.log.last(),
+        };
+        self.send_to_voters(&body);
+        self.count_votes();
+    }
+
+    /// Asks for votes in the next term; its own counts once it is durable. `transfer_round` is the round
+    /// in which the leader told this replica to campaign, if it did.
+    pub(crate) fn campaign(&mut self, transfer_round: Option<u64>) {
+        assert!(self.term < TERM_MAX, "terms are used up one by one");
+        self.move_to_term(self.term.next());
+        self.timer.begin_vote(&self.config, self.now);
+        self.cast_vote(self.config.id);
+        self.set_role(RoleState::Candidate(Tally::default()));
+        let last = self.log.last();
+        let body = match transfer_round {
+            Some(round) => Body::TransferVote { last, round },
+            None => Body::Vote { last },
+        };
+        self.send_to_voters(&body);
+    }
+
+    /// Votes for itself and asks no other node: in `alone`, the configuration that it will lead by,
+    /// it is the only voter.
+    pub(crate) fn campaign_alone(&mut self, alone: Box<Configuration>) {
+        self.timer.restart(&self.config, self.now);
+        self.cast_vote(self.config.id);
+        self.set_role(RoleState::Candidate(Tally::alone(alone)));
+    }
+
+    fn cast_vote(&mut self, candidate: NodeId) {
+        self.ballot = Ballot::new(Some(candidate));
+        self.durability.stage_hard_state();
+        self.outbox.event(Event::VoteCast {
+            candidate,
+            term: self.term,
+        });
+    }
+
+    /// The term and vote became durable: a candidate's own vote counts from now on.
+    pub(crate) fn own_vote_durable(&mut self) {
+        if self.durability.hard_state_durable()
+            && let RoleState::Candidate(tally) = &mut self.role
+        {
+            tally.count(self.config.id, true);
+            self.count_votes();
+        }
+    }
+
+    pub(crate) fn receive_pre_vote(&mut self, from: NodeId, campaign: Term, last: Version) {
+        if self.ignores_candidates() {
+            return;
+        }
+        let granted = campaign > self.term && is_up_to_date(last, &self.log);
+        if granted {
+            self.timer.give_way(&self.config, self.now);
+        }
+        self.send(from, Body::PreVoteReply { campaign, granted });
+    }
+
+    pub(crate) fn receive_pre_vote_reply(&mut self, from: NodeId, campaign: Term, granted: bool) {
+        if campaign == self.term.next()
+            && let RoleState::PreCandidate(tally) = &mut self.role
+        {
+            tally.count(from, granted);
+            self.count_votes();
+        }
+    }
+
+    /// A candidate asks for this replica's vote; `transfer_round` is the round in which the leader told it
+    /// to campaign.
+    pub(crate) fn receive_vote(
+        &mut self,
+        from: NodeId,
+        term: Term,
+        last: Version,
+        transfer_round: Option<u64>,
+    ) {
+        if term < self.term {
+            self.send(from, Body::VoteReply { granted: false });
+            return;
+        }
+        let transferred =
+            transfer_round.is_some_and(|round| self.accepts_transfer(from, term, round));
+        if self.may_have_lost_state() || (self.ignores_candidates() && !transferred) {
+            return;
+        }
+        if term > self.term {
+            self.become_follower(term, None);
+        }
+        let granted =
+            self.ballot.is_open_to(from) && self.leader.is_none() && is_up_to_date(last, &self.log);
+        if granted {
+            if self.ballot.voted_for() != Some(from) {
+                self.cast_vote(from);
+            }
+            self.timer.restart(&self.config, self.now);
+        }
+        #[cfg(feature = "mutants")]
+        if mutants::send_vote_early(self, from, granted) {
+            return;
+        }
+        self.send(from, Body::VoteReply { granted });
+    }
+
+    pub(crate) fn receive_vote_reply(&mut self, from: NodeId, term: Term, granted: bool) {
+        #[cfg(feature = "mutants")]
+        let term = mutants::count_old_vote(self).unwrap_or(term);
+        if term == self.term
+            && let RoleState::Candidate(tally) = &mut self.role
+        {
+            tally.count(from, granted);
+            self.count_votes();
+        }
+    }
+
+    fn count_votes(&mut self) {
+        let (RoleState::PreCandidate(tally) | RoleState::Candidate(tally)) = &self.role else {
+            return;
+        };
+        match tally.result(self.membership.current()) {
+            VoteResult::Pending => {}
+            VoteResult::Lost => self.become_follower(self.term, None),
+            VoteResult::Won => match &self.role {
+                RoleState::PreCandidate(_) => self.campaign(None),
+                _ => self.become_leader(),
+            },
+        }
+    }
+
+    /// Whether it may have lost entries that it acknowledged, or votes that it gave.
+    fn may_have_lost_state(&self) -> bool {
+        #[cfg(feature = "mutants")]
+        if mutants::votes_while_damaged() {
+            return false;
+        }
+        self.is_damaged()
+    }
+
+    pub(crate) fn ignores_candidates(&self) -> bool {
+        // A leader without a quorum has stepped down already (check-quorum).
+        self.may_have_lost_state()
+            || matches!(self.role, RoleState::Leader(_))
+            || self.timer.must_ignore_candidates(&self.config, self.now)
+    }
+}
