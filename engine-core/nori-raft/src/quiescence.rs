@@ -107,9 +107,8 @@ impl Raft {
                 peer.last_contact = self.now;
             }
             leader.beat_after(self.config.heartbeat_interval, self.now);
-            if breaks(Mutant::LeaseWhileAsleep) {
-                leader.lease.restart_at(self.now);
-            }
+            #[cfg(feature = "mutants")]
+            crate::reads::mutants::renew_on_wake(&mut leader.reads, self.now);
             self.begin_round();
         } else {
             self.timer.resume(&self.config, heard.min(self.now));
@@ -156,8 +155,7 @@ impl Raft {
         let RoleState::Leader(leader) = &mut self.role else {
             return false;
         };
-        let round = leader.reads.begin();
-        leader.lease.begin(round, self.now);
+        let round = leader.reads.begin_round(self.now);
         let to: Vec<NodeId> = leader.peers.iter().map(|peer| peer.id).collect();
         for to in to {
             let body = Body::Quiesce(Quiesce { at, round });
@@ -226,7 +224,7 @@ impl Raft {
         self.quiescence.sleep = Sleep::Asleep;
         if let RoleState::Leader(leader) = &mut self.role {
             // No round renews it during sleep.
-            leader.lease.end();
+            leader.reads.end_lease();
         }
         self.outbox.event(Event::Quiesced { term: self.term });
     }
@@ -242,7 +240,7 @@ impl Raft {
             && last >= leader.first_index
             && self.is_settled()
             && !self.membership.current().is_joint()
-            && !leader.reads.any()
+            && leader.reads.is_idle()
             && leader.transfer.is_none()
             && (breaks(Mutant::SleepsWhileBehind)
                 || leader.peers.iter().all(|peer| {

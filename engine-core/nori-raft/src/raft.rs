@@ -11,6 +11,7 @@ mod membership;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod output;
+mod reads;
 mod receive;
 mod recovery;
 mod repair;
@@ -32,7 +33,7 @@ use crate::protocol::{
     Status, Stretch,
 };
 use crate::quiescence::Quiescence;
-use crate::reads::FollowerReads;
+use crate::reads::{FollowerReads, clock_jumped};
 use crate::repair::Repair;
 
 pub(crate) use self::leader::LeaderState;
@@ -143,7 +144,9 @@ impl Raft {
     /// When the host contradicts itself: it reports as applied what it was not given, compacts or
     /// exports beyond what it applied, or installs a snapshot that it was not told to.
     pub fn handle_input(&mut self, now: Mono, input: Input) -> Result<(), Error> {
-        self.check_clock(now);
+        if clock_jumped(self.now, now, &self.config) {
+            self.end_lease();
+        }
         self.now = self.now.max(now);
         match input {
             Input::Receive { from, message } => {
@@ -262,7 +265,7 @@ impl Raft {
     pub fn status(&self) -> Status {
         let (lease_until, peers) = match &self.role {
             RoleState::Leader(leader) => (
-                leader.lease.until(),
+                leader.reads.lease_until(),
                 leader.peers.iter().map(|peer| peer.status()).collect(),
             ),
             RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {

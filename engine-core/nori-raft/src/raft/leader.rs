@@ -18,7 +18,7 @@ use crate::protocol::{
     Append, AppendOutcome, AppendReply, Body, Config, Entries, Entry, Event, Message, Output,
     Payload, PeerState, ProposalId, Reader, Refusal, VoteResult,
 };
-use crate::reads::{Lease, ReadQueue};
+use crate::reads::LeaderReads;
 use crate::replication::{Peer, Progress, next_beat};
 
 /// The state of a leader.
@@ -31,8 +31,7 @@ pub(crate) struct LeaderState {
     pub(crate) peers: Vec<Peer>,
     /// Whether a node that was a member in this term may be missing from `peers`.
     pub(crate) has_dropped_peers: bool,
-    pub(crate) reads: ReadQueue,
-    pub(crate) lease: Lease,
+    pub(crate) reads: LeaderReads,
     pub(crate) transfer: Option<LeadershipTransfer>,
     /// Command bytes above the commit index.
     uncommitted_bytes: u64,
@@ -55,8 +54,7 @@ impl LeaderState {
                 .map(|id| Peer::matched(id, last, round, now))
                 .collect(),
             has_dropped_peers: true,
-            reads: ReadQueue::resumed(round),
-            lease: Lease::new(config.lease_duration()),
+            reads: LeaderReads::new(config, round),
             transfer: None,
             uncommitted_bytes: 0,
             heartbeat_at: next_beat(config.heartbeat_interval, now),
@@ -67,7 +65,7 @@ impl LeaderState {
     pub(crate) fn is_quiet(&self, last: LogIndex) -> bool {
         self.transfer.is_none()
             && self.uncommitted_bytes == 0
-            && !self.reads.any()
+            && self.reads.is_idle()
             && self.peers.iter().all(|peer| peer.match_index == last)
     }
 
@@ -127,15 +125,13 @@ impl Raft {
             first_index,
             peers: Vec::new(),
             has_dropped_peers: false,
-            reads: ReadQueue::default(),
-            lease: Lease::new(self.config.lease_duration()),
+            reads: LeaderReads::new(&self.config, 0),
             transfer: None,
             uncommitted_bytes: uncommitted,
             heartbeat_at: next_beat(self.config.heartbeat_interval, self.now),
         };
         // The first round travels with the no-op.
-        let round = leader.reads.begin();
-        leader.lease.begin(round, self.now);
+        leader.reads.begin_round(self.now);
         self.set_role(RoleState::Leader(leader.into()));
         self.update_peers();
         self.set_leader(Some(self.config.id));
@@ -250,9 +246,7 @@ impl Raft {
         let round = if leader.blocks_rounds() {
             leader.reads.round()
         } else {
-            let round = leader.reads.begin();
-            leader.lease.begin(round, self.now);
-            round
+            leader.reads.begin_round(self.now)
         };
         for peer in &mut leader.peers {
             let index = match &peer.progress {

@@ -3,7 +3,7 @@
 use norikv_types::{LogIndex, Mutant, NodeId, Term, breaks};
 
 use super::Raft;
-use crate::protocol::{Body, Entries, HardState};
+use crate::protocol::{Body, Entries, HardState, Output, ReadId};
 
 /// An index to apply up to that ignores missing entries.
 pub(super) fn apply_past_damage(raft: &Raft) -> Option<LogIndex> {
@@ -52,4 +52,26 @@ pub(super) fn append_rewrites(entries: Entries, rewrites: Entries) -> (Entries, 
         true => (rewrites, entries),
         false => (entries, rewrites),
     }
+}
+
+/// Keeps the lease after a jump of the clock.
+pub(super) fn trusts_clock() -> bool {
+    breaks(Mutant::LeaseOutlivesPause)
+}
+
+/// Answers a read that was `queued` for a round at once.
+pub(super) fn answer_without_round(raft: &mut Raft, queued: bool) {
+    if queued && breaks(Mutant::ReadWithoutARound) {
+        raft.confirm_rounds();
+    }
+}
+
+/// Answers a read at a follower by its own commit index. Returns whether it did.
+pub(super) fn answer_without_leader(raft: &mut Raft, read: ReadId) -> bool {
+    let answers = breaks(Mutant::FollowerDoesNotAsk);
+    if answers {
+        let index = raft.commit_index;
+        raft.outbox.push(Output::ReadReady { read, index });
+    }
+    answers
 }

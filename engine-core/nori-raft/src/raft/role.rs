@@ -8,7 +8,7 @@ use super::Raft;
 use super::follower::FollowerState;
 use super::leader::LeaderState;
 use crate::election::{Ballot, Tally};
-use crate::protocol::{Event, Output, Refusal};
+use crate::protocol::{Event, Output};
 
 /// A role and its state.
 #[derive(Debug)]
@@ -62,13 +62,7 @@ impl Raft {
                 let proposal = transfer.into_proposal();
                 self.outbox.push(Output::Transferred { proposal });
             }
-            for read in leader.reads.into_unanswered() {
-                self.outbox.push(Output::ReadRefused {
-                    read,
-                    reason: Refusal::NotLeader,
-                    leader: self.leader,
-                });
-            }
+            leader.reads.refuse_all(self.leader, &mut self.outbox);
         }
     }
 
@@ -79,7 +73,7 @@ impl Raft {
                 leader,
                 term: self.term,
             });
-            self.refuse_follower_reads();
+            self.follower_reads.refuse_all(leader, &mut self.outbox);
         }
     }
 }

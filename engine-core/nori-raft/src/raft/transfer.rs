@@ -22,7 +22,7 @@ impl Raft {
                     &self.config,
                     self.now,
                 ));
-                leader.lease.end();
+                leader.reads.end_lease();
                 self.advance_transfer();
                 return;
             }
@@ -57,7 +57,7 @@ impl Raft {
             .transfer
             .take_if(|transfer| transfer.deadline() <= self.now)
         {
-            leader.lease.end();
+            leader.reads.end_lease();
             self.drop_proposal(transfer.into_proposal(), Refusal::TransferTimedOut);
         }
     }
@@ -86,7 +86,7 @@ impl Raft {
             return;
         };
         let round = leader.reads.round();
-        leader.lease.end();
+        leader.reads.end_lease();
         if let Some(transfer) = &mut leader.transfer {
             transfer.timeout_now_sent(round);
         }

@@ -9,10 +9,11 @@
 
 use alloc::collections::VecDeque;
 
-use norikv_types::{LogIndex, Mono, Mutant, NodeId, Prng, breaks};
+use norikv_types::{LogIndex, Mono, NodeId, Prng};
 
-use crate::protocol::{Body, Config, Output, ReadId, ReadIndex, Refusal};
-use crate::raft::Raft;
+#[cfg(feature = "mutants")]
+use super::mutants;
+use crate::protocol::{Config, Outbox, Output, ReadId, ReadIndex, Refusal};
 
 /// Reads that wait for the leader's answer.
 #[derive(Debug)]
@@ -62,16 +63,20 @@ impl FollowerReads {
         (!self.is_idle()).then(|| self.asked_at + config.heartbeat_interval)
     }
 
-    fn add(&mut self, read: ReadId, lease: bool) {
+    /// The read waits for the next question. `lease`: the leader's lease is enough for it.
+    pub(crate) fn add(&mut self, read: ReadId, lease: bool) {
+        let number = self.asked + 1;
+        #[cfg(feature = "mutants")]
+        let number = mutants::join_question(self.asked).unwrap_or(number);
         self.waiting.push_back(Waiting {
             read,
-            number: self.asked + u64::from(!breaks(Mutant::FollowerJoinsQuestion)),
+            number,
             lease,
         });
     }
 
-    /// What to ask now.
-    fn question(&mut self, config: &Config, now: Mono) -> Option<ReadIndex> {
+    /// The question to send to the leader now, if one is due.
+    pub(crate) fn question(&mut self, config: &Config, now: Mono) -> Option<ReadIndex> {
         let under_way = self.asked > self.answered;
         if self.is_idle() || (under_way && now < self.asked_at + config.heartbeat_interval) {
             return None;
@@ -85,64 +90,26 @@ impl FollowerReads {
         })
     }
 
-    /// A question was answered: the next read that it answers.
-    fn served(&mut self, number: u64) -> Option<ReadId> {
-        self.answered = self.answered.max(number);
-        self.waiting
-            .pop_front_if(|waiting| waiting.number <= number)
-            .map(|waiting| waiting.read)
-    }
-}
-
-impl Raft {
-    /// Lets `read` wait until the leader has confirmed an index.
-    pub(crate) fn follower_read(&mut self, read: ReadId, lease: bool) {
-        if self.leader.is_none() {
-            return self.refuse_read(read, Refusal::NotLeader);
-        }
-        if breaks(Mutant::FollowerDoesNotAsk) {
-            let index = self.commit_index;
-            return self.outbox.push(Output::ReadReady { read, index });
-        }
-        self.follower_reads.add(read, lease);
-    }
-
-    pub(crate) fn request_read_index(&mut self) {
-        if let Some(leader) = self.leader
-            && let Some(question) = self.follower_reads.question(&self.config, self.now)
-        {
-            self.send(leader, Body::ReadIndex(question));
-        }
-    }
-
-    /// The answer of the leader of this term, checked.
-    pub(crate) fn receive_read_index_reply(
-        &mut self,
-        from: NodeId,
-        question: ReadIndex,
-        index: LogIndex,
-    ) {
-        // No read waits for an earlier leader: they were refused when it changed.
-        if self.leader != Some(from) || question.nonce != self.follower_reads.nonce {
+    /// The leader answered `question`: serves the reads that came before it.
+    pub(crate) fn answered(&mut self, question: ReadIndex, index: LogIndex, outbox: &mut Outbox) {
+        if question.nonce != self.nonce {
             return;
         }
-        while let Some(read) = self.follower_reads.served(question.number) {
-            self.outbox.push(Output::ReadReady { read, index });
+        self.answered = self.answered.max(question.number);
+        let is_served = |waiting: &mut Waiting| waiting.number <= question.number;
+        while let Some(Waiting { read, .. }) = self.waiting.pop_front_if(is_served) {
+            outbox.push(Output::ReadReady { read, index });
         }
     }
 
-    /// The leader changed, so no answer will come: refuses the reads that wait for one.
-    pub(crate) fn refuse_follower_reads(&mut self) {
-        while let Some(waiting) = self.follower_reads.waiting.pop_front() {
-            self.refuse_read(waiting.read, Refusal::NotLeader);
+    /// The leader changed to `leader`, so no answer will come: refuses the reads that wait for one.
+    pub(crate) fn refuse_all(&mut self, leader: Option<NodeId>, outbox: &mut Outbox) {
+        for Waiting { read, .. } in self.waiting.drain(..) {
+            outbox.push(Output::ReadRefused {
+                read,
+                reason: Refusal::NotLeader,
+                leader,
+            });
         }
-    }
-
-    pub(crate) fn refuse_read(&mut self, read: ReadId, reason: Refusal) {
-        self.outbox.push(Output::ReadRefused {
-            read,
-            reason,
-            leader: self.leader,
-        });
     }
 }

@@ -9,23 +9,25 @@
 use alloc::collections::VecDeque;
 use core::time::Duration;
 
-use norikv_types::{Mono, Mutant, breaks};
+use norikv_types::Mono;
 
-use crate::raft::{Raft, RoleState};
+#[cfg(feature = "mutants")]
+use super::mutants;
+use crate::protocol::Config;
 
 /// A lease and the rounds that may renew it.
 #[derive(Debug)]
-pub(crate) struct Lease {
+pub(super) struct Lease {
     duration: Duration,
     /// When the newest confirmed round was sent.
-    since: Option<Mono>,
+    pub(super) since: Option<Mono>,
     /// Rounds that are not confirmed and when they were sent.
     sent: VecDeque<(u64, Mono)>,
 }
 
 impl Lease {
     /// No lease yet.
-    pub(crate) const fn new(duration: Duration) -> Self {
+    pub(super) const fn new(duration: Duration) -> Self {
         Self {
             duration,
             since: None,
@@ -34,12 +36,12 @@ impl Lease {
     }
 
     /// A round is sent now.
-    pub(crate) fn begin(&mut self, round: u64, now: Mono) {
+    pub(super) fn begin(&mut self, round: u64, now: Mono) {
         self.sent.push_back((round, now));
     }
 
     /// A quorum answered `round`.
-    pub(crate) fn confirm(&mut self, round: u64) {
+    pub(super) fn confirm(&mut self, round: u64) {
         while let Some(&(sent_round, at)) = self.sent.front()
             && sent_round <= round
         {
@@ -49,52 +51,34 @@ impl Lease {
     }
 
     /// The lease ends now, and no round under way renews it.
-    pub(crate) fn end(&mut self) {
+    pub(super) fn end(&mut self) {
         self.since = None;
         self.sent = VecDeque::new();
     }
 
     /// When the lease ends, if there is one.
-    pub(crate) fn until(&self) -> Option<Mono> {
+    pub(super) fn until(&self) -> Option<Mono> {
         self.since.map(|since| since + self.duration)
     }
 
     /// Whether the lease covers this moment.
-    pub(crate) fn holds(&self, now: Mono) -> bool {
-        self.until()
-            .is_some_and(|until| now < until || breaks(Mutant::LeaseNeverEnds))
-    }
-
-    /// The fault of [`Mutant::LeaseFromReceive`](norikv_types::Mutant::LeaseFromReceive).
-    pub(crate) const fn restart_at(&mut self, now: Mono) {
-        self.since = Some(now);
+    pub(super) fn holds(&self, now: Mono) -> bool {
+        #[cfg(feature = "mutants")]
+        if mutants::lease_never_ends() {
+            return self.since.is_some();
+        }
+        self.until().is_some_and(|until| now < until)
     }
 }
 
-impl Raft {
-    /// Ends the lease if the clock went back or skipped more than two heartbeats: the host was
-    /// paused, or its clock was set. Such a clock may also have stopped while the followers'
-    /// timeouts ran out, as monotonic clocks do while a machine is suspended (`clock_gettime(2)`:
-    /// "does not count time that the system is suspended"). The lease assumes a bounded drift
-    /// (dissertation §6.4.1), so only a round sent from now on can renew it.
-    pub(crate) fn check_clock(&mut self, now: Mono) {
-        if now == self.now {
-            return;
-        }
-        let skipped = now.since(self.now) > SKIPPED_BEATS * self.config.heartbeat_interval;
-        if now < self.now || skipped {
-            self.end_lease();
-        }
-    }
-
-    /// The clock is in doubt: the lease ends.
-    pub(crate) fn end_lease(&mut self) {
-        if let RoleState::Leader(leader) = &mut self.role
-            && !breaks(Mutant::LeaseOutlivesPause)
-        {
-            leader.lease.end();
-        }
-    }
+/// Whether the clock went back or skipped more than two heartbeats since `before`: the host was
+/// paused, or its clock was set. Such a clock may also have stopped while the followers'
+/// timeouts ran out, as monotonic clocks do while a machine is suspended (`clock_gettime(2)`:
+/// "does not count time that the system is suspended"). The lease assumes a bounded drift
+/// (dissertation §6.4.1), so only a round sent from now on can renew it.
+#[inline]
+pub(crate) fn clock_jumped(before: Mono, now: Mono, config: &Config) -> bool {
+    now < before || (now > before && now.since(before) > SKIPPED_BEATS * config.heartbeat_interval)
 }
 
 /// Heartbeats that a leader may miss before its clock is in doubt.
