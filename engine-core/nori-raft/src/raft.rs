@@ -11,6 +11,7 @@ mod membership;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod output;
+mod quiescence;
 mod reads;
 mod receive;
 mod recovery;
@@ -152,7 +153,12 @@ impl Raft {
             Input::Receive { from, message } => {
                 self.check_message(from, &message)
                     .map_err(|misuse| Self::misuse(from, message.term, misuse))?;
-                self.wake_for(&message);
+                if self
+                    .quiescence
+                    .is_woken_by(&message, self.term, self.follower.round)
+                {
+                    self.wake(self.now);
+                }
                 self.receive(from, message);
             }
             Input::Propose { proposal, command } => {

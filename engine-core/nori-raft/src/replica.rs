@@ -341,7 +341,7 @@ impl Dormant {
         } else {
             raft.follower.round = self.round;
         }
-        raft.quiescence.doze();
+        raft.quiescence.fall_asleep();
         raft
     }
 }

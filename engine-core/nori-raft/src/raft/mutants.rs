@@ -75,3 +75,8 @@ pub(super) fn answer_without_leader(raft: &mut Raft, read: ReadId) -> bool {
     }
     answers
 }
+
+/// Sleeps while a follower lacks entries.
+pub(super) fn sleeps_while_behind() -> bool {
+    breaks(Mutant::SleepsWhileBehind)
+}

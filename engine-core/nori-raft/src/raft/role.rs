@@ -35,7 +35,7 @@ impl Raft {
 
     pub(crate) fn move_to_term(&mut self, term: Term) {
         assert!(term > self.term, "terms only grow");
-        self.rouse();
+        self.wake_silently();
         self.term = term;
         self.ballot = Ballot::default();
         self.durability.stage_hard_state();
@@ -50,7 +50,7 @@ impl Raft {
     pub(crate) fn set_role(&mut self, role: RoleState) {
         let before = self.role();
         let old = core::mem::replace(&mut self.role, role);
-        self.rouse();
+        self.wake_silently();
         if self.role() != before {
             self.outbox.event(Event::RoleChanged {
                 role: self.role(),

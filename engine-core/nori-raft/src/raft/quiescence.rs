@@ -1,0 +1,161 @@
+//! Decides when a replica may sleep, and stops and restarts its timers and lease.
+
+use norikv_types::{Mono, NodeId, Term, Version};
+
+use super::Raft;
+#[cfg(feature = "mutants")]
+use super::mutants;
+use super::role::RoleState;
+use crate::protocol::{Body, Event, Quiesce};
+use crate::replication::Progress;
+
+impl Raft {
+    /// Whether the replica sleeps: it does nothing until it hears something.
+    #[must_use]
+    pub const fn is_quiescent(&self) -> bool {
+        self.quiescence.is_asleep()
+    }
+
+    /// A request came.
+    pub(crate) fn note_request(&mut self) {
+        if self.quiescence.is_asleep() {
+            self.wake(self.now);
+        }
+        self.quiescence.note_activity(self.now);
+    }
+
+    /// The role or the term changed: wakes the replica, without an event of its own.
+    pub(crate) fn wake_silently(&mut self) {
+        if self.quiescence.is_asleep() {
+            self.timer.resume(&self.config, self.now);
+        }
+        self.quiescence.note_activity(self.now);
+    }
+
+    /// Wakes a replica whose leader was last heard of at `heard`.
+    pub(crate) fn wake(&mut self, heard: Mono) {
+        if !self.quiescence.is_asleep() {
+            return;
+        }
+        self.quiescence.note_activity(self.now);
+        self.outbox.event(Event::Woke { term: self.term });
+        if let RoleState::Leader(leader) = &mut self.role {
+            // The peers were silent because they slept: check-quorum counts from now.
+            for peer in &mut leader.peers {
+                peer.last_contact = self.now;
+            }
+            leader.beat_after(self.config.heartbeat_interval, self.now);
+            #[cfg(feature = "mutants")]
+            crate::reads::mutants::renew_on_wake(&mut leader.reads, self.now);
+            self.begin_round();
+        } else {
+            self.timer.resume(&self.config, heard.min(self.now));
+        }
+    }
+
+    /// The heartbeat is due: if the group is idle, asks the peers to sleep instead. Returns whether
+    /// it did.
+    pub(crate) fn ask_to_quiesce(&mut self) -> bool {
+        if !self.quiescence.is_idle(&self.config, self.now) || !self.leader_may_sleep() {
+            return false;
+        }
+        let (term, at) = (self.term, self.log.last());
+        let RoleState::Leader(leader) = &mut self.role else {
+            return false;
+        };
+        let round = leader.reads.begin_round(self.now);
+        for peer in &leader.peers {
+            self.outbox
+                .send(peer.id, term, Body::Quiesce(Quiesce { at, round }));
+        }
+        self.quiescence.request(round);
+        true
+    }
+
+    /// A leader's heartbeat that asks to sleep, checked as the append that it is.
+    pub(crate) fn receive_quiesce(&mut self, from: NodeId, term: Term, quiesce: Quiesce) {
+        let Quiesce { at, round } = quiesce;
+        // The leader has sent something newer since: the question is out of date.
+        let newest = term > self.term || round >= self.follower.round;
+        if newest {
+            self.wake(self.now);
+        }
+        self.receive_append(from, term, quiesce.as_append());
+        if newest && self.follower_may_sleep(at) {
+            self.send(from, Body::QuiesceReply { round });
+            self.fall_asleep();
+        }
+    }
+
+    /// A follower of this term stopped its timer in `round`.
+    pub(crate) fn receive_quiesce_reply(&mut self, from: NodeId, round: u64) {
+        let RoleState::Leader(leader) = &self.role else {
+            return;
+        };
+        let peers = leader.peers.iter().map(|peer| peer.id);
+        if self.quiescence.agree(from, round, peers) && self.leader_may_sleep() {
+            self.fall_asleep();
+        }
+    }
+
+    /// Frees the memory that an awake replica reuses; it holds nothing that is needed.
+    pub(crate) fn trim(&mut self) {
+        self.outbox.trim();
+        self.durability.trim();
+        self.follower_reads.trim();
+        self.applier.trim();
+        let settled = self.commit_index.min(self.durability.stored_index());
+        self.log.trim(settled);
+        if let RoleState::Leader(leader) = &mut self.role {
+            leader.trim();
+        }
+    }
+
+    fn fall_asleep(&mut self) {
+        self.quiescence.fall_asleep();
+        if let RoleState::Leader(leader) = &mut self.role {
+            // No round renews it during sleep.
+            leader.reads.end_lease();
+        }
+        self.outbox.event(Event::Quiesced { term: self.term });
+    }
+
+    /// Whether the group is idle and every peer is up to date.
+    fn leader_may_sleep(&self) -> bool {
+        let RoleState::Leader(leader) = &self.role else {
+            return false;
+        };
+        let last = self.log.last_index();
+        let caught_up = leader.peers.iter().all(|peer| {
+            peer.match_index == last && matches!(peer.progress, Progress::Replicate { .. })
+        });
+        #[cfg(feature = "mutants")]
+        let caught_up = caught_up || mutants::sleeps_while_behind();
+        self.commit_index == last
+            && last >= leader.first_index
+            && self.is_settled()
+            && !self.membership.current().is_joint()
+            && leader.reads.is_idle()
+            && leader.transfer.is_none()
+            && caught_up
+    }
+
+    /// Whether this follower has applied the leader's whole log, which ends at `at`, and is idle.
+    fn follower_may_sleep(&self, at: Version) -> bool {
+        let caught_up = self.log.last() == at && self.commit_index == at.index && self.is_settled();
+        #[cfg(feature = "mutants")]
+        let caught_up = caught_up || mutants::sleeps_while_behind();
+        matches!(self.role, RoleState::Follower)
+            && self.config.quiesce_after.is_some()
+            && self.follower_reads.is_idle()
+            && caught_up
+    }
+
+    /// Everything here is durable and applied.
+    fn is_settled(&self) -> bool {
+        self.durability.is_idle()
+            && self.applier.installing().is_none()
+            && !self.is_damaged()
+            && self.applier.applied_index() == self.commit_index
+    }
+}
