@@ -272,7 +272,7 @@ impl Raft {
         let (lease_until, peers) = match &self.role {
             RoleState::Leader(leader) => (
                 leader.reads.lease_until(),
-                leader.peers.iter().map(|peer| peer.status()).collect(),
+                leader.replication.peer_statuses(),
             ),
             RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
                 (None, Vec::new())
@@ -364,7 +364,11 @@ impl Raft {
         #[cfg(feature = "mutants")]
         let switches = crate::membership::mutants::switches_at_commit(&self.membership, index);
         self.membership.commit(index);
-        self.leader_commit_advanced(old);
+        if let RoleState::Leader(leader) = &mut self.role
+            && leader.replication.committed(old, index, &self.log)
+        {
+            leader.reads.term_committed(index);
+        }
         self.outbox.event(Event::CommitAdvanced {
             commit_index: index,
         });

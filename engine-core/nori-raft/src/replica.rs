@@ -19,6 +19,8 @@ use crate::protocol::{
     Config, Configuration, Error, HardState, Input, Output, Restored, Role, SnapshotMeta, Status,
 };
 use crate::raft::{LeaderState, Raft, RoleState};
+use crate::reads::LeaderReads;
+use crate::replication::Replication;
 
 /// What the replicas of one host have in common. Made once, shared by all.
 #[derive(Debug)]
@@ -264,7 +266,7 @@ impl Dormant {
         let round = match &raft.role {
             RoleState::Leader(leader) => {
                 // A recently removed member must still learn of it.
-                let mut peers = leader.peers.iter().map(|peer| peer.id);
+                let mut peers = leader.replication.peer_ids();
                 let members = configuration.members();
                 let others = members.into_iter().filter(|id| *id != raft.config.id);
                 let all = others.eq(peers.by_ref());
@@ -334,8 +336,9 @@ impl Dormant {
         if self.leads(common) {
             let members = raft.membership.current().members();
             let peers = members.into_iter().filter(|id| *id != raft.config.id);
-            let leader =
-                LeaderState::resumed(&raft.config, peers, self.last.index, self.round, self.now);
+            let replication =
+                Replication::resumed(&raft.config, peers, self.last.index, self.round, self.now);
+            let leader = LeaderState::new(replication, LeaderReads::new(&raft.config, self.round));
             raft.role = RoleState::Leader(leader.into());
             raft.update_peers();
         } else {

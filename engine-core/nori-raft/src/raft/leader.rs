@@ -1,100 +1,43 @@
-//! The leader: replicates its log and commits entries.
-//!
-//! **Invariant: only entries of the leader's own term are committed by counting replicas; what
-//! precedes them is committed with them** (Raft §5.4.2). A leader counts its own log only as far as
-//! it is durable, but sends entries while its own write is still under way (dissertation §10.2.1).
-//! It never changes or drops an entry of its log (Raft §5.3), and steps down when no quorum
-//! answered for an election timeout (check-quorum, dissertation §6.2).
-
-use alloc::vec::Vec;
+//! The leader: appends proposals, sends them and its heartbeats, and commits. `replication.rs` states
+//! the invariant.
 
 use bytes::Bytes;
-use norikv_types::{LogIndex, Mono, Mutant, NodeId, Version, breaks};
+use norikv_types::{LogIndex, Mono, NodeId, Version};
 
 use super::Raft;
 use super::role::RoleState;
 use crate::election::LeadershipTransfer;
-use crate::protocol::{
-    Append, AppendOutcome, AppendReply, Body, Config, Entries, Entry, Event, Message, Output,
-    Payload, PeerState, ProposalId, Reader, Refusal, VoteResult,
-};
+use crate::protocol::{AppendReply, Entry, Output, Payload, ProposalId, Refusal};
 use crate::reads::LeaderReads;
-use crate::replication::{Peer, Progress, next_beat};
+use crate::replication::{AppendSender, Replication};
 
-/// The state of a leader.
+/// The state that only a leader has.
 #[derive(Debug)]
 pub(crate) struct LeaderState {
-    /// The first entry of the leader's term. Once it is committed, the leader knows all that is
-    /// committed.
-    pub(crate) first_index: LogIndex,
-    /// The other members, by id, and recently removed ones.
-    pub(crate) peers: Vec<Peer>,
-    /// Whether a node that was a member in this term may be missing from `peers`.
-    pub(crate) has_dropped_peers: bool,
+    pub(crate) replication: Replication,
     pub(crate) reads: LeaderReads,
     pub(crate) transfer: Option<LeadershipTransfer>,
-    /// Command bytes above the commit index.
-    uncommitted_bytes: u64,
-    /// When to send heartbeats next.
-    heartbeat_at: Mono,
 }
 
 impl LeaderState {
-    /// A leader whose peers hold its whole log, up to `last`, which is committed.
-    pub(crate) fn resumed(
-        config: &Config,
-        peers: impl Iterator<Item = NodeId>,
-        last: LogIndex,
-        round: u64,
-        now: Mono,
-    ) -> Self {
+    pub(crate) const fn new(replication: Replication, reads: LeaderReads) -> Self {
         Self {
-            first_index: last,
-            peers: peers
-                .map(|id| Peer::matched(id, last, round, now))
-                .collect(),
-            has_dropped_peers: true,
-            reads: LeaderReads::new(config, round),
+            replication,
+            reads,
             transfer: None,
-            uncommitted_bytes: 0,
-            heartbeat_at: next_beat(config.heartbeat_interval, now),
         }
     }
 
     /// Whether nothing is under way and every peer holds the log up to `last`, which is all of it.
     pub(crate) fn is_quiet(&self, last: LogIndex) -> bool {
-        self.transfer.is_none()
-            && self.uncommitted_bytes == 0
-            && self.reads.is_idle()
-            && self.peers.iter().all(|peer| peer.match_index == last)
+        self.transfer.is_none() && self.reads.is_idle() && self.replication.is_quiet(last)
     }
 
-    pub(crate) fn peer(&self, id: NodeId) -> Option<&Peer> {
-        self.peers.iter().find(|peer| peer.id == id)
-    }
-
-    pub(crate) fn peer_mut(&mut self, id: NodeId) -> Option<&mut Peer> {
-        self.peers.iter_mut().find(|peer| peer.id == id)
-    }
-
-    /// Schedules the next heartbeat after `now`.
-    pub(crate) fn beat_after(&mut self, interval: core::time::Duration, now: Mono) {
-        self.heartbeat_at = next_beat(interval, now);
-    }
-
-    /// Frees the memory that an awake leader reuses.
-    pub(crate) fn trim(&mut self) {
-        self.reads.trim();
-        self.peers.iter_mut().for_each(Peer::trim);
-    }
-
-    /// When to send, or to give up a transfer; `None` without peers.
+    /// When to send heartbeats, or to give up a transfer; `None` without peers.
     pub(crate) fn deadline(&self) -> Option<Mono> {
-        if self.peers.is_empty() {
-            return None;
-        }
+        let heartbeat = self.replication.heartbeat_at()?;
         let transfer = self.transfer.as_ref().map(LeadershipTransfer::deadline);
-        Some(transfer.map_or(self.heartbeat_at, |at| at.min(self.heartbeat_at)))
+        Some(transfer.map_or(heartbeat, |at| at.min(heartbeat)))
     }
 
     /// Whether a transfer prevents new rounds.
@@ -117,19 +60,8 @@ impl Raft {
             RoleState::Candidate(tally) => tally.take_alone(),
             RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Leader(_) => None,
         };
-        let first_index = self.log.last_index().next();
-        let uncommitted = self
-            .log
-            .recent_bytes_in(self.commit_index, first_index.prev());
-        let mut leader = LeaderState {
-            first_index,
-            peers: Vec::new(),
-            has_dropped_peers: false,
-            reads: LeaderReads::new(&self.config, 0),
-            transfer: None,
-            uncommitted_bytes: uncommitted,
-            heartbeat_at: next_beat(self.config.heartbeat_interval, self.now),
-        };
+        let replication = Replication::new(&self.log, self.commit_index, &self.config, self.now);
+        let mut leader = LeaderState::new(replication, LeaderReads::new(&self.config, 0));
         // The first round travels with the no-op.
         leader.reads.begin_round(self.now);
         self.set_role(RoleState::Leader(leader.into()));
@@ -155,14 +87,12 @@ impl Raft {
             RoleState::Leader(_) if !self.membership.current().is_voter(self.config.id) => {
                 Refusal::Transferring
             }
-            RoleState::Leader(leader) => {
-                let total = leader.uncommitted_bytes.saturating_add(size);
-                if leader.uncommitted_bytes == 0 || total <= self.config.uncommitted_bytes_max {
-                    let version = self.append(Payload::Command(command));
-                    self.outbox.push(Output::Appended { proposal, version });
-                    return;
-                }
+            RoleState::Leader(leader) if !leader.replication.has_room(size, &self.config) => {
                 Refusal::Overloaded
+            }
+            RoleState::Leader(_) => {
+                let version = self.append(Payload::Command(command));
+                return self.outbox.push(Output::Appended { proposal, version });
             }
             RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
                 Refusal::NotLeader
@@ -183,7 +113,7 @@ impl Raft {
         let RoleState::Leader(leader) = &mut self.role else {
             unreachable!("only a leader appends");
         };
-        leader.uncommitted_bytes = leader.uncommitted_bytes.saturating_add(payload.size());
+        leader.replication.appended(payload.size());
         let version = Version {
             term: self.term,
             index: self.log.last_index().next(),
@@ -205,30 +135,20 @@ impl Raft {
         version
     }
 
-    /// The heartbeat is due: steps down without a quorum, else begins a round.
+    /// If the heartbeat is due: steps down without a quorum, else begins a round.
     pub(crate) fn heartbeat(&mut self) {
         let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        if self.now < leader.heartbeat_at {
+        let replication = &mut leader.replication;
+        if !replication.take_heartbeat(&self.config, self.now) {
             return;
         }
-        leader.heartbeat_at = next_beat(self.config.heartbeat_interval, self.now);
         self.log.sweep();
-        let patience = self.config.election_timeout_max;
-        let heard = self.membership.current().quorum().vote_result(|id| {
-            let peer = leader.peer(id);
-            let lately = peer.is_some_and(|peer| self.now.since(peer.last_contact) < patience);
-            Some(id == self.config.id || lately)
-        });
-        if heard != VoteResult::Won {
-            self.become_follower(self.term, None);
-            return;
+        if !replication.has_quorum(self.membership.current(), &self.config, self.now) {
+            return self.become_follower(self.term, None);
         }
-        leader.forget_removed(self.now);
-        for peer in &mut leader.peers {
-            peer.detect_losses(&self.config, self.now);
-        }
+        replication.review_peers(&self.config, self.now);
         if !self.ask_to_quiesce() {
             self.quiescence.cancel_request();
             self.begin_round();
@@ -236,187 +156,51 @@ impl Raft {
         }
     }
 
-    /// Sends an empty append to every peer. To a probed peer it is the probe. For the others `prev`
-    /// is their match index, which stays valid when messages are reordered. It also tells a peer
-    /// that restarted in a quiet group that its log matches, so that the peer can commit it.
+    /// Sends heartbeats in a new round, or repeats the newest round while a transfer blocks new ones.
     pub(crate) fn begin_round(&mut self) {
-        let RoleState::Leader(leader) = &mut self.role else {
-            return;
-        };
-        let round = if leader.blocks_rounds() {
-            leader.reads.round()
-        } else {
-            leader.reads.begin_round(self.now)
-        };
-        for peer in &mut leader.peers {
-            let index = match &peer.progress {
-                Progress::Probe { next_index, .. } => next_index.prev(),
-                Progress::Replicate { .. } | Progress::Snapshot(_) => peer.match_index,
-            };
-            let mut prev = Version::default();
-            if let Some(term) = self.log.term(index) {
-                prev = Version { term, index };
-                if let Progress::Probe { waiting, .. } = &mut peer.progress {
-                    *waiting = true;
-                }
-            }
-            self.outbox.push(Output::Send {
-                to: peer.id,
-                message: Message {
-                    term: self.term,
-                    body: Body::Append(Append {
-                        prev,
-                        entries: Entries::new(),
-                        commit_index: self.commit_index,
-                        round,
-                    }),
-                },
-            });
+        if let RoleState::Leader(leader) = &mut self.role
+            && !leader.blocks_rounds()
+        {
+            leader.reads.begin_round(self.now);
+        }
+        if let Some((replication, mut sender)) = self.replication() {
+            replication.send_heartbeats(&mut sender);
         }
         self.confirm_rounds();
     }
 
-    /// Sends every peer what it lacks, as far as its window allows.
-    pub(crate) fn replicate(&mut self) {
+    /// A leader's replication, and the parts of the replica that it sends appends with.
+    #[inline]
+    pub(crate) fn replication(&mut self) -> Option<(&mut Replication, AppendSender<'_>)> {
         let RoleState::Leader(leader) = &mut self.role else {
-            return;
+            return None;
         };
-        let (last, recent_from) = (self.log.last_index(), self.log.recent_from());
-        let start = self.log.start().index;
-        let round = leader.reads.round();
-        let durable = self.durability.durable_index();
-        for peer in &mut leader.peers {
-            // A witness gets only what is durable here. If this replica lost entries in a crash
-            // that only the witness has, the witness would refuse every candidate, and it cannot
-            // lead itself.
-            let last = match peer.witness {
-                true => last.min(durable),
-                false => last,
-            };
-            loop {
-                let (next, streams) = match &peer.progress {
-                    Progress::Probe {
-                        next_index,
-                        waiting: false,
-                    } => (*next_index, false),
-                    Progress::Replicate {
-                        next_index,
-                        inflight,
-                        ..
-                    } if *next_index <= last && inflight.has_room(&self.config) => {
-                        (*next_index, true)
-                    }
-                    Progress::Probe { .. } | Progress::Replicate { .. } | Progress::Snapshot(_) => {
-                        break;
-                    }
-                };
-                let prev = next.prev();
-                let prev_term = self.log.term(prev).filter(|_| next > peer.unreadable);
-                let Some(prev_term) = prev_term else {
-                    assert!(
-                        prev < start || next <= peer.unreadable,
-                        "nothing beyond the log is sent"
-                    );
-                    let export = peer.needs_snapshot(start.max(peer.unreadable));
-                    self.outbox.push(Output::Event(Event::PeerStateChanged {
-                        peer: peer.id,
-                        state: PeerState::Snapshot,
-                    }));
-                    if export {
-                        self.outbox.push(Output::ExportSnapshot { to: peer.id });
-                    }
-                    break;
-                };
-                if streams && next < recent_from {
-                    // Only one stretch at a time is read back for a peer.
-                    if peer.fetching.is_none() {
-                        peer.fetching = Some(next);
-                        self.outbox.push(Output::FetchEntries {
-                            reader: Reader::Peer(peer.id),
-                            from: next,
-                            up_to: recent_from.prev(),
-                            bytes_max: u64::from(self.config.append_bytes_max),
-                        });
-                    }
-                    break;
-                }
-                // A probe carries entries only if they are in memory.
-                let (entries, bytes) = match next >= recent_from && next <= last {
-                    true => {
-                        let bytes_max = u64::from(self.config.append_bytes_max);
-                        self.log.share_some(next, last, bytes_max)
-                    }
-                    false => (Entries::new(), 0),
-                };
-                let end = LogIndex(prev.0 + entries.len() as u64);
-                peer.sent(end, bytes, self.now);
-                let append = Append {
-                    prev: Version {
-                        term: prev_term,
-                        index: prev,
-                    },
-                    entries: peer.adapt(entries),
-                    commit_index: self.commit_index,
-                    round,
-                };
-                self.outbox.push(Output::Send {
-                    to: peer.id,
-                    message: Message {
-                        term: self.term,
-                        body: Body::Append(append),
-                    },
-                });
-            }
-        }
+        let sender = AppendSender {
+            config: &self.config,
+            log: &mut self.log,
+            outbox: &mut self.outbox,
+            now: self.now,
+            term: self.term,
+            commit_index: self.commit_index,
+            round: leader.reads.round(),
+        };
+        Some((&mut leader.replication, sender))
     }
 
     /// An answer of this term, checked.
     pub(crate) fn receive_append_reply(&mut self, from: NodeId, reply: AppendReply) {
-        let start = self.log.start().index;
         let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        let Some(peer) = leader.peer_mut(from) else {
-            return;
-        };
-        if reply.round < peer.since_round {
-            return;
-        }
-        let (state, matched) = (peer.state(), peer.match_index);
-        let answered = peer.acked_round;
-        match reply.outcome {
-            // It answers an append of an earlier term.
-            AppendOutcome::Outdated => return,
-            AppendOutcome::Accepted {
-                match_index,
-                received_index,
-                installing,
-            } => peer.accepted(reply.round, match_index, received_index, installing, start),
-            AppendOutcome::Rejected { prev_index, hint } => {
-                let agreed = self.log.agreement_before(hint).index;
-                // This log begins after the hint: believe the peer.
-                let agreed = if hint.index < start {
-                    hint.index
-                } else {
-                    agreed
-                };
-                peer.rejected(prev_index, agreed);
-            }
-        }
-        peer.answered(reply.round, self.now);
-        let changed = (peer.state() != state).then(|| peer.state());
-        let (match_index, confirms) = (peer.match_index, peer.acked_round > answered);
-        if let Some(state) = changed {
-            self.outbox
-                .event(Event::PeerStateChanged { peer: from, state });
-        }
-        if match_index > matched {
+        let replication = &mut leader.replication;
+        let advance = replication.receive_reply(from, reply, &self.log, self.now, &mut self.outbox);
+        if let Some(match_index) = advance.match_index {
             self.advance_transfer();
             if match_index > self.commit_index {
                 self.advance_commit();
             }
         }
-        if confirms {
+        if advance.round {
             self.confirm_rounds();
         }
     }
@@ -427,20 +211,9 @@ impl Raft {
         if matches!(self.role, RoleState::Leader(_)) {
             self.wake(self.now);
         }
-        let (next_index, now) = (self.log.last_index().next(), self.now);
-        let RoleState::Leader(leader) = &mut self.role else {
-            return;
-        };
-        let since_round = leader.reads.round() + 1;
-        let Some(peer) = leader.peer_mut(id) else {
-            return;
-        };
-        // Skip this if it was done before and the peer has not answered since.
-        if peer.since_round == 0 || peer.acked_round >= peer.since_round {
-            let leaves_at = peer.leaves_at;
-            *peer = Peer::new(id, next_index, now);
-            peer.leaves_at = leaves_at;
-            peer.since_round = since_round;
+        if let RoleState::Leader(leader) = &mut self.role {
+            let (last, round) = (self.log.last_index(), leader.reads.round());
+            leader.replication.reset_peer(id, last, round, self.now);
         }
     }
 
@@ -449,79 +222,26 @@ impl Raft {
             self.wake(self.now);
         }
         if let RoleState::Leader(leader) = &mut self.role
-            && let Some(peer) = leader.peer_mut(id)
+            && leader.replication.unreachable(id)
         {
-            peer.unreachable();
-        } else if self.leader == Some(id) {
+            return;
+        }
+        if self.leader == Some(id) {
             self.timer.leader_lost(&self.config, self.now);
         }
     }
 
-    /// Commits what a quorum holds durably (Raft §5.3, §5.4.2).
+    /// Commits what a quorum holds durably.
     pub(crate) fn advance_commit(&mut self) {
         let RoleState::Leader(leader) = &self.role else {
             return;
         };
-        let own = self.durability.durable_index();
-        let configuration = self.membership.current();
-        let index = configuration.quorum().committed_index(|id| {
-            if id == self.config.id {
-                return Some(own);
-            }
-            leader.peer(id).map(|peer| peer.match_index)
-        });
-        let index = index.max(self.miscounted(leader).unwrap_or_default());
-        if index <= self.commit_index {
-            return;
-        }
-        // Raft §5.4.2: an entry of an earlier term is never committed by counting replicas.
-        if index >= leader.first_index || breaks(Mutant::CommitsOldTerm) {
+        let (own, durable) = (self.config.id, self.durability.durable_index());
+        let index = leader
+            .replication
+            .committable_index(self.membership.current(), own, durable);
+        if let Some(index) = index.filter(|index| *index > self.commit_index) {
             self.commit(index);
         }
-    }
-
-    /// A leader's bookkeeping when its commit index moves from `old`.
-    pub(crate) fn leader_commit_advanced(&mut self, old: LogIndex) {
-        let commit_index = self.commit_index;
-        let RoleState::Leader(leader) = &mut self.role else {
-            return;
-        };
-        let bytes = self.log.recent_bytes_in(old, commit_index);
-        assert!(
-            leader.uncommitted_bytes >= bytes,
-            "every byte above the commit index is counted"
-        );
-        leader.uncommitted_bytes -= bytes;
-        if old < leader.first_index && commit_index >= leader.first_index {
-            leader.reads.term_committed(commit_index);
-        }
-    }
-
-    /// The commit index of the mutants that count one replica too many.
-    fn miscounted(&self, leader: &LeaderState) -> Option<LogIndex> {
-        let one_too_many = breaks(Mutant::LeaderCountsTwice)
-            || breaks(Mutant::LearnerCounts)
-            || breaks(Mutant::RemovedLeaderCounts);
-        if !one_too_many {
-            return None;
-        }
-        let configuration = self.membership.current();
-        let own = self.durability.durable_index();
-        let votes = |id: &NodeId| configuration.voters().contains(id);
-        let mut counted: Vec<LogIndex> = leader
-            .peers
-            .iter()
-            .filter(|peer| votes(&peer.id) || breaks(Mutant::LearnerCounts))
-            .map(|peer| peer.match_index)
-            .collect();
-        if votes(&self.config.id) || breaks(Mutant::RemovedLeaderCounts) {
-            counted.push(own);
-        }
-        if breaks(Mutant::LeaderCountsTwice) {
-            counted.push(own);
-        }
-        counted.sort_unstable_by(|a, b| b.cmp(a));
-        let size = configuration.quorum().incoming.size();
-        counted.get(size - 1).copied()
     }
 }

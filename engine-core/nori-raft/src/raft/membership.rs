@@ -7,61 +7,11 @@
 //! A leader that is no longer a voter leads, without counting itself, until that configuration is
 //! committed, and then steps down (dissertation §4.2.2).
 
-use norikv_types::{Mono, NodeId};
-
 use super::Raft;
-use super::leader::LeaderState;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::role::RoleState;
-use crate::protocol::{Configuration, MembershipChange, Output, Payload, ProposalId, Refusal};
-use crate::replication::Peer;
-
-impl LeaderState {
-    /// New members get entries. Removed ones get them for a while, to learn of their removal.
-    /// Witnesses get them without commands.
-    fn follow(&mut self, configuration: &Configuration, own: NodeId, now: Mono, leaves_at: Mono) {
-        let members = configuration.members();
-        // A removed witness gets nothing: it would no longer count as a witness and get commands.
-        let before = self.peers.len();
-        self.peers
-            .retain(|peer| !peer.witness || members.contains(&peer.id));
-        self.has_dropped_peers |= self.peers.len() < before;
-        for peer in &mut self.peers {
-            match (members.contains(&peer.id), peer.leaves_at) {
-                (true, None) => {}
-                // It may have erased its data.
-                (true, Some(_)) => {
-                    *peer = Peer::new(peer.id, self.first_index, now);
-                    peer.since_round = self.reads.round() + 1;
-                }
-                (false, earlier) => peer.leaves_at = earlier.or(Some(leaves_at)),
-            }
-        }
-        for id in members {
-            if id != own && self.peer(id).is_none() {
-                let mut peer = Peer::new(id, self.first_index, now);
-                // A node that was a member in this term before may have answered rounds then.
-                if self.has_dropped_peers {
-                    peer.since_round = self.reads.round() + 1;
-                }
-                self.peers.push(peer);
-            }
-        }
-        self.peers.sort_unstable_by_key(|peer| peer.id);
-        for peer in &mut self.peers {
-            peer.witness = configuration.is_witness(peer.id);
-        }
-    }
-
-    /// Drops removed members that had time to learn of it.
-    pub(crate) fn forget_removed(&mut self, now: Mono) {
-        let before = self.peers.len();
-        self.peers
-            .retain(|peer| peer.leaves_at.is_none_or(|at| now < at));
-        self.has_dropped_peers |= self.peers.len() < before;
-    }
-}
+use crate::protocol::{MembershipChange, Output, Payload, ProposalId, Refusal};
 
 impl Raft {
     /// Appends another configuration, or refuses to.
@@ -69,7 +19,7 @@ impl Raft {
         let next = match &self.role {
             RoleState::Leader(leader) if leader.transfer.is_some() => Err(Refusal::Transferring),
             RoleState::Leader(leader) => {
-                let term_committed = self.commit_index >= leader.first_index;
+                let term_committed = leader.replication.is_term_committed(self.commit_index);
                 self.membership.next(change, term_committed)
             }
             RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
@@ -87,10 +37,11 @@ impl Raft {
 
     /// Another configuration is in force: a leader replicates to its members.
     pub(crate) fn update_peers(&mut self) {
-        let (own, now) = (self.config.id, self.now);
         if let RoleState::Leader(leader) = &mut self.role {
-            let leaves_at = now + REMOVAL_GRACE_TIMEOUTS * self.config.election_timeout_max;
-            leader.follow(self.membership.current(), own, now, leaves_at);
+            let (members, round) = (self.membership.current(), leader.reads.round());
+            leader
+                .replication
+                .set_members(members, &self.config, round, self.now);
         }
     }
 
@@ -100,7 +51,9 @@ impl Raft {
         let RoleState::Leader(leader) = &self.role else {
             return;
         };
-        if self.commit_index < leader.first_index || self.membership.is_uncommitted() {
+        if !leader.replication.is_term_committed(self.commit_index)
+            || self.membership.is_uncommitted()
+        {
             return;
         }
         if let Some(next) = self.membership.after_auto_leave() {
@@ -114,6 +67,3 @@ impl Raft {
         }
     }
 }
-
-/// Election timeouts for which a removed member still gets entries.
-const REMOVAL_GRACE_TIMEOUTS: u32 = 3;

@@ -59,7 +59,10 @@ impl Raft {
             self.begin_round();
         }
         self.request_read_index();
-        self.replicate();
+        let durable = self.durability.durable_index();
+        if let Some((replication, mut sender)) = self.replication() {
+            replication.replicate(durable, &mut sender);
+        }
         let agreed = self.follower.received_index.max(self.commit_index);
         self.repair
             .settle(agreed, &self.log, &self.durability, &mut self.outbox);
@@ -90,10 +93,7 @@ impl Raft {
     pub(crate) fn held_by_all(&self) -> LogIndex {
         let settled = self.commit_index.min(self.durability.stored_index());
         match &self.role {
-            RoleState::Leader(leader) => {
-                let held = leader.peers.iter().map(|peer| peer.match_index);
-                held.fold(settled, LogIndex::min)
-            }
+            RoleState::Leader(leader) => leader.replication.held_by_all(settled),
             RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => settled,
         }
     }

@@ -7,7 +7,6 @@ use super::Raft;
 use super::mutants;
 use super::role::RoleState;
 use crate::protocol::{Body, Event, Quiesce};
-use crate::replication::Progress;
 
 impl Raft {
     /// Whether the replica sleeps: it does nothing until it hears something.
@@ -40,11 +39,7 @@ impl Raft {
         self.quiescence.note_activity(self.now);
         self.outbox.event(Event::Woke { term: self.term });
         if let RoleState::Leader(leader) = &mut self.role {
-            // The peers were silent because they slept: check-quorum counts from now.
-            for peer in &mut leader.peers {
-                peer.last_contact = self.now;
-            }
-            leader.beat_after(self.config.heartbeat_interval, self.now);
+            leader.replication.wake(&self.config, self.now);
             #[cfg(feature = "mutants")]
             crate::reads::mutants::renew_on_wake(&mut leader.reads, self.now);
             self.begin_round();
@@ -64,9 +59,9 @@ impl Raft {
             return false;
         };
         let round = leader.reads.begin_round(self.now);
-        for peer in &leader.peers {
+        for to in leader.replication.peer_ids() {
             self.outbox
-                .send(peer.id, term, Body::Quiesce(Quiesce { at, round }));
+                .send(to, term, Body::Quiesce(Quiesce { at, round }));
         }
         self.quiescence.request(round);
         true
@@ -92,7 +87,7 @@ impl Raft {
         let RoleState::Leader(leader) = &self.role else {
             return;
         };
-        let peers = leader.peers.iter().map(|peer| peer.id);
+        let peers = leader.replication.peer_ids();
         if self.quiescence.agree(from, round, peers) && self.leader_may_sleep() {
             self.fall_asleep();
         }
@@ -107,7 +102,8 @@ impl Raft {
         let settled = self.commit_index.min(self.durability.stored_index());
         self.log.trim(settled);
         if let RoleState::Leader(leader) = &mut self.role {
-            leader.trim();
+            leader.reads.trim();
+            leader.replication.trim();
         }
     }
 
@@ -126,13 +122,11 @@ impl Raft {
             return false;
         };
         let last = self.log.last_index();
-        let caught_up = leader.peers.iter().all(|peer| {
-            peer.match_index == last && matches!(peer.progress, Progress::Replicate { .. })
-        });
+        let caught_up = leader.replication.is_in_sync(last);
         #[cfg(feature = "mutants")]
         let caught_up = caught_up || mutants::sleeps_while_behind();
         self.commit_index == last
-            && last >= leader.first_index
+            && leader.replication.is_term_committed(last)
             && self.is_settled()
             && !self.membership.current().is_joint()
             && leader.reads.is_idle()

@@ -62,12 +62,9 @@ impl Raft {
             return;
         };
         let newest = leader.reads.round();
-        let round = self.membership.current().quorum().reached(|id| {
-            if id == own {
-                return newest;
-            }
-            leader.peer(id).map_or(0, |peer| peer.acked_round)
-        });
+        let round = leader
+            .replication
+            .confirmed_round(self.membership.current(), own, newest);
         #[cfg(feature = "mutants")]
         crate::reads::mutants::renew_from_receipt(&mut leader.reads, round, self.now);
         leader.reads.confirm(round);
@@ -95,7 +92,7 @@ impl Raft {
             return;
         };
         let index = self.commit_index;
-        let term_committed = index >= leader.first_index;
+        let term_committed = leader.replication.is_term_committed(index);
         let lease = lease && leader.transfer.is_none();
         let ready = leader
             .reads

@@ -4,9 +4,8 @@ use norikv_types::{NodeId, Term, Version};
 
 use super::Raft;
 use super::role::RoleState;
-use crate::protocol::{Body, Entries, Event, LogPiece, Output, Payload, PeerState, Stretch};
+use crate::protocol::{Body, Entries, LogPiece, Payload, Stretch};
 use crate::repair::{Offer, Verdict, read_piece};
-use crate::replication::Progress;
 
 impl Raft {
     /// Whether the replica has lost entries or votes, and is not repaired yet.
@@ -53,19 +52,10 @@ impl Raft {
         let start = self.log.start().index;
         if wanted.from <= start {
             // They are compacted here: a leader sends a snapshot instead.
-            if let RoleState::Leader(leader) = &mut self.role
-                && let Some(peer) = leader.peer_mut(from)
-                && !matches!(peer.progress, Progress::Snapshot(_))
-            {
-                peer.lacks(wanted.from);
-                let export = peer.needs_snapshot(start);
-                self.outbox.event(Event::PeerStateChanged {
-                    peer: from,
-                    state: PeerState::Snapshot,
-                });
-                if export {
-                    self.outbox.push(Output::ExportSnapshot { to: from });
-                }
+            if let RoleState::Leader(leader) = &mut self.role {
+                leader
+                    .replication
+                    .peer_lost_compacted(from, wanted.from, start, &mut self.outbox);
             }
             return;
         }

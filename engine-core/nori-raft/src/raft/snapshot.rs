@@ -11,45 +11,25 @@ use norikv_types::{LogIndex, Mutant, NodeId, Term, breaks};
 use super::Raft;
 use super::role::RoleState;
 use crate::protocol::{AppendOutcome, AppendReply, Body, Configuration, Event, SnapshotMeta};
-use crate::replication::{Progress, SnapshotTransfer};
 
 impl Raft {
-    /// The host exported a snapshot for a peer, or failed to: then it is asked again after the
-    /// peer's next answer.
+    /// The host exported a snapshot for a peer, or failed to.
     pub(crate) fn snapshot_exported(&mut self, to: NodeId, snapshot: Option<SnapshotMeta>) {
         assert!(
             snapshot.is_none_or(|snapshot| snapshot.index <= self.applier.applied_index()),
             "an export covers what is applied"
         );
-        if let RoleState::Leader(leader) = &mut self.role
-            && let Some(peer) = leader.peer_mut(to)
-            && matches!(
-                peer.progress,
-                Progress::Snapshot(SnapshotTransfer::Exporting)
-            )
-        {
-            match snapshot {
-                Some(SnapshotMeta { index, .. }) => {
-                    peer.progress = Progress::Snapshot(SnapshotTransfer::Sending { index });
-                }
-                None => peer.probe_from(peer.match_index.next(), true),
-            }
+        if let RoleState::Leader(leader) = &mut self.role {
+            leader.replication.snapshot_exported(to, snapshot);
         }
     }
 
-    /// The transfer ended.
+    /// The transfer of a snapshot ended.
     pub(crate) fn snapshot_sent(&mut self, to: NodeId, ok: bool) {
         if let RoleState::Leader(leader) = &mut self.role {
-            let round = leader.reads.round();
-            if let Some(peer) = leader.peer_mut(to)
-                && let Progress::Snapshot(SnapshotTransfer::Sending { index }) = peer.progress
-            {
-                if ok {
-                    peer.progress = Progress::Snapshot(SnapshotTransfer::Sent { index, round });
-                } else {
-                    peer.probe_from(peer.match_index.next(), true);
-                }
-            }
+            leader
+                .replication
+                .snapshot_sent(to, ok, leader.reads.round());
         }
     }
 

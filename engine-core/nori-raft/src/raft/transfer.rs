@@ -43,7 +43,7 @@ impl Raft {
             return;
         };
         let to = transfer.target();
-        if leader.peer(to).is_some_and(|peer| peer.match_index == last) {
+        if leader.replication.caught_up(last).any(|id| id == to) {
             self.send_timeout_now(to);
         }
     }
@@ -70,12 +70,11 @@ impl Raft {
         let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        let successor = leader.peers.iter().find(|peer| {
-            let id = peer.id;
-            let eligible = configuration.can_lead(id);
-            eligible && peer.match_index == last
-        });
-        if let Some(to) = successor.map(|peer| peer.id) {
+        let successor = leader
+            .replication
+            .caught_up(last)
+            .find(|id| configuration.can_lead(*id));
+        if let Some(to) = successor {
             self.send_timeout_now(to);
         }
         self.become_follower(self.term, None);

@@ -7,10 +7,10 @@ use norikv_types::{NodeId, Term, Version};
 use super::Raft;
 use super::role::RoleState;
 use crate::protocol::{
-    Append, AppendOutcome, AppendReply, Body, Entry, Error, INDEX_MAX, Message, Misuse, Payload,
-    SnapshotMeta, TERM_MAX,
+    Append, Body, Entry, Error, INDEX_MAX, Message, Misuse, Payload, SnapshotMeta, TERM_MAX,
 };
 use crate::repair::{check_fetch, check_piece};
+use crate::replication::check_reply;
 
 impl Raft {
     pub(crate) fn check_peer(&self, from: NodeId, term: Term) -> Result<(), Misuse> {
@@ -53,7 +53,12 @@ impl Raft {
             Body::TimeoutNow { .. } | Body::ReadIndex(_) => Ok(()),
             Body::ReadIndexReply { index, .. } if *index > INDEX_MAX => Err(Misuse::OutOfRange),
             Body::ReadIndexReply { .. } => Ok(()),
-            Body::AppendReply(reply) if term == self.term => self.check_append_reply(reply),
+            Body::AppendReply(reply) if term == self.term => match &self.role {
+                RoleState::Leader(leader) => {
+                    check_reply(reply, self.log.last_index(), leader.reads.round())
+                }
+                _ => Ok(()),
+            },
             Body::AppendReply(_) => Ok(()),
             Body::FetchEntries(wanted) => check_fetch(*wanted),
             Body::Entries(piece) => check_piece(term, piece),
@@ -141,32 +146,6 @@ impl Raft {
                 Misuse::RewritesOwn
             }),
             _ => Ok(()),
-        }
-    }
-
-    /// # Errors
-    /// An answer to a message that this leader cannot have sent.
-    pub(crate) fn check_append_reply(&self, reply: &AppendReply) -> Result<(), Misuse> {
-        let RoleState::Leader(leader) = &self.role else {
-            return Ok(());
-        };
-        let last = self.log.last_index();
-        match reply.outcome {
-            AppendOutcome::Outdated => Ok(()),
-            _ if reply.round > leader.reads.round() => Err(Misuse::AnswersUnasked),
-            AppendOutcome::Accepted {
-                match_index,
-                received_index,
-                ..
-            } if match_index > received_index || received_index > last => {
-                Err(Misuse::AcknowledgesUnsent)
-            }
-            AppendOutcome::Rejected { prev_index, hint }
-                if prev_index > last || hint.index > prev_index =>
-            {
-                Err(Misuse::AcknowledgesUnsent)
-            }
-            AppendOutcome::Accepted { .. } | AppendOutcome::Rejected { .. } => Ok(()),
         }
     }
 

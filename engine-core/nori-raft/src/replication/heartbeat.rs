@@ -1,8 +1,56 @@
-//! When leaders send heartbeats.
+//! A leader's heartbeat: when it is due, and whether a quorum still answers.
 
 use core::time::Duration;
 
 use norikv_types::Mono;
+
+use super::Replication;
+use super::progress::Peer;
+use crate::protocol::{Config, Configuration, VoteResult};
+
+impl Replication {
+    /// Whether the heartbeat is due. If so, schedules the next one.
+    pub(crate) fn take_heartbeat(&mut self, config: &Config, now: Mono) -> bool {
+        let due = now >= self.heartbeat_at;
+        if due {
+            self.heartbeat_at = next_beat(config.heartbeat_interval, now);
+        }
+        due
+    }
+
+    /// Drops removed members whose time is up, and probes peers that missed entries.
+    pub(crate) fn review_peers(&mut self, config: &Config, now: Mono) {
+        self.forget_removed(now);
+        for peer in &mut self.peers {
+            peer.detect_losses(config, now);
+        }
+    }
+
+    /// The leader wakes. The peers were silent because they slept: check-quorum counts from now.
+    pub(crate) fn wake(&mut self, config: &Config, now: Mono) {
+        for peer in &mut self.peers {
+            peer.last_contact = now;
+        }
+        self.heartbeat_at = next_beat(config.heartbeat_interval, now);
+    }
+
+    /// Whether a quorum answered within an election timeout (check-quorum, dissertation §6.2).
+    pub(crate) fn has_quorum(
+        &self,
+        configuration: &Configuration,
+        config: &Config,
+        now: Mono,
+    ) -> bool {
+        let is_recent = |peer: &Peer| now.since(peer.last_contact) < config.election_timeout_max;
+        let heard = |id| Some(id == config.id || self.peer(id).is_some_and(is_recent));
+        configuration.quorum().vote_result(heard) == VoteResult::Won
+    }
+
+    /// When to send heartbeats next; `None` without peers.
+    pub(crate) fn heartbeat_at(&self) -> Option<Mono> {
+        (!self.peers.is_empty()).then_some(self.heartbeat_at)
+    }
+}
 
 /// The next multiple of the heartbeat `interval` after `now`: heartbeats of all groups of a node
 /// fall on the same moments, so that one frame a peer carries them all.

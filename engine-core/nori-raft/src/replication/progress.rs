@@ -9,40 +9,42 @@
 
 use alloc::collections::VecDeque;
 
-use norikv_types::{LogIndex, Mono, Mutant, NodeId, breaks};
+use norikv_types::{LogIndex, Mono, NodeId};
 
+#[cfg(feature = "mutants")]
+use super::mutants;
 use crate::protocol::{Config, Entries, PeerState, PeerStatus};
 
 /// One peer as its leader sees it.
 #[derive(Debug)]
-pub(crate) struct Peer {
-    pub(crate) id: NodeId,
+pub(super) struct Peer {
+    pub(super) id: NodeId,
     /// Up to here its log matches the leader's and is durable.
-    pub(crate) match_index: LogIndex,
+    pub(super) match_index: LogIndex,
     /// Up to here its log matches, durable or not, by its last answer.
     received_index: LogIndex,
     /// The last index of the snapshot that it is installing, by its last answer.
     installing: Option<LogIndex>,
     /// Ignore answers to earlier rounds: a previous replica sent them, which was lost or removed.
-    pub(crate) since_round: u64,
+    pub(super) since_round: u64,
     /// Newest round it answered.
-    pub(crate) acked_round: u64,
+    pub(super) acked_round: u64,
     /// When it last answered, or when the leader was elected or woke.
-    pub(crate) last_contact: Mono,
-    pub(crate) progress: Progress,
+    pub(super) last_contact: Mono,
+    pub(super) progress: Progress,
     /// It gets entries without their commands.
-    pub(crate) witness: bool,
+    pub(super) witness: bool,
     /// Set if it was removed: until then it gets entries, so that it learns of its removal.
-    pub(crate) leaves_at: Option<Mono>,
+    pub(super) leaves_at: Option<Mono>,
     /// The first of the entries that are being read back for it.
-    pub(crate) fetching: Option<LogIndex>,
+    pub(super) fetching: Option<LogIndex>,
     /// The last entry for it that could not be read back.
-    pub(crate) unreadable: LogIndex,
+    pub(super) unreadable: LogIndex,
 }
 
 /// How a peer is treated.
 #[derive(Debug)]
-pub(crate) enum Progress {
+pub(super) enum Progress {
     Probe {
         next_index: LogIndex,
         /// A probe is under way, or the peer is out of reach: wait for an answer or the next tick.
@@ -58,7 +60,7 @@ pub(crate) enum Progress {
 
 /// How far a snapshot is on its way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum SnapshotTransfer {
+pub(super) enum SnapshotTransfer {
     /// The host exports it.
     Exporting,
     /// The host sends it.
@@ -69,7 +71,7 @@ pub(crate) enum SnapshotTransfer {
 
 /// Append messages under way to one peer.
 #[derive(Debug, Default)]
-pub(crate) struct Inflight {
+pub(super) struct Inflight {
     /// Last index and size of each, in order.
     messages: VecDeque<(LogIndex, u64)>,
     bytes: u64,
@@ -77,13 +79,13 @@ pub(crate) struct Inflight {
 
 impl Inflight {
     /// Whether one more message may leave.
-    pub(crate) fn has_room(&self, config: &Config) -> bool {
+    pub(super) fn has_room(&self, config: &Config) -> bool {
         self.messages.is_empty()
             || (self.messages.len() < config.inflight_messages_max as usize
                 && self.bytes < config.inflight_bytes_max)
     }
 
-    pub(crate) fn add(&mut self, last: LogIndex, bytes: u64) {
+    pub(super) fn add(&mut self, last: LogIndex, bytes: u64) {
         assert!(
             self.messages.back().is_none_or(|back| back.0 < last),
             "messages leave in the order of the log"
@@ -105,7 +107,7 @@ impl Inflight {
 
 impl Peer {
     /// A peer of a new leader whose first entry is `next_index`.
-    pub(crate) const fn new(id: NodeId, next_index: LogIndex, now: Mono) -> Self {
+    pub(super) const fn new(id: NodeId, next_index: LogIndex, now: Mono) -> Self {
         Self {
             id,
             match_index: LogIndex(0),
@@ -126,7 +128,7 @@ impl Peer {
     }
 
     /// A peer that holds everything up to `last` and answered `round`.
-    pub(crate) fn matched(id: NodeId, last: LogIndex, round: u64, now: Mono) -> Self {
+    pub(super) fn matched(id: NodeId, last: LogIndex, round: u64, now: Mono) -> Self {
         let mut peer = Self::new(id, last.next(), now);
         peer.accepted(round, last, last, None, last);
         peer.answered(round, now);
@@ -134,22 +136,26 @@ impl Peer {
     }
 
     /// The entries as they are sent to this peer: a witness gets no commands.
-    pub(crate) fn adapt(&self, entries: Entries) -> Entries {
-        match self.witness && !breaks(Mutant::WitnessGetsCommands) {
+    pub(super) fn adapt(&self, entries: Entries) -> Entries {
+        #[cfg(feature = "mutants")]
+        if mutants::sends_commands_to_witness() {
+            return entries;
+        }
+        match self.witness {
             true => entries.for_witness(),
             false => entries,
         }
     }
 
     /// It answered something of this term.
-    pub(crate) fn answered(&mut self, round: u64, now: Mono) {
+    pub(super) fn answered(&mut self, round: u64, now: Mono) {
         self.last_contact = now;
         self.acked_round = self.acked_round.max(round);
     }
 
     /// It has the leader's log up to `received`, durably up to `matched`. `start` is where the
     /// leader's log begins.
-    pub(crate) fn accepted(
+    pub(super) fn accepted(
         &mut self,
         round: u64,
         matched: LogIndex,
@@ -199,7 +205,7 @@ impl Peer {
     }
 
     /// Entries up to `end`, or a probe, were sent to it.
-    pub(crate) fn sent(&mut self, end: LogIndex, bytes: u64, now: Mono) {
+    pub(super) fn sent(&mut self, end: LogIndex, bytes: u64, now: Mono) {
         match &mut self.progress {
             Progress::Probe { waiting, .. } => *waiting = true,
             Progress::Replicate {
@@ -217,7 +223,7 @@ impl Peer {
 
     /// It lacks the entry at `prev_index`; the logs may agree up to `agreed`. Stale if nothing
     /// under way has that `prev_index`.
-    pub(crate) fn rejected(&mut self, prev_index: LogIndex, agreed: LogIndex) {
+    pub(super) fn rejected(&mut self, prev_index: LogIndex, agreed: LogIndex) {
         let stale = match &self.progress {
             Progress::Probe { next_index, .. } => prev_index != next_index.prev(),
             Progress::Replicate { next_index, .. } => {
@@ -227,11 +233,9 @@ impl Peer {
         };
         if !stale {
             // `prev_index` was rejected, so the logs can agree only before it.
-            let agreed = if breaks(Mutant::NeverStepsBack) {
-                prev_index
-            } else {
-                agreed.min(prev_index.prev())
-            };
+            let agreed = agreed.min(prev_index.prev());
+            #[cfg(feature = "mutants")]
+            let agreed = mutants::repeat_probe(prev_index).unwrap_or(agreed);
             let next_index = agreed.max(self.match_index).next();
             // A peer that lost matching entries rejects the same probe until it has them back.
             // Without a pause each rejection would cause the next probe, and duplicated messages
@@ -242,20 +246,20 @@ impl Peer {
     }
 
     /// Frees the buffer for messages under way, which is empty.
-    pub(crate) fn trim(&mut self) {
+    pub(super) fn trim(&mut self) {
         if let Progress::Replicate { inflight, .. } = &mut self.progress {
             inflight.messages.shrink_to_fit();
         }
     }
 
     /// It lost the entry at `index`, which it had.
-    pub(crate) fn lacks(&mut self, index: LogIndex) {
+    pub(super) fn lacks(&mut self, index: LogIndex) {
         self.match_index = self.match_index.min(index.prev());
         self.received_index = self.received_index.min(index.prev());
     }
 
     /// Guesses that the logs agree before `next_index`.
-    pub(crate) fn probe_from(&mut self, next_index: LogIndex, waiting: bool) {
+    pub(super) fn probe_from(&mut self, next_index: LogIndex, waiting: bool) {
         assert!(next_index > self.match_index, "what matched once matches");
         self.progress = Progress::Probe {
             next_index,
@@ -265,14 +269,14 @@ impl Peer {
 
     /// Messages under way are lost, and the peer may be out of reach. A snapshot's transfer is not
     /// affected: the host reports how it ends.
-    pub(crate) fn unreachable(&mut self) {
+    pub(super) fn unreachable(&mut self) {
         if !matches!(self.progress, Progress::Snapshot(_)) {
             self.probe_from(self.match_index.next(), true);
         }
     }
 
     /// Probes again if the peer answers, but never received entries that were sent a while ago.
-    pub(crate) fn detect_losses(&mut self, config: &Config, now: Mono) {
+    pub(super) fn detect_losses(&mut self, config: &Config, now: Mono) {
         if let Progress::Replicate {
             next_index,
             last_sent,
@@ -288,7 +292,7 @@ impl Peer {
 
     /// The peer needs a snapshot. Returns whether to export one: not if the peer is installing one
     /// already.
-    pub(crate) fn needs_snapshot(&mut self, start: LogIndex) -> bool {
+    pub(super) fn needs_snapshot(&mut self, start: LogIndex) -> bool {
         let installing = self.installing.filter(|index| *index >= start);
         self.progress = Progress::Snapshot(match installing {
             Some(index) => SnapshotTransfer::Sent {
@@ -300,7 +304,7 @@ impl Peer {
         installing.is_none()
     }
 
-    pub(crate) fn next_index(&self) -> LogIndex {
+    pub(super) fn next_index(&self) -> LogIndex {
         match &self.progress {
             Progress::Probe { next_index, .. } | Progress::Replicate { next_index, .. } => {
                 *next_index
@@ -312,7 +316,7 @@ impl Peer {
         }
     }
 
-    pub(crate) const fn state(&self) -> PeerState {
+    pub(super) const fn state(&self) -> PeerState {
         match &self.progress {
             Progress::Probe { .. } => PeerState::Probe,
             Progress::Replicate { .. } => PeerState::Replicate,
@@ -320,7 +324,7 @@ impl Peer {
         }
     }
 
-    pub(crate) fn status(&self) -> PeerStatus {
+    pub(super) fn status(&self) -> PeerStatus {
         PeerStatus {
             id: self.id,
             state: self.state(),

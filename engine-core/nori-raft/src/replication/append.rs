@@ -1,0 +1,158 @@
+//! Builds and sends a leader's append messages.
+
+use norikv_types::{LogIndex, Mono, NodeId, Term, Version};
+
+use super::Replication;
+use super::progress::{Peer, Progress};
+use crate::log::Log;
+use crate::protocol::{Append, Body, Config, Entries, Entry, Outbox, Output, Reader};
+
+/// The parts of a leader that append messages are made from.
+#[derive(Debug)]
+pub(crate) struct AppendSender<'a> {
+    pub(crate) config: &'a Config,
+    pub(crate) log: &'a mut Log,
+    pub(crate) outbox: &'a mut Outbox,
+    pub(crate) now: Mono,
+    pub(crate) term: Term,
+    pub(crate) commit_index: LogIndex,
+    /// The newest round of heartbeats.
+    pub(crate) round: u64,
+}
+
+impl Replication {
+    /// Sends every peer what it lacks, as far as its window allows. `durable` is the leader's durable
+    /// index.
+    #[inline]
+    pub(crate) fn replicate(&mut self, durable: LogIndex, sender: &mut AppendSender<'_>) {
+        let last = sender.log.last_index();
+        for peer in &mut self.peers {
+            // A witness gets only what is durable here. If this replica lost entries in a crash
+            // that only the witness has, the witness would refuse every candidate, and it cannot
+            // lead itself.
+            let last = match peer.witness {
+                true => last.min(durable),
+                false => last,
+            };
+            sender.replicate(peer, last);
+        }
+    }
+
+    /// Sends an empty append to every peer. To a probed peer it is the probe. For the others `prev`
+    /// is their match index, which stays valid when messages are reordered. It also tells a peer
+    /// that restarted in a quiet group that its log matches, so that the peer can commit it.
+    pub(crate) fn send_heartbeats(&mut self, sender: &mut AppendSender<'_>) {
+        for peer in &mut self.peers {
+            let index = match &peer.progress {
+                Progress::Probe { next_index, .. } => next_index.prev(),
+                Progress::Replicate { .. } | Progress::Snapshot(_) => peer.match_index,
+            };
+            let mut prev = Version::default();
+            if let Some(term) = sender.log.term(index) {
+                prev = Version { term, index };
+                if let Progress::Probe { waiting, .. } = &mut peer.progress {
+                    *waiting = true;
+                }
+            }
+            sender.send(peer.id, prev, Entries::new());
+        }
+    }
+
+    /// The host read entries back for the peer `id`, or could not. Sends them if they are still next.
+    pub(crate) fn fetched(
+        &mut self,
+        id: NodeId,
+        from: LogIndex,
+        entries: Option<Entries>,
+        sender: &mut AppendSender<'_>,
+    ) {
+        let Some(peer) = self.peer_mut(id).filter(|peer| peer.fetching == Some(from)) else {
+            return;
+        };
+        peer.fetching = None;
+        let Some(entries) = entries else {
+            // The entries cannot be read here: the peer gets a snapshot instead.
+            peer.unreadable = peer.unreadable.max(from);
+            return;
+        };
+        let wanted = matches!(&peer.progress, Progress::Replicate { next_index, inflight, .. }
+            if *next_index == from && inflight.has_room(sender.config));
+        let index = from.prev();
+        if wanted && let Some(term) = sender.log.term(index) {
+            let bytes = entries.iter().map(Entry::size).sum();
+            sender.send_entries(peer, Version { term, index }, entries, bytes);
+        }
+    }
+}
+
+impl AppendSender<'_> {
+    /// Sends `peer` a probe, or entries up to `last` until its window is full.
+    #[inline]
+    fn replicate(&mut self, peer: &mut Peer, last: LogIndex) {
+        let bytes_max = u64::from(self.config.append_bytes_max);
+        loop {
+            let (next, streams) = match &peer.progress {
+                Progress::Probe {
+                    next_index,
+                    waiting: false,
+                } => (*next_index, false),
+                Progress::Replicate {
+                    next_index,
+                    inflight,
+                    ..
+                } if *next_index <= last && inflight.has_room(self.config) => (*next_index, true),
+                Progress::Probe { .. } | Progress::Replicate { .. } | Progress::Snapshot(_) => {
+                    return;
+                }
+            };
+            let index = next.prev();
+            let Some(term) = self.log.term(index).filter(|_| next > peer.unreadable) else {
+                let start = self.log.start().index;
+                assert!(
+                    index < start || next <= peer.unreadable,
+                    "nothing beyond the log is sent"
+                );
+                return peer.start_snapshot(start.max(peer.unreadable), self.outbox);
+            };
+            let recent_from = self.log.recent_from();
+            if streams && next < recent_from {
+                // Only one stretch at a time is read back for a peer.
+                if peer.fetching.is_none() {
+                    peer.fetching = Some(next);
+                    self.outbox.push(Output::FetchEntries {
+                        reader: Reader::Peer(peer.id),
+                        from: next,
+                        up_to: recent_from.prev(),
+                        bytes_max,
+                    });
+                }
+                return;
+            }
+            // A probe carries entries only if they are in memory.
+            let (entries, bytes) = match next >= recent_from && next <= last {
+                true => self.log.share_some(next, last, bytes_max),
+                false => (Entries::new(), 0),
+            };
+            self.send_entries(peer, Version { term, index }, entries, bytes);
+        }
+    }
+
+    /// Sends the entries after `prev`, and counts their `bytes` against the peer's window.
+    #[inline]
+    fn send_entries(&mut self, peer: &mut Peer, prev: Version, entries: Entries, bytes: u64) {
+        let end = LogIndex(prev.index.0 + entries.len() as u64);
+        peer.sent(end, bytes, self.now);
+        self.send(peer.id, prev, peer.adapt(entries));
+    }
+
+    #[inline]
+    fn send(&mut self, to: NodeId, prev: Version, entries: Entries) {
+        let append = Append {
+            prev,
+            entries,
+            commit_index: self.commit_index,
+            round: self.round,
+        };
+        self.outbox.send(to, self.term, Body::Append(append));
+    }
+}
