@@ -25,7 +25,6 @@ use alloc::vec::Vec;
 
 use norikv_types::{LogIndex, Mono, NodeId, Term};
 
-use self::follower::FollowerState;
 use crate::election::{Ballot, ElectionTimer};
 use crate::log::{Applier, Durability, Log};
 use crate::membership::Membership;
@@ -36,6 +35,7 @@ use crate::protocol::{
 use crate::quiescence::Quiescence;
 use crate::reads::{FollowerReads, clock_jumped};
 use crate::repair::Repair;
+use crate::replication::FollowerState;
 
 pub(crate) use self::leader::LeaderState;
 pub(crate) use self::role::RoleState;
@@ -155,7 +155,7 @@ impl Raft {
                     .map_err(|misuse| Self::misuse(from, message.term, misuse))?;
                 if self
                     .quiescence
-                    .is_woken_by(&message, self.term, self.follower.round)
+                    .is_woken_by(&message, self.term, self.follower.round())
                 {
                     self.wake(self.now);
                 }

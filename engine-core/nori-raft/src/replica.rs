@@ -20,7 +20,7 @@ use crate::protocol::{
 };
 use crate::raft::{LeaderState, Raft, RoleState};
 use crate::reads::LeaderReads;
-use crate::replication::Replication;
+use crate::replication::{FollowerState, Replication};
 
 /// What the replicas of one host have in common. Made once, shared by all.
 #[derive(Debug)]
@@ -272,7 +272,7 @@ impl Dormant {
                 let all = others.eq(peers.by_ref());
                 (all && leader.is_quiet(last.index)).then(|| leader.reads.round())?
             }
-            RoleState::Follower => raft.follower.round,
+            RoleState::Follower => raft.follower.round(),
             RoleState::PreCandidate(_) | RoleState::Candidate(_) => return None,
         };
         settled.then(|| Self {
@@ -332,7 +332,6 @@ impl Dormant {
         raft.leader = Some(self.leader);
         raft.timer = ElectionTimer::resumed(&self.guard);
         raft.durability = Durability::resumed(self.next_write, self.last.index);
-        raft.follower.received_index = self.last.index;
         if self.leads(common) {
             let members = raft.membership.current().members();
             let peers = members.into_iter().filter(|id| *id != raft.config.id);
@@ -342,7 +341,7 @@ impl Dormant {
             raft.role = RoleState::Leader(leader.into());
             raft.update_peers();
         } else {
-            raft.follower.round = self.round;
+            raft.follower = FollowerState::resumed(self.last.index, self.round);
         }
         raft.quiescence.fall_asleep();
         raft

@@ -10,9 +10,10 @@
 //! answered for an election timeout (check-quorum, dissertation §6.2).
 
 mod append;
+mod follower;
 mod heartbeat;
 #[cfg(feature = "mutants")]
-mod mutants;
+pub(crate) mod mutants;
 mod peers;
 mod progress;
 mod reply;
@@ -27,6 +28,7 @@ use crate::log::Log;
 use crate::protocol::{Config, Configuration, PeerState, PeerStatus};
 
 pub(crate) use self::append::AppendSender;
+pub(crate) use self::follower::{FollowerState, rejection_hint};
 pub use self::heartbeat::next_beat;
 pub(crate) use self::reply::check_reply;
 

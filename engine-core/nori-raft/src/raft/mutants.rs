@@ -80,3 +80,29 @@ pub(super) fn answer_without_leader(raft: &mut Raft, read: ReadId) -> bool {
 pub(super) fn sleeps_while_behind() -> bool {
     breaks(Mutant::SleepsWhileBehind)
 }
+
+/// Cuts the log after `end`, where a delayed append of `round` ended.
+pub(super) fn cut_after_delayed_append(raft: &mut Raft, round: u64, end: LogIndex) {
+    let delayed = round < raft.follower.round();
+    if breaks(Mutant::DelayedAppendCuts) && delayed && end < raft.log.last_index() {
+        let keep = end.max(raft.commit_index);
+        raft.log.truncate(keep.next());
+        raft.membership.truncate(keep.next());
+        raft.follower.reset_to(keep);
+    }
+}
+
+/// A commit index that is limited by the log's end instead of by the entries that match.
+pub(super) fn commit_unverified(raft: &Raft, leader_commit: LogIndex) -> Option<LogIndex> {
+    breaks(Mutant::CommitsUnverified).then(|| leader_commit.min(raft.log.last_index()))
+}
+
+/// The current term, for an acknowledgement of any term.
+pub(super) fn count_old_acknowledgement(raft: &Raft) -> Option<Term> {
+    breaks(Mutant::AckWithoutTermCheck).then_some(raft.term)
+}
+
+/// Drops the entries after a snapshot with those before it.
+pub(super) fn drops_log_at_snapshot() -> bool {
+    breaks(Mutant::SnapshotDropsTail)
+}

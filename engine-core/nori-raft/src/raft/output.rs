@@ -63,7 +63,7 @@ impl Raft {
         if let Some((replication, mut sender)) = self.replication() {
             replication.replicate(durable, &mut sender);
         }
-        let agreed = self.follower.received_index.max(self.commit_index);
+        let agreed = self.follower.received_index().max(self.commit_index);
         self.repair
             .settle(agreed, &self.log, &self.durability, &mut self.outbox);
         let (to, held_by_all) = (self.applicable_index(), self.held_by_all());

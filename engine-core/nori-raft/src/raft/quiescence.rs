@@ -71,7 +71,7 @@ impl Raft {
     pub(crate) fn receive_quiesce(&mut self, from: NodeId, term: Term, quiesce: Quiesce) {
         let Quiesce { at, round } = quiesce;
         // The leader has sent something newer since: the question is out of date.
-        let newest = term > self.term || round >= self.follower.round;
+        let newest = term > self.term || round >= self.follower.round();
         if newest {
             self.wake(self.now);
         }

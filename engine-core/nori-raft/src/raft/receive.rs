@@ -2,9 +2,11 @@
 //!
 //! **Invariant: a message's term is acted on before its content** (Raft §5.1).
 
-use norikv_types::{Mutant, NodeId, Term, breaks};
+use norikv_types::{NodeId, Term};
 
 use super::Raft;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use crate::protocol::{Append, AppendOutcome, AppendReply, Body, Message, Quiesce};
 
 impl Raft {
@@ -63,7 +65,9 @@ impl Raft {
             }
             Body::AppendReply(reply) => {
                 self.observe_term(term);
-                if term == self.term || breaks(Mutant::AckWithoutTermCheck) {
+                #[cfg(feature = "mutants")]
+                let term = mutants::count_old_acknowledgement(self).unwrap_or(term);
+                if term == self.term {
                     self.receive_append_reply(from, reply);
                 }
             }

@@ -162,9 +162,9 @@ impl Raft {
         }
         if verdict == Verdict::Appended
             && offer.from_leader
-            && self.follower.received_index == entry.index.prev()
+            && self.follower.received_index() == entry.index.prev()
         {
-            self.follower.received_index = entry.index;
+            self.follower.received(entry.index);
         }
         verdict
     }

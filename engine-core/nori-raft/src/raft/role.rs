@@ -5,10 +5,10 @@ use alloc::boxed::Box;
 use norikv_types::{NodeId, Term};
 
 use super::Raft;
-use super::follower::FollowerState;
 use super::leader::LeaderState;
 use crate::election::{Ballot, Tally};
 use crate::protocol::{Event, Output};
+use crate::replication::FollowerState;
 
 /// A role and its state.
 #[derive(Debug)]

@@ -6,9 +6,11 @@
 //! index is ignored, unless it covers missing entries of a damaged log. After an installation the
 //! log is kept if it contains the snapshot's last entry, and dropped if not.
 
-use norikv_types::{LogIndex, Mutant, NodeId, Term, breaks};
+use norikv_types::{LogIndex, NodeId, Term};
 
 use super::Raft;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use super::role::RoleState;
 use crate::protocol::{AppendOutcome, AppendReply, Body, Configuration, Event, SnapshotMeta};
 
@@ -51,7 +53,7 @@ impl Raft {
         if helps {
             self.applier.install(snapshot, &mut self.outbox);
         }
-        self.acknowledge(self.follower.round, false);
+        self.acknowledge(self.follower.round(), false);
     }
 
     /// The snapshot is installed and durable.
@@ -61,9 +63,10 @@ impl Raft {
         configuration: Option<Configuration>,
     ) {
         self.applier.installed(snapshot);
-        let log_kept = self.log.contains(snapshot.version())
-            && !self.repair.is_unknown(snapshot.index)
-            && !breaks(Mutant::SnapshotDropsTail);
+        let log_kept =
+            self.log.contains(snapshot.version()) && !self.repair.is_unknown(snapshot.index);
+        #[cfg(feature = "mutants")]
+        let log_kept = log_kept && !mutants::drops_log_at_snapshot();
         if self.is_damaged() && log_kept {
             // Lost entries that the snapshot covers are no longer needed, and cannot be sent to a
             // peer.
@@ -72,6 +75,7 @@ impl Raft {
         if log_kept {
             self.repair.compact(snapshot.index);
             self.durability.covered(snapshot.index);
+            self.follower.received(snapshot.index);
         } else {
             assert!(
                 !matches!(self.role, RoleState::Leader(_)),
@@ -81,11 +85,8 @@ impl Raft {
                 .reset(snapshot.index, self.log.last_index(), self.term);
             self.log.reset(snapshot);
             self.durability.stage_reset(snapshot);
+            self.follower.reset_to(snapshot.index);
         }
-        self.follower.received_index = match log_kept {
-            true => self.follower.received_index.max(snapshot.index),
-            false => snapshot.index,
-        };
         self.membership
             .install(snapshot.index, configuration, log_kept);
         if snapshot.index > self.commit_index {
@@ -94,7 +95,7 @@ impl Raft {
         self.outbox
             .event(Event::SnapshotInstalled { snapshot, log_kept });
         self.configuration_changed();
-        self.acknowledge(self.follower.round, false);
+        self.acknowledge(self.follower.round(), false);
         self.advance_commit();
     }
 

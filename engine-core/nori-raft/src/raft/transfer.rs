@@ -1,7 +1,7 @@
 //! Leadership transfer at the leader, the target and the voters. `election/transfer.rs` states the
 //! invariant.
 
-use norikv_types::{Mutant, NodeId, Term, breaks};
+use norikv_types::{NodeId, Term};
 
 use super::Raft;
 use super::role::RoleState;
@@ -99,8 +99,8 @@ impl Raft {
             return;
         }
         self.follow(from, term);
-        let heard_later = round < self.follower.round && !breaks(Mutant::StaleTransferHeeded);
-        if self.may_campaign() && self.applier.installing().is_none() && !heard_later {
+        let stale = self.follower.is_stale_transfer(round);
+        if self.may_campaign() && self.applier.installing().is_none() && !stale {
             self.campaign(Some(round));
         }
     }
@@ -116,8 +116,7 @@ impl Raft {
                 .as_ref()
                 .is_some_and(|transfer| transfer.sponsors(from, round)),
             RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => {
-                !self.timer.restarted_recently(self.now)
-                    && (round >= self.follower.round || breaks(Mutant::StaleTransferHeeded))
+                !self.timer.restarted_recently(self.now) && !self.follower.is_stale_transfer(round)
             }
         }
     }

@@ -134,7 +134,7 @@ impl Raft {
     /// `at` contradicts what is committed, or what the leader of this term sent itself.
     fn check_agreement(&self, term: Term, at: Version) -> Result<(), Misuse> {
         if at.index > self.commit_index
-            && (term > self.term || at.index > self.follower.received_index)
+            && (term > self.term || at.index > self.follower.received_index())
         {
             return Ok(());
         }

@@ -2,10 +2,12 @@
 
 use alloc::vec::Vec;
 
-use norikv_types::{LogIndex, Mutant, NodeId, breaks};
+use norikv_types::{LogIndex, Mutant, NodeId, Version, breaks};
 
 use super::Replication;
-use crate::protocol::Configuration;
+use super::follower::{Acknowledgement, FollowerState};
+use crate::log::{Durability, Log};
+use crate::protocol::{Configuration, INDEX_MAX};
 
 /// The commit index of the mutants that count one replica too many.
 pub(super) fn miscount(
@@ -51,4 +53,34 @@ pub(super) fn sends_commands_to_witness() -> bool {
 /// Probes again at the index that the peer rejected.
 pub(super) fn repeat_probe(prev_index: LogIndex) -> Option<LogIndex> {
     breaks(Mutant::NeverStepsBack).then_some(prev_index)
+}
+
+/// Whether `log` has an entry at the index of `prev`, of any term.
+pub(super) fn match_by_index(prev: Version, log: &Log) -> Option<bool> {
+    breaks(Mutant::PrevTermNotCompared).then(|| prev.index <= log.last_index())
+}
+
+/// An acknowledgement of the whole log, whether or not it matches the leader's.
+pub(crate) fn acknowledge_whole_log(
+    all: bool,
+    log: &Log,
+    durability: &Durability,
+) -> Option<Acknowledgement> {
+    let whole = FollowerState::new(log.last_index());
+    breaks(Mutant::AcksWholeLog).then(|| whole.acknowledgement(all, INDEX_MAX, durability))
+}
+
+/// An intact index that ignores missing entries.
+pub(super) fn ignore_damage() -> Option<LogIndex> {
+    breaks(Mutant::AcksWhatItLost).then_some(INDEX_MAX)
+}
+
+/// A durable index that covers everything received.
+pub(super) fn assume_durable(received_index: LogIndex) -> Option<LogIndex> {
+    breaks(Mutant::AckBeforeDurable).then_some(received_index)
+}
+
+/// Campaigns and votes for a transfer that the leader gave up.
+pub(super) fn accepts_stale_transfer() -> bool {
+    breaks(Mutant::StaleTransferHeeded)
 }
