@@ -30,6 +30,15 @@
 //!    restarted.
 //! 10. Messages may be lost, duplicated, reordered and delayed, but the transport must prove their
 //!     sender.
+//!
+//! # Source layout
+//! A module uses only modules of the steps before its own.
+//! 1. `protocol`: settings, entries, messages, configurations, inputs, outputs and errors.
+//! 2. `log` (the log, its writes and its application) and `membership` (the configuration in force).
+//! 3. The sub-protocols, each with its own state: `election`, `replication`, `reads`, `repair` and
+//!    `quiescence`. They return decisions or write to an outbox, and none uses another.
+//! 4. `raft`: [`Raft`] passes inputs to the sub-protocols and changes roles.
+//! 5. `replica`: [`Replica`] keeps a sleeping [`Raft`] in a compact form.
 #![no_std]
 #![forbid(unsafe_code)]
 #![doc = include_str!("../README.md")]
@@ -55,8 +64,8 @@ pub use protocol::{
     RecoveryFault, Refusal, Restored, RestoredFault, Role, SnapshotMeta, Status, Stretch,
     VoteResult, WriteId,
 };
-pub use raft::Raft;
-pub use replica::{Common, Replica};
+pub use raft::{Common, Raft};
+pub use replica::Replica;
 pub use replication::next_beat;
 
 // The types of other crates that appear in this crate's signatures.

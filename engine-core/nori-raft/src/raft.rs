@@ -1,8 +1,13 @@
-//! One replica: passes inputs to the sub-protocols and holds the state that they share.
+//! One replica: passes inputs to the sub-protocols, changes roles, and holds the logic that spans
+//! several sub-protocols.
+//!
+//! Owns [`Raft`]: the term, the role, the leader, the commit index, and the state of every
+//! sub-protocol. Uses every module except `replica`. No other module has an `impl Raft`.
 //!
 //! **Invariant: the term never falls, the commit index never falls, what was handed out for
 //! application is never handed out again.**
 
+mod dormant;
 mod election;
 mod fetch;
 mod follower;
@@ -25,6 +30,7 @@ use alloc::vec::Vec;
 
 use norikv_types::{LogIndex, Mono, NodeId, Term};
 
+use self::role::RoleState;
 use crate::election::{Ballot, ElectionTimer};
 use crate::log::{Applier, Durability, Log};
 use crate::membership::Membership;
@@ -37,39 +43,39 @@ use crate::reads::{FollowerReads, clock_jumped};
 use crate::repair::Repair;
 use crate::replication::FollowerState;
 
-pub(crate) use self::leader::LeaderState;
-pub(crate) use self::role::RoleState;
+pub use self::dormant::Common;
+pub(crate) use self::dormant::Dormant;
 
 /// One replica of a Raft group.
 ///
 /// The crate's documentation lists the host's duties.
 #[derive(Debug)]
 pub struct Raft {
-    pub(crate) config: Config,
+    config: Config,
     /// The latest time of any input.
-    pub(crate) now: Mono,
+    now: Mono,
     /// Latest term seen; never falls (Raft §5.1).
-    pub(crate) term: Term,
-    pub(crate) ballot: Ballot,
+    term: Term,
+    ballot: Ballot,
     /// The leader of `term`, where known.
-    pub(crate) leader: Option<NodeId>,
-    pub(crate) role: RoleState,
-    pub(crate) timer: ElectionTimer,
-    pub(crate) follower: FollowerState,
-    pub(crate) membership: Membership,
+    leader: Option<NodeId>,
+    role: RoleState,
+    timer: ElectionTimer,
+    follower: FollowerState,
+    membership: Membership,
     /// The log has entries whose commands were left out because this replica is or was a witness.
-    pub(crate) lacks_commands: bool,
-    pub(crate) quiescence: Quiescence,
-    pub(crate) follower_reads: FollowerReads,
-    pub(crate) log: Log,
-    pub(crate) durability: Durability,
+    lacks_commands: bool,
+    quiescence: Quiescence,
+    follower_reads: FollowerReads,
+    log: Log,
+    durability: Durability,
     /// Never falls; at or below the log's end.
-    pub(crate) commit_index: LogIndex,
-    pub(crate) applier: Applier,
-    pub(crate) outbox: Outbox,
+    commit_index: LogIndex,
+    applier: Applier,
+    outbox: Outbox,
     /// Whether an input came since the last flush.
     dirty: bool,
-    pub(crate) repair: Repair,
+    repair: Repair,
 }
 
 impl Raft {
@@ -333,6 +339,11 @@ impl Raft {
         self.commit_index
     }
 
+    #[cfg(test)]
+    pub(crate) const fn log(&self) -> &Log {
+        &self.log
+    }
+
     fn commit_term(&self) -> Term {
         let index = self.commit_index;
         let known = !self.repair.is_unknown(index);
@@ -355,7 +366,7 @@ impl Raft {
         }
     }
 
-    pub(crate) fn commit(&mut self, index: LogIndex) {
+    fn commit(&mut self, index: LogIndex) {
         assert!(
             index > self.commit_index && index <= self.log.last_index(),
             "only what is in the log is committed, once"
@@ -380,7 +391,7 @@ impl Raft {
     }
 
     /// The configuration in force may have changed.
-    pub(crate) fn configuration_changed(&mut self) {
+    fn configuration_changed(&mut self) {
         let index = self.membership.index();
         self.outbox.event(Event::ConfigurationChanged { index });
         if self.timer.deadline() <= self.now {

@@ -17,7 +17,7 @@ impl Raft {
     /// entry is committed" (dissertation §4.2.2): it may be the only one that has that entry. It
     /// does not count its own vote then, and stops campaigning once the entry is committed. A
     /// replica that has lost entries or votes does not campaign either.
-    pub(crate) fn may_campaign(&self) -> bool {
+    pub(super) fn may_campaign(&self) -> bool {
         !self.may_have_lost_state()
             && self.config.priority > 0
             && self.membership.may_lead(self.config.id)
@@ -25,7 +25,7 @@ impl Raft {
 
     /// The election timeout has passed: asks whether a campaign could succeed. A replica that may
     /// not campaign only forgets its leader.
-    pub(crate) fn start_pre_vote(&mut self) {
+    pub(super) fn start_pre_vote(&mut self) {
         self.timer.begin_campaign(&self.config, self.now);
         self.set_leader(None);
         if !self.may_campaign() {
@@ -45,7 +45,7 @@ impl Raft {
 
     /// Asks for votes in the next term; its own counts once it is durable. `transfer_round` is the round
     /// in which the leader told this replica to campaign, if it did.
-    pub(crate) fn campaign(&mut self, transfer_round: Option<u64>) {
+    pub(super) fn campaign(&mut self, transfer_round: Option<u64>) {
         assert!(self.term < TERM_MAX, "terms are used up one by one");
         self.move_to_term(self.term.next());
         self.timer.begin_vote(&self.config, self.now);
@@ -61,7 +61,7 @@ impl Raft {
 
     /// Votes for itself and asks no other node: in `alone`, the configuration that it will lead by,
     /// it is the only voter.
-    pub(crate) fn campaign_alone(&mut self, alone: Box<Configuration>) {
+    pub(super) fn campaign_alone(&mut self, alone: Box<Configuration>) {
         self.timer.restart(&self.config, self.now);
         self.cast_vote(self.config.id);
         self.set_role(RoleState::Candidate(Tally::alone(alone)));
@@ -77,7 +77,7 @@ impl Raft {
     }
 
     /// The term and vote became durable: a candidate's own vote counts from now on.
-    pub(crate) fn own_vote_durable(&mut self) {
+    pub(super) fn own_vote_durable(&mut self) {
         if self.durability.hard_state_durable()
             && let RoleState::Candidate(tally) = &mut self.role
         {
@@ -86,7 +86,7 @@ impl Raft {
         }
     }
 
-    pub(crate) fn receive_pre_vote(&mut self, from: NodeId, campaign: Term, last: Version) {
+    pub(super) fn receive_pre_vote(&mut self, from: NodeId, campaign: Term, last: Version) {
         if self.ignores_candidates() {
             return;
         }
@@ -97,7 +97,7 @@ impl Raft {
         self.send(from, Body::PreVoteReply { campaign, granted });
     }
 
-    pub(crate) fn receive_pre_vote_reply(&mut self, from: NodeId, campaign: Term, granted: bool) {
+    pub(super) fn receive_pre_vote_reply(&mut self, from: NodeId, campaign: Term, granted: bool) {
         if campaign == self.term.next()
             && let RoleState::PreCandidate(tally) = &mut self.role
         {
@@ -108,7 +108,7 @@ impl Raft {
 
     /// A candidate asks for this replica's vote; `transfer_round` is the round in which the leader told it
     /// to campaign.
-    pub(crate) fn receive_vote(
+    pub(super) fn receive_vote(
         &mut self,
         from: NodeId,
         term: Term,
@@ -142,7 +142,7 @@ impl Raft {
         self.send(from, Body::VoteReply { granted });
     }
 
-    pub(crate) fn receive_vote_reply(&mut self, from: NodeId, term: Term, granted: bool) {
+    pub(super) fn receive_vote_reply(&mut self, from: NodeId, term: Term, granted: bool) {
         #[cfg(feature = "mutants")]
         let term = mutants::count_old_vote(self).unwrap_or(term);
         if term == self.term
@@ -176,7 +176,7 @@ impl Raft {
         self.is_damaged()
     }
 
-    pub(crate) fn ignores_candidates(&self) -> bool {
+    pub(super) fn ignores_candidates(&self) -> bool {
         // A leader without a quorum has stepped down already (check-quorum).
         self.may_have_lost_state()
             || matches!(self.role, RoleState::Leader(_))

@@ -11,7 +11,7 @@ use crate::protocol::{Entries, Reader, Stretch};
 
 impl Raft {
     /// The host read entries back, or could not.
-    pub(crate) fn entries_fetched(
+    pub(super) fn entries_fetched(
         &mut self,
         reader: Reader,
         from: LogIndex,

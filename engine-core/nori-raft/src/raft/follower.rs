@@ -12,7 +12,7 @@ use crate::replication::rejection_hint;
 
 impl Raft {
     /// Follows the leader of `term`, which is not below this replica's term.
-    pub(crate) fn follow(&mut self, from: NodeId, term: Term) {
+    pub(super) fn follow(&mut self, from: NodeId, term: Term) {
         if term > self.term || !matches!(self.role, RoleState::Follower) {
             self.become_follower(term, Some(from));
         } else {
@@ -22,7 +22,7 @@ impl Raft {
     }
 
     /// An append of this term or a later one, checked.
-    pub(crate) fn receive_append(&mut self, from: NodeId, term: Term, append: Append) {
+    pub(super) fn receive_append(&mut self, from: NodeId, term: Term, append: Append) {
         let Append {
             prev,
             entries,
@@ -100,7 +100,7 @@ impl Raft {
     }
 
     /// Drops the entries at and above `from`. Returns whether another configuration is in force.
-    pub(crate) fn truncate(&mut self, from: LogIndex) -> bool {
+    pub(super) fn truncate(&mut self, from: LogIndex) -> bool {
         self.log.truncate(from);
         self.repair.truncate(from);
         self.outbox.event(Event::LogTruncated { from });
@@ -109,7 +109,7 @@ impl Raft {
 
     /// Tells the leader how much of its log is here. With `all` the answer waits until everything
     /// received is durable; without it, it says what is durable now.
-    pub(crate) fn acknowledge(&mut self, round: u64, all: bool) {
+    pub(super) fn acknowledge(&mut self, round: u64, all: bool) {
         if !matches!(self.role, RoleState::Follower) {
             return;
         }

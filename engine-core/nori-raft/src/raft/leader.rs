@@ -13,14 +13,14 @@ use crate::replication::{AppendSender, Replication};
 
 /// The state that only a leader has.
 #[derive(Debug)]
-pub(crate) struct LeaderState {
-    pub(crate) replication: Replication,
-    pub(crate) reads: LeaderReads,
-    pub(crate) transfer: Option<LeadershipTransfer>,
+pub(super) struct LeaderState {
+    pub(super) replication: Replication,
+    pub(super) reads: LeaderReads,
+    pub(super) transfer: Option<LeadershipTransfer>,
 }
 
 impl LeaderState {
-    pub(crate) const fn new(replication: Replication, reads: LeaderReads) -> Self {
+    pub(super) const fn new(replication: Replication, reads: LeaderReads) -> Self {
         Self {
             replication,
             reads,
@@ -29,19 +29,19 @@ impl LeaderState {
     }
 
     /// Whether nothing is under way and every peer holds the log up to `last`, which is all of it.
-    pub(crate) fn is_quiet(&self, last: LogIndex) -> bool {
+    pub(super) fn is_quiet(&self, last: LogIndex) -> bool {
         self.transfer.is_none() && self.reads.is_idle() && self.replication.is_quiet(last)
     }
 
     /// When to send heartbeats, or to give up a transfer; `None` without peers.
-    pub(crate) fn deadline(&self) -> Option<Mono> {
+    pub(super) fn deadline(&self) -> Option<Mono> {
         let heartbeat = self.replication.heartbeat_at()?;
         let transfer = self.transfer.as_ref().map(LeadershipTransfer::deadline);
         Some(transfer.map_or(heartbeat, |at| at.min(heartbeat)))
     }
 
     /// Whether a transfer prevents new rounds.
-    pub(crate) fn blocks_rounds(&self) -> bool {
+    pub(super) fn blocks_rounds(&self) -> bool {
         let transfer = self.transfer.as_ref();
         transfer.is_some_and(LeadershipTransfer::blocks_rounds)
     }
@@ -51,7 +51,7 @@ impl Raft {
     /// A quorum voted for this replica: opens its term with a no-op (dissertation §6.4), or with
     /// the founding configuration if the log has none (dissertation §4.4). If an operator made it
     /// lead alone, it opens its term with the configuration in which only it votes.
-    pub(crate) fn become_leader(&mut self) {
+    pub(super) fn become_leader(&mut self) {
         assert!(
             self.durability.hard_state_durable() && self.ballot.voted_for() == Some(self.config.id),
             "a leader's own vote is durable before it counts"
@@ -78,7 +78,7 @@ impl Raft {
     }
 
     /// Appends a command, or refuses it.
-    pub(crate) fn propose(&mut self, proposal: ProposalId, command: Bytes) {
+    pub(super) fn propose(&mut self, proposal: ProposalId, command: Bytes) {
         let size = command.len() as u64;
         let reason = match &self.role {
             RoleState::Leader(leader) if leader.transfer.is_some() => Refusal::Transferring,
@@ -101,7 +101,7 @@ impl Raft {
         self.drop_proposal(proposal, reason);
     }
 
-    pub(crate) fn drop_proposal(&mut self, proposal: ProposalId, reason: Refusal) {
+    pub(super) fn drop_proposal(&mut self, proposal: ProposalId, reason: Refusal) {
         self.outbox.push(Output::Dropped {
             proposal,
             reason,
@@ -109,7 +109,7 @@ impl Raft {
         });
     }
 
-    pub(crate) fn append(&mut self, payload: Payload) -> Version {
+    pub(super) fn append(&mut self, payload: Payload) -> Version {
         let RoleState::Leader(leader) = &mut self.role else {
             unreachable!("only a leader appends");
         };
@@ -136,7 +136,7 @@ impl Raft {
     }
 
     /// If the heartbeat is due: steps down without a quorum, else begins a round.
-    pub(crate) fn heartbeat(&mut self) {
+    pub(super) fn heartbeat(&mut self) {
         let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
@@ -157,7 +157,7 @@ impl Raft {
     }
 
     /// Sends heartbeats in a new round, or repeats the newest round while a transfer blocks new ones.
-    pub(crate) fn begin_round(&mut self) {
+    pub(super) fn begin_round(&mut self) {
         if let RoleState::Leader(leader) = &mut self.role
             && !leader.blocks_rounds()
         {
@@ -171,7 +171,7 @@ impl Raft {
 
     /// A leader's replication, and the parts of the replica that it sends appends with.
     #[inline]
-    pub(crate) fn replication(&mut self) -> Option<(&mut Replication, AppendSender<'_>)> {
+    pub(super) fn replication(&mut self) -> Option<(&mut Replication, AppendSender<'_>)> {
         let RoleState::Leader(leader) = &mut self.role else {
             return None;
         };
@@ -188,7 +188,7 @@ impl Raft {
     }
 
     /// An answer of this term, checked.
-    pub(crate) fn receive_append_reply(&mut self, from: NodeId, reply: AppendReply) {
+    pub(super) fn receive_append_reply(&mut self, from: NodeId, reply: AppendReply) {
         let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
@@ -207,7 +207,7 @@ impl Raft {
 
     /// A peer has lost its log: its acknowledgements no longer count, and the entries are sent
     /// again. The group stays awake until the peer has them.
-    pub(crate) fn peer_forgot(&mut self, id: NodeId) {
+    pub(super) fn peer_forgot(&mut self, id: NodeId) {
         if matches!(self.role, RoleState::Leader(_)) {
             self.wake(self.now);
         }
@@ -217,7 +217,7 @@ impl Raft {
         }
     }
 
-    pub(crate) fn peer_unreachable(&mut self, id: NodeId) {
+    pub(super) fn peer_unreachable(&mut self, id: NodeId) {
         if self.leader == Some(id) {
             self.wake(self.now);
         }
@@ -232,7 +232,7 @@ impl Raft {
     }
 
     /// Commits what a quorum holds durably.
-    pub(crate) fn advance_commit(&mut self) {
+    pub(super) fn advance_commit(&mut self) {
         let RoleState::Leader(leader) = &self.role else {
             return;
         };

@@ -15,7 +15,7 @@ use crate::protocol::{MembershipChange, Output, Payload, ProposalId, Refusal};
 
 impl Raft {
     /// Appends another configuration, or refuses to.
-    pub(crate) fn change_membership(&mut self, proposal: ProposalId, change: &MembershipChange) {
+    pub(super) fn change_membership(&mut self, proposal: ProposalId, change: &MembershipChange) {
         let next = match &self.role {
             RoleState::Leader(leader) if leader.transfer.is_some() => Err(Refusal::Transferring),
             RoleState::Leader(leader) => {
@@ -36,7 +36,7 @@ impl Raft {
     }
 
     /// Another configuration is in force: a leader replicates to its members.
-    pub(crate) fn update_peers(&mut self) {
+    pub(super) fn update_peers(&mut self) {
         if let RoleState::Leader(leader) = &mut self.role {
             let (members, round) = (self.membership.current(), leader.reads.round());
             leader
@@ -47,7 +47,7 @@ impl Raft {
 
     /// What a leader does once a configuration is committed: it leaves a joint one, and steps down
     /// when it is no voter.
-    pub(crate) fn configuration_committed(&mut self) {
+    pub(super) fn configuration_committed(&mut self) {
         let RoleState::Leader(leader) = &self.role else {
             return;
         };

@@ -10,12 +10,12 @@ use crate::protocol::{Body, Entries, HardState, Message, Output, Persist};
 
 impl Raft {
     /// Sends a message once the current term and vote are durable.
-    pub(crate) fn send(&mut self, to: NodeId, body: Body) {
+    pub(super) fn send(&mut self, to: NodeId, body: Body) {
         self.send_after(self.durability.hard_state_write(), to, body);
     }
 
     /// Sends a message once the write `needs` and all before it are durable.
-    pub(crate) fn send_after(&mut self, needs: u64, to: NodeId, body: Body) {
+    pub(super) fn send_after(&mut self, needs: u64, to: NodeId, body: Body) {
         let message = Message {
             term: self.term,
             body,
@@ -25,7 +25,7 @@ impl Raft {
         }
     }
 
-    pub(crate) fn send_to_voters(&mut self, body: &Body) {
+    pub(super) fn send_to_voters(&mut self, body: &Body) {
         let own = self.config.id;
         let voters = self.membership.current().all_voters();
         for to in voters.into_iter().filter(|id| *id != own) {
@@ -33,14 +33,14 @@ impl Raft {
         }
     }
 
-    pub(crate) fn release_held(&mut self) {
+    pub(super) fn release_held(&mut self) {
         while let Some((to, message)) = self.durability.release() {
             self.outbox.push(Output::Send { to, message });
         }
     }
 
     /// Produces more outputs once all earlier ones are handed out.
-    pub(crate) fn refill(&mut self) {
+    pub(super) fn refill(&mut self) {
         if core::mem::take(&mut self.dirty) {
             self.flush();
         }
@@ -84,13 +84,13 @@ impl Raft {
 
     /// Up to here entries may be applied: they are committed, durable and not missing (Raft figure
     /// 2, "rules for servers").
-    pub(crate) fn applicable_index(&self) -> LogIndex {
+    pub(super) fn applicable_index(&self) -> LogIndex {
         let settled = self.commit_index.min(self.durability.durable_index());
         settled.min(self.repair.intact_index())
     }
 
     /// Up to here entries are committed, stored and, on a leader, in the log of every peer.
-    pub(crate) fn held_by_all(&self) -> LogIndex {
+    pub(super) fn held_by_all(&self) -> LogIndex {
         let settled = self.commit_index.min(self.durability.stored_index());
         match &self.role {
             RoleState::Leader(leader) => leader.replication.held_by_all(settled),

@@ -16,7 +16,7 @@ impl Raft {
     }
 
     /// A request came.
-    pub(crate) fn note_request(&mut self) {
+    pub(super) fn note_request(&mut self) {
         if self.quiescence.is_asleep() {
             self.wake(self.now);
         }
@@ -24,7 +24,7 @@ impl Raft {
     }
 
     /// The role or the term changed: wakes the replica, without an event of its own.
-    pub(crate) fn wake_silently(&mut self) {
+    pub(super) fn wake_silently(&mut self) {
         if self.quiescence.is_asleep() {
             self.timer.resume(&self.config, self.now);
         }
@@ -32,7 +32,7 @@ impl Raft {
     }
 
     /// Wakes a replica whose leader was last heard of at `heard`.
-    pub(crate) fn wake(&mut self, heard: Mono) {
+    pub(super) fn wake(&mut self, heard: Mono) {
         if !self.quiescence.is_asleep() {
             return;
         }
@@ -50,7 +50,7 @@ impl Raft {
 
     /// The heartbeat is due: if the group is idle, asks the peers to sleep instead. Returns whether
     /// it did.
-    pub(crate) fn ask_to_quiesce(&mut self) -> bool {
+    pub(super) fn ask_to_quiesce(&mut self) -> bool {
         if !self.quiescence.is_idle(&self.config, self.now) || !self.leader_may_sleep() {
             return false;
         }
@@ -68,7 +68,7 @@ impl Raft {
     }
 
     /// A leader's heartbeat that asks to sleep, checked as the append that it is.
-    pub(crate) fn receive_quiesce(&mut self, from: NodeId, term: Term, quiesce: Quiesce) {
+    pub(super) fn receive_quiesce(&mut self, from: NodeId, term: Term, quiesce: Quiesce) {
         let Quiesce { at, round } = quiesce;
         // The leader has sent something newer since: the question is out of date.
         let newest = term > self.term || round >= self.follower.round();
@@ -83,7 +83,7 @@ impl Raft {
     }
 
     /// A follower of this term stopped its timer in `round`.
-    pub(crate) fn receive_quiesce_reply(&mut self, from: NodeId, round: u64) {
+    pub(super) fn receive_quiesce_reply(&mut self, from: NodeId, round: u64) {
         let RoleState::Leader(leader) = &self.role else {
             return;
         };
@@ -94,7 +94,7 @@ impl Raft {
     }
 
     /// Frees the memory that an awake replica reuses; it holds nothing that is needed.
-    pub(crate) fn trim(&mut self) {
+    pub(super) fn trim(&mut self) {
         self.outbox.trim();
         self.durability.trim();
         self.follower_reads.trim();

@@ -10,7 +10,7 @@ use crate::protocol::{Body, Output, ReadId, ReadIndex, ReadMode, Refusal};
 use crate::reads::ReadOrigin;
 
 impl Raft {
-    pub(crate) fn read(&mut self, read: ReadId, mode: ReadMode) {
+    pub(super) fn read(&mut self, read: ReadId, mode: ReadMode) {
         let leads = matches!(self.role, RoleState::Leader(_));
         match mode {
             _ if self.membership.current().is_witness(self.config.id) => {
@@ -29,11 +29,11 @@ impl Raft {
     }
 
     /// A replica asks on behalf of its reads.
-    pub(crate) fn receive_read_index(&mut self, from: NodeId, question: ReadIndex) {
+    pub(super) fn receive_read_index(&mut self, from: NodeId, question: ReadIndex) {
         self.leader_read(ReadOrigin::Remote(from, question), question.lease);
     }
 
-    pub(crate) fn request_read_index(&mut self) {
+    pub(super) fn request_read_index(&mut self) {
         if let Some(leader) = self.leader
             && let Some(question) = self.follower_reads.question(&self.config, self.now)
         {
@@ -42,7 +42,7 @@ impl Raft {
     }
 
     /// The answer of the leader of this term, checked.
-    pub(crate) fn receive_read_index_reply(
+    pub(super) fn receive_read_index_reply(
         &mut self,
         from: NodeId,
         question: ReadIndex,
@@ -56,7 +56,7 @@ impl Raft {
     }
 
     /// Counts answers to rounds; renews the lease and answers the reads that are confirmed.
-    pub(crate) fn confirm_rounds(&mut self) {
+    pub(super) fn confirm_rounds(&mut self) {
         let own = self.config.id;
         let RoleState::Leader(leader) = &mut self.role else {
             return;
@@ -76,7 +76,7 @@ impl Raft {
     }
 
     /// The clock is in doubt: the lease ends.
-    pub(crate) fn end_lease(&mut self) {
+    pub(super) fn end_lease(&mut self) {
         #[cfg(feature = "mutants")]
         if mutants::trusts_clock() {
             return;

@@ -10,7 +10,7 @@ use super::mutants;
 use crate::protocol::{Append, AppendOutcome, AppendReply, Body, Message, Quiesce};
 
 impl Raft {
-    pub(crate) fn receive(&mut self, from: NodeId, message: Message) {
+    pub(super) fn receive(&mut self, from: NodeId, message: Message) {
         let Message { term, body } = message;
         match body {
             Body::PreVote { campaign, last } => self.receive_pre_vote(from, campaign, last),

@@ -21,7 +21,7 @@ impl Raft {
     ///
     /// # Errors
     /// See [`RecoveryFault`]; the state is unchanged.
-    pub(crate) fn recover(&mut self, recovery: &Recovery) -> Result<(), RecoveryFault> {
+    pub(super) fn recover(&mut self, recovery: &Recovery) -> Result<(), RecoveryFault> {
         if matches!(&self.role, RoleState::Candidate(tally) if tally.is_alone()) {
             // It waits for its own vote already.
             return Ok(());

@@ -22,7 +22,7 @@ impl Raft {
     }
 
     /// Stored entries cannot be read.
-    pub(crate) fn damaged(&mut self, stretch: Stretch) {
+    pub(super) fn damaged(&mut self, stretch: Stretch) {
         self.repair.damaged(
             stretch,
             &self.log,
@@ -33,7 +33,7 @@ impl Raft {
     }
 
     /// Asks the next peer for missing entries, if that is due.
-    pub(crate) fn request_repair(&mut self) {
+    pub(super) fn request_repair(&mut self) {
         let request = self.repair.request(
             self.log.last_index(),
             self.leader,
@@ -48,7 +48,7 @@ impl Raft {
     }
 
     /// A peer asks for entries that it lost.
-    pub(crate) fn receive_fetch(&mut self, from: NodeId, wanted: Stretch) {
+    pub(super) fn receive_fetch(&mut self, from: NodeId, wanted: Stretch) {
         let start = self.log.start().index;
         if wanted.from <= start {
             // They are compacted here: a leader sends a snapshot instead.
@@ -71,7 +71,7 @@ impl Raft {
     }
 
     /// Sends a peer entries that it lost.
-    pub(crate) fn send_piece(&mut self, to: NodeId, entries: Entries) {
+    pub(super) fn send_piece(&mut self, to: NodeId, entries: Entries) {
         let Some(first) = entries.first() else {
             return;
         };
@@ -92,7 +92,7 @@ impl Raft {
     }
 
     /// A peer's answer: entries that this replica lost.
-    pub(crate) fn receive_piece(&mut self, from: NodeId, term: Term, piece: &LogPiece) {
+    pub(super) fn receive_piece(&mut self, from: NodeId, term: Term, piece: &LogPiece) {
         let from_leader = term == self.term && self.leader == Some(from);
         let leader_term = from_leader.then_some(term);
         let mut helped = self.repair.learn_hole_end(piece, leader_term, &self.log);
@@ -120,7 +120,7 @@ impl Raft {
 
     /// Takes missing entries from an append of this term's leader, and cuts the log where it
     /// conflicts with the leader's.
-    pub(crate) fn repair_from_append(&mut self, entries: &Entries) {
+    pub(super) fn repair_from_append(&mut self, entries: &Entries) {
         if !self.is_damaged() {
             return;
         }

@@ -12,7 +12,7 @@ use crate::replication::FollowerState;
 
 /// A role and its state.
 #[derive(Debug)]
-pub(crate) enum RoleState {
+pub(super) enum RoleState {
     Follower,
     PreCandidate(Tally),
     Candidate(Tally),
@@ -20,7 +20,7 @@ pub(crate) enum RoleState {
 }
 
 impl Raft {
-    pub(crate) fn become_follower(&mut self, term: Term, leader: Option<NodeId>) {
+    pub(super) fn become_follower(&mut self, term: Term, leader: Option<NodeId>) {
         if term > self.term {
             self.move_to_term(term);
         }
@@ -33,7 +33,7 @@ impl Raft {
         }
     }
 
-    pub(crate) fn move_to_term(&mut self, term: Term) {
+    pub(super) fn move_to_term(&mut self, term: Term) {
         assert!(term > self.term, "terms only grow");
         self.wake_silently();
         self.term = term;
@@ -47,7 +47,7 @@ impl Raft {
     }
 
     /// Takes another role. A leader's reads that got no answer are refused.
-    pub(crate) fn set_role(&mut self, role: RoleState) {
+    pub(super) fn set_role(&mut self, role: RoleState) {
         let before = self.role();
         let old = core::mem::replace(&mut self.role, role);
         self.wake_silently();
@@ -66,7 +66,7 @@ impl Raft {
         }
     }
 
-    pub(crate) fn set_leader(&mut self, leader: Option<NodeId>) {
+    pub(super) fn set_leader(&mut self, leader: Option<NodeId>) {
         if self.leader != leader {
             self.leader = leader;
             self.outbox.event(Event::LeaderChanged {

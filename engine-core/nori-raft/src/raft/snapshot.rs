@@ -16,7 +16,7 @@ use crate::protocol::{AppendOutcome, AppendReply, Body, Configuration, Event, Sn
 
 impl Raft {
     /// The host exported a snapshot for a peer, or failed to.
-    pub(crate) fn snapshot_exported(&mut self, to: NodeId, snapshot: Option<SnapshotMeta>) {
+    pub(super) fn snapshot_exported(&mut self, to: NodeId, snapshot: Option<SnapshotMeta>) {
         assert!(
             snapshot.is_none_or(|snapshot| snapshot.index <= self.applier.applied_index()),
             "an export covers what is applied"
@@ -27,7 +27,7 @@ impl Raft {
     }
 
     /// The transfer of a snapshot ended.
-    pub(crate) fn snapshot_sent(&mut self, to: NodeId, ok: bool) {
+    pub(super) fn snapshot_sent(&mut self, to: NodeId, ok: bool) {
         if let RoleState::Leader(leader) = &mut self.role {
             leader
                 .replication
@@ -36,7 +36,7 @@ impl Raft {
     }
 
     /// A snapshot has arrived in full and was checked.
-    pub(crate) fn snapshot_received(&mut self, from: NodeId, term: Term, snapshot: SnapshotMeta) {
+    pub(super) fn snapshot_received(&mut self, from: NodeId, term: Term, snapshot: SnapshotMeta) {
         if term < self.term {
             let reply = AppendReply {
                 round: 0,
@@ -57,7 +57,7 @@ impl Raft {
     }
 
     /// The snapshot is installed and durable.
-    pub(crate) fn snapshot_installed(
+    pub(super) fn snapshot_installed(
         &mut self,
         snapshot: SnapshotMeta,
         configuration: Option<Configuration>,
@@ -100,7 +100,7 @@ impl Raft {
     }
 
     /// Forgets entries that the host no longer needs here.
-    pub(crate) fn compact(&mut self, index: LogIndex) {
+    pub(super) fn compact(&mut self, index: LogIndex) {
         assert!(
             index <= self.applier.applied_index(),
             "only what is applied may be forgotten"

@@ -10,7 +10,7 @@ use crate::protocol::{Body, ProposalId, Refusal};
 
 impl Raft {
     /// Hands the leadership to `to`, or refuses to.
-    pub(crate) fn transfer(&mut self, proposal: ProposalId, to: NodeId) {
+    pub(super) fn transfer(&mut self, proposal: ProposalId, to: NodeId) {
         let eligible = self.membership.current().can_lead(to);
         let reason = match &mut self.role {
             RoleState::Leader(leader) if leader.transfer.is_some() => Refusal::Transferring,
@@ -34,7 +34,7 @@ impl Raft {
     }
 
     /// Tells the target to campaign once it has the whole log, and again with each heartbeat.
-    pub(crate) fn advance_transfer(&mut self) {
+    pub(super) fn advance_transfer(&mut self) {
         let last = self.log.last_index();
         let RoleState::Leader(leader) = &mut self.role else {
             return;
@@ -49,7 +49,7 @@ impl Raft {
     }
 
     /// Gives up a transfer whose time is up: the leader still leads.
-    pub(crate) fn expire_transfer(&mut self) {
+    pub(super) fn expire_transfer(&mut self) {
         let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
@@ -64,7 +64,7 @@ impl Raft {
 
     /// Steps down. Before that it tells a voter that has the whole log, if there is one, to
     /// campaign.
-    pub(crate) fn resign(&mut self) {
+    pub(super) fn resign(&mut self) {
         let last = self.log.last_index();
         let configuration = self.membership.current();
         let RoleState::Leader(leader) = &mut self.role else {
@@ -94,7 +94,7 @@ impl Raft {
 
     /// The leader of `term`, checked, wants this replica to take over: it campaigns at once, without
     /// a pre-vote.
-    pub(crate) fn receive_timeout_now(&mut self, from: NodeId, term: Term, round: u64) {
+    pub(super) fn receive_timeout_now(&mut self, from: NodeId, term: Term, round: u64) {
         if term < self.term {
             return;
         }
@@ -106,7 +106,7 @@ impl Raft {
     }
 
     /// Whether this replica considers a candidate that its leader told to campaign in `round`.
-    pub(crate) fn accepts_transfer(&self, from: NodeId, term: Term, round: u64) -> bool {
+    pub(super) fn accepts_transfer(&self, from: NodeId, term: Term, round: u64) -> bool {
         if term != self.term.next() {
             return false;
         }

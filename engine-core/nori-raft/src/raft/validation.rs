@@ -13,7 +13,7 @@ use crate::repair::{check_fetch, check_piece};
 use crate::replication::check_reply;
 
 impl Raft {
-    pub(crate) fn check_peer(&self, from: NodeId, term: Term) -> Result<(), Misuse> {
+    pub(super) fn check_peer(&self, from: NodeId, term: Term) -> Result<(), Misuse> {
         // Leaders and candidates need not be part of this replica's configuration: theirs may be a
         // later one (dissertation §4.1).
         if from == self.config.id || from == NodeId(0) {
@@ -25,7 +25,7 @@ impl Raft {
         Ok(())
     }
 
-    pub(crate) fn check_message(&self, from: NodeId, message: &Message) -> Result<(), Misuse> {
+    pub(super) fn check_message(&self, from: NodeId, message: &Message) -> Result<(), Misuse> {
         let term = message.term;
         self.check_peer(from, term)?;
         match &message.body {
@@ -72,7 +72,7 @@ impl Raft {
 
     /// # Errors
     /// What no leader of `term` could send.
-    pub(crate) fn check_append(
+    pub(super) fn check_append(
         &self,
         from: NodeId,
         term: Term,
@@ -123,7 +123,7 @@ impl Raft {
 
     /// # Errors
     /// Another node leads `term`, or this one does.
-    pub(crate) fn check_leader(&self, from: NodeId, term: Term) -> Result<(), Misuse> {
+    pub(super) fn check_leader(&self, from: NodeId, term: Term) -> Result<(), Misuse> {
         if term == self.term && self.leader.is_some_and(|leader| leader != from) {
             return Err(Misuse::SecondLeader);
         }
@@ -151,7 +151,7 @@ impl Raft {
 
     /// # Errors
     /// An answer to a round that has not begun.
-    pub(crate) fn check_round(&self, round: u64) -> Result<(), Misuse> {
+    pub(super) fn check_round(&self, round: u64) -> Result<(), Misuse> {
         match &self.role {
             RoleState::Leader(leader) if round > leader.reads.round() => {
                 Err(Misuse::AnswersUnasked)
@@ -162,7 +162,7 @@ impl Raft {
 
     /// # Errors
     /// A snapshot that no leader of `term` could send.
-    pub(crate) fn check_snapshot(
+    pub(super) fn check_snapshot(
         &self,
         from: NodeId,
         term: Term,
@@ -179,7 +179,7 @@ impl Raft {
 
     /// # Errors
     /// The error that names `from` and what it did.
-    pub(crate) const fn misuse(from: NodeId, term: Term, misuse: Misuse) -> Error {
+    pub(super) const fn misuse(from: NodeId, term: Term, misuse: Misuse) -> Error {
         Error::PeerMisuse { from, term, misuse }
     }
 }

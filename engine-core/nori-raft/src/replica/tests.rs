@@ -1,4 +1,9 @@
+use alloc::vec::Vec;
+
+use norikv_types::Version;
+
 use super::*;
+use crate::protocol::SnapshotMeta;
 
 fn settings(id: u64) -> Config {
     let mut config = Config::new(NodeId(id), (1..=3).map(NodeId), id);
@@ -119,7 +124,7 @@ fn a_group_that_was_put_away_goes_on_where_it_was() {
         group.settle();
         assert!(!group.replicas[leader].is_away());
         group.run(40);
-        let log = &group.replicas[leader].activate().log;
+        let log = group.replicas[leader].activate().log();
         assert_eq!(
             log.start(),
             Version::default(),
