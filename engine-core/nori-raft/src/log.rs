@@ -105,20 +105,20 @@ impl Log {
 
     /// Appends one entry.
     pub(crate) fn push(&mut self, entry: Entry) {
-        self.reach(entry.version());
+        self.advance_last(entry.version());
         self.recent.push(entry);
     }
 
     /// Appends entries as they arrived, without a copy.
     pub(crate) fn extend(&mut self, entries: Entries) {
         for entry in &entries {
-            self.reach(entry.version());
+            self.advance_last(entry.version());
         }
         self.recent.extend(entries);
     }
 
     /// Extends the log by the entry at `at`.
-    fn reach(&mut self, at: Version) {
+    fn advance_last(&mut self, at: Version) {
         assert!(at.index == self.last.index.next(), "the log has no gaps");
         assert!(at.term >= self.last.term, "terms never fall along the log");
         if self.terms.back().is_none_or(|run| run.term != at.term) {
@@ -313,7 +313,7 @@ impl Log {
     }
 
     /// As many of the entries `from..=to`, all in memory, as `bytes_max` allows, one at least, and
-    /// what they count against limits.
+    /// their size.
     pub(crate) fn share_some(
         &mut self,
         from: LogIndex,

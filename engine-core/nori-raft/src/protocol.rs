@@ -1,5 +1,5 @@
-//! The protocol's vocabulary: settings, entries, messages, configurations and their quorums, inputs,
-//! outputs and errors.
+//! The protocol's vocabulary: settings, entries, messages, configurations and their quorums,
+//! inputs, outputs and errors.
 //!
 //! This is plain data: it owns no state of a replica and uses no other module.
 

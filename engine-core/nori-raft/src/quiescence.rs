@@ -2,10 +2,10 @@
 //!
 //! Owns [`Quiescence`]: whether the replica sleeps, and which peers agreed to. Uses `protocol`.
 //!
-//! **Invariant: sleep does not affect safety, only who watches the leader.** A sleeping replica has
-//! no lease and no running timer, and sends nothing. Any message wakes it, except a late one from
-//! before it fell asleep. Its host watches the leader's node, and wakes the replica when that node
-//! is gone or has restarted ([`Input::Wake`](crate::Input::Wake)).
+//! **Invariant: sleep does not affect safety, only how a leader's failure is detected.** A sleeping
+//! replica has no lease and no running timer, and sends nothing. Any message wakes it, except a
+//! late one from before it fell asleep. Its host watches the leader's node, and wakes the replica
+//! when that node is gone or has restarted ([`Input::Wake`](crate::Input::Wake)).
 //!
 //! A leader may fall asleep when every peer holds its whole log durably, all of it is committed and
 //! applied, and no request came for [`Config::quiesce_after`]. It then sends [`Body::Quiesce`] in
@@ -85,7 +85,7 @@ impl Quiescence {
         peers.all(|peer| agreed.contains(&peer))
     }
 
-    /// Withdraws the question whether the peers agree to sleep.
+    /// Withdraws a leader's request to sleep.
     pub(crate) fn cancel_request(&mut self) {
         if matches!(self.sleep, Sleep::Asked { .. }) {
             self.sleep = Sleep::Awake;
@@ -105,8 +105,8 @@ impl Quiescence {
             .is_some_and(|after| now.since(self.active_at) >= after)
     }
 
-    /// Whether the replica sleeps and `message` wakes it: late messages from before it fell asleep do
-    /// not. `term` is the replica's, `round` the newest that it heard from its leader.
+    /// Whether the replica sleeps and `message` wakes it: late messages from before it fell asleep
+    /// do not. `term` is the replica's, `round` the newest that it heard from its leader.
     #[inline]
     pub(crate) fn is_woken_by(&self, message: &Message, term: Term, round: u64) -> bool {
         if !self.is_asleep() {

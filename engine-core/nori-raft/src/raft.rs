@@ -4,8 +4,8 @@
 //! Owns [`Raft`]: the term, the role, the leader, the commit index, and the state of every
 //! sub-protocol. Uses every module except `replica`. No other module has an `impl Raft`.
 //!
-//! **Invariant: the term never falls, the commit index never falls, what was handed out for
-//! application is never handed out again.**
+//! **Invariant: the term never falls, the commit index never falls, and no entry is handed out for
+//! application twice.**
 
 mod dormant;
 mod election;
@@ -272,7 +272,7 @@ impl Raft {
         }
     }
 
-    /// The replica at a glance.
+    /// The replica's role, term, indexes and peers.
     #[must_use]
     pub fn status(&self) -> Status {
         let (lease_until, peers) = match &self.role {
@@ -303,7 +303,7 @@ impl Raft {
         }
     }
 
-    /// What this replica is in its group.
+    /// This replica's role.
     #[must_use]
     pub const fn role(&self) -> Role {
         match &self.role {

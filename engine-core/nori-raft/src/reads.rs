@@ -35,8 +35,9 @@ impl LeaderReads {
         }
     }
 
-    /// Takes a read. Returns whether the lease answers it now, at `commit_index`; otherwise it waits.
-    /// `term_committed`: an entry of this term is committed. `lease`: the read may rely on the lease.
+    /// Takes a read. Returns whether the lease answers it now, at `commit_index`; otherwise it
+    /// waits. `term_committed`: an entry of this term is committed. `lease`: the read may rely on
+    /// the lease.
     pub(crate) fn admit(
         &mut self,
         origin: ReadOrigin,
@@ -93,7 +94,8 @@ impl LeaderReads {
         self.queue.trim();
     }
 
-    /// The leadership ends: refuses the local reads that got no answer, and names the next `leader`.
+    /// The leadership ends: refuses the local reads that got no answer, and names the next
+    /// `leader`.
     pub(crate) fn refuse_all(self, leader: Option<NodeId>, outbox: &mut Outbox) {
         for read in self.queue.into_unanswered() {
             outbox.push(Output::ReadRefused {

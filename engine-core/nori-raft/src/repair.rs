@@ -1,7 +1,7 @@
 //! Repair: peers send entries that storage can no longer read.
 //!
-//! Owns [`Repair`]: the missing stretches of the log, and the requests for them. Uses `protocol` and
-//! `log`.
+//! Owns [`Repair`]: the missing stretches of the log, and the requests for them. Uses `protocol`
+//! and `log`.
 //!
 //! **Invariant: a replica with missing entries neither votes nor campaigns, and acknowledges and
 //! applies nothing at or above the first of them.** It may have acknowledged them: a committed

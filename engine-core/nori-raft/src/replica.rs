@@ -1,7 +1,7 @@
 //! A replica that takes little memory while it sleeps.
 //!
-//! Owns either a [`Raft`] or its compact form, [`Dormant`], and switches between them. Uses `protocol`
-//! and `raft`.
+//! Owns either a [`Raft`] or its compact form, [`Dormant`], and switches between them. Uses
+//! `protocol` and `raft`.
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;
@@ -11,7 +11,7 @@ use norikv_types::{LogIndex, Mono, NodeId, Term};
 use crate::protocol::{Config, Configuration, Error, Input, Output, Restored, Role, Status};
 use crate::raft::{Common, Dormant, Raft};
 
-/// A [`Raft`] that is put away while it sleeps. Its contract is that of [`Raft`].
+/// A [`Raft`] that takes a compact form while it sleeps. Its contract is that of [`Raft`].
 #[derive(Debug)]
 pub struct Replica {
     common: Arc<Common>,
@@ -67,7 +67,7 @@ impl Replica {
         };
         let output = raft.poll_output();
         if output.is_none()
-            && let Some(dormant) = Dormant::of(raft, &self.common)
+            && let Some(dormant) = Dormant::pack(raft, &self.common)
         {
             self.state = State::Dormant(dormant.into());
         }
@@ -88,7 +88,7 @@ impl Replica {
     pub fn status(&self) -> Status {
         match &self.state {
             State::Active(raft) => raft.status(),
-            State::Dormant(dormant) => dormant.wake(&self.common).status(),
+            State::Dormant(dormant) => dormant.unpack(&self.common).status(),
         }
     }
 
@@ -166,7 +166,7 @@ impl Replica {
         }
     }
 
-    /// Whether it sleeps and is put away.
+    /// Whether it sleeps in its compact form.
     #[must_use]
     pub const fn is_away(&self) -> bool {
         matches!(self.state, State::Dormant(_))
@@ -174,11 +174,11 @@ impl Replica {
 
     fn activate(&mut self) -> &mut Raft {
         if let State::Dormant(dormant) = &self.state {
-            self.state = State::Active(dormant.wake(&self.common).into());
+            self.state = State::Active(dormant.unpack(&self.common).into());
         }
         match &mut self.state {
             State::Active(raft) => raft,
-            State::Dormant(_) => unreachable!("it was just taken out"),
+            State::Dormant(_) => unreachable!("it was just unpacked"),
         }
     }
 }

@@ -3,11 +3,11 @@
 //! Owns [`Replication`] (a leader's peers, their progress, and its heartbeat) and [`FollowerState`]
 //! (how far a follower's log matches the leader's). Uses `protocol` and `log`.
 //!
-//! **Invariant: only entries of the leader's own term are committed by counting replicas; what
-//! precedes them is committed with them** (Raft §5.4.2). A leader counts its own log only as far as
-//! it is durable, but sends entries while its own write is still under way (dissertation §10.2.1).
-//! It never changes or drops an entry of its log (Raft §5.3), and steps down when no quorum
-//! answered for an election timeout (check-quorum, dissertation §6.2).
+//! **Invariant: only entries of the leader's own term are committed by counting replicas; earlier
+//! entries are committed with them** (Raft §5.4.2). A leader counts its own log only as far as it
+//! is durable, but sends entries while its own write is still under way (dissertation §10.2.1). It
+//! never changes or drops an entry of its log (Raft §5.3), and steps down when no quorum answered
+//! for an election timeout (check-quorum, dissertation §6.2).
 
 mod append;
 mod follower;
@@ -84,8 +84,8 @@ impl Replication {
         self.uncommitted_bytes = self.uncommitted_bytes.saturating_add(size);
     }
 
-    /// The commit index moved from `old` to `new`. Returns whether this committed the first entry of
-    /// the term.
+    /// The commit index moved from `old` to `new`. Returns whether this committed the first entry
+    /// of the term.
     pub(crate) fn committed(&mut self, old: LogIndex, new: LogIndex, log: &Log) -> bool {
         let bytes = log.recent_bytes_in(old, new);
         assert!(
@@ -101,8 +101,8 @@ impl Replication {
         self.peers.iter_mut().for_each(Peer::trim);
     }
 
-    /// Up to here the leader `own` may commit: a quorum holds the log durably (Raft §5.3). `durable`
-    /// is the leader's durable index.
+    /// Up to here the leader `own` may commit: a quorum holds the log durably (Raft §5.3).
+    /// `durable` is the leader's durable index.
     pub(crate) fn committable_index(
         &self,
         configuration: &Configuration,

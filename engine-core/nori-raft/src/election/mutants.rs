@@ -7,7 +7,7 @@ pub(super) fn votes_after_restart() -> bool {
     breaks(Mutant::RestartForgetsTheLease)
 }
 
-/// Votes although a leader spoke lately.
+/// Votes although it heard from a leader recently.
 pub(super) fn votes_during_lease() -> bool {
     breaks(Mutant::VotesDuringALease)
 }

@@ -69,12 +69,12 @@ fn whoever_grants_a_pre_vote_lets_the_other_one_campaign_first() {
     let config = config();
     let mut election = ElectionTimer::new(&config, true, Mono::ZERO);
     let due = election.deadline();
-    election.give_way(&config, due);
+    election.postpone(&config, due);
     assert!(election.deadline() >= due + config.election_timeout_min / 4);
     // A deadline that is later anyway stays.
     election.restart(&config, due);
     let later = election.deadline();
-    election.give_way(&config, due);
+    election.postpone(&config, due);
     assert_eq!(election.deadline(), later);
 }
 

@@ -11,11 +11,11 @@ use crate::protocol::{Config, PRIORITY_MAX};
 /// A replica's election timer.
 #[derive(Debug)]
 pub(crate) struct ElectionTimer {
-    /// When to campaign unless a leader speaks first.
+    /// When to campaign unless a leader is heard first.
     deadline: Mono,
     /// After a restart: no vote before this time.
     guard_until: Mono,
-    /// When a leader last spoke.
+    /// When a leader was last heard.
     heard_at: Option<Mono>,
     /// Campaigns since then.
     campaigns: u32,
@@ -26,7 +26,7 @@ pub(crate) struct ElectionTimer {
 #[derive(Debug)]
 pub(crate) struct VoteGuard {
     until: Mono,
-    /// When a leader last spoke; `Mono::MAX`: never.
+    /// When a leader was last heard; `Mono::MAX`: never.
     heard_at: Mono,
     /// Seed of the next random timeouts.
     seed: u64,
@@ -41,15 +41,15 @@ impl ElectionTimer {
         } else {
             now + config.election_timeout_min
         };
-        let mut election = Self {
+        let mut timer = Self {
             deadline: now,
             guard_until: guard,
             heard_at: None,
             campaigns: 0,
             prng: Prng::new(config.seed),
         };
-        election.restart(config, now);
-        election
+        timer.restart(config, now);
+        timer
     }
 
     /// What is kept while the replica sleeps.
@@ -84,7 +84,7 @@ impl ElectionTimer {
         self.restart(config, heard);
     }
 
-    /// A leader spoke.
+    /// A message from the leader arrived.
     pub(crate) fn heard(&mut self, config: &Config, now: Mono) {
         self.heard_at = Some(now);
         self.campaigns = 0;
@@ -106,7 +106,7 @@ impl ElectionTimer {
 
     /// Another replica campaigns and got this one's pre-vote: a second campaign now would split the
     /// votes.
-    pub(crate) fn give_way(&mut self, config: &Config, now: Mono) {
+    pub(crate) fn postpone(&mut self, config: &Config, now: Mono) {
         let min = config.election_timeout_min;
         let until = now + self.prng.duration(min / 4, min / 2);
         self.deadline = self.deadline.max(until);
@@ -131,7 +131,7 @@ impl ElectionTimer {
         self.deadline = self.deadline.min(sooner);
     }
 
-    /// Whether the replica restarted so lately that it may support a lease that it has forgotten.
+    /// Whether the replica restarted so recently that it may support a lease that it has forgotten.
     pub(crate) fn restarted_recently(&self, now: Mono) -> bool {
         now < self.guard_until
     }

@@ -16,7 +16,7 @@ use crate::protocol::{Config, ProposalId};
 pub(crate) struct LeadershipTransfer {
     proposal: ProposalId,
     to: NodeId,
-    /// When the leader gives up and leads on.
+    /// When the leader gives up and keeps leading.
     deadline: Mono,
     /// The round in which the target was told to campaign; no round begins after it.
     transfer_round: Option<u64>,

@@ -87,8 +87,8 @@ impl Tally {
     }
 }
 
-/// Whether a candidate's log, which ends at `last`, is not behind `log`. Raft §5.4.1: the later last
-/// term wins; in the same term the longer log.
+/// Whether a candidate's log, which ends at `last`, is not behind `log`. Raft §5.4.1: the later
+/// last term wins; in the same term the longer log.
 pub(crate) fn is_up_to_date(last: Version, log: &Log) -> bool {
     #[cfg(feature = "mutants")]
     if mutants::ignores_log() {

@@ -21,8 +21,8 @@ pub(crate) struct Applier {
     handed_out_index: LogIndex,
     /// Applied, as the host reported; at or below `handed_out_index`.
     applied_index: LogIndex,
-    /// Batches that were handed out and are not applied: the last entry of each, and the bytes up to
-    /// its end.
+    /// Batches that were handed out and are not applied: the last entry of each, and the bytes up
+    /// to its end.
     batches: VecDeque<(LogIndex, u64)>,
     /// The first of the committed entries that are being read back.
     fetching: Option<LogIndex>,

@@ -19,9 +19,9 @@ pub(crate) struct Recent {
     batches: VecDeque<Batch>,
     /// Appended here and in no batch yet.
     open: Vec<Entry>,
-    /// What the entries in `open` count against limits.
+    /// The size of the entries in `open`.
     open_bytes: u64,
-    /// What all entries count against limits.
+    /// The size of all entries.
     bytes: u64,
     buffers: Buffers,
 }
@@ -214,7 +214,7 @@ impl Recent {
     }
 
     /// As many of the entries `from..=to`, which are here, as `bytes_max` allows, one at least, and
-    /// what they count against limits.
+    /// their size.
     pub(crate) fn share_some(
         &mut self,
         from: LogIndex,

@@ -30,7 +30,8 @@ pub struct Config {
     /// Priority in elections, up to [`PRIORITY_MAX`]: the lower it is, the longer the replica waits
     /// before it campaigns. With 0 it never does.
     pub priority: u8,
-    /// A leader sends to every peer at least this often, on multiples of it; below `election_timeout_min`.
+    /// A leader sends to every peer at least this often, on multiples of it; below
+    /// `election_timeout_min`.
     pub heartbeat_interval: Duration,
     /// By how much two clocks' rates may differ, in parts per million; shortens the lease.
     pub clock_drift_ppm: u32,

@@ -137,14 +137,14 @@ impl Configuration {
         match change {
             MembershipChange::Auto(changes) => {
                 let next = self.after(changes)?;
-                if differing(&self.voters, &next.voters) <= 1 {
+                if count_differences(&self.voters, &next.voters) <= 1 {
                     return Ok(next);
                 }
                 self.enter_joint(changes, true)
             }
             MembershipChange::Simple(changes) => {
                 let next = self.after(changes)?;
-                if differing(&self.voters, &next.voters) > 1 {
+                if count_differences(&self.voters, &next.voters) > 1 {
                     return Err(ConfigurationFault::ManyVoters);
                 }
                 Ok(next)
@@ -268,7 +268,7 @@ impl Configuration {
         let mut joint = self.clone();
         joint.outgoing.clone_from(&self.voters);
         joint.auto_leave = auto_leave;
-        joint.take(changes)?;
+        joint.apply(changes)?;
         joint.checked()
     }
 
@@ -292,21 +292,21 @@ impl Configuration {
             return Err(ConfigurationFault::Joint);
         }
         let mut next = self.clone();
-        next.take(changes)?;
+        next.apply(changes)?;
         next.checked()
     }
 
-    fn take(&mut self, changes: &[Change]) -> Result<(), ConfigurationFault> {
+    fn apply(&mut self, changes: &[Change]) -> Result<(), ConfigurationFault> {
         for change in changes {
             match *change {
                 Change::AddVoter(id) => {
-                    self.keeps_commands(id)?;
+                    self.check_not_witness(id)?;
                     remove(&mut self.learners, id);
                     remove(&mut self.learners_next, id);
                     insert(&mut self.voters, id);
                 }
                 Change::AddLearner(id) => {
-                    self.keeps_commands(id)?;
+                    self.check_not_witness(id)?;
                     if contains(&self.learners, id) {
                         continue;
                     }
@@ -334,7 +334,7 @@ impl Configuration {
         Ok(())
     }
 
-    fn keeps_commands(&self, id: NodeId) -> Result<(), ConfigurationFault> {
+    fn check_not_witness(&self, id: NodeId) -> Result<(), ConfigurationFault> {
         match self.is_witness(id) {
             true => Err(ConfigurationFault::WitnessStays),
             false => Ok(()),
@@ -416,7 +416,7 @@ fn remove(set: &mut Vec<NodeId>, id: NodeId) {
 }
 
 /// Nodes that are in one set only.
-fn differing(before: &[NodeId], after: &[NodeId]) -> usize {
+fn count_differences(before: &[NodeId], after: &[NodeId]) -> usize {
     let gone = before.iter().filter(|id| !contains(after, **id)).count();
     let new = after.iter().filter(|id| !contains(before, **id)).count();
     gone + new

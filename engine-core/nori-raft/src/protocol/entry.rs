@@ -1,4 +1,4 @@
-//! What the log is made of and what survives a restart.
+//! Log entries, and the state that survives a restart.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -102,16 +102,16 @@ impl Entry {
         }
     }
 
-    /// What it counts against limits: the command and a fixed 16 bytes for term and index.
+    /// Its size, as limits count it: the command and a fixed 16 bytes for term and index.
     #[must_use]
     pub fn size(&self) -> u64 {
         Self::OVERHEAD + self.payload.size()
     }
 
-    /// What an entry without a command counts against limits.
+    /// The size of an entry without a command.
     pub(crate) const OVERHEAD: u64 = 16;
 
-    /// What a witness gets of it: everything but the command.
+    /// The entry without its command, for a witness.
     pub(crate) fn for_witness(&self) -> Self {
         Self {
             payload: match &self.payload {

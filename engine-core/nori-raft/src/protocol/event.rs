@@ -59,7 +59,7 @@ pub enum Event {
         /// The peer's new state.
         state: PeerState,
     },
-    /// It fell asleep: nothing is to be done in this group.
+    /// It fell asleep: the group is idle.
     Quiesced {
         /// In this term.
         term: Term,

@@ -45,7 +45,7 @@ pub enum ReadMode {
     },
 }
 
-/// What needs entries that are not in memory any more.
+/// The consumer of entries that are read back from the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Reader {
     /// The state machine here.
@@ -192,9 +192,9 @@ pub enum Input {
     ClockJumped,
     /// The time of [`Raft::poll_timeout`](crate::Raft::poll_timeout) came. Harmless when early.
     Timeout,
-    /// An operator says that a majority of the voters is lost for good: lead without it. Entries that
-    /// no survivor holds are lost, acknowledged ones among them. The replica leads soon, unless it
-    /// hears of a later term.
+    /// An operator says that a majority of the voters is lost for good: lead without it. Entries
+    /// that no survivor holds are lost, acknowledged ones among them. The replica leads soon,
+    /// unless it hears of a later term.
     Recover(Recovery),
 }
 
@@ -217,7 +217,7 @@ pub enum Output {
     },
     /// Read durable entries back from the log. Answered by [`Input::EntriesFetched`], once.
     FetchEntries {
-        /// Who needs them; for the answer.
+        /// Their consumer; for the answer.
         reader: Reader,
         /// The first one.
         from: LogIndex,

@@ -201,8 +201,8 @@ impl Quiesce {
     }
 }
 
-/// Largest term a peer may speak of: half of the range, so that no message can exhaust it.
+/// Largest term that a peer may send: half of the range, so that no message can exhaust it.
 pub(crate) const TERM_MAX: Term = Term(u64::MAX >> 1);
 
-/// Largest index a peer may speak of.
+/// Largest index that a peer may send.
 pub(crate) const INDEX_MAX: LogIndex = LogIndex(u64::MAX >> 1);

@@ -16,11 +16,11 @@ pub struct Recovery {
     pub committed: Version,
 }
 
-/// Why a replica does not lead on alone.
+/// Why a replica refuses to lead alone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[non_exhaustive]
 pub enum RecoveryFault {
-    /// A leader spoke within an election timeout, or the replica started so lately that it cannot tell.
+    /// The replica heard from a leader within an election timeout, or started too recently to tell.
     #[error("the group has a leader, or had one a moment ago")]
     HasLeader,
     /// The voters that are not gone can elect a leader.

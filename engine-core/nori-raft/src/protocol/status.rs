@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::configuration::Configuration;
 
-/// What a replica is in its group (Raft §5.1; pre-candidates: dissertation §9.6).
+/// A replica's role (Raft §5.1; pre-candidates: dissertation §9.6).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
@@ -33,7 +33,7 @@ pub enum PeerState {
     Snapshot,
 }
 
-/// A replica at a glance.
+/// A replica's role, term, indexes and peers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Status {
     /// The replica.

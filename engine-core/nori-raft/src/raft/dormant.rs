@@ -1,11 +1,11 @@
 //! The compact form of a sleeping replica.
 //!
-//! **Invariant: a replica that was put away and taken out again behaves as if it had stayed.** The
-//! whole log of a sleeping replica is committed, applied and, if it leads, held by every peer. So
-//! besides its settings it needs only the bounds of its log and of the terms in it, its term, vote
-//! and leader, the members, the lease that it supports, and the numbers of its next round and
-//! write. When it wakes, it starts at the end of its log like a restarted replica, but remembers
-//! its leader and the lease.
+//! **Invariant: packing and unpacking a replica does not change its behaviour.** The whole log of a
+//! sleeping replica is committed, applied and, if it leads, held by every peer. So besides its
+//! settings it needs only the bounds of its log and of the terms in it, its term, vote and leader,
+//! the members, the lease that it supports, and the numbers of its next round and write. When it
+//! wakes, it starts at the end of its log like a restarted replica, but remembers its leader and
+//! the lease.
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;
@@ -22,7 +22,7 @@ use crate::protocol::{Config, Configuration, HardState, Restored, SnapshotMeta};
 use crate::reads::LeaderReads;
 use crate::replication::{FollowerState, Replication};
 
-/// What the replicas of one host have in common. Made once, shared by all.
+/// The settings and the usual configuration, shared by all replicas of one host.
 #[derive(Debug)]
 pub struct Common {
     /// The settings; founders, priority and seed are each replica's own.
@@ -76,8 +76,8 @@ pub(crate) struct Dormant {
 }
 
 impl Dormant {
-    /// What is kept of a replica; `None` while it cannot be put away.
-    pub(crate) fn of(raft: &Raft, common: &Common) -> Option<Self> {
+    /// The compact form of `raft`; `None` unless it sleeps and has nothing under way.
+    pub(crate) fn pack(raft: &Raft, common: &Common) -> Option<Self> {
         if !raft.is_quiescent() || !raft.outbox.is_empty() || raft.applier.installing().is_some() {
             return None;
         }
@@ -140,8 +140,8 @@ impl Dormant {
         (self.configuration.as_deref()).unwrap_or(&common.configuration)
     }
 
-    /// The replica, asleep as it was.
-    pub(crate) fn wake(&self, common: &Common) -> Raft {
+    /// Rebuilds the replica, still asleep.
+    pub(crate) fn unpack(&self, common: &Common) -> Raft {
         let settings = Config {
             priority: self.priority,
             ..common.settings.clone()
@@ -165,7 +165,7 @@ impl Dormant {
         };
         let mut raft = match Raft::new(settings, restored, self.now) {
             Ok(raft) => raft,
-            Err(error) => unreachable!("what was sound stays sound: {error}"),
+            Err(error) => unreachable!("a packed replica restores without error: {error}"),
         };
         let terms = self.terms.as_deref().map(Vec::as_slice);
         raft.log = Log::resumed(self.start, terms, self.last);

@@ -43,10 +43,13 @@ impl Raft {
         self.count_votes();
     }
 
-    /// Asks for votes in the next term; its own counts once it is durable. `transfer_round` is the round
-    /// in which the leader told this replica to campaign, if it did.
+    /// Asks for votes in the next term; its own counts once it is durable. `transfer_round` is the
+    /// round in which the leader told this replica to campaign, if it did.
     pub(super) fn campaign(&mut self, transfer_round: Option<u64>) {
-        assert!(self.term < TERM_MAX, "terms are used up one by one");
+        assert!(
+            self.term < TERM_MAX,
+            "terms grow by one, so they never run out"
+        );
         self.move_to_term(self.term.next());
         self.timer.begin_vote(&self.config, self.now);
         self.cast_vote(self.config.id);
@@ -92,7 +95,7 @@ impl Raft {
         }
         let granted = campaign > self.term && is_up_to_date(last, &self.log);
         if granted {
-            self.timer.give_way(&self.config, self.now);
+            self.timer.postpone(&self.config, self.now);
         }
         self.send(from, Body::PreVoteReply { campaign, granted });
     }
@@ -106,8 +109,8 @@ impl Raft {
         }
     }
 
-    /// A candidate asks for this replica's vote; `transfer_round` is the round in which the leader told it
-    /// to campaign.
+    /// A candidate asks for this replica's vote; `transfer_round` is the round in which the leader
+    /// told it to campaign.
     pub(super) fn receive_vote(
         &mut self,
         from: NodeId,

@@ -1,5 +1,5 @@
-//! The follower: stores its leader's appends and acknowledges them. `replication/follower.rs` states
-//! the invariant.
+//! The follower: stores its leader's appends and acknowledges them. `replication/follower.rs`
+//! states the invariant.
 
 use norikv_types::{LogIndex, NodeId, Term};
 
@@ -62,7 +62,7 @@ impl Raft {
         self.acknowledge(round, has_entries);
     }
 
-    /// Keeps what agrees, drops what conflicts, appends what is new (Raft §5.3, figure 2).
+    /// Keeps matching entries, drops conflicting ones, and appends new ones (Raft §5.3, figure 2).
     fn store_entries(&mut self, arrived: Entries, end: LogIndex) {
         let start = self.log.start().index;
         let known =

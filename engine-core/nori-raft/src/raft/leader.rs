@@ -1,5 +1,5 @@
-//! The leader: appends proposals, sends them and its heartbeats, and commits. `replication.rs` states
-//! the invariant.
+//! The leader: appends proposals, sends them and its heartbeats, and commits. `replication.rs`
+//! states the invariant.
 
 use bytes::Bytes;
 use norikv_types::{LogIndex, Mono, NodeId, Version};
@@ -156,7 +156,8 @@ impl Raft {
         }
     }
 
-    /// Sends heartbeats in a new round, or repeats the newest round while a transfer blocks new ones.
+    /// Sends heartbeats in a new round, or repeats the newest round while a transfer blocks new
+    /// ones.
     pub(super) fn begin_round(&mut self) {
         if let RoleState::Leader(leader) = &mut self.role
             && !leader.blocks_rounds()

@@ -70,7 +70,7 @@ impl Raft {
     /// A leader's heartbeat that asks to sleep, checked as the append that it is.
     pub(super) fn receive_quiesce(&mut self, from: NodeId, term: Term, quiesce: Quiesce) {
         let Quiesce { at, round } = quiesce;
-        // The leader has sent something newer since: the question is out of date.
+        // The request is out of date if the leader has begun a later round.
         let newest = term > self.term || round >= self.follower.round();
         if newest {
             self.wake(self.now);

@@ -1,13 +1,13 @@
-//! How one replica leads on after a majority of the voters is lost for good.
+//! How one replica continues after a majority of the voters is lost for good.
 //!
-//! **Invariant: an operator's word stands in for the votes of the lost nodes, and for nothing else.** The
-//! replica moves to a term after every term that a survivor knows, votes for itself, and leads once that
-//! vote is durable. The first entry of its term is a configuration in which it alone votes. So its own
-//! durable log is a majority, and what it held before is committed with that entry (Raft §5.4.2). The
-//! other survivors learn from it like any learner.
+//! **Invariant: an operator's command replaces the votes of the lost nodes, and nothing else.** The
+//! replica moves to a term above those of all survivors, votes for itself, and leads once that vote
+//! is durable. The first entry of its term is a configuration in which it alone votes. So its own
+//! durable log is a majority, and its earlier entries are committed with that entry (Raft §5.4.2).
+//! The other survivors become learners.
 //!
-//! Entries that only the lost nodes held are lost, acknowledged ones among them. That cannot be told from
-//! the survivors' logs, so a host does this only when an operator asks for it.
+//! Entries that only the lost nodes held are lost, acknowledged ones among them. The survivors'
+//! logs do not show such a loss, so a host does this only when an operator asks for it.
 
 use alloc::boxed::Box;
 

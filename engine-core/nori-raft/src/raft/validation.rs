@@ -71,7 +71,7 @@ impl Raft {
     }
 
     /// # Errors
-    /// What no leader of `term` could send.
+    /// An append that no leader of `term` could send.
     pub(super) fn check_append(
         &self,
         from: NodeId,
@@ -177,8 +177,7 @@ impl Raft {
         self.check_leader(from, term)
     }
 
-    /// # Errors
-    /// The error that names `from` and what it did.
+    /// The error that names `from` and its misuse.
     pub(super) const fn misuse(from: NodeId, term: Term, misuse: Misuse) -> Error {
         Error::PeerMisuse { from, term, misuse }
     }

@@ -23,7 +23,7 @@ pub(super) struct ReadQueue {
     /// Newest round that a quorum answered.
     confirmed: u64,
     /// Arrived before an entry of this term was committed.
-    early: Vec<ReadOrigin>,
+    deferred: Vec<ReadOrigin>,
     /// In order of arrival; rounds never fall along it.
     waiting: VecDeque<Waiting>,
 }
@@ -68,12 +68,12 @@ impl ReadQueue {
 
     /// Nothing of this term is committed yet.
     pub(super) fn defer(&mut self, origin: ReadOrigin) {
-        self.early.push(origin);
+        self.deferred.push(origin);
     }
 
     /// The first entry of this term is committed.
     pub(super) fn term_committed(&mut self, index: LogIndex) {
-        for origin in core::mem::take(&mut self.early) {
+        for origin in core::mem::take(&mut self.deferred) {
             self.push(origin, index);
         }
     }
@@ -90,12 +90,12 @@ impl ReadQueue {
 
     /// Whether any read waits.
     pub(super) fn any(&self) -> bool {
-        !self.early.is_empty() || !self.waiting.is_empty()
+        !self.deferred.is_empty() || !self.waiting.is_empty()
     }
 
     /// Frees the buffers for reads, which are empty.
     pub(super) fn trim(&mut self) {
-        self.early.shrink_to_fit();
+        self.deferred.shrink_to_fit();
         self.waiting.shrink_to_fit();
     }
 
@@ -133,10 +133,12 @@ impl ReadQueue {
     /// Every read here that got no answer. Other replicas refuse theirs when the leader changes.
     pub(super) fn into_unanswered(self) -> impl Iterator<Item = ReadId> {
         let waiting = self.waiting.into_iter().map(|waiting| waiting.origin);
-        waiting.chain(self.early).filter_map(|origin| match origin {
-            ReadOrigin::Local(read) => Some(read),
-            ReadOrigin::Remote(..) => None,
-        })
+        waiting
+            .chain(self.deferred)
+            .filter_map(|origin| match origin {
+                ReadOrigin::Local(read) => Some(read),
+                ReadOrigin::Remote(..) => None,
+            })
     }
 }
 

@@ -82,8 +82,8 @@ impl Repair {
         verdict
     }
 
-    /// A piece that begins right after a hole names the hole's last entry in `prev`. Returns whether
-    /// this was learnt. `leader_term` is the current term if the sender leads it.
+    /// A piece that begins right after a hole names the hole's last entry in `prev`. Returns
+    /// whether this was learnt. `leader_term` is the current term if the sender leads it.
     pub(crate) fn learn_hole_end(
         &mut self,
         piece: &LogPiece,

@@ -21,8 +21,8 @@ pub(crate) struct AppendSender<'a> {
 }
 
 impl Replication {
-    /// Sends every peer what it lacks, as far as its window allows. `durable` is the leader's durable
-    /// index.
+    /// Sends every peer what it lacks, as far as its window allows. `durable` is the leader's
+    /// durable index.
     #[inline]
     pub(crate) fn replicate(&mut self, durable: LogIndex, sender: &mut AppendSender<'_>) {
         let last = sender.log.last_index();
@@ -58,7 +58,8 @@ impl Replication {
         }
     }
 
-    /// The host read entries back for the peer `id`, or could not. Sends them if they are still next.
+    /// The host read entries back for the peer `id`, or could not. Sends them if they are still
+    /// next.
     pub(crate) fn fetched(
         &mut self,
         id: NodeId,

@@ -40,7 +40,8 @@ impl FollowerState {
         }
     }
 
-    /// A follower that wakes: its log, up to `last`, matches, and the leader's newest round is `round`.
+    /// A follower that wakes: its log, up to `last`, matches, and the leader's newest round is
+    /// `round`.
     pub(crate) const fn resumed(last: LogIndex, round: u64) -> Self {
         Self {
             received_index: last,
@@ -68,8 +69,8 @@ impl FollowerState {
         leader_commit.min(self.received_index)
     }
 
-    /// What to tell the leader. With `all` the acknowledgement covers everything received; without it,
-    /// what is durable now. `intact`: up to here the log has no missing entries.
+    /// What to tell the leader. With `all` the acknowledgement covers everything received; without
+    /// it, what is durable now. `intact`: up to here the log has no missing entries.
     #[inline]
     pub(crate) fn acknowledgement(
         &self,

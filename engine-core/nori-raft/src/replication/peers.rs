@@ -8,8 +8,7 @@ use crate::protocol::{Config, Configuration};
 
 impl Replication {
     /// New members get entries. Removed ones get them for a while, to learn of their removal.
-    /// Witnesses get them without commands.
-    /// `round` is the leader's newest.
+    /// Witnesses get them without commands. `round` is the leader's newest.
     pub(crate) fn set_members(
         &mut self,
         configuration: &Configuration,

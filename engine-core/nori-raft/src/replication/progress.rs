@@ -1,11 +1,11 @@
-//! What a leader knows of one peer and what it may send next.
+//! One peer's progress: how far its log matches, and which entries the leader may send next.
 //!
 //! **Invariant: a peer's log is durable up to `match_index`, which falls only if the peer has lost
 //! entries or its disk; `next_index` is above it.** A peer is in one of three states:
 //! - [`Progress::Probe`]: where the logs agree is a guess; one message is sent at a time.
 //! - [`Progress::Replicate`]: they agree up to `next_index`; entries stream without waiting, within
 //!   limits in messages and bytes (dissertation §10.2.1).
-//! - [`Progress::Snapshot`]: what the peer lacks is compacted here; a snapshot is on its way.
+//! - [`Progress::Snapshot`]: the entries that the peer lacks are compacted here; a snapshot is on its way.
 
 use alloc::collections::VecDeque;
 
@@ -253,14 +253,17 @@ impl Peer {
     }
 
     /// It lost the entry at `index`, which it had.
-    pub(super) fn lacks(&mut self, index: LogIndex) {
+    pub(super) fn forget_from(&mut self, index: LogIndex) {
         self.match_index = self.match_index.min(index.prev());
         self.received_index = self.received_index.min(index.prev());
     }
 
     /// Guesses that the logs agree before `next_index`.
     pub(super) fn probe_from(&mut self, next_index: LogIndex, waiting: bool) {
-        assert!(next_index > self.match_index, "what matched once matches");
+        assert!(
+            next_index > self.match_index,
+            "a probe starts above the match index"
+        );
         self.progress = Progress::Probe {
             next_index,
             waiting,

@@ -50,7 +50,7 @@ impl Replication {
         if let Some(peer) = self.peer_mut(id)
             && peer.state() != PeerState::Snapshot
         {
-            peer.lacks(index);
+            peer.forget_from(index);
             peer.start_snapshot(start, outbox);
         }
     }
