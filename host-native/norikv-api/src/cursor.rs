@@ -11,16 +11,16 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use norikv_types::{GroupId, LogIndex};
+use norikv_types::{GroupId, LogIndex, varint};
 
 /// Encodes one log position per group as a cursor.
 #[must_use]
 pub fn format(positions: &[(GroupId, LogIndex)]) -> String {
     let mut bytes = vec![FORMAT];
-    push(&mut bytes, positions.len() as u64);
+    varint::put(&mut bytes, positions.len() as u64);
     for (group, index) in positions {
-        push(&mut bytes, u64::from(group.0));
-        push(&mut bytes, index.0);
+        varint::put(&mut bytes, u64::from(group.0));
+        varint::put(&mut bytes, index.0);
     }
     URL_SAFE_NO_PAD.encode(bytes)
 }
@@ -58,29 +58,10 @@ fn read(bytes: &[u8]) -> Option<Vec<(GroupId, LogIndex)>> {
     rest.is_empty().then_some(positions)
 }
 
-fn push(bytes: &mut Vec<u8>, mut number: u64) {
-    while number >= 0x80 {
-        bytes.push(u8::try_from(number & 0x7f).unwrap_or(0) | 0x80);
-        number >>= 7;
-    }
-    bytes.push(u8::try_from(number).unwrap_or(0));
-}
-
 fn take(rest: &mut &[u8]) -> Option<u64> {
-    let mut number = 0_u64;
-    for shift in (0..64).step_by(7) {
-        let (&byte, behind) = rest.split_first()?;
-        *rest = behind;
-        let part = u64::from(byte & 0x7f);
-        if part << shift >> shift != part {
-            return None;
-        }
-        number |= part << shift;
-        if byte & 0x80 == 0 {
-            return Some(number);
-        }
-    }
-    None
+    let (number, next) = varint::read_u64(rest, 0)?;
+    *rest = &rest[next..];
+    Some(number)
 }
 
 const FORMAT: u8 = 1;
