@@ -259,6 +259,6 @@ const NARROW_TARGET: &str = "i686-unknown-linux-gnu";
 /// What Miri can get through of the codecs.
 const CODECS: [(&str, &str); 3] = [
     ("nori-lsm", "varint::tests"),
-    ("nori-sstable", "varint::tests"),
+    ("norikv-types", "varint::tests"),
     ("nori-sstable", "key::tests"),
 ];
