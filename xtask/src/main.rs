@@ -1,7 +1,8 @@
 //! The project's own automation.
 //!
-//! `cargo xtask test` proves everything, `cargo xtask web` builds and serves the page. Each step
-//! installs what it needs if it can. Otherwise it names the command that does.
+//! `cargo xtask test` proves everything, `cargo xtask web` builds and serves the page, and
+//! `cargo xtask docs` the manual. Each step installs what it needs if it can. Otherwise it names the
+//! command that does.
 #![forbid(unsafe_code)]
 #![expect(
     clippy::print_stdout,
@@ -20,9 +21,12 @@ mod page;
 #[cfg(test)]
 mod pages;
 mod prove;
+mod site;
 mod steps;
 mod tools;
 mod upgrade;
+
+use std::path::{Path, PathBuf};
 
 use clap::{Parser, Subcommand};
 
@@ -54,6 +58,18 @@ enum Command {
         #[arg(long, default_value_t = 4173)]
         port: u16,
     },
+    /// Build the manual as a site, check its links and serve it; prints the address.
+    Docs {
+        /// Build into site/html in the target directory and stop.
+        #[arg(long)]
+        build_only: bool,
+        /// Port on 127.0.0.1.
+        #[arg(long, default_value_t = 4174)]
+        port: u16,
+        /// The folder of the built demo [default: web-demo/dist, if it exists]
+        #[arg(long, value_name = "FOLDER")]
+        demo: Option<PathBuf>,
+    },
     /// Build the WebAssembly components into target/components, and the guests of
     /// keyvalue-conformance if their sources changed.
     Component,
@@ -84,6 +100,22 @@ fn main() -> anyhow::Result<()> {
             build_only: false,
             port,
         } => page::serve(&shell, port),
+        Command::Docs {
+            build_only,
+            port,
+            demo,
+        } => {
+            let built = Some(Path::new(site::DEMO)).filter(|demo| shell.path_exists(demo));
+            let demo = demo.as_deref().or(built);
+            if demo.is_none() {
+                println!("The site has no demo; `cargo xtask web --build-only` builds it.");
+            }
+            let folder = site::build(&shell, demo)?;
+            match build_only {
+                true => Ok(()),
+                false => site::serve(&folder, port),
+            }
+        }
         Command::Mutants { names, max, write } => mutants::run(&shell, &names, max, write),
         Command::Nightly(options) => nightly::run(&shell, &options),
         Command::Component => {

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use xshell::{Shell, cmd};
 
+use crate::site::Outline;
 use crate::tools;
 
 /// The files that `page` links to, without links to other sites and without fragments.
@@ -57,3 +58,42 @@ fn the_manual_lists_every_page() {
         "docs/README.md does not list {missing:?}"
     );
 }
+
+#[test]
+fn the_site_has_every_page_of_the_manual() {
+    let shell = tools::at_root().expect("the repository's root");
+    let outline = Outline::read(&shell.current_dir()).expect("the linked pages exist");
+    let mut missing = pages(&shell);
+    missing.retain(|page| page.starts_with("docs/") || !page.contains('/'));
+    missing.retain(|page| !outline.pages().any(|chapter| chapter == page));
+    assert!(missing.is_empty(), "no page links to {missing:?}");
+}
+
+#[test]
+fn each_crate_page_has_the_six_parts_and_is_linked_from_its_readme() {
+    let shell = tools::at_root().expect("the repository's root");
+    for name in ["wal", "sstable", "lsm", "raft", "swim", "observe"] {
+        let page = format!("docs/crates/nori-{name}.md");
+        let text = shell.read_file(&page).expect("the crate has a page");
+        let parts = text.lines().filter_map(|line| line.strip_prefix("## "));
+        assert_eq!(parts.collect::<Vec<_>>(), CRATE_PARTS, "{page}");
+
+        let readme = format!("engine-core/nori-{name}/README.md");
+        let leads_to = |text, to| links(text).any(|link| link.strip_prefix("../../") == Some(to));
+        let first_part = shell.read_file(&readme).expect("the crate has a README");
+        assert!(leads_to(&text, &*readme), "{page} has no link to {readme}");
+        assert!(
+            leads_to(&first_part, &*page),
+            "{readme} has no link to {page}"
+        );
+    }
+}
+
+const CRATE_PARTS: [&str; 6] = [
+    "Getting started",
+    "API reference",
+    "Core concepts",
+    "Performance",
+    "How it works",
+    "Recipes",
+];

@@ -1,10 +1,10 @@
-//! What the steps need: the repository's root, rustup's targets, Node, npm packages, Chromium.
+//! What the steps need: the repository's root, rustup's targets, Node, npm packages, Chromium, mdbook.
 //!
-//! **Invariant: a missing tool is never skipped.** rustup targets and npm packages are fetched; a
-//! missing Node or Chromium is an error that names the command to install it.
+//! **Invariant: a missing tool is never skipped.** rustup targets, npm packages and mdbook are
+//! fetched; a missing Node or Chromium is an error that names the command to install it.
 
-use std::env;
 use std::path::{Path, PathBuf};
+use std::{env, fs};
 
 use anyhow::{Context, Result, bail};
 use xshell::{Shell, cmd};
@@ -15,6 +15,8 @@ pub(crate) const BARE_TARGETS: [&str; 2] = ["thumbv7em-none-eabi", "wasm32v1-non
 pub(crate) const OTHER_SYSTEMS: [&str; 2] = ["x86_64-pc-windows-gnu", "aarch64-apple-darwin"];
 /// The target of the page and of the components.
 pub(crate) const WASM_TARGET: &str = "wasm32-unknown-unknown";
+/// The version of mdbook that is installed if the machine has none.
+const MDBOOK_VERSION: &str = "0.5.4";
 
 /// A shell whose current directory is the repository's root.
 pub(crate) fn at_root() -> Result<Shell> {
@@ -30,6 +32,23 @@ pub(crate) fn target_dir(shell: &Shell) -> PathBuf {
         || shell.current_dir().join("target"),
         |dir| shell.current_dir().join(dir),
     )
+}
+
+/// The files under `folder`, by their paths from there with `/` as the separator, in order.
+pub(crate) fn files_under(folder: &Path) -> Result<Vec<String>> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(folder).with_context(|| format!("reading {}", folder.display()))? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        if entry.path().is_dir() {
+            let inner = files_under(&entry.path())?;
+            files.extend(inner.iter().map(|file| format!("{name}/{file}")));
+        } else {
+            files.push(name);
+        }
+    }
+    files.sort();
+    Ok(files)
 }
 
 /// Builds the server and the harness that drives its processes; returns where they are.
@@ -79,6 +98,31 @@ pub(crate) fn ensure_npm(shell: &Shell) -> Result<()> {
         shell.write_file(installed, &lock)?;
     }
     Ok(())
+}
+
+/// The `mdbook` on the `PATH`, or else one in the target directory, which is installed if necessary.
+pub(crate) fn ensure_mdbook(shell: &Shell) -> Result<PathBuf> {
+    let version = |program: &Path| {
+        let command = cmd!(shell, "{program} --version");
+        command.quiet().ignore_stderr().read().ok()
+    };
+    let on_path = PathBuf::from("mdbook");
+    if version(&on_path).is_some() {
+        return Ok(on_path);
+    }
+    let root = target_dir(shell).join("mdbook");
+    let installed = root.join("bin/mdbook");
+    if version(&installed) != Some(format!("mdbook v{MDBOOK_VERSION}")) {
+        // Optimising mdbook would take far longer than it saves on a book of this size.
+        cmd!(
+            shell,
+            "cargo install mdbook --version {MDBOOK_VERSION} --locked --debug --root {root}"
+        )
+        .args(["--force", "--no-default-features", "--features=search"])
+        .env("CARGO_PROFILE_DEV_DEBUG", "false")
+        .run()?;
+    }
+    Ok(installed)
 }
 
 /// The path of a Chromium that can run headless.
