@@ -21,6 +21,7 @@ mod page;
 #[cfg(test)]
 mod pages;
 mod prove;
+mod reference;
 mod site;
 mod steps;
 mod tools;
@@ -70,6 +71,15 @@ enum Command {
         #[arg(long, value_name = "FOLDER")]
         demo: Option<PathBuf>,
     },
+    /// Check that the references of the command line, the configuration and the metrics are current.
+    Reference {
+        /// Write the pages in docs/reference anew.
+        #[arg(long)]
+        write: bool,
+        /// Ask this `norikv` instead of building one.
+        #[arg(long, value_name = "FILE")]
+        binary: Option<PathBuf>,
+    },
     /// Build the WebAssembly components into target/components, and the guests of
     /// keyvalue-conformance if their sources changed.
     Component,
@@ -116,6 +126,7 @@ fn main() -> anyhow::Result<()> {
                 false => site::serve(&folder, port),
             }
         }
+        Command::Reference { write, binary } => reference::run(&shell, binary, write),
         Command::Mutants { names, max, write } => mutants::run(&shell, &names, max, write),
         Command::Nightly(options) => nightly::run(&shell, &options),
         Command::Component => {

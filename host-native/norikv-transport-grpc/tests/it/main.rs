@@ -4,6 +4,7 @@
 mod access;
 mod batch;
 mod connections;
+mod error_reference;
 mod events;
 mod framing;
 mod grpc;

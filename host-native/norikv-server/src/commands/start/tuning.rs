@@ -46,4 +46,6 @@ pub(super) fn apply(tuning: &Tuning, node: &mut NodeConfig, storage: &mut Storag
 }
 
 #[cfg(test)]
+mod reference_tests;
+#[cfg(test)]
 mod tests;

@@ -1,0 +1,130 @@
+//! The reference of the metrics, from `/metrics` of a running node.
+//!
+//! **Invariant: no metric is left out because it appears late.** The node must show every name that the
+//! sources have as a string `"norikv_…"`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, ensure};
+use xshell::Shell;
+
+use super::node::Node;
+use super::row;
+use crate::tools;
+
+/// All series of one name.
+#[derive(Debug, Default)]
+pub(super) struct Family {
+    kind: String,
+    help: String,
+    /// The values of each label.
+    labels: BTreeMap<String, BTreeSet<String>>,
+}
+
+pub(super) fn generate(shell: &Shell, binary: &Path) -> Result<String> {
+    let expected = names_in_sources(shell)?;
+    let node = Node::start(shell, binary)?;
+    let deadline = Instant::now() + Duration::from_secs(30);
+    loop {
+        let families = node.fetch_metrics().map(|text| parse(&text)).and_then(|families| {
+            let missing = expected.iter().filter(|name| !families.contains_key(*name));
+            let missing: Vec<&String> = missing.collect();
+            ensure!(
+                missing.is_empty(),
+                "the node lacks the metrics {missing:?}; switch them on in xtask/src/reference/node.rs"
+            );
+            Ok(families)
+        });
+        if families.is_ok() || Instant::now() > deadline {
+            return Ok(format!("{HEAD}{}", table(&families?)));
+        }
+        thread::sleep(Duration::from_millis(100));
+    }
+}
+
+/// Parses OpenMetrics text whose label values have no commas or quotes.
+pub(super) fn parse(text: &str) -> BTreeMap<String, Family> {
+    let mut families = BTreeMap::<String, Family>::new();
+    let mut current = "";
+    for line in text.lines() {
+        if let ["#", field, name, value] = line.splitn(4, ' ').collect::<Vec<_>>()[..] {
+            current = name;
+            let family = families.entry(name.to_owned()).or_default();
+            match field {
+                "HELP" => value.clone_into(&mut family.help),
+                "TYPE" => value.clone_into(&mut family.kind),
+                _ => {}
+            }
+        } else if let Some(labels) = line.split(['{', '}']).nth(1) {
+            let family = families.entry(current.to_owned()).or_default();
+            let labels = labels.split(',').filter_map(|label| label.split_once('='));
+            for (label, value) in labels.filter(|(label, _)| *label != "le") {
+                let values = family.labels.entry(label.to_owned()).or_default();
+                values.insert(value.trim_matches('"').to_owned());
+            }
+        }
+    }
+    families
+}
+
+/// The table of the metrics, and that of their labels' values.
+pub(super) fn table(families: &BTreeMap<String, Family>) -> String {
+    let mut metrics = "\n| name | type | labels | meaning |\n|---|---|---|---|\n".to_owned();
+    let mut labels = "\n## Labels\n\n| metric | label | values |\n|---|---|---|\n".to_owned();
+    for (name, family) in families {
+        let name = match family.kind.as_str() {
+            "counter" => format!("`{name}_total`"),
+            _ => format!("`{name}`"),
+        };
+        let names = code_list(family.labels.keys());
+        metrics += &row(&[&name, &family.kind, &names, &family.help]);
+        for (label, values) in &family.labels {
+            labels += &row(&[&name, &format!("`{label}`"), &code_list(values.iter())]);
+        }
+    }
+    metrics + &labels
+}
+
+fn code_list<'a>(words: impl Iterator<Item = &'a String>) -> String {
+    let words: Vec<String> = words.map(|word| format!("`{word}`")).collect();
+    words.join(", ")
+}
+
+/// The strings `"norikv_…"` in the crates that a node is made of, without their tests.
+fn names_in_sources(shell: &Shell) -> Result<BTreeSet<String>> {
+    let mut names = BTreeSet::new();
+    for folder in NODE_CRATES {
+        let folder = shell.current_dir().join(folder).join("src");
+        let files = tools::files_under(&folder)?.into_iter();
+        for file in files.filter(|file| file.ends_with(".rs") && !file.contains("tests")) {
+            let text = shell.read_file(folder.join(file))?;
+            let strings = text.split("\"norikv_").skip(1);
+            let strings = strings.filter_map(|rest| rest.split('"').next());
+            let is_name = |rest: &&str| rest.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+            names.extend(strings.filter(is_name).map(|rest| format!("norikv_{rest}")));
+        }
+    }
+    ensure!(!names.is_empty(), "the sources name no metric");
+    Ok(names)
+}
+
+const NODE_CRATES: [&str; 6] = [
+    "engine-core/norikv-node",
+    "host-native/norikv-runtime",
+    "host-native/norikv-server",
+    "host-native/norikv-transport-grpc",
+    "host-native/norikv-transport-quic",
+    "host-native/norikv-transport-redis",
+];
+
+const HEAD: &str = "\
+# Metrics
+
+All metrics that a node shows at `GET /metrics`. [monitoring.md](../monitoring.md) explains how to collect them.
+
+A histogram has the series `NAME_bucket`, `NAME_sum` and `NAME_count`. `norikv_spans_dropped_total` exists only on a node with
+[`[telemetry]`](configuration.md#telemetry).
+";
