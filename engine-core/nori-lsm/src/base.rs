@@ -1,8 +1,8 @@
-//! The types that all rooms share: errors, options, events, statistics, keys and the rules of
+//! The types that all modules share: errors, options, events, statistics, keys and the rules of
 //! keyspaces.
 //!
 //! Owns [`Context`]: the options, the host's clock and entropy, the events, and the signal that
-//! wakes idle threads. Uses no other room.
+//! wakes idle threads. Uses no other module.
 
 pub(crate) mod bounds;
 pub(crate) mod compaction_filter;
@@ -25,7 +25,7 @@ use crate::Error;
 use crate::base::event::Events;
 use crate::base::options::{OpenMode, Options};
 
-/// What every room of an open store needs.
+/// The state that all modules of an open store share.
 #[derive(Debug)]
 pub(crate) struct Context {
     pub(crate) clock: Arc<dyn Clock>,

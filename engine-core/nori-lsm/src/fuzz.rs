@@ -1,4 +1,4 @@
-//! Bodies for a fuzzer: bytes from outside in every place where the engine reads any.
+//! Fuzz targets that feed untrusted bytes to every place where the engine reads stored data.
 
 mod manifest;
 
@@ -24,7 +24,7 @@ pub const BODIES: &[Body] = &[
     ("manifest", manifest::manifest),
 ];
 
-/// What was ever written.
+/// Every value that was ever written, by key.
 type Written = BTreeMap<Bytes, BTreeSet<Bytes>>;
 
 /// A damaged store: every value that it returns was once written to that key, and it keeps working.
@@ -63,7 +63,7 @@ fn store(bytes: &[u8]) {
     };
     read(&lsm, &written);
     let _ = lsm.verify(&mut |_| {});
-    // It goes on as far as it can, and what it acknowledges is there afterwards.
+    // The store keeps working as far as it can, and acknowledged writes survive a reopen.
     let _ = work(&lsm);
     if lsm.put(b"after", b"all").is_err() {
         return;
@@ -80,7 +80,7 @@ fn store(bytes: &[u8]) {
     }
 }
 
-/// Bytes as the batch of a log record whose checksums fit.
+/// Replays arbitrary bytes as the batch of a log record with valid checksums.
 fn batch(bytes: &[u8]) {
     let tape = &mut Tape::new(bytes);
     let geometry = Geometry {
@@ -190,7 +190,7 @@ fn read(lsm: &Lsm, written: &Written) {
     }
 }
 
-/// All background work; a store of a few entries has little.
+/// Runs all background work. A store with a few entries must finish it in few steps.
 fn work(lsm: &Lsm) -> Result<(), Error> {
     let mut steps = 0;
     while let Some(mut job) = lsm.next_job() {

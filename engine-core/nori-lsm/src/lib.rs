@@ -11,7 +11,7 @@ extern crate alloc;
 #[cfg(any(test, unix, windows))]
 extern crate std;
 
-// The rooms, from the bottom up. Each uses only rooms that come before it in this list.
+// The modules, from the bottom up. Each uses only modules that come before it in this list.
 
 // Errors, options, events and keys.
 mod base;
@@ -19,7 +19,7 @@ mod base;
 // The integer codec of batches and edits.
 mod varint;
 
-// What is on disk.
+// The on-disk state.
 mod tree;
 
 // Batches and memtables.
@@ -34,7 +34,7 @@ mod write;
 // Flushes, compactions and back-pressure.
 mod jobs;
 
-// What callers hold.
+// The public handles.
 mod store;
 
 #[cfg(feature = "fuzzing")]

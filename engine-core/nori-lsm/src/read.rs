@@ -104,8 +104,8 @@ impl Current {
             .fold(visible, SeqNo::min)
     }
 
-    /// The time by which values expire. It never goes back, even if the clock does: otherwise an
-    /// expired value could reappear.
+    /// The current time for expiry. It never decreases, even if the clock does, so that an expired
+    /// value cannot reappear.
     pub(crate) fn now(&self) -> WallMs {
         let seen = self.stamp.load(Ordering::Acquire);
         let now = match self.context.options.expiry {
@@ -123,7 +123,7 @@ impl Current {
         self.stamp.fetch_max(now.0, Ordering::AcqRel);
     }
 
-    /// Shows readers the writes up to `last`, which the view holds.
+    /// Makes the writes up to `last` visible. The view must already hold them.
     #[inline]
     pub(crate) fn publish(&self, last: SeqNo) {
         self.visible.store(last.0, Ordering::Release);

@@ -1,8 +1,8 @@
-//! What callers hold: the store, keyspaces, batches, transactions, ingestions, checkpoints, backups
-//! and verification.
+//! The public handles: the store, keyspaces, batches, transactions, ingestions, checkpoints,
+//! backups and verification.
 //!
-//! Owns [`Engine`], which assembles the other rooms, and the numbers of keyspaces. Uses all other
-//! rooms.
+//! Owns [`Engine`], which assembles the other modules, and the numbers of keyspaces. Uses all other
+//! modules.
 
 mod access;
 pub(crate) mod backup;
@@ -35,7 +35,7 @@ use crate::store::catalog::KeyspaceNumbers;
 use crate::tree::Tree;
 use crate::write::Writer;
 
-/// An open store: the state of each room.
+/// An open store: the state of each module.
 #[derive(Debug)]
 pub(crate) struct Engine {
     context: Arc<Context>,

@@ -1,4 +1,4 @@
-//! What is on disk: the manifest and its edits, levels, tables and value files.
+//! The on-disk state: the manifest and its edits, levels, tables and value files.
 //!
 //! Owns [`Tree`]: the block store, the block cache, the manifest, the numbers of new files and the
 //! files that wait to be deleted. Uses [`base`](crate::base).

@@ -52,7 +52,7 @@ pub(crate) struct Writer {
 }
 
 impl Writer {
-    /// Continues behind the writes that are visible in `current`, which are durable.
+    /// Creates a writer that continues after the writes visible in `current`, which are durable.
     pub(crate) fn new(
         context: Arc<Context>,
         tree: Arc<Tree>,

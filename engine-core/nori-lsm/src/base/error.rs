@@ -1,4 +1,4 @@
-//! What can go wrong, and what state the store is in afterwards.
+//! Errors, and the state of the store after each.
 
 use nori_env::{IoError, IoErrorKind, ObjectId};
 
@@ -13,7 +13,7 @@ pub enum Error {
     /// The log failed. Nothing acknowledged is lost.
     #[error("the log: {0}")]
     Log(#[from] nori_wal::Error),
-    /// A table failed. Reads of other tables go on.
+    /// A table failed. Other tables can still be read.
     #[error("a table: {0}")]
     Table(#[from] nori_sstable::Error),
     /// Stored bytes fail their checks. Opening refuses and changes nothing.
@@ -62,8 +62,8 @@ pub enum Error {
     /// try again.
     #[error("the store is behind with flushes or compactions; nothing was written")]
     Stalled,
-    /// An earlier sync failed, so nothing more can be made durable. Reads go on; open the store
-    /// again to write. The operation did nothing.
+    /// An earlier sync failed, so nothing more can be made durable. Reads still work; reopen the
+    /// store to write. The operation had no effect.
     #[error("an earlier sync failed; open the store again to write")]
     Failed,
     /// A key has operands, but its keyspace was opened without a merge operator. Nothing changed.
@@ -72,13 +72,13 @@ pub enum Error {
         /// Its number.
         keyspace: u16,
     },
-    /// The merge operator refused what is stored for a key. Nothing changed; a put or a delete of
-    /// the key cures it.
+    /// The merge operator refused the stored value or operands of a key. Nothing changed. A put or
+    /// a delete of the key clears the error.
     #[error("the merge operator of keyspace {keyspace} refused with code {code}")]
     Merge {
         /// Its number.
         keyspace: u16,
-        /// What the operator said.
+        /// The error code that the operator returned.
         code: u32,
     },
     /// The store was opened to be read only. Nothing was done.
@@ -97,7 +97,7 @@ pub enum Error {
     /// ingested.
     #[error("others wrote to the same keys meanwhile; nothing was ingested")]
     Overtaken,
-    /// There is no store there to be read.
+    /// The location holds no store to read.
     #[error("there is no store")]
     NoStore,
     /// Something that the write depends on has changed since it was read. Nothing was written: read
@@ -121,8 +121,8 @@ pub enum Error {
         "a store has 65,534 keyspaces at most; a dropped one counts until its handles and older snapshots are gone"
     )]
     KeyspacesFull,
-    /// An entry given to an ingestion does not ascend: it was not taken. Or an entry given to
-    /// `replace_ranges` does not ascend or lies outside the ranges: nothing was replaced.
+    /// An entry is out of order or out of range. An ingestion rejects only the entry that is out of
+    /// order. `replace_ranges` replaces nothing if an entry is out of order or outside the ranges.
     #[error("entry {index} does not ascend or lies outside the ranges")]
     BadEntry {
         /// Its number, from 0.
@@ -167,16 +167,16 @@ pub enum Damage {
     /// The store has tables or a log, but no manifest.
     #[error("the store has data but no manifest")]
     NoManifest,
-    /// A pointer to a value leads nowhere, or tables point to other values than the manifest says.
+    /// A value pointer is invalid, or the pointers in the tables disagree with the manifest.
     #[error("pointers to values are not those that were written")]
     Pointer,
-    /// A record of the log is not a batch, or its sequence numbers go back.
+    /// A log record is not a valid batch, or its sequence numbers decrease.
     #[error("a record of the log is not a batch in order")]
     Batch,
 }
 
 impl Error {
-    /// The kind of the I/O error behind it, if there is one.
+    /// The kind of the underlying I/O error, if there is one.
     pub(crate) const fn kind(&self) -> Option<IoErrorKind> {
         match self {
             Self::Io(error) | Self::Table(nori_sstable::Error::Io(error)) => Some(error.kind),

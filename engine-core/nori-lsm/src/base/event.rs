@@ -1,8 +1,8 @@
 //! Events that a store reports.
 //!
-//! **Invariant: events are kept in the order in which they happened, and never hold anything up.**
-//! The last 256 are kept until the caller drains them; of older ones only the number is reported.
-//! Reads report nothing; a write does only when it fills a memtable or stalls.
+//! **Invariant: events are kept in the order in which they happened, and never block the store.**
+//! The last 256 are kept until the caller drains them. Older events are only counted. Reads produce
+//! no events. A write produces one only when it fills a memtable or stalls.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -18,7 +18,7 @@ use crate::Error;
 pub enum Event {
     /// A memtable was full and waits for its flush from now on.
     Rotated {
-        /// Its bytes: keys, values and a constant an entry.
+        /// Its size in bytes: keys, values and a fixed overhead per entry.
         bytes: u64,
     },
     /// The oldest waiting memtable was flushed to tables of level 0.
@@ -43,14 +43,14 @@ pub enum Event {
     Deleted(ObjectId),
     /// A job failed; the same work is handed out again after a pause.
     Failed {
-        /// What it did.
+        /// The kind of job.
         kind: JobKind,
-        /// Why it could not.
+        /// The cause of the failure.
         error: Error,
     },
     /// A writer stalls: background work has to be done before its write.
     Stalled,
-    /// The stalled writer goes on.
+    /// The stalled writer resumed.
     Resumed,
     /// This many events before the next one were dropped, because they were not drained in time.
     Forgotten(u64),

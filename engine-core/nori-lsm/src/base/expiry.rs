@@ -29,13 +29,13 @@ pub(crate) const fn time(at: WallMs) -> [u8; TIME_BYTES] {
     at.0.to_le_bytes()
 }
 
-/// When an expiring value ends. A value that is too short to hold a time has expired.
+/// The expiry time of a stored value. A value that is too short to hold a time counts as expired.
 pub(crate) fn ends_at(stored: &[u8]) -> WallMs {
     let at = stored.first_chunk::<TIME_BYTES>();
     WallMs(at.map_or(0, |at| u64::from_le_bytes(*at)))
 }
 
-/// Whether an expiring value has ended at `now`.
+/// Whether a stored value has expired at `now`.
 pub(crate) fn is_expired(stored: &[u8], now: WallMs) -> bool {
     ends_at(stored) <= now
 }

@@ -15,14 +15,15 @@ pub struct Finding {
     pub object: ObjectId,
     /// The first byte of the part that fails a check.
     pub start: u64,
-    /// The byte behind that part, where it is known.
+    /// The end of that part (exclusive), if known.
     pub end: Option<u64>,
     /// What is wrong.
     pub error: Error,
 }
 
 impl Finding {
-    /// The damage that `error` reports, in `object` unless it names another.
+    /// Converts `error` to a finding. The finding refers to `object` unless the error names another
+    /// object.
     pub(crate) fn from_error(object: ObjectId, error: Error) -> Result<Self, Error> {
         let (object, start, end) = match &error {
             Error::Corrupt { object, offset, .. }
@@ -48,7 +49,7 @@ impl Finding {
         })
     }
 
-    /// What is wrong, without the place.
+    /// Describes the damage, without its location.
     #[must_use]
     pub fn reason(&self) -> String {
         match &self.error {

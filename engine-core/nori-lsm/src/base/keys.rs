@@ -32,7 +32,7 @@ pub(crate) fn successor(key: &[u8]) -> Bytes {
     [key, &[0]].concat().into()
 }
 
-/// The first key of the tree behind a keyspace.
+/// The first tree key after a keyspace.
 pub(crate) fn end_of(id: u16) -> Bytes {
     tree_key(id.saturating_add(1), &[])
 }
@@ -51,7 +51,7 @@ pub(crate) fn with_tree_key<R>(id: u16, key: &[u8], with: impl FnOnce(&[u8]) -> 
     }
 }
 
-/// The range of the tree for a range of a keyspace: the first key, and the end (excluded).
+/// Converts a range of a keyspace to tree keys: the start (included) and the end (excluded).
 pub(crate) fn tree_range(id: u16, range: &impl KeyBounds) -> (Bytes, Bytes) {
     let (start, end) = range.bounds();
     let behind = |key: &[u8]| Bytes::from([&id.to_be_bytes(), key, &[0]].concat());
@@ -68,7 +68,7 @@ pub(crate) fn tree_range(id: u16, range: &impl KeyBounds) -> (Bytes, Bytes) {
     (from, to)
 }
 
-/// As [`tree_range`], of the keys that begin with `prefix`.
+/// As [`tree_range`], for the keys that begin with `prefix`.
 pub(crate) fn tree_range_of_prefix(id: u16, prefix: &[u8]) -> (Bytes, Bytes) {
     let from = tree_key(id, prefix);
     let mut to: Vec<u8> = from.to_vec();

@@ -27,7 +27,7 @@ pub trait MergeOperator: Send + Sync + fmt::Debug {
         newer: &[u8],
     ) -> Result<Vec<u8>, MergeRefused>;
 
-    /// All of `newer`, the oldest first, merged onto `older`.
+    /// Merges all operands in `newer`, which are ordered oldest first, onto `older`.
     ///
     /// The default merges neighbours first, so that a long list is copied a few times, not once for
     /// each operand. Override it if the operator can merge many operands at once.
@@ -45,7 +45,7 @@ pub trait MergeOperator: Send + Sync + fmt::Debug {
     }
 }
 
-/// `operands` as one.
+/// Merges `operands` into a single operand.
 fn together<'a>(
     operator: &(impl MergeOperator + ?Sized),
     key: &[u8],

@@ -13,13 +13,13 @@ use crate::BATCH_BYTES_MAX;
 use crate::base::expiry::Expiry;
 use crate::base::rules::KeyspaceOptions;
 
-/// How a store is opened. With `Options::default()` a write that returned is durable; every figure
-/// may change from one open to the next.
+/// The options for opening a store. With `Options::default()` a write is durable when it returns.
+/// Every numeric option may change from one open to the next.
 #[derive(Debug, Clone)]
 pub struct Options {
     /// Whether the store is opened for writing.
     pub mode: OpenMode,
-    /// Where writes are before they are in tables.
+    /// The log that holds writes until they are flushed to tables.
     pub log: Log,
     /// Bytes at which a memtable is rotated. One batch may exceed it.
     pub memtable_bytes: u64,
@@ -33,7 +33,8 @@ pub struct Options {
     pub level_base_bytes: u64,
     /// How many times larger each further level may be; at least 2.
     pub level_ratio: u32,
-    /// Bytes at which a compaction ends a table or a value file; a slot should hold as much.
+    /// Size in bytes at which a compaction finishes a table or a value file. This is also the
+    /// target size of a slot, a key range of a level that is compacted independently.
     pub table_bytes: u64,
     /// Bytes of the block cache that all tables share.
     pub cache_bytes: u64,
@@ -48,15 +49,15 @@ pub struct Options {
     pub value_separation: Option<u32>,
     /// Bytes at which the manifest is rewritten.
     pub manifest_bytes: u64,
-    /// What a write waits for, with a log of the store's own. With `Interval` and `Never` a write
-    /// that returned survives the end of the process, but a power cut may lose writes above
-    /// [`Lsm::durable_seqno`](crate::Lsm::durable_seqno); the writes that remain are a prefix
-    /// without gaps.
+    /// The sync policy of the store's own log. With `Interval` and `Never`, a write that returned
+    /// survives a process exit, but a power cut may lose writes above
+    /// [`Lsm::durable_seqno`](crate::Lsm::durable_seqno). The surviving writes are a prefix without
+    /// gaps.
     pub sync: SyncPolicy,
     /// Bytes of a segment of the store's own log; a longer batch gets a longer segment.
     pub log_segment_bytes: u64,
     /// Batches of at least this many bytes are compressed in the store's own log, if that makes
-    /// them shorter by an eighth; `None`: none are.
+    /// them shorter by an eighth. `None` disables compression.
     pub log_compress_min: Option<u32>,
     /// Longest batch in bytes: its keys and values and a few bytes for each; at most
     /// [`BATCH_BYTES_MAX`].
@@ -75,35 +76,36 @@ pub struct Options {
     /// Threads for background work that `Lsm::open` and `Lsm::open_on` start. With 0, writers do
     /// the work when they have to.
     pub threads: u32,
-    /// Most files that `Lsm::open` keeps open for reading; others are opened again when they are
-    /// read. `None`: the stores of the process share a part of its limit.
+    /// Maximum number of files that `Lsm::open` keeps open for reading. Other files are reopened
+    /// when they are read. With `None`, all stores of the process share a part of the process's
+    /// limit on open files.
     pub open_files_max: Option<usize>,
-    /// Limit of what compactions read, in bytes a second, so that they leave the disk to others; 0:
-    /// none. It holds back neither flushes nor a writer that would stall otherwise.
+    /// Limits the bytes that compactions read per second, to leave disk bandwidth for other work. 0
+    /// means no limit. The limit delays neither flushes nor a writer that would otherwise stall.
     pub compaction_bytes_per_second: u64,
-    /// Bytes of live tables that a job of the lowest priority checks for damage each second; 0:
-    /// none.
+    /// Bytes of live tables that a lowest-priority job checks for damage each second. 0 disables
+    /// scrubbing.
     pub scrub_bytes_per_second: u64,
 }
 
 /// What a store is opened for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OpenMode {
-    /// Reading and writing; the store is made if it is not there.
+    /// Reading and writing. The store is created if it does not exist.
     ReadWrite,
-    /// Only reading. Takes no lock and writes nothing, so that a read-only file system will do; the
-    /// log is replayed in memory. The store must not be written meanwhile: to read beside a writer,
-    /// open a checkpoint.
+    /// Reading only. Takes no lock and writes nothing, so it works on a read-only file system. The
+    /// log is replayed in memory. The store must not be written meanwhile. To read while a writer
+    /// is active, open a checkpoint.
     ReadOnly,
 }
 
-/// Where writes are before they are in tables.
+/// The log that holds writes until they are flushed to tables.
 #[derive(Debug, Clone)]
 pub enum Log {
-    /// In a log of the store's own, among its tables. A write that returned is as durable as
-    /// [`Options::sync`] says.
+    /// The store keeps its own log next to its tables. [`Options::sync`] determines the durability
+    /// of a write that returned.
     Inside,
-    /// In a log of the store's own, on other objects.
+    /// The store keeps its own log in a separate block store.
     Own(Arc<dyn BlockStore>),
     /// In the caller's log: after a crash, writes above
     /// [`Lsm::flushed_seqno`](crate::Lsm::flushed_seqno) are gone, and the caller writes them
@@ -111,27 +113,27 @@ pub enum Log {
     External,
 }
 
-/// How tables are merged as they age: what is saved in writing is paid in reading or in space.
+/// How tables are merged as they age. Lower write amplification costs read or space amplification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Compaction {
-    /// A cost model decides for each part of the key space: parts that are read much are kept in
-    /// one run a level, parts that are written much in several.
+    /// A cost model decides for each part of the key space. Read-heavy parts are kept in one run
+    /// per level, write-heavy parts in several.
     Adaptive,
-    /// One run a level: least to search and least space, most rewriting.
+    /// One run per level: the lowest read and space amplification, the highest write amplification.
     Leveled,
-    /// As many runs a level as lanes allow: least rewriting, most to search.
+    /// As many runs per level as allowed: the lowest write amplification, the highest read
+    /// amplification.
     Tiered {
-        /// In the last level too, which then may take a multiple of the space.
+        /// Whether the last level is tiered too. It may then take several times the space.
         last: bool,
     },
-    /// Tables do not move to lower levels; the oldest are dropped whole, and their keys read as not
+    /// Tables do not move to lower levels. The oldest are dropped whole, and their keys read as not
     /// found. Operands stay when the value below them is dropped. When level 0 has more than
-    /// `fresh_runs_min` runs (here at least 2), the two neighbours that are smallest are merged.
-    /// Tables that another style moved to lower levels count as older than all that is written
-    /// since.
+    /// `fresh_runs_min` runs (here at least 2), the smallest pair of adjacent runs is merged.
+    /// Tables that another style moved to lower levels count as older than all later writes.
     Fifo {
-        /// Most bytes that tables may take; one run more while a job is under way.
+        /// Maximum total size of the tables in bytes. A running job may exceed it by one run.
         bytes_max: u64,
         /// A table is also dropped once everything in it was written this long ago, by the wall
         /// clock. For tables flushed without a ttl, the time counts from the first open with one.
@@ -160,7 +162,7 @@ impl Options {
         }
     }
 
-    /// The least that [`with_memory`](Self::with_memory) accepts.
+    /// The smallest budget that [`with_memory`](Self::with_memory) accepts.
     pub const MEMORY_BYTES_MIN: u64 = 64 << 10;
 
     /// The age at which FIFO compaction drops tables, if there is one.
@@ -172,7 +174,7 @@ impl Options {
     }
 
     /// # Panics
-    /// When a figure is outside its documented range.
+    /// When an option is outside its documented range.
     pub(crate) fn check(&self) {
         assert!(
             self.memtables_waiting_max >= 1,

@@ -18,8 +18,8 @@ pub struct KeyspaceOptions {
     pub merge_operator: Option<Arc<dyn MergeOperator>>,
     /// Called by compactions for each value.
     pub compaction_filter: Option<Arc<dyn CompactionFilter>>,
-    /// How long values last that are put without an expiry time; applies to what is written from
-    /// now on.
+    /// The time to live of values that are put without an expiry time. Applies only to later
+    /// writes.
     pub ttl: Option<Duration>,
 }
 
@@ -27,7 +27,8 @@ pub struct KeyspaceOptions {
 /// all pages but one.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Rules {
-    /// By the high byte of a keyspace's number, then by the low one. Missing rules are the default.
+    /// Indexed by the high byte of a keyspace's number, then by the low byte. A keyspace without an
+    /// entry has the default rules.
     pages: Vec<Arc<Vec<Rule>>>,
 }
 

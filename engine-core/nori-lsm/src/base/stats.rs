@@ -1,15 +1,15 @@
-//! Figures about a store.
+//! Statistics of a store.
 
 use alloc::vec::Vec;
 
 use nori_sstable::SeqNo;
 
-/// Figures about a store at one moment.
+/// Statistics of a store at one moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Stats {
     /// By level, level 0 first.
     pub levels: Vec<LevelStats>,
-    /// Bytes of all memtables: keys, values and a constant an entry.
+    /// Bytes of all memtables: keys, values and a fixed overhead per entry.
     pub memtable_bytes: u64,
     /// Of these, the bytes of flushed memtables that snapshots, iterators or large values hold.
     pub memtable_held_bytes: u64,
@@ -33,21 +33,21 @@ pub struct Stats {
     pub flush_bytes: u64,
     /// Bytes of tables and value files written by compactions.
     pub compaction_bytes: u64,
-    /// Figures about value files.
+    /// Statistics of value files.
     pub values: ValueStats,
     /// Look-ups in the tables that were sampled, one in 64.
     pub sampled_gets: u64,
-    /// Runs that lie over the keys of these look-ups.
+    /// Total number of runs that overlap the keys of the sampled look-ups.
     pub sampled_runs: u64,
     /// Jobs that failed and were or will be tried again.
     pub failures: u64,
     /// Writes that had to wait for background work, or do it.
     pub stalls: u64,
-    /// Times that writes were slowed down, so as not to stall.
+    /// Number of times that writes were delayed to avoid a stall.
     pub delays: u64,
 }
 
-/// Figures about one level.
+/// Statistics of one level.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct LevelStats {
     /// Sorted runs; below level 0 these are the lanes.
@@ -64,7 +64,7 @@ pub struct LevelStats {
     pub read_bytes: u64,
 }
 
-/// Figures about value files.
+/// Statistics of value files.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ValueStats {
@@ -95,9 +95,9 @@ impl Stats {
         self.sampled_runs * 100 / self.sampled_gets.max(1)
     }
 
-    /// Bytes of all tables and value files for each hundred bytes in the last level and of values
-    /// that tables point to. What exceeds 100 is lost to unneeded values and, at most, to versions
-    /// and tombstones that are not merged yet.
+    /// The size of all tables and value files, as a percentage of the size of the last level plus
+    /// the values that tables point to. The excess over 100 is an upper bound on the space taken by
+    /// unreferenced values and by versions and tombstones that are not merged yet.
     #[must_use]
     pub fn space_amplification_percent(&self) -> u64 {
         let all: u64 = self.levels.iter().map(|level| level.bytes).sum();

@@ -1,4 +1,4 @@
-//! Records whose checksums fit around edits that may be anything.
+//! Fuzzes manifests whose records have valid checksums but hold arbitrary edits.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -97,7 +97,7 @@ pub(super) fn manifest(bytes: &[u8]) {
     }
 }
 
-/// An edit that decodes says the same when it is encoded again.
+/// Checks that an edit that decodes is unchanged after it is encoded and decoded again.
 fn check(payload: &[u8]) {
     let Some(edit) = VersionEdit::decode(payload) else {
         return;

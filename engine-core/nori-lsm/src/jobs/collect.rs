@@ -19,7 +19,7 @@ impl Collect {
         Self { objects }
     }
 
-    /// Deletes a few; true when none is left.
+    /// Deletes a few objects. Returns true when none is left.
     pub(crate) fn step(&mut self, scheduler: &Scheduler) -> Result<bool, Error> {
         for _ in 0..DELETES_PER_STEP {
             let Some(&id) = self.objects.last() else {
@@ -36,7 +36,7 @@ impl Collect {
         Ok(self.objects.is_empty())
     }
 
-    /// What is not deleted yet.
+    /// The objects that are not deleted yet.
     pub(crate) fn rest(&self) -> Vec<ObjectId> {
         self.objects.clone()
     }

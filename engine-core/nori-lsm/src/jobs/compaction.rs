@@ -1,10 +1,10 @@
 //! Compaction: tables of one level, and those that they overlap in the level below, become new
 //! tables of the lower level.
 //!
-//! **Invariant: of two versions of a key the newer wins, and a tombstone is dropped only where no
-//! older version can lie below.** In the upper level every table in a range of keys is an input, so
-//! that nothing older is left above a newer version. In the lower level a slot is an input as a
-//! whole or not at all; if it is not, the new tables are laid upon it.
+//! **Invariant: the newer of two versions of a key wins, and a tombstone is dropped only if no
+//! older version can exist below.** In the upper level, every table in the key range is an input,
+//! so no older version is left above a newer one. In the lower level, either all tables of a slot
+//! are inputs or none are. If none are, the new tables are stacked on top of the slot's tables.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -35,7 +35,7 @@ use crate::{Error, LEVEL_MAX};
 pub(crate) struct Compaction {
     plan: Plan,
     inputs: BTreeSet<u64>,
-    /// The levels when the inputs were chosen. Nothing comes below the inputs later.
+    /// The levels when the inputs were chosen. No data is added below the inputs later.
     levels: Arc<Levels>,
     work: Work,
 }
@@ -44,7 +44,7 @@ pub(crate) struct Compaction {
 enum Work {
     /// The inputs stay as they are and only change their level.
     Move,
-    /// The inputs go.
+    /// The inputs are dropped.
     Drop,
     Rewrite(Box<Rewrite>),
 }
@@ -53,7 +53,7 @@ enum Work {
 struct Rewrite {
     merge: MergingIter,
     started: bool,
-    /// Decides about the key that the merge stands on; made when the work begins.
+    /// Decides which versions of the merge's current key are kept. Created when the work begins.
     reconcile: Option<Reconcile>,
     /// The newest range tombstones of all inputs.
     ranges: RangeTombstones,
@@ -210,7 +210,7 @@ impl Compaction {
         out.finish(&scheduler.tree).map(Some)
     }
 
-    /// The number under which its keys are reserved.
+    /// The id of its key range reservation.
     pub(crate) const fn id(&self) -> u64 {
         self.plan.id
     }
@@ -232,8 +232,8 @@ fn range_tombstones(plan: &Plan) -> RangeTombstones {
     RangeTombstones::newest(all)
 }
 
-/// A source for each run that has inputs. A table that `ranges` cover whole is not read: nothing of
-/// it would be kept.
+/// Returns a source for each run that has inputs. A table that `ranges` cover completely is
+/// skipped, since none of its entries would be kept.
 fn cursors(levels: &Levels, inputs: &BTreeSet<u64>, ranges: &RangeTombstones) -> Vec<Source> {
     let options = IterOptions {
         fill_cache: false,
@@ -254,9 +254,9 @@ fn cursors(levels: &Levels, inputs: &BTreeSet<u64>, ranges: &RangeTombstones) ->
     runs.collect()
 }
 
-/// Filter bits for each key of a run of `bytes`. Each time the run's share of the store halves, so
-/// does the false-positive rate of its filter, which makes the sum over all runs least (Monkey).
-/// The additional bits are cheap, since small runs have few keys.
+/// Filter bits per key for a run of `bytes`. Each time the run's share of the store halves, the
+/// false-positive rate of its filter halves too. This minimises the sum of the rates over all runs
+/// (Monkey). The additional bits are cheap, since small runs have few keys.
 pub(crate) fn filter_bits(levels: &Levels, bytes: u64, options: &Options) -> u32 {
     let bits = options.table.bits_per_key;
     if bits == 0 || !matches!(options.compaction, Style::Adaptive) {

@@ -30,7 +30,7 @@ impl Counters {
         self.written_bytes[0].fetch_add(bytes, Ordering::Relaxed);
     }
 
-    /// What a flush or compaction put into value files.
+    /// Counts the bytes that a flush or compaction wrote to value files.
     pub(crate) fn separated(&self, values: &ValueWriter) {
         self.value_bytes
             .fetch_add(values.bytes(), Ordering::Relaxed);
@@ -38,7 +38,7 @@ impl Counters {
         self.relocated_bytes.fetch_add(moved, Ordering::Relaxed);
     }
 
-    /// Tables of `bytes` were written to `level`.
+    /// Counts a compaction that wrote `bytes` of tables to `level`.
     pub(crate) fn compacted(&self, level: u8, bytes: u64, is_move: bool) {
         self.compactions.fetch_add(1, Ordering::Relaxed);
         self.moves.fetch_add(u64::from(is_move), Ordering::Relaxed);
@@ -46,7 +46,7 @@ impl Counters {
         self.written_bytes[usize::from(level)].fetch_add(bytes, Ordering::Relaxed);
     }
 
-    /// A table of `bytes` of `level` was merged.
+    /// Counts an input table of `bytes` that a compaction read from `level`.
     pub(crate) fn merged(&self, level: u8, bytes: u64) {
         self.read_bytes[usize::from(level)].fetch_add(bytes, Ordering::Relaxed);
     }

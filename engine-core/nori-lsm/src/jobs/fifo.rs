@@ -39,7 +39,8 @@ impl Unit<'_> {
         self.tables.iter().map(|table| table.meta().seqno_max).max()
     }
 
-    /// When all of it is older than `ttl`; `None`: the age of a table is not known.
+    /// The time at which all its tables are older than `ttl`, or `None` if the age of a table is
+    /// unknown.
     fn ends(&self, levels: &Levels, ttl: Duration) -> Option<u64> {
         let born = self.tables.iter().map(|table| levels.born(table.number));
         let born = born.collect::<Option<Vec<_>>>()?.into_iter().max()?;
@@ -72,7 +73,7 @@ fn oldest(levels: &Levels) -> (u8, Vec<Unit<'_>>) {
     )
 }
 
-/// What is to be done now, and to which tables of which level.
+/// Returns the compaction that is due now: its level, action and input tables.
 pub(crate) fn due(
     levels: &Levels,
     options: &Options,
@@ -119,14 +120,14 @@ pub(crate) fn due(
     Some((0, action, merged))
 }
 
-/// When the next table is old enough to go.
+/// When the next table is old enough to be dropped.
 pub(crate) fn next_due(scheduler: &Scheduler) -> Option<Mono> {
     let ttl = scheduler.context.options.fifo_ttl()?;
     let view = scheduler.current.view();
     let units = oldest(&view.levels).1;
     let ends = units.iter().filter_map(|unit| unit.ends(&view.levels, ttl));
     let left = ends.min()?.saturating_sub(scheduler.context.clock.wall().0);
-    // At least a second: a table that is due but not dropped yet is about to be dropped elsewhere.
+    // Wait at least a second. If a table is already due, another thread is about to drop it.
     Some(
         scheduler.context.clock.now()
             + Duration::from_millis(left).clamp(LOOK_AT_MOST, LOOK_AT_LEAST),
@@ -143,5 +144,5 @@ pub(crate) fn stamp(live: &mut LiveSet, options: &Options, now: WallMs) {
 }
 
 const LOOK_AT_MOST: Duration = Duration::from_secs(1);
-/// Not longer, since the wall clock may be set meanwhile.
+/// The longest wait between checks. It is bounded because the wall clock may be adjusted.
 const LOOK_AT_LEAST: Duration = Duration::from_secs(600);

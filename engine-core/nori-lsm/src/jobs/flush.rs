@@ -1,7 +1,7 @@
-//! A memtable becomes a run of level 0.
+//! Flushes a memtable to a run of level 0.
 //!
-//! **Invariant: memtables are flushed in the order in which they were filled**, so that what is in
-//! tables is a prefix of what was written.
+//! **Invariant: memtables are flushed in the order in which they were filled**, so the tables
+//! always hold a prefix of the writes.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -28,7 +28,7 @@ use crate::tree::run_writer::RunWriter;
 pub(crate) struct Flush {
     memtable: Arc<Memtable>,
     next: Option<Position>,
-    /// Decides about keys; made when the work begins.
+    /// Decides which versions of each key are kept. Created when the work begins.
     reconcile: Option<Reconcile>,
     ranges: RangeTombstones,
     out: RunWriter,

@@ -1,8 +1,8 @@
 //! Picks the most urgent compaction.
 //!
-//! **Invariant: no two compactions under way touch the same keys of the same level, and in the
-//! range of a compaction no table lies between the level that it reads and the one that it
-//! writes.** Runs that are added to level 0 meanwhile are not part of it.
+//! **Invariant: no two running compactions touch the same keys of the same level. Within the range
+//! of a compaction, the levels between its input and output level hold no table.** Runs that are
+//! added to level 0 meanwhile are not part of the compaction.
 //!
 //! The unit is a slot of the level below and the tables above it. If tables cross its borders, the
 //! neighbouring slots are included.
@@ -28,15 +28,17 @@ use crate::tree::levels::{Levels, Run};
 use crate::tree::table_file::TableFile;
 use crate::tree::value_usage;
 
-/// What compactions under way have reserved, and what callers want compacted.
+/// Tracks the reservations of running compactions and the requests for manual compactions.
 #[derive(Debug, Default)]
 pub(crate) struct Picker {
     busy: Vec<Reservation>,
     next_id: u64,
     wanted: Vec<Arc<ManualCompaction>>,
-    /// A caller waits for the store to settle: compactions then save space, not rewriting.
+    /// A caller is waiting for the store to settle. Compactions then minimise space instead of
+    /// write amplification.
     settling: bool,
-    /// The state of the levels in which nothing was due: while it lasts, nothing is searched.
+    /// The generation and heat epoch at which no compaction was due. The search is skipped until
+    /// either changes.
     idle_at: Option<(u64, u64)>,
 }
 
@@ -44,12 +46,12 @@ pub(crate) struct Picker {
 #[derive(Debug)]
 pub(crate) struct ManualCompaction {
     range: KeyRange,
-    /// Only what was written up to this seqno.
+    /// The request covers only writes up to this seqno.
     at: SeqNo,
     was_done: AtomicBool,
 }
 
-/// What one compaction has reserved.
+/// The levels and key range that one compaction has reserved.
 #[derive(Debug)]
 struct Reservation {
     id: u64,
@@ -79,7 +81,7 @@ pub(crate) struct Plan {
     pub(crate) id: u64,
     pub(crate) output: u8,
     pub(crate) range: KeyRange,
-    /// With their levels.
+    /// The input tables, each with its level.
     pub(crate) inputs: Vec<(u8, Arc<TableFile>)>,
     pub(crate) action: Action,
 }
@@ -105,8 +107,9 @@ impl ManualCompaction {
         }
     }
 
-    /// Whether nothing of it was left, now or at an earlier call. An ingestion may bring an old
-    /// seqno back to level 0, after the picker has forgotten the request.
+    /// Whether the request is complete, or was complete at an earlier call. The result is
+    /// remembered because an ingestion may bring an old seqno back to level 0 after the picker has
+    /// forgotten the request.
     pub(crate) fn is_done(&self, levels: &Levels) -> bool {
         if self.left(levels).next().is_none() {
             self.was_done.store(true, Ordering::Release);
@@ -114,8 +117,8 @@ impl ManualCompaction {
         self.was_done.load(Ordering::Acquire)
     }
 
-    /// The tables above the last level that hold some of it, the uppermost first, each with its
-    /// level.
+    /// The tables above the last level that still hold requested data, each with its level, the
+    /// uppermost first.
     fn left<'a>(&'a self, levels: &'a Levels) -> impl Iterator<Item = (u8, &'a Arc<TableFile>)> {
         (0..LEVEL_MAX).flat_map(|level| {
             let tables = levels.touching(level, &self.range);
@@ -171,7 +174,7 @@ impl Picker {
             self.idle_at = Some(state);
             return None;
         }
-        // The most urgent first; of equals the one that gains most, then the upper level.
+        // Sort by urgency, then by gain, then by level (the upper first).
         due.sort_by_key(|due| (core::cmp::Reverse((due.score, due.gain)), due.level));
         // Thousands of slots may widen to one range that is busy: widen only the first of them.
         let mut blocked: Vec<Candidate> = Vec::new();
@@ -223,7 +226,8 @@ impl Picker {
         self.idle_at = None;
     }
 
-    /// Plans to move what is wanted further down, from the uppermost level that holds some of it.
+    /// Plans the next step of a manual compaction, from the uppermost level that holds requested
+    /// data.
     fn pick_wanted(&self, levels: &Levels, options: &Options, shape: &Shape) -> Option<(u8, Plan)> {
         self.wanted.iter().find_map(|wanted| {
             let (level, table) = wanted.left(levels).next()?;
@@ -246,7 +250,8 @@ impl Picker {
         self.idle_at = None;
     }
 
-    /// The plan for `candidate`, or the range that it needs if another compaction works there.
+    /// Returns the plan for `candidate`. If another compaction is in the way, returns the range
+    /// that the candidate needs as the error.
     fn plan(
         &self,
         levels: &Levels,
@@ -340,8 +345,8 @@ impl Picker {
         Compaction::new(plan, Arc::clone(levels), options, reclaimed)
     }
 
-    /// The slot that points to most of the values in files with much garbage, once there is enough
-    /// garbage.
+    /// Once there is enough garbage, adds a candidate for the slot whose table points to the most
+    /// bytes in value files that are due to be reclaimed.
     fn garbage_due(&self, levels: &Levels, shape: &Shape, due: &mut Vec<Candidate>) {
         let one_in = self.garbage_one_in();
         let percent = levels.values.garbage_percent(one_in);
@@ -353,7 +358,7 @@ impl Picker {
             (0..=LEVEL_MAX).flat_map(|level| levels.tables(level).map(move |t| (level, t)));
         let tables =
             tables.map(|(level, table)| (value_usage::due_bytes(table, &files), level, table));
-        // Of equals the lowest level, where values lie longest.
+        // On a tie, prefer the lowest level, where values stay longest.
         let most = tables.max_by_key(|(bytes, level, _)| (*bytes, *level));
         if let Some((bytes, level, table)) = most
             && bytes > 0
@@ -380,7 +385,7 @@ impl Picker {
     }
 }
 
-/// The level that `level` is compacted into, if nothing lies in between.
+/// The level that `level` is compacted into, if nothing is in between.
 fn below(shape: &Shape, level: u8) -> u8 {
     shape.base.max(level + 1)
 }
@@ -421,7 +426,7 @@ fn is_movable(levels: &Levels, above: &[Arc<TableFile>], output: u8, slots: &Slo
     disjoint && fits && tombstones_stay
 }
 
-/// What is due in level 0.
+/// Adds the compactions that are due in level 0 to `due`.
 fn fresh_due(levels: &Levels, options: &Options, shape: &Shape, due: &mut Vec<Candidate>) {
     let slots = levels.slots(shape.base);
     let fresh = cells(levels, 0, slots);
@@ -456,7 +461,7 @@ fn fresh_due(levels: &Levels, options: &Options, shape: &Shape, due: &mut Vec<Ca
     }
 }
 
-/// What is due in `level`, which is not level 0.
+/// Adds the compactions that are due in `level` to `due`. `level` is not 0.
 fn level_due(
     levels: &Levels,
     options: &Options,
@@ -527,8 +532,8 @@ const DUE: u64 = 1_000;
 /// A value file is reclaimed once half of it is garbage; while the store settles, an eighth.
 const GARBAGE_ONE_IN: u64 = 2;
 const GARBAGE_ONE_IN_SETTLED: u64 = 8;
-/// Tables are rewritten to move their values once such files hold this much garbage for each
-/// hundred bytes of values.
+/// Tables are rewritten to move their values once the garbage in reclaimable files reaches this
+/// percentage of the referenced value bytes.
 const GARBAGE_PERCENT: u64 = 30;
-/// A table of which half are tombstones is due.
+/// A table is due for compaction once half of its entries are tombstones.
 const TOMBSTONES_ONE_IN: u64 = 2;

@@ -1,8 +1,8 @@
-//! The threads that do the background work of a store that starts its own.
+//! The thread pool that does the background work of a store that starts its own threads.
 //!
-//! **Invariant: a free thread begins every job that the store has; once the pool has ended, no
-//! thread works on the store and its log is closed.** A thread falls asleep only when the store had
-//! no job after the last wake, and no longer than until the store's next deadline.
+//! **Invariant: an idle thread starts any available job. Once the pool has shut down, no thread
+//! works on the store and its log is closed.** A thread sleeps only if it found no job since the
+//! last wake-up, and only until the store's next deadline.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -53,7 +53,7 @@ impl Pool {
 }
 
 fn run(scheduler: &Arc<Scheduler>, ended: &AtomicBool) {
-    // A compaction that is put off: its next step is not due yet, or a flush waits.
+    // A postponed compaction: its next step is not due yet, or a flush is waiting.
     let mut held: Option<Job> = None;
     while !ended.load(Ordering::Acquire) {
         let ticket = scheduler.context.work.ticket();
@@ -84,7 +84,7 @@ fn run(scheduler: &Arc<Scheduler>, ended: &AtomicBool) {
 }
 
 impl Drop for Pool {
-    /// Jobs under way are given up, which loses nothing, and the log is closed.
+    /// Abandons running jobs, which loses no data, and closes the log.
     fn drop(&mut self) {
         self.ended.store(true, Ordering::Release);
         self.scheduler.context.work.wake();
@@ -105,5 +105,5 @@ impl fmt::Debug for Pool {
     }
 }
 
-/// Bytes of a step; between steps a thread checks whether the pool ends.
+/// Bytes per step. Between steps a thread checks whether the pool is shutting down.
 const STEP_BYTES: u64 = 1 << 20;

@@ -1,9 +1,10 @@
-//! Back-pressure: how background work that is behind slows down writes.
+//! Back-pressure: slows down writes when background work falls behind.
 //!
-//! **Invariant: a write waits a little many times instead of long once, and never for work that no
-//! thread does.** From half of the limit on, every byte written costs time, more so near the limit.
-//! At the limit a writer does the work itself. A writer spends the time that it owes on stepping
-//! jobs that their holders are not stepping; it sleeps only if all are being stepped.
+//! **Invariant: writes see many short delays instead of one long stall, and never wait for work
+//! that no thread is doing.** From half of the limit on, every byte written incurs a delay, which
+//! grows towards the limit. At the limit a writer does the work itself. A delayed writer spends its
+//! delay stepping jobs that their holders are not stepping. It sleeps only if all jobs are being
+//! stepped.
 
 use core::time::Duration;
 
@@ -22,7 +23,7 @@ use crate::read::view::View;
 /// How far the store is behind with its background work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Pressure {
-    /// What it means for writes.
+    /// The effect on writes.
     pub level: PressureLevel,
     /// Bytes that wait to be flushed, or to be compacted out of level 0.
     pub debt_bytes: u64,
@@ -30,18 +31,18 @@ pub struct Pressure {
     pub delay: Duration,
     /// Rotated memtables that wait for their flush.
     pub memtables_waiting: u32,
-    /// The most runs of level 0 that lie over one key.
+    /// The maximum number of level 0 runs that overlap one slot (key range) of the last level.
     pub fresh_runs: u32,
 }
 
 /// How background work that is behind affects writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum PressureLevel {
-    /// Nothing.
+    /// Writes are not delayed.
     Free,
-    /// They are slowed down.
+    /// Writes are slowed down.
     High,
-    /// They stall.
+    /// Writes stall.
     Stalled,
 }
 
@@ -98,7 +99,7 @@ impl Scheduler {
     /// Waits or does work before a batch of `bytes`, as the current pressure demands.
     ///
     /// # Errors
-    /// That of a job that was stepped here; nothing was written.
+    /// The error of a job that this call stepped. Nothing was written.
     pub(crate) fn make_room(&self, bytes: u64) -> Result<(), Error> {
         self.context.check_writable()?;
         let pressure = self.pressure_of(&self.current.view());
@@ -152,7 +153,7 @@ impl Scheduler {
 }
 
 const THOUSAND: u64 = 1_000;
-/// Delay of a byte halfway between the first delay and the limit: 50 MB/s.
+/// The delay per byte halfway between the onset of delays and the limit. It equals 50 MB/s.
 const DELAY_NANOS: u64 = 20;
 /// Shorter delays are added up first, since falling asleep takes time too.
 const PAID_AT_ONCE_NANOS: u64 = 1_000_000;

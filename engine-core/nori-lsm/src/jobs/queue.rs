@@ -1,8 +1,9 @@
 //! Background work, handed out in pieces.
 //!
-//! **Invariant: a job alone works on what it has reserved, from when it is handed out until it is
-//! installed, fails or is dropped.** Its state lies in a task that the store can reach too. A
-//! stalled writer steps a job whose holder does not, so a job that is held blocks no other thread.
+//! **Invariant: a job has exclusive use of its reservation from when it is handed out until it is
+//! installed, fails or is dropped.** Its state is kept in a task that the store can access too. A
+//! stalled writer steps any job that its holder is not stepping, so holding a job blocks no other
+//! thread.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -30,7 +31,7 @@ pub struct Job {
     task: Arc<Task>,
 }
 
-/// Whether a job goes on.
+/// Whether a job has more to do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum JobState {
     /// There is more to do.
@@ -87,9 +88,9 @@ enum Work {
 
 /// The result of looking for work.
 pub(crate) enum Reserved {
-    /// This is the most urgent.
+    /// The most urgent task.
     Work(Arc<Task>),
-    /// Other threads hold all that can be done now.
+    /// Other threads hold all jobs that can run now.
     ByOthers,
     /// There is nothing to do, and no job is running.
     Nothing,
@@ -112,9 +113,9 @@ impl Job {
         self.task.kind
     }
 
-    /// When its next step is due, if
-    /// [`compaction_bytes_per_second`](crate::Options::compaction_bytes_per_second) holds it back;
-    /// `None`: now. An earlier step is done all the same, and delays the next one.
+    /// When the next step is due, if
+    /// [`compaction_bytes_per_second`](crate::Options::compaction_bytes_per_second) delays it.
+    /// `None` means now. A step that is called early still runs, and delays the next one.
     #[must_use]
     pub fn due(&self) -> Option<Mono> {
         let is_held_back = self.task.kind == JobKind::Compaction;
@@ -126,8 +127,8 @@ impl Job {
     /// tables and installs them.
     ///
     /// # Errors
-    /// Whatever failed. The job has ended and changed nothing; the store hands the same work
-    /// out again, after a pause. Data stays where it was.
+    /// Any error of the job. The job has then ended without changing any data. The store hands the
+    /// same work out again after a pause.
     pub fn step(&mut self, budget_bytes: u64) -> Result<JobState, Error> {
         self.task.step(&self.scheduler, budget_bytes)
     }
@@ -165,7 +166,7 @@ impl Task {
             TaskState::Working(work) => work,
             TaskState::Ended(result) => return result.clone().map(|()| JobState::Done),
         };
-        // At least one entry, or a caller without a budget would never get anywhere.
+        // Process at least one entry, so that a budget of 0 still makes progress.
         let budget = budget.max(1);
         let stepped = match &mut **work {
             Work::Flush(flush) => flush.step(scheduler, budget),
@@ -215,7 +216,7 @@ impl Task {
                 jobs.syncing = false;
                 return;
             }
-            // Even after an error, the next scrub goes on with the next piece.
+            // Even after an error, the next scrub continues with the next piece.
             Work::Scrub => {
                 jobs.scrubbing = false;
                 return;
@@ -307,8 +308,8 @@ impl Scheduler {
         })
     }
 
-    /// Reserves the most urgent work that no thread has taken. Without `urgent`, nothing during the
-    /// pause after a failure.
+    /// Reserves the most urgent work that no thread has taken. During the pause after a failure,
+    /// only log work is reserved unless `urgent` is set.
     pub(super) fn reserve(&self, urgent: bool) -> Reserved {
         let mut jobs = self.jobs.lock();
         if !jobs.syncing && self.writer.is_log_work_due() {
@@ -330,7 +331,8 @@ impl Scheduler {
                 let flush = Flush::new(Arc::clone(oldest), &view.levels, &self.context.options);
                 (JobKind::Flush, Work::Flush(Box::new(flush)))
             }
-            // Callers that wait need flushes and compactions, and no error of a spill.
+            // A waiting caller needs only flushes and compactions, and must not get the error of a
+            // spill.
             _ if !urgent && let Some(spill) = jobs.spill(self) => {
                 (JobKind::Flush, Work::Spill(Box::new(spill)))
             }

@@ -1,8 +1,8 @@
 //! The rate limit of compactions.
 //!
-//! **Invariant: over any time compactions read no more than the rate allows, plus one step; and
-//! nothing waits here.** The bytes of a step decide when the next step is due. A job that is
-//! stepped earlier, as by a writer that would stall otherwise, adds to the debt.
+//! **Invariant: in any interval, compactions read no more than the rate allows, plus one step. This
+//! module never blocks.** The bytes of a step determine when the next step is due. Stepping a job
+//! early, as a writer does to avoid a stall, adds to the debt.
 
 use core::time::Duration;
 
@@ -33,7 +33,7 @@ impl Rate {
         let nanos = u128::from(bytes) * NANOS_PER_SECOND / u128::from(self.bytes_per_second);
         let nanos = u64::try_from(nanos).unwrap_or(u64::MAX).min(DEBT_NANOS_MAX);
         let mut paid_at = self.paid_at.lock();
-        // Time in which nothing was read is not saved up.
+        // Idle time earns no credit.
         *paid_at = (*paid_at).max(now) + Duration::from_nanos(nanos);
     }
 

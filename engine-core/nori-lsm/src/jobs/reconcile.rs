@@ -1,4 +1,4 @@
-//! One decision for each key: what flushes and compactions write of it.
+//! Decides which versions of each key a flush or compaction writes.
 //!
 //! **Invariant: for every later reader, a key reads the same before and after.** The versions of a
 //! key come in from the newest to the oldest. Only those that later readers need are written:
@@ -38,7 +38,7 @@ struct Version {
     value: Range<usize>,
 }
 
-/// What is to be written of a key, the newest version first.
+/// The versions of a key that are to be written, the newest first.
 #[derive(Debug)]
 pub(crate) struct Kept<'a> {
     key: &'a [u8],
@@ -46,8 +46,8 @@ pub(crate) struct Kept<'a> {
     values: &'a [u8],
 }
 
-/// Takes in the versions of one key after another. For each key: [`begin`](Self::begin);
-/// [`add`](Self::add) while it [`wants`](Self::wants) more; [`end`](Self::end).
+/// Processes the versions of one key at a time. For each key, call [`begin`](Self::begin), then
+/// [`add`](Self::add) while [`wants`](Self::wants) returns true, then [`end`](Self::end).
 #[derive(Debug)]
 pub(crate) struct Reconcile {
     rules: Arc<Rules>,
@@ -106,8 +106,8 @@ impl Reconcile {
         }
     }
 
-    /// Goes on to `key` (with the prefix of its keyspace). `covering` is the newest range tombstone
-    /// over it among the sources.
+    /// Starts on `key`, which includes the prefix of its keyspace. `covering` is the newest range
+    /// tombstone over the key among the sources.
     pub(crate) fn begin(&mut self, key: &[u8], covering: Option<SeqNo>) {
         self.key.clear();
         self.key.extend_from_slice(key);
@@ -142,11 +142,11 @@ impl Reconcile {
         self.versions.push(Version { seqno, kind, value });
     }
 
-    /// What is to be written of the key, the newest first. `is_below` says whether older versions
-    /// of the key may lie below the sources.
+    /// Returns the versions of the key to write, the newest first. `is_below` returns whether older
+    /// versions of the key may exist below the sources.
     ///
     /// # Errors
-    /// `Table`, `Corrupt` when a value that has to be looked at lies in a file and cannot be read.
+    /// `Table`, `Corrupt` when a value that has to be looked at is in a file and cannot be read.
     pub(crate) fn end(&mut self, is_below: impl FnOnce(&[u8]) -> bool) -> Result<Kept<'_>, Error> {
         let is_decided = match self.versions.as_slice() {
             [] => true,
@@ -159,7 +159,7 @@ impl Reconcile {
         if is_decided {
             return Ok(self.kept());
         }
-        // What a range tombstone covers does not matter: if any of it lies below, the range
+        // Versions under a range tombstone do not matter. If any of them exist below, the range
         // tombstone is written too.
         let is_last = self.covering.is_some() || !is_below(&self.key);
         self.decide(is_last)?;
@@ -203,7 +203,7 @@ impl Reconcile {
         Ok(())
     }
 
-    /// Merges operands as far as may be.
+    /// Merges operands as far as possible.
     fn fold(&mut self, is_last: bool) -> Result<(), Error> {
         let operand_count = self
             .versions
@@ -241,7 +241,7 @@ impl Reconcile {
             ValueKind::Merge => values.next_back(),
             _ => onto,
         };
-        // What cannot be merged is kept: reads fail with an error until the key is put or deleted.
+        // Operands that cannot be merged are kept. Reads then fail until the key is put or deleted.
         let value = match guarded(|| self.rules.fold(keyspace, user, onto, values)) {
             Some(Ok(value)) if fits(value.len()) => value,
             _ => return Ok(()),
@@ -263,8 +263,8 @@ impl Reconcile {
         expiry::is_expired(&self.values[version.value.clone()], self.now)
     }
 
-    /// Asks the keyspace's filter about the newest version and changes it if told to; true when it
-    /// is to be removed.
+    /// Applies the keyspace's compaction filter to the newest version, which may change its value.
+    /// Returns true if the version is to be removed.
     fn is_filtered(&mut self) -> Result<bool, Error> {
         let rules = self.rules.of(keys::id_of(&self.key));
         let Some(filter) = rules.and_then(|rules| rules.compaction_filter.as_deref()) else {
@@ -306,8 +306,8 @@ impl Reconcile {
     }
 }
 
-/// The result of a callback of the program; `None` when it panics, which has been reported then.
-/// Background work goes on without it.
+/// Runs a user callback. Returns `None` if it panics, so that background work can continue. The
+/// panic has already been reported by then.
 fn guarded<T>(callback: impl FnOnce() -> T) -> Option<T> {
     #[cfg(any(test, unix, windows))]
     return std::panic::catch_unwind(core::panic::AssertUnwindSafe(callback)).ok();

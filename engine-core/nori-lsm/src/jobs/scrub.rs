@@ -1,5 +1,5 @@
-//! Scrubbing: reads the live tables and value files again and again in the background, to find
-//! damage before a reader meets it.
+//! Scrubbing: repeatedly reads the live tables and value files in the background, to find damage
+//! before a reader does.
 //!
 //! **Invariant: a scrub yields to every other job and keeps to its rate.** It reads a piece, then
 //! pauses for as long as the piece takes at this rate. It records the damage that it finds, and
@@ -29,11 +29,11 @@ pub struct Scrubbed {
     pub tables: u64,
     /// Value files that were read.
     pub values: u64,
-    /// The known damage, one finding an object; objects that are gone are left out.
+    /// The known damage, one finding per object. Objects that are no longer live are omitted.
     pub findings: Vec<Finding>,
 }
 
-/// Where the scrub is.
+/// The progress of the scrub.
 #[derive(Debug, Default)]
 pub(crate) struct Scrub {
     state: Mutex<State>,
@@ -128,7 +128,7 @@ impl Scheduler {
         Ok(())
     }
 
-    /// The live object behind the one that was read last, or else the first.
+    /// The next live object after the one that was read last. Wraps around to the first.
     fn next_behind(&self, state: &mut State) -> Option<(ObjectId, Check)> {
         let view = self.current.view();
         let tables = || view.levels.runs().flat_map(|run| &run.tables);

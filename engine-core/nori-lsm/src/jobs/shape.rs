@@ -4,13 +4,13 @@
 //! below, times its lanes. Levels that would be smaller than `level_base_bytes` stay empty: level 0
 //! is compacted straight into the first level that is not, the *base*.
 //!
-//! **The cost model.** If a slot is merged whenever it has K runs, each byte that comes to it is
-//! rewritten about F / K times on its way down. F is the fan-out: the bytes below for each byte of
-//! a run. A read searches (K - 1) / 2 runs more on average than if there were one. So K costs
-//! `written × F / K + (gets × GET + scans × SCAN) × (K - 1) / 2`, all in bytes. This is least at
-//! `K = √(2 × written × F / (gets × GET + scans × SCAN))`. GET is what one more run costs a
-//! look-up: its filter, and in one of a hundred cases a block. SCAN is what it costs to find a
-//! first block; most of these are in the cache.
+//! **The cost model.** If a slot is merged whenever it has K runs, each incoming byte is rewritten
+//! about F / K times on its way down. F is the fan-out: the bytes below for each byte of a run. On
+//! average a read searches (K - 1) / 2 more runs than it would with a single run. So K costs
+//! `written × F / K + (gets × GET + scans × SCAN) × (K - 1) / 2`, all in bytes. The minimum is at
+//! `K = √(2 × written × F / (gets × GET + scans × SCAN))`. GET is the cost of one more run for a
+//! look-up: a filter probe, and a block read in one of a hundred cases. SCAN is the cost of finding
+//! the first block of a scan, which is usually cached.
 
 use crate::base::options::{Compaction, Options};
 use crate::tree::cells::{Cell, cells};
@@ -19,13 +19,13 @@ use crate::tree::heat::Heat;
 use crate::tree::levels::Levels;
 use crate::{LANES_MAX, LEVEL_COUNT, LEVEL_MAX};
 
-/// What levels should look like, given what is in the last one.
+/// The target sizes of the levels, derived from the size of the last level.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Shape {
     /// The level that level 0 is compacted into.
     pub(crate) base: u8,
-    /// Bytes at which a level is compacted into the next; of the levels from `base` to the last
-    /// but one.
+    /// Bytes at which a level is compacted into the next. Set for the levels from `base` to the
+    /// second to last.
     budgets: [u64; LEVEL_COUNT],
 }
 
@@ -60,7 +60,8 @@ impl Shape {
     }
 }
 
-/// `target` for each lane, weighted by what lies below.
+/// The budget of `level`: `target` bytes for each lane. With adaptive compaction, the lane count is
+/// an average over the slots, weighted by their bytes in the last level.
 fn budget(levels: &Levels, options: &Options, level: u8, target: u64, last: u64) -> u64 {
     let ratio = u64::from(options.level_ratio);
     if !matches!(options.compaction, Compaction::Adaptive) {
@@ -85,8 +86,8 @@ fn budget(levels: &Levels, options: &Options, level: u8, target: u64, last: u64)
     u64::try_from(budget).unwrap_or(u64::MAX).max(target)
 }
 
-/// Lanes that `range` of `level`, which is not level 0, may have when `comes` bytes come to it and
-/// `there` bytes are there.
+/// The maximum number of lanes in `range` of `level`, which is not level 0. `comes` is the number
+/// of incoming bytes, and `there` the number of bytes already in the range.
 pub(crate) fn lanes_max(
     levels: &Levels,
     options: &Options,
@@ -112,8 +113,8 @@ pub(crate) fn is_worth_folding(levels: &Levels, range: &KeyRange, cell: Cell) ->
     reading(&heat(levels, range)).saturating_mul(runs) > cell.bytes.saturating_mul(FOLDING_PAYS)
 }
 
-/// Runs of level 0 over `range` at which they are compacted. `fresh` is what lies there in level 0,
-/// `below` the bytes in the level below.
+/// The number of level 0 runs over `range` that triggers a compaction. `fresh` describes level 0 in
+/// that range, and `below` is the bytes in the level below.
 pub(crate) fn fresh_max(
     levels: &Levels,
     options: &Options,
@@ -126,7 +127,7 @@ pub(crate) fn fresh_max(
         return least;
     }
     let most = u64::from(options.fresh_runs_min.midpoint(options.fresh_runs_max));
-    // As many as the space allows.
+    // Allow only as many runs as fit within `SPACE_PERCENT`.
     let run = (fresh.bytes / fresh.runs.max(1)).max(1);
     let most = most
         .min(below.saturating_mul(SPACE_PERCENT) / 100 / run)
@@ -137,7 +138,7 @@ pub(crate) fn fresh_max(
 /// The K of the cost model.
 fn lanes(heat: &Heat, fan: u64, most: u64) -> u64 {
     let rewriting = heat.written.saturating_mul(fan.max(1));
-    // Rounded: half of the root of four times as much.
+    // Rounds the square root: takes the root of four times the value, then halves it.
     let root = (rewriting.saturating_mul(8) / reading(heat).max(1)).isqrt();
     root.div_ceil(2).clamp(1, most)
 }
@@ -152,9 +153,10 @@ fn heat(levels: &Levels, range: &KeyRange) -> Heat {
     levels.heat.of(levels.heat.slots().of_range(range))
 }
 
-/// Bytes that may lie above the last level, for a hundred in it, to save rewriting.
+/// The size allowed above the last level to save rewriting, as a percentage of the last level.
 const SPACE_PERCENT: u64 = 30;
 const GET_BYTES: u64 = 16;
 const SCAN_BYTES: u64 = 256;
-/// Heat covers this many times the period in which a merge pays: until more runs come.
+/// A merge benefits reads only until more runs arrive. The heat counts cover this many times that
+/// period.
 const FOLDING_PAYS: u64 = 8;

@@ -1,4 +1,4 @@
-//! A flushed memtable that snapshots still read becomes a table of their own.
+//! Spills a flushed memtable that snapshots still read to a table that only those snapshots use.
 //!
 //! **Invariant: the table has every version of the memtable, and takes its place in the order of
 //! sources.** A flush keeps only the newest versions, so its tables do not serve these snapshots.
@@ -51,7 +51,8 @@ impl Spill {
         {
             return None;
         }
-        // A table keeps each range tombstone in each fragment: n² for a large batch of them.
+        // A table stores each range tombstone in each fragment, which takes n² space for a large
+        // batch of them.
         held.retain(|memtable| memtable.ranges().len() <= 2 * RANGES_MAX);
         let is_oldest =
             |memtable: &Arc<Memtable>| views.iter().any(|view| view.ends_with(memtable));
@@ -110,6 +111,6 @@ impl fmt::Debug for Spill {
     }
 }
 
-/// Snapshots may hold flushed memtables of this many times
+/// The limit on flushed memtables that snapshots hold, as a multiple of
 /// [`memtable_bytes`](crate::Options::memtable_bytes).
 const HELD_MEMTABLES_MAX: u64 = 2;

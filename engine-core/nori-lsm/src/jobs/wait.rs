@@ -34,7 +34,7 @@ impl Scheduler {
         let worked = self.work_until(|_| false);
         self.set_settling(false);
         match worked {
-            // `done` never holds here, so this says that no job is left.
+            // `done` never holds here, so `Stalled` means that no job is left.
             Err(Error::Stalled) => Ok(()),
             done => done,
         }
@@ -43,11 +43,12 @@ impl Scheduler {
     /// Compacts everything in `range` that was written before the call into the last level. This
     /// applies compaction filters and drops deleted entries.
     pub(crate) fn compact(&self, range: KeyRange) -> Result<(), Error> {
-        // Before the flush: later writes may stay in memtables.
+        // Read the seqno before the flush, since later writes may stay in memtables.
         let at = self.current.visible();
         self.flush_all()?;
         if matches!(self.context.options.compaction, Compaction::Fifo { .. }) {
-            // FIFO drops the lowest level first: new entries there would go before older ones.
+            // FIFO drops the lowest level first, so new entries moved there would be dropped before
+            // older ones.
             return self.settle();
         }
         let wanted = Arc::new(ManualCompaction::new(range, at));
@@ -61,7 +62,7 @@ impl Scheduler {
     /// stepped. This waits only while every job is being stepped.
     ///
     /// # Errors
-    /// That of a job that was stepped here. `Failed` when jobs cannot be installed any more.
+    /// The error of a job that this call stepped. `Failed` when jobs cannot be installed any more.
     pub(super) fn work_until(&self, done: impl Fn(&View) -> bool) -> Result<(), Error> {
         self.context.check_writable()?;
         let _waiting = Waiting::new(self);

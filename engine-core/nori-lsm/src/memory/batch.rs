@@ -23,9 +23,9 @@ use crate::{BATCH_BYTES_MAX, Error, KEY_BYTES_MAX};
 pub(crate) struct Batch {
     encoded: Vec<u8>,
     count: u32,
-    /// The keyspaces that it writes to, except the default one; may hold duplicates. A lease keeps
-    /// the number from being given to another keyspace. A write that borrows the keyspace's handle
-    /// until it returns needs none.
+    /// The keyspaces that the batch writes to, except the default one. May hold duplicates. A lease
+    /// keeps the number from being reused for another keyspace. A write that borrows the keyspace's
+    /// handle until it returns needs no lease.
     keyspaces: Vec<(u16, Option<Lease>)>,
     /// The first limit that was crossed while filling; `write` reports it.
     refused: Option<Error>,
@@ -43,7 +43,8 @@ pub(crate) enum WriteKind {
     RangeDelete,
 }
 
-/// One write of a batch, as places in its bytes. Keys have the prefix of their keyspace.
+/// One write of a batch, as byte ranges in the encoded batch. Keys have the prefix of their
+/// keyspace.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Record {
     pub(crate) kind: WriteKind,
@@ -98,13 +99,14 @@ impl Batch {
         self.encoded.len() as u64
     }
 
-    /// Why no store will accept it, once a key, a value or the batch itself is over its limit.
-    /// Further writes are not added then.
+    /// The error that writing the batch will return, once a key, a value or the batch itself
+    /// exceeds its limit. Further writes are then ignored.
     pub(crate) const fn refusal(&self) -> Option<&Error> {
         self.refused.as_ref()
     }
 
-    /// Keeps `lease` while the batch exists, if the last write to a keyspace went to that one.
+    /// Keeps `lease` while the batch exists, if it is for the non-default keyspace that was written
+    /// last.
     pub(crate) fn hold(&mut self, lease: &Lease) {
         if let Some((id, held)) = self.keyspaces.last_mut()
             && *id == **lease
@@ -158,7 +160,7 @@ impl Batch {
         self.keyspaces.clear();
     }
 
-    /// Adds the writes of `other` behind its own, without their leases.
+    /// Appends the writes of `other`, without their leases.
     pub(crate) fn append(&mut self, other: &Self) {
         self.encoded.extend_from_slice(&other.encoded[HEAD_BYTES..]);
         self.count += other.count;
@@ -270,7 +272,7 @@ impl Batch {
         ended
     }
 
-    /// Its bytes, with the writes numbered from `first`.
+    /// Returns the encoded batch, with the writes numbered from `first`.
     pub(crate) fn seal(mut self, first: SeqNo) -> Bytes {
         self.encoded[0] = BATCH_VERSION;
         self.encoded[1..9].copy_from_slice(&first.0.to_le_bytes());

@@ -28,7 +28,8 @@ pub(crate) struct Memtable {
     last: AtomicU64,
     /// Where the log's record of the last batch ends.
     log_end: AtomicU64,
-    /// Readers need `puts`. Most stores never do, and then writes do not pay for it.
+    /// Whether readers need `puts`. In most stores they never do, so writes skip the cost of
+    /// maintaining it.
     lists_puts: AtomicBool,
     puts: Mutex<Option<Puts>>,
 }
@@ -150,7 +151,7 @@ impl Memtable {
         (newest.user == key).then_some(newest.seqno)
     }
 
-    /// Its first and its last key from `start` (included) to `end` (excluded).
+    /// Its first and last key between `start` (included) and `end` (excluded).
     pub(crate) fn keys_in(&self, start: &[u8], end: &[u8]) -> Option<(&[u8], &[u8])> {
         let first = self.list.lower_bound(start, tag_bound(SeqNo::MAX))?;
         let last = self.list.before(end, tag_bound(SeqNo::MAX))?;
@@ -271,8 +272,9 @@ fn split(tag: u64) -> (SeqNo, ValueKind) {
     InternalKeyRef::split_trailer(tag).expect("the memtable was filled with known kinds")
 }
 
-/// Range tombstones at which a memtable is rotated, so that what they cover is freed soon.
+/// The number of range tombstones at which a memtable is rotated, so that the data they cover is
+/// freed soon.
 pub(crate) const RANGES_MAX: u64 = 1 << 10;
-/// Values from this size on are shared. Smaller ones are copied, which is cheaper, and so that a
-/// caller who keeps a few bytes does not keep a whole memtable.
+/// Values of at least this size share the memtable's memory. Smaller values are copied. That is
+/// cheaper, and a caller that keeps a few bytes does not keep a whole memtable alive.
 const SHARED_BYTES_MIN: usize = 4 << 10;

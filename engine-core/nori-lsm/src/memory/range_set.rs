@@ -2,11 +2,11 @@
 //!
 //! **Invariant: a tombstone that was added covers its keys for every read that begins later.**
 //!
-//! A reader needs only the newest tombstone over a key, among the first n that its seqno sees. So
-//! the tombstones form a Fenwick tree: node n holds the newest of the last `lowbit(n)` tombstones
-//! over each key, and at most log n nodes make up any prefix. However the ranges overlap, a read
-//! costs log² n and the tree takes n log n memory. Most reads meet an empty set, which costs them
-//! one flag.
+//! A reader needs only the newest tombstone over a key, among the first n that are visible at its
+//! seqno. So the tombstones form a Fenwick tree: node n holds the newest of the last `lowbit(n)`
+//! tombstones over each key, and at most log n nodes make up any prefix. However the ranges
+//! overlap, a read costs log² n and the tree takes n log n memory. The set is usually empty. A read
+//! then checks only one counter.
 
 use alloc::vec::Vec;
 use core::{fmt, iter};
@@ -102,7 +102,7 @@ fn prefix(nodes: &[Node]) -> impl Iterator<Item = &RangeTombstones> {
     ends.filter_map(|end| Some(&nodes[end.checked_sub(1)?].newest))
 }
 
-/// What a tombstone costs beside its keys.
+/// Bytes per tombstone in addition to its keys.
 const OVERHEAD_BYTES: u64 = 64;
 
 #[cfg(test)]

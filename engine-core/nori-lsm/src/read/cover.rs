@@ -1,7 +1,7 @@
-//! The range tombstones of one source, under a cursor that moves.
+//! Looks up the range tombstones of one source for a moving cursor.
 //!
-//! **Invariant: between two calls with keys of one span nothing is searched.** A span is the range
-//! of a fragment, or the gap between two.
+//! **Invariant: consecutive calls with keys in the same span need only one search.** A span is the
+//! range of a fragment, or the gap between two fragments.
 
 use alloc::vec::Vec;
 
@@ -22,7 +22,7 @@ pub(crate) struct Cover {
 struct Span {
     /// The first key; `None`: no lower bound.
     start: Option<Bytes>,
-    /// The first key behind the span; `None`: no upper bound.
+    /// The end of the span (excluded); `None`: no upper bound.
     end: Option<Bytes>,
     newest: Option<SeqNo>,
 }
@@ -45,7 +45,7 @@ impl Cover {
         self.span.insert(span).newest
     }
 
-    /// Where the tombstone that was found last begins, and the first key behind it.
+    /// The start (included) and the end (excluded) of the span that was found last.
     pub(crate) fn bounds(&self) -> Option<(Bytes, Bytes)> {
         let span = self.span.as_ref()?;
         Some((span.start.clone()?, span.end.clone()?))

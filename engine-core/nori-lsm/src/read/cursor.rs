@@ -1,12 +1,12 @@
 //! A position among the keys of a snapshot.
 //!
-//! **Invariant: a cursor stands on a key that exists, with its value as of the snapshot, or
-//! nowhere.** The cursor turns the versions of a key into one value: later versions are not seen,
-//! older ones are shadowed, deleted and expired ones are skipped, operands are merged.
+//! **Invariant: a valid cursor is positioned on a key that exists, with its value as of the
+//! snapshot.** The cursor resolves the versions of a key to one value. It ignores versions newer
+//! than the snapshot and shadowed versions, skips deleted and expired keys, and merges operands.
 //!
-//! Going forward, the merge under a cursor stands on the entry that holds the value, and only the
-//! key is copied. Going backward, the versions of a key come from the oldest to the newest, so the
-//! merge has passed all of them when the value is known.
+//! Going forward, the underlying merge iterator stays on the entry that holds the value, and only
+//! the key is copied. Going backward, the versions of a key arrive from the oldest to the newest,
+//! so the merge has passed all of them when the value is known.
 
 mod find;
 
@@ -29,10 +29,10 @@ use crate::read::view::View;
 use crate::tree::gaps::Gap;
 use crate::tree::value_file::{Stored, ValueReaders};
 
-/// Moves through a range of a keyspace in a snapshot, in both directions. It stands nowhere until
-/// it is positioned, and again once it has left the range at either end.
+/// Moves through a range of a keyspace in a snapshot, in both directions. The cursor is invalid
+/// until it is positioned, and again once it has left the range at either end.
 ///
-/// After an error it stands nowhere until it is positioned anew.
+/// After an error it is invalid until it is positioned again.
 pub struct Cursor {
     view: Arc<View>,
     at: SeqNo,
@@ -45,15 +45,16 @@ pub struct Cursor {
     /// Set when the range holds exactly the keys with a prefix.
     within: Option<PrefixBounds>,
     merge: Option<MergingIter>,
-    /// The range tombstones of each source that has any, with the source's place; ascending.
+    /// The range tombstones of each source that has any, with the source's index, in ascending
+    /// order.
     covers: Vec<(usize, Cover)>,
     direction: Direction,
-    /// The key that it stands on, as the tree has it, or the last that it passed.
+    /// The current key as a tree key, or the last key that the cursor passed.
     key: Vec<u8>,
     version: SeqNo,
     value: Value,
     values: ValueReaders,
-    /// Steps in a row that met a covered entry.
+    /// Consecutive steps over entries that a range tombstone covers.
     covered_steps: u32,
     /// The versions of the key that is being read backward, the oldest first.
     versions: Vec<RawVersion>,
@@ -69,11 +70,12 @@ enum Direction {
 
 #[derive(Debug)]
 enum Value {
-    /// It stands nowhere.
+    /// The cursor is invalid.
     None,
-    /// In the entry under the merge, from this byte on.
+    /// The value is in the merge's current entry, from this byte on.
     Current(usize),
-    /// In a value file; the pointer stands in the entry under the merge, from this byte on.
+    /// The value is in a value file. The pointer is in the merge's current entry, from this byte
+    /// on.
     Pointed(usize),
     Held(Stored),
 }
@@ -129,7 +131,7 @@ impl Cursor {
         self.backward_from(&upper)
     }
 
-    /// Moves to the first key at or behind `key`; returns whether there is one.
+    /// Moves to the first key at or after `key`; returns whether there is one.
     ///
     /// # Errors
     /// As [`first`](Self::first).
@@ -148,8 +150,7 @@ impl Cursor {
         self.backward_from(&behind.min(self.upper.clone()))
     }
 
-    /// Moves to the next key; returns whether there is one. A cursor that stands nowhere stays
-    /// there.
+    /// Moves to the next key; returns whether there is one. An invalid cursor stays invalid.
     ///
     /// # Errors
     /// As [`first`](Self::first).
@@ -170,8 +171,7 @@ impl Cursor {
         self.settle(Self::find_next)
     }
 
-    /// Moves to the key before; returns whether there is one. A cursor that stands nowhere stays
-    /// there.
+    /// Moves to the previous key; returns whether there is one. An invalid cursor stays invalid.
     ///
     /// # Errors
     /// As [`first`](Self::first).
@@ -186,28 +186,28 @@ impl Cursor {
         self.settle(Self::find_prev)
     }
 
-    /// Whether it stands on a key.
+    /// Whether the cursor is positioned on a key.
     #[must_use]
     pub const fn is_valid(&self) -> bool {
         !matches!(self.value, Value::None)
     }
 
-    /// The key that it stands on.
+    /// The current key.
     ///
     /// # Panics
-    /// When it stands nowhere.
+    /// When the cursor is invalid.
     #[must_use]
     pub fn key(&self) -> &[u8] {
         keys::user_key(self.tree_key())
     }
 
-    /// The value of the key. A value that lies in a value file is read only now.
+    /// The value of the key. A value that is in a value file is read only now.
     ///
     /// # Errors
     /// `Table` when it cannot be read; the cursor stays where it is.
     ///
     /// # Panics
-    /// When it stands nowhere.
+    /// When the cursor is invalid.
     pub fn value(&mut self) -> Result<&[u8], Error> {
         Ok(self.entry()?.1)
     }
@@ -218,7 +218,7 @@ impl Cursor {
     /// As [`value`](Self::value).
     ///
     /// # Panics
-    /// When it stands nowhere.
+    /// When the cursor is invalid.
     pub fn entry(&mut self) -> Result<(&[u8], &[u8]), Error> {
         self.fetch()?;
         let value = match (&self.value, &self.merge) {
@@ -238,7 +238,7 @@ impl Cursor {
     /// As [`value`](Self::value).
     ///
     /// # Panics
-    /// When it stands nowhere.
+    /// When the cursor is invalid.
     pub fn value_bytes(&mut self) -> Result<Bytes, Error> {
         self.fetch()?;
         match (&self.value, &self.merge) {
@@ -256,7 +256,7 @@ impl Cursor {
         }
     }
 
-    /// Reads the value if it lies in a value file.
+    /// Reads the value if it is in a value file.
     #[inline]
     fn fetch(&mut self) -> Result<(), Error> {
         let value = match (&self.value, &self.merge) {
@@ -277,32 +277,31 @@ impl Cursor {
         Ok(())
     }
 
-    /// The write that made the value, or the last that was merged onto it.
+    /// The seqno of the write that set the value, or of the last operand merged onto it.
     ///
     /// # Panics
-    /// When it stands nowhere.
+    /// When the cursor is invalid.
     #[must_use]
     pub fn version(&self) -> SeqNo {
         assert!(self.is_valid(), "the cursor stands nowhere");
         self.version
     }
 
-    /// The key of the tree that it stands on.
+    /// The current key as a tree key.
     pub(crate) fn tree_key(&self) -> &[u8] {
         assert!(self.is_valid(), "the cursor stands nowhere");
         &self.key
     }
 
-    /// A key behind the range; the keyspace has no record between the range and this key. It is the
-    /// lowest key with a record, or for a prefix the first key behind the prefix. `None` until the
-    /// cursor has gone forward over the end of the range.
+    /// Returns a key after the range, such that the keyspace has no record between the range and
+    /// this key. It is the lowest key with a record, or for a prefix the first key after the
+    /// prefix. `None` until the cursor has moved forward past the end of the range.
     pub(crate) fn behind(&self) -> Option<Bytes> {
         if self.is_valid() || self.direction == Direction::Backward {
             return None;
         }
         if self.within.is_some() {
-            // Tables behind the prefix may have been skipped, so this gives the lowest possible
-            // key.
+            // Tables after the prefix may have been skipped, so return the lowest possible key.
             let is_same = keys::id_of(&self.upper) == keys::id_of(&self.lower);
             return is_same.then(|| Bytes::copy_from_slice(keys::user_key(&self.upper)));
         }
@@ -323,7 +322,7 @@ impl Cursor {
         self.settle(Self::find_prev)
     }
 
-    /// Positions the merge: forward at or behind `key`, backward before it.
+    /// Positions the merge: forward at or after `key`, backward before it.
     fn turn(&mut self, direction: Direction, key: &[u8]) -> Result<(), Error> {
         self.value = Value::None;
         self.direction = direction;

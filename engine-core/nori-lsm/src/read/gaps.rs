@@ -29,7 +29,7 @@ impl View {
     }
 }
 
-/// Entries without a key that a cursor steps over before it looks for a gap.
+/// The number of entries that a cursor skips without finding a live key before it looks for a gap.
 pub(crate) const GAP_ENTRIES_MIN: u64 = 16;
 /// Looking at this many puts costs as much as stepping over one entry.
 const PUTS_AN_ENTRY: u64 = 4;

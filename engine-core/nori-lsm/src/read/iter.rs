@@ -1,7 +1,7 @@
 //! The keys of a range, in order, from either end.
 //!
-//! **Invariant: each key is given once, with its newest value as of the snapshot, by whichever end
-//! reaches it first; deleted keys are given by neither.**
+//! **Invariant: each key is returned once, with its newest value as of the snapshot, by whichever
+//! end reaches it first. Deleted keys are never returned.**
 
 use core::fmt;
 
@@ -31,9 +31,9 @@ struct End {
 enum State {
     /// It has not begun.
     Ready,
-    /// Its cursor stands on the key that it gave last.
+    /// Its cursor is on the key that it returned last.
     Going,
-    /// It has given all.
+    /// It has returned all its keys.
     Done,
 }
 
@@ -107,9 +107,9 @@ impl Iter {
         self.settle(given)
     }
 
-    /// The first key behind the range that has a record in the store, even a tombstone; `None`:
+    /// The first key after the range that has a record in the store, even a tombstone; `None`:
     /// there is none. So nothing lies between the range and this key. Finding it costs nothing. For
-    /// a prefix it is the first key behind the prefix, whether it exists or not. Call this once
+    /// a prefix it is the first key after the prefix, whether it exists or not. Call this once
     /// [`next`](Self::next) has returned `None`, for a range that does not end before it begins.
     #[must_use]
     pub fn behind(&self) -> Option<Bytes> {
@@ -120,7 +120,7 @@ impl Iter {
     fn have_met(&self) -> bool {
         match (self.front.state, self.back.state) {
             (State::Ready, _) | (_, State::Ready) => false,
-            // The ends have met once the front is at or behind the back.
+            // The ends have met once the front is at or past the back.
             _ => {
                 let (front, back) = (&self.front.cursor, &self.back.cursor);
                 front.is_valid() && back.is_valid() && front.tree_key() >= back.tree_key()
@@ -170,5 +170,6 @@ impl fmt::Debug for Iter {
     }
 }
 
-/// Bytes allocated at once for returned keys. A key that the caller keeps holds all of them.
+/// Bytes allocated at once for returned keys. A key that the caller keeps holds the whole
+/// allocation alive.
 const KEYS_BYTES: usize = 1 << 10;

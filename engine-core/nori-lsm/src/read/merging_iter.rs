@@ -1,8 +1,9 @@
-//! Several sorted sources as one.
+//! Merges several sorted sources into one sequence.
 //!
-//! **Invariant: forward, the merge stands on the smallest entry of all its sources; backward, on
-//! the largest.** Entries ascend by user key, then descend by seqno. The sources stand in a heap by
-//! their entries; the first bytes of each key lie in the heap itself and decide most comparisons.
+//! **Invariant: going forward, the current entry is the smallest of all sources; going backward, it
+//! is the largest.** Entries ascend by user key, then descend by seqno. The sources form a heap,
+//! ordered by their current entries. The heap itself stores the first bytes of each key, which
+//! decide most comparisons.
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
@@ -17,7 +18,7 @@ use crate::read::source::Source;
 #[derive(Debug)]
 pub(crate) struct MergingIter {
     sources: Vec<Source>,
-    /// The valid sources; the first stands on the current entry.
+    /// The valid sources. The first holds the current entry.
     heap: Vec<Head>,
     is_forward: bool,
     #[cfg(test)]
@@ -44,13 +45,13 @@ impl MergingIter {
         }
     }
 
-    /// The source that stands on the current entry.
+    /// The source that holds the current entry.
     #[inline]
     pub(crate) fn current(&self) -> Option<&Source> {
         Some(&self.sources[self.heap.first()?.source])
     }
 
-    /// The place of that source among those given.
+    /// The index of the source that holds the current entry.
     pub(crate) fn current_index(&self) -> Option<usize> {
         Some(self.heap.first()?.source)
     }
@@ -83,7 +84,7 @@ impl MergingIter {
         Ok(())
     }
 
-    /// Moves to the next entry; does nothing behind the last.
+    /// Moves to the next entry; does nothing after the last.
     pub(crate) fn next(&mut self) -> Result<(), Error> {
         debug_assert!(self.is_forward, "the merge goes forward");
         self.step(Source::next)
@@ -95,8 +96,8 @@ impl MergingIter {
         self.step(Source::prev)
     }
 
-    /// Moves the current source alone: forward to its first entry at or after `user`, backward to
-    /// its last before.
+    /// Moves only the current source: forward to its first entry at or after `user`, backward to
+    /// its last entry before `user`.
     pub(crate) fn jump(&mut self, user: &[u8]) -> Result<(), Error> {
         let is_forward = self.is_forward;
         self.step(|source| match is_forward {

@@ -19,17 +19,17 @@ use crate::read::view::View;
 #[derive(Debug)]
 pub(crate) struct Pin(RwLock<Arc<View>>);
 
-/// What readers hold of a store.
+/// Tracks the views and flushed memtables that readers hold.
 #[derive(Debug, Default)]
 pub(crate) struct Pins {
-    /// Each with the lowest seqno of its snapshots.
+    /// Each pin with the lowest seqno of its snapshots.
     pins: Mutex<Vec<(Weak<Pin>, SeqNo)>>,
     /// Memtables that are in tables, the oldest first.
     flushed: Mutex<Vec<Weak<Memtable>>>,
 }
 
 impl Pin {
-    /// A pin that the store does not know: its view is never replaced.
+    /// Creates a pin that is not registered with the store, so its view is never replaced.
     pub(crate) fn new(view: Arc<View>) -> Arc<Self> {
         Arc::new(Self(RwLock::new(view)))
     }
@@ -39,7 +39,7 @@ impl Pin {
     }
 
     pub(crate) fn replace(&self, view: View) {
-        // Freeing a memtable takes long: not under the lock.
+        // Freeing a memtable is slow, so drop the old view after the lock is released.
         let _old = core::mem::replace(&mut *self.0.write(), Arc::new(view));
     }
 }

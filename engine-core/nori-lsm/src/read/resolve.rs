@@ -20,7 +20,7 @@ use crate::tree::value_file::{Stored, ValueFileHandle, time_bytes};
 /// A value and its version.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Versioned {
-    /// The write that made it, or the last that was merged onto it.
+    /// The seqno of the write that set the value, or of the last operand merged onto it.
     pub version: SeqNo,
     /// The value.
     pub value: Bytes,
@@ -89,7 +89,7 @@ impl Resolve {
         }
     }
 
-    /// The version and value of `key`, a key of the tree. A value that lies in a file is not read,
+    /// The version and value of `key`, a key of the tree. A value that is in a file is not read,
     /// unless something is merged onto it.
     ///
     /// # Errors
@@ -114,7 +114,7 @@ impl Resolve {
 }
 
 impl RawVersion {
-    /// The value without its time.
+    /// The value without its expiry time.
     fn stored(self) -> Stored {
         let value = match time_bytes(self.kind) {
             0 => self.value,

@@ -1,6 +1,6 @@
 //! A position in one sorted source: a memtable or a run of tables.
 //!
-//! **Invariant: a valid cursor stands on an entry; moving it goes through every version of every
+//! **Invariant: a valid cursor is on an entry; moving it goes through every version of every
 //! key in order.**
 
 use alloc::boxed::Box;
@@ -44,7 +44,7 @@ pub(crate) struct RunCursor {
 #[derive(Debug, Clone)]
 pub(crate) struct PrefixBounds {
     pub(crate) prefix: Bytes,
-    /// The first key behind all that begin with it.
+    /// The first key after all keys with the prefix.
     pub(crate) end: Bytes,
 }
 
@@ -120,7 +120,7 @@ impl Source {
         }
     }
 
-    /// The value file that the entry's value lies in, if it lies in one.
+    /// The value file that the entry's value is in, if it is in one.
     pub(crate) fn file_of(
         &self,
         kind: ValueKind,
@@ -212,7 +212,8 @@ impl RunCursor {
         self.iter.as_deref_mut()
     }
 
-    /// Whether nothing in table `index` is wanted: all of it is deleted, or its filter says so.
+    /// Whether table `index` can be skipped: range tombstones cover all of it, or its filter
+    /// excludes the prefix.
     fn is_passed_by(&self, index: usize) -> bool {
         let Some(file) = self.run.tables.get(index) else {
             return false;
@@ -223,7 +224,7 @@ impl RunCursor {
                 .is_some_and(|within| !file.table.may_contain_prefix(&within.prefix))
     }
 
-    /// Whether what is wanted ends before table `index`, or begins behind it.
+    /// Whether table `index` is entirely outside the wanted prefix.
     fn is_outside(&self, index: usize) -> bool {
         let table = self.run.tables.get(index);
         let within = self.within.as_ref().zip(table);

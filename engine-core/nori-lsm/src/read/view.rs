@@ -3,7 +3,8 @@
 //! **Invariant: a view together with a seqno that was visible when, or after, the view was taken
 //! shows one state of the store, whatever is flushed, compacted or deleted meanwhile.** A view
 //! holds its memtables and tables itself. Flushes and compactions may keep only the newest version
-//! of each key: what they write is seen only through later views, whose readers have later seqnos.
+//! of each key, because their output is seen only through later views, whose readers have later
+//! seqnos.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -30,7 +31,7 @@ pub(crate) struct View {
     pub(crate) waiting: Vec<Arc<Memtable>>,
     pub(crate) levels: Arc<Levels>,
     pub(crate) rules: Arc<Rules>,
-    /// What a transaction has written itself: newer than all else, and numbered from
+    /// A transaction's own writes. They are newer than all other writes, and numbered from
     /// [`OWN_SEQNO_MIN`] on.
     pub(crate) own: Option<Arc<Memtable>>,
 }
@@ -50,7 +51,7 @@ impl View {
         Ok(Some(Versioned { version, value }))
     }
 
-    /// As [`get`](Self::get), but a value that lies in a file is not read yet, and a
+    /// As [`get`](Self::get), but a value that is in a file is not read yet, and a
     /// transaction's own writes count only up to `own`.
     pub(crate) fn find(
         &self,
@@ -141,7 +142,7 @@ impl View {
         core::iter::once(&self.active).chain(&self.waiting)
     }
 
-    /// Whether `memtable` is its oldest: the tables come next in the order of sources.
+    /// Whether `memtable` is the view's oldest memtable, and so the last source before the tables.
     pub(crate) fn ends_with(&self, memtable: &Arc<Memtable>) -> bool {
         Arc::ptr_eq(self.waiting.last().unwrap_or(&self.active), memtable)
     }

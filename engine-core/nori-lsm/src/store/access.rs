@@ -52,12 +52,12 @@ impl Lsm {
         Transaction::new(self.clone())
     }
 
-    /// Runs `body` in a transaction and commits it; begins again for as long as others change what
-    /// it read. So `body` may run several times, and should have no other effect.
+    /// Runs `body` in a transaction and commits it, retrying for as long as the commit conflicts.
+    /// `body` may therefore run several times, and should have no side effects.
     ///
     /// # Errors
-    /// That of `body`, which ends the transaction without a write, or that of
-    /// [`Transaction::commit`] except for `Conflict`.
+    /// An error of `body`, which ends the transaction without a write, or any error of
+    /// [`Transaction::commit`] except `Conflict`.
     pub fn update<T, E: From<Error>>(
         &self,
         mut body: impl FnMut(&mut Transaction) -> Result<T, E>,
@@ -72,7 +72,7 @@ impl Lsm {
         }
     }
 
-    /// The keyspace `name`; makes it if there is none.
+    /// Returns the keyspace `name`, and creates it if it does not exist.
     ///
     /// # Errors
     /// `KeyspaceName` when the name is empty or longer than 255 bytes, `KeyspacesFull` when
@@ -88,7 +88,7 @@ impl Lsm {
     /// earlier options.
     ///
     /// # Errors
-    /// As there.
+    /// As [`keyspace`](Self::keyspace).
     pub fn keyspace_with(&self, name: &str, options: KeyspaceOptions) -> Result<Keyspace, Error> {
         let lease = self.engine.keyspace(name, Some(options))?;
         Ok(Keyspace::new(self.clone(), lease, name.into()))

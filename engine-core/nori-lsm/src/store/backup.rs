@@ -46,7 +46,7 @@ pub struct Generation {
     pub tables: u64,
     /// Bytes of its tables and value files.
     pub bytes: u64,
-    /// Bytes of those that no earlier generation has.
+    /// Bytes of the tables and value files that no earlier generation has.
     pub added_bytes: u64,
 }
 
@@ -62,7 +62,7 @@ pub struct Pruned {
     pub values: u64,
 }
 
-/// What lies in a store of backups.
+/// The contents of a store of backups.
 struct Inventory {
     /// The number of the next generation, and that of the next table or value file.
     next: u64,
@@ -168,7 +168,7 @@ impl Lsm {
 }
 
 impl Backups {
-    /// The backups in the directory `path`, which is made if it is not there.
+    /// Opens the backups in the directory `path`, which is created if it does not exist.
     ///
     /// # Errors
     /// `Io`
@@ -301,13 +301,13 @@ impl Backups {
         self.restore(number, &target, progress)
     }
 
-    /// Deletes all but the newest `keep` generations, those that cannot be read, and the tables and
-    /// value files that no manifest names any more.
+    /// Deletes all but the newest `keep` readable generations. Also deletes unreadable generations,
+    /// and the tables and value files that no manifest names any more.
     ///
     /// # Errors
-    /// `Io` with `Fenced` when another owner writes here; `Unsupported` when a generation was
-    /// written by a later version of this crate: nothing is deleted. Whatever else failed: the
-    /// generations to keep are still there.
+    /// `Io` with `Fenced` when another owner writes here. `Unsupported` when a generation was
+    /// written by a later version of this crate; nothing is deleted then. After any other error,
+    /// the generations to keep still exist.
     pub fn prune(&self, keep: u32) -> Result<Pruned, Error> {
         self.store.acquire(self.owner)?;
         let mut kept = self.readable()?;

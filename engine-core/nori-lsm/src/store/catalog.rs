@@ -1,9 +1,9 @@
 //! Making, listing and dropping keyspaces.
 //!
-//! **Invariant: a keyspace is made and dropped by an edit of the manifest, and its number is given
-//! again only when nothing can reach the old keys through it.** A range tombstone covers the
-//! content of a dropped keyspace, so reads need no further check. Flushes and compactions leave its
-//! keys out. Dropped numbers are taken back only once all others are used up.
+//! **Invariant: a keyspace is created and dropped by an edit of the manifest, and its number is
+//! reused only when nothing can reach the old keys through it.** A range tombstone covers the
+//! content of a dropped keyspace, so reads need no further check. Flushes and compactions omit its
+//! keys. Dropped numbers are reclaimed only once all others are used up.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::{Arc, Weak};
@@ -43,8 +43,8 @@ impl KeyspaceNumbers {
 }
 
 impl Engine {
-    /// The number of the keyspace `name`, which is made if there is none. `options` replace those
-    /// that it has.
+    /// Returns the number of the keyspace `name`, which is created if it does not exist. `options`
+    /// replace its current options.
     pub(crate) fn keyspace(
         &self,
         name: &str,
@@ -138,7 +138,7 @@ impl Engine {
         let mut unused = BTreeSet::new();
         let now = self.current.snapshot();
         for id in dropped.iter().copied() {
-            // A power cut may have taken the range tombstone, and left the edit.
+            // A power cut may have lost the range tombstone but kept the manifest edit.
             if shows_keys(&now, id)? {
                 self.clear_keyspace(id)?;
             }
@@ -157,8 +157,8 @@ impl Engine {
         if unused.is_empty() {
             return Ok(());
         }
-        // This takes the old keys out of the log and the tables. Where the style of compaction
-        // leaves some, the range tombstone over them is in a table now.
+        // This removes the old keys from the log and the tables. If the compaction style leaves
+        // some, the range tombstone over them is now in a table.
         let ids: Vec<u16> = unused.iter().copied().collect();
         for run in ids.chunk_by(|id, next| id + 1 == *next) {
             let from = keys::tree_key(run[0], &[]);

@@ -120,8 +120,8 @@ impl Engine {
     }
 }
 
-/// Deletes everything in a target whose store could not be completed. The manifest goes first, so
-/// that what cannot be deleted does not open.
+/// Deletes everything in a target whose store could not be completed. The manifest is deleted
+/// first, so that any leftovers do not open as a store.
 pub(crate) fn clear(target: &dyn BlockStore) {
     let mut made = target.list().unwrap_or_default();
     made.sort_unstable_by_key(|id| id.kind != ObjectKind::Manifest);

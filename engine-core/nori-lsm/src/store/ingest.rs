@@ -23,8 +23,8 @@ use crate::write::read_set::ReadSet;
 use crate::write::rotation::Place;
 use crate::{Error, KEY_BYTES_MAX, Lsm};
 
-/// Writes sorted entries to tables, which [`finish`](Self::finish) installs. If it is dropped
-/// before, nothing is left of it.
+/// Writes sorted entries to tables, which [`finish`](Self::finish) installs. Dropping an unfinished
+/// ingestion discards its tables.
 #[derive(Debug)]
 pub struct Ingestion {
     lsm: Lsm,
@@ -52,16 +52,16 @@ impl KeyspaceRef<'_> {
 }
 
 impl Ingestion {
-    /// Sets `key`, which has to be above the key before it, to `value`.
+    /// Sets `key` to `value`. The key must be greater than the previous key.
     ///
     /// # Errors
-    /// `BadEntry`, `KeyTooLarge`, `ValueTooLarge`: the entry was not taken, and the ingestion can
-    /// go on. `Io`, `Table`: drop the ingestion; nothing is ingested.
+    /// `BadEntry`, `KeyTooLarge`, `ValueTooLarge`: the entry is rejected, and the ingestion can
+    /// continue. `Io`, `Table`: drop the ingestion; nothing is ingested.
     pub fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), Error> {
         self.add(key, ValueKind::Put, value)
     }
 
-    /// Removes `key`, which has to be above the key before it.
+    /// Removes `key`, which must be greater than the previous key.
     ///
     /// # Errors
     /// As [`put`](Self::put).
@@ -96,8 +96,7 @@ impl Ingestion {
         let mut tables = self.out.finish(&engine.tree)?;
         for _ in 0..TRIES {
             let Place { seqno, newest } = self.place;
-            // Earlier writes have to leave the memtables first: there they would stand above the
-            // new tables.
+            // Earlier writes must be flushed first. In a memtable they would shadow the new tables.
             engine.scheduler.wait_for_flush(newest)?;
             let change = Change::new_run(tables.iter().cloned());
             let installed = match engine
@@ -162,7 +161,7 @@ impl Drop for Ingestion {
     }
 }
 
-/// The keys of the tree from the first to the last of each table.
+/// The key range of each table, from its first to its last tree key.
 fn reach(tables: &[Arc<TableFile>]) -> ReadSet {
     let mut reach = ReadSet::default();
     for table in tables {

@@ -57,7 +57,7 @@ macro_rules! keyspace_methods {
             self.space().delete(key)
         }
 
-        /// Removes the keys at or behind `start` and before `end`: a batch of one, at the same cost
+        /// Removes the keys at or after `start` and before `end`: a batch of one, at the same cost
         /// for any number of keys. An empty range removes nothing.
         ///
         /// # Errors
@@ -175,22 +175,23 @@ macro_rules! keyspace_methods {
             self.space().cursor(snapshot)
         }
 
-        /// Compacts the keys from `from` (included) to `to` (excluded) into the last level, as far
-        /// as it was written before the call. Deleted and expired entries are gone then, and each
-        /// key lies in a single run. With [`Compaction::Fifo`](crate::Compaction::Fifo) nothing
-        /// changes its level. Does the work, or waits for the threads that do.
+        /// Compacts the keys from `from` (included) to `to` (excluded) into the last level. This
+        /// covers the writes made before the call. Afterwards deleted and expired entries are gone,
+        /// and each key is in a single run. With [`Compaction::Fifo`](crate::Compaction::Fifo) no
+        /// table changes its level. The call does the work itself, or waits for the threads that
+        /// do.
         ///
         /// # Errors
-        /// Whatever failed; nothing is lost.
+        /// Any failure; nothing is lost.
         pub fn compact_range(&self, from: &[u8], to: Option<&[u8]>) -> Result<(), Error> {
             self.space().compact_range(from, to)
         }
 
         /// Begins an ingestion of sorted entries, which is far cheaper than writing them.
         ///
-        /// Other writes may go on meanwhile. To the same keys, they count as made either before or
-        /// after the whole ingestion. Writes that depend on reads, by a transaction or
-        /// [`compare_and_set`](Self::compare_and_set), count as made before it.
+        /// Other writes may continue meanwhile. Writes to the same keys are ordered either before
+        /// or after the whole ingestion. Writes that depend on reads, by a transaction or
+        /// [`compare_and_set`](Self::compare_and_set), are ordered before it.
         ///
         /// If the keyspace is dropped meanwhile, [`Ingestion::finish`] fails.
         ///

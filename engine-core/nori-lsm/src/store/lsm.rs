@@ -37,7 +37,7 @@ use crate::{Error, LEVEL_MAX};
 #[derive(Debug, Clone)]
 pub struct Lsm {
     pub(super) engine: Arc<Engine>,
-    /// Ends with the last handle.
+    /// The background threads, which stop when the last handle is dropped.
     #[cfg(any(unix, windows))]
     pub(super) pool: Option<Arc<Pool>>,
 }
@@ -91,8 +91,8 @@ impl Lsm {
         Ok(lsm)
     }
 
-    /// Opens the store in `store`, or makes a new one if that is empty. Everything that was
-    /// acknowledged before is there afterwards.
+    /// Opens the store in `store`, or creates a new one if `store` is empty. Every acknowledged
+    /// write is recovered.
     ///
     /// # Errors
     /// `Io` with `Fenced` when another owner has the store open; `NoStore` when there is nothing to
@@ -100,7 +100,7 @@ impl Lsm {
     /// or missing; nothing that was stored is changed.
     ///
     /// # Panics
-    /// When a figure of `options` is outside its documented range.
+    /// When an option is outside its documented range.
     pub fn open_in(
         store: Arc<dyn BlockStore>,
         clock: Arc<dyn Clock>,
@@ -124,7 +124,7 @@ impl Lsm {
     ///
     /// # Errors
     /// `KeyTooLarge`, `ValueTooLarge`, `BatchTooLarge`, `KeyspaceDropped`: nothing was written.
-    /// `Log`: the batch may or may not be written; after `NoSpace` the store goes on once there is
+    /// `Log`: the batch may or may not be written; after `NoSpace` the store resumes once there is
     /// room. Any other: background work that had to come first failed, and nothing was written.
     pub fn write(&self, batch: WriteBatch) -> Result<SeqNo, Error> {
         self.engine.scheduler.write_throttled(batch.0)
@@ -163,8 +163,8 @@ impl Lsm {
         self.engine.scheduler.next_job()
     }
 
-    /// When [`next_job`](Self::next_job) may next return a job without any other call before: at
-    /// the end of a pause, or at a deadline. `None` when only other calls can create work.
+    /// The next time at which [`next_job`](Self::next_job) may return a job without any other call
+    /// in between: the end of a pause, or a deadline. `None` when only other calls can create work.
     #[must_use]
     pub fn next_due(&self) -> Option<Mono> {
         self.engine.scheduler.next_due()
@@ -173,13 +173,13 @@ impl Lsm {
     /// Does background work, or waits for the threads that do, until none is left.
     ///
     /// # Errors
-    /// That of a job that was stepped here; the store is as it was before the job. `Failed` when
-    /// jobs cannot be installed any more.
+    /// The error of a job that this call stepped; the store is as it was before the job. `Failed`
+    /// when jobs cannot be installed any more.
     pub fn settle(&self) -> Result<(), Error> {
         self.engine.scheduler.settle()
     }
 
-    /// Makes the active memtable wait for its flush, if anything is in it: a flush job follows.
+    /// Queues the active memtable for a flush job, unless it is empty.
     pub fn rotate(&self) {
         if self.engine.context.check_writable().is_ok() {
             self.engine.writer.rotate_unless_empty();
@@ -189,7 +189,7 @@ impl Lsm {
     /// Flushes everything written before the call: does the work, or waits for the threads that do.
     ///
     /// # Errors
-    /// Whatever failed; what is not flushed stays in memory and in the log.
+    /// Any error of the flush. Unflushed writes stay in memory and in the log.
     pub fn flush(&self) -> Result<(), Error> {
         self.engine.scheduler.flush_all()
     }
@@ -269,12 +269,12 @@ impl Lsm {
         self.engine.scheduler.scrubbed()
     }
 
-    /// Figures about the store.
+    /// Statistics of the store.
     #[must_use]
     pub fn stats(&self) -> Stats {
         let flushed_seqno = self.flushed_seqno();
         let bytes = |memtable: &Arc<Memtable>| memtable.bytes();
-        // Before the view is taken, so that no memtable counts twice.
+        // Read this before taking the view, so that no memtable counts twice.
         let memtable_held_bytes = self.engine.current.pins.flushed().iter().map(bytes).sum();
         let view = self.engine.current.view();
         let counters = self.engine.scheduler.counters();
@@ -321,7 +321,8 @@ impl Lsm {
         }
     }
 
-    /// Marks the log as cleanly closed. Reads go on; writes fail. Without a log nothing happens.
+    /// Marks the log as cleanly closed. Reads still work, but writes fail. Does nothing without a
+    /// log.
     ///
     /// # Errors
     /// `Log`; nothing acknowledged is lost.

@@ -18,7 +18,7 @@ use crate::tree::change::Change;
 use crate::tree::run_writer::RunWriter;
 use crate::write::read_set::ReadSet;
 
-/// Gives the entries that a range is to hold, ascending; `None` behind the last.
+/// Yields the new entries of the ranges in ascending order, then `None`.
 pub(crate) type Entries<'a> = dyn FnMut() -> Result<Option<(Bytes, Bytes)>, Error> + 'a;
 
 impl Engine {
@@ -66,7 +66,7 @@ impl Engine {
         installed.map(|()| seqno)
     }
 
-    /// Writes what the ranges are to hold.
+    /// Writes the new entries of the ranges to `out`.
     fn write_entries(
         &self,
         seqno: SeqNo,

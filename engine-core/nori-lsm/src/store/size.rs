@@ -22,7 +22,7 @@ impl KeyspaceRef<'_> {
     }
 }
 
-/// The share of `table` that lies at or behind `start` and before `end`.
+/// The share of `table` that lies at or after `start` and before `end`.
 fn size_between(table: &TableFile, start: &[u8], end: &[u8]) -> Result<u64, Error> {
     let meta = table.meta();
     if start >= end || meta.ends_before(start) || *meta.smallest >= *end {

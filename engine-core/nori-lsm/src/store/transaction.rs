@@ -36,7 +36,7 @@ use crate::write::read_set::ReadSet;
 /// [`Error::Conflict`] when something that it read was written meanwhile. Then nothing was written;
 /// try again with a new transaction. Dropping a transaction discards it.
 ///
-/// Only what was read can conflict. Blind writes and operands are therefore always accepted.
+/// Only reads can conflict. Blind writes and operands are therefore always accepted.
 pub struct Transaction {
     lsm: Lsm,
     /// The snapshot that it began with.
@@ -87,7 +87,7 @@ impl Transaction {
     /// As [`get`](Self::get), in a keyspace.
     ///
     /// # Errors
-    /// As there.
+    /// As [`get`](Self::get).
     pub fn get_in(&mut self, keyspace: &Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
         self.read(keyspace.id(), key)
     }
@@ -120,7 +120,7 @@ impl Transaction {
     }
 
     /// The first key of `range` and its value. Only the keys up to it count as read, so writes
-    /// behind it do not conflict.
+    /// after it do not conflict.
     ///
     /// # Errors
     /// As [`Iter::next`].
@@ -131,7 +131,7 @@ impl Transaction {
     /// As [`first`](Self::first), in a keyspace.
     ///
     /// # Errors
-    /// As there.
+    /// As [`first`](Self::first).
     pub fn first_in(
         &mut self,
         keyspace: &Keyspace,
@@ -151,7 +151,7 @@ impl Transaction {
 
     writing_methods!();
 
-    /// Why its commit will fail, once its writes are over a limit; see
+    /// The error that the commit will return, once the writes exceed a limit; see
     /// [`WriteBatch::refusal`](crate::WriteBatch::refusal).
     #[must_use]
     pub const fn refusal(&self) -> Option<&Error> {

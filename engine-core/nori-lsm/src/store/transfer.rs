@@ -12,10 +12,10 @@ use nori_sstable::{TableMeta, ValueFileMeta};
 use crate::Error;
 use crate::store::verify::{verify_table, verify_value_file};
 
-/// How far a long operation is.
+/// The progress of a long operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
-    /// What it works on.
+    /// The object that is being processed.
     pub object: ObjectId,
     /// Bytes that were read, copied or verified.
     pub done: u64,
@@ -30,7 +30,7 @@ pub(crate) struct Transfer<'a> {
     done: u64,
     total: u64,
     progress: &'a mut dyn FnMut(Progress),
-    /// What was made in the target.
+    /// The objects created in the target.
     made: Vec<ObjectId>,
 }
 
@@ -140,7 +140,8 @@ impl<'a> Transfer<'a> {
         Ok(target.sync()?)
     }
 
-    /// Deletes the copies. What cannot be deleted is debris that no manifest names.
+    /// Deletes the copies. A copy that cannot be deleted remains as an orphan that no manifest
+    /// names.
     pub(crate) fn undo(self) {
         for id in self.made {
             let _ = self.to.delete(id);

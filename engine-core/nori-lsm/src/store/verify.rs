@@ -18,7 +18,7 @@ use crate::tree::value_file::pointer_in;
 use crate::tree::version_edit::{LiveSet, LiveTable};
 use crate::{Damage, Error, Lsm};
 
-/// What was read, and what was found.
+/// The result of a verification.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Verified {
@@ -82,10 +82,11 @@ impl Lsm {
 }
 
 /// Reads every byte of a store, or of a store of backups, even if it does not open. Takes no lock,
-/// so the store must not be open. `log` is where its log lies; `None` when it has none.
+/// so the store must not be open. `log` is the block store of its log, or `None` if it has no log.
 ///
 /// # Errors
-/// `NoStore` when there is nothing; else where the host fails. Damage is no error.
+/// `NoStore` when there is nothing to verify, or an I/O error of the host. Damage is reported in
+/// the result.
 pub fn verify_store(
     store: &dyn BlockStore,
     log: Option<&dyn BlockStore>,
@@ -127,11 +128,12 @@ pub fn verify_store(
     Ok(verification.verified)
 }
 
-/// Reads every byte of a log that is not that of a store of this crate, such as the replicated log
-/// of a node. Takes no lock, so the log must not be open. A torn tail is no damage.
+/// Reads every byte of a standalone log, such as the replicated log of a node. Takes no lock, so
+/// the log must not be open. A torn tail does not count as damage.
 ///
 /// # Errors
-/// `NoStore` when there is no segment; else where the host fails. Damage is no error.
+/// `NoStore` when there is no segment, or an I/O error of the host. Damage is reported in the
+/// result.
 pub fn verify_log(
     log: &dyn BlockStore,
     progress: &mut dyn FnMut(Progress),
@@ -310,7 +312,7 @@ impl<'a> Verification<'a> {
                 self.record_damage(segment.object, bad)?;
             }
         }
-        // A damaged log does not tell where it begins and ends.
+        // The start and end of a damaged log are unknown.
         let whole = found.recovery.corrupt.is_empty();
         if let Err(missing) = found.recovery.holds_from(from)
             && whole
@@ -354,7 +356,7 @@ pub(crate) fn verify_table(
     first.map_or(Ok(()), Err)
 }
 
-/// As [`verify_table`], but goes on behind damage while `found` returns true.
+/// As [`verify_table`], but continues past damage while `found` returns true.
 ///
 /// # Errors
 /// `Corrupt` when it is missing; `Table` when it cannot be opened.
@@ -406,7 +408,7 @@ pub(crate) fn verify_value_file(
     Ok(())
 }
 
-/// Compares what `table` points to with what the manifest says of it.
+/// Compares the value pointers in `table` with the totals that the manifest records for it.
 ///
 /// # Errors
 /// `Corrupt` when they differ; `Table` when the table cannot be read.
@@ -445,5 +447,5 @@ fn verify_pointers(store: &dyn BlockStore, live: &LiveSet, table: &LiveTable) ->
 }
 
 const ADVANCE_BYTES: u64 = 1 << 20;
-/// Most damages that are reported for one table.
+/// The maximum number of findings reported for one table.
 const DAMAGES_MAX: usize = 100;

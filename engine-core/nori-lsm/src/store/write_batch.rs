@@ -13,9 +13,11 @@ use crate::memory::batch::Batch;
 use crate::store::keyspace::Keyspace;
 use crate::store::writing_methods::writing_methods;
 
-/// Writes that happen together: all of them or none, in all keyspaces, whatever happens.
+/// An atomic group of writes: either all take effect or none, across all keyspaces and even after a
+/// crash.
 ///
-/// Of several writes to one key the last counts; a range is deleted as of its place in the batch.
+/// If a key is written several times, the last write wins. A range deletion covers earlier writes
+/// in the batch, but not later ones.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct WriteBatch(pub(crate) Batch);
 
@@ -52,8 +54,8 @@ impl WriteBatch {
         self.0.bytes()
     }
 
-    /// Why no store will accept it, once a key, a value or the batch itself is over its limit.
-    /// Further writes are not added then.
+    /// The error that writing the batch will return, once a key, a value or the batch itself
+    /// exceeds its limit. Further writes are then ignored.
     #[must_use]
     pub const fn refusal(&self) -> Option<&Error> {
         self.0.refusal()

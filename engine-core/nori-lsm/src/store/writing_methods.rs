@@ -63,7 +63,7 @@ macro_rules! writing_methods {
                 .hold(keyspace)
         }
 
-        /// Removes the keys at or behind `start` and before `end`, as one write whatever their
+        /// Removes the keys at or after `start` and before `end`, as one write whatever their
         /// number. An empty range is no write.
         pub fn delete_range(&mut self, start: &[u8], end: &[u8]) -> &mut Self {
             self.clear(start..end)

@@ -5,15 +5,15 @@ use alloc::vec::Vec;
 use crate::tree::guards::Slots;
 use crate::tree::levels::Levels;
 
-/// What lies in one slot.
+/// The bytes and runs in one slot.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Cell {
     pub(crate) bytes: u64,
     pub(crate) runs: u64,
 }
 
-/// The bytes and runs of `level` in each of `slots`. A table over several slots counts in each for
-/// its share.
+/// The bytes and runs of `level` in each of `slots`. The bytes of a table that spans several slots
+/// are split evenly among them.
 pub(crate) fn cells(levels: &Levels, level: u8, slots: &Slots) -> Vec<Cell> {
     let mut cells = alloc::vec![Cell::default(); slots.len()];
     let mut seen = alloc::vec![0_usize; slots.len()];

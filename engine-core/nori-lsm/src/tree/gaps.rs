@@ -5,8 +5,8 @@
 //! that were put since, which the memtables list. If some of those writes are in tables already,
 //! the reader steps through the range and remembers it anew.
 //!
-//! Without gaps, each look at the head of a queue visits every tombstone that no compaction has
-//! dropped yet.
+//! Without gaps, each read of the head of a queue would visit every tombstone that no compaction
+//! has dropped yet.
 
 use alloc::collections::VecDeque;
 
@@ -67,7 +67,7 @@ impl Gap {
         *self.start <= *key && *key < *self.end
     }
 
-    /// Shrinks to the side of `put` on which `key` lies.
+    /// Shrinks the gap to exclude `put`, keeping the side that contains `key`.
     pub(crate) fn leave_out(&mut self, put: &[u8], key: &[u8]) {
         match put < key {
             _ if !self.holds(put) => {}

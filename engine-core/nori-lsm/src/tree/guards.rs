@@ -1,9 +1,9 @@
 //! The keys that cut levels into slots.
 //!
 //! **Invariant: a guard of a level is a guard of every level below it, and no table crosses a guard
-//! of its level.** The key of a guard belongs to the slot on its right. A guard is made in the last
-//! level, between two tables of a slot that has grown. The levels above take it over as they grow.
-//! A guard with almost nothing on either side is dropped.
+//! of its level.** The key of a guard belongs to the slot on its right. A guard is created in the
+//! last level, between two tables of a slot that has grown. The levels above adopt it as they grow.
+//! A guard with almost no data on either side is dropped.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -42,7 +42,7 @@ impl Slots {
         Self { guards }
     }
 
-    /// The guards of `level` out of all.
+    /// Selects the guards of `level` from the guards of all levels.
     pub(crate) fn of_level(guards: &BTreeMap<Bytes, u8>, level: u8) -> Self {
         let of_level = guards.iter().filter(|(_, from)| **from <= level);
         Self::new(of_level.map(|(key, _)| key.clone()).collect())
@@ -57,7 +57,7 @@ impl Slots {
         self.guards.len() + 1
     }
 
-    /// The slot that `key` lies in.
+    /// The slot that `key` is in.
     pub(crate) fn of(&self, key: &[u8]) -> usize {
         self.guards.partition_point(|guard| **guard <= *key)
     }
@@ -94,8 +94,9 @@ impl Slots {
     }
 }
 
-/// The changes of guards once tables of `range` were written to `level`, as fields of an edit. A
-/// slot should hold `slot_bytes`; a slot of more than twice as much is split.
+/// Returns the guard changes, as fields of an edit, after tables of `range` were written to
+/// `level`. The target size of a slot is `slot_bytes`. A slot of more than twice that size is
+/// split.
 pub(crate) fn changes(
     levels: &Levels,
     level: u8,
@@ -142,8 +143,8 @@ fn split(
     let mut part = 0;
     let mut largest: Option<&TableMeta> = None;
     for table in tables {
-        // No table of the level crosses a guard. Above the last level, a guard is one of the level
-        // below too.
+        // No table of the level may cross a new guard. Above the last level, a new guard must
+        // already be a guard of the level below.
         let free = largest.is_some_and(|before| before.ends_before(&table.smallest));
         let guard = match (free, below) {
             (false, _) => None,
@@ -218,7 +219,7 @@ pub(crate) fn slots(guards: &BTreeMap<Bytes, u8>) -> [Arc<Slots>; LEVEL_COUNT - 
     })
 }
 
-/// Stands in place of a guard's level: the guard is dropped.
+/// A pseudo level that marks a guard as dropped.
 pub(crate) const GUARD_DROPPED: u8 = LEVEL_MAX + 1;
 
 #[cfg(test)]

@@ -62,7 +62,7 @@ impl HeatMap {
         }
     }
 
-    /// The same counts for other slots: a new slot inherits its share.
+    /// Redistributes the counts over `slots`. Each new slot inherits its share of the old counts.
     pub(crate) fn resized(&self, slots: Arc<Slots>) -> Self {
         let mut next = Self::new(slots);
         next.sampler = Arc::clone(&self.sampler);
@@ -78,8 +78,8 @@ impl HeatMap {
         next
     }
 
-    /// Counts a look-up of `key` that reached the tables; `runs` says how many runs lie over the
-    /// key.
+    /// Counts a look-up of `key` that reached the tables. `runs` returns the number of runs that
+    /// overlap the key.
     pub(crate) fn note_get(&self, key: &[u8], runs: impl FnOnce() -> usize) {
         if self.is_chosen() {
             self.sampler.gets.fetch_add(1, Ordering::Relaxed);
@@ -190,12 +190,13 @@ impl Counted {
 }
 
 impl Sampler {
-    /// The number of this read, if it is to be counted. Reads at the same moment may share a
-    /// number, which costs less than making sure that they do not.
+    /// Returns the number of this read if it is sampled. Concurrent reads may get the same number,
+    /// which is cheaper than preventing it.
     fn choose(&self) -> Option<u64> {
         let number = self.reads.load(Ordering::Relaxed);
         self.reads.store(number.wrapping_add(1), Ordering::Relaxed);
-        // Multiples of the golden ratio fill the unit interval evenly; a 64th of it counts.
+        // Multiples of the golden ratio fill the unit interval evenly. A read is sampled if it
+        // falls in the first 64th.
         let place = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         (place < u64::MAX / SAMPLED_ONE_IN).then_some(number)
     }

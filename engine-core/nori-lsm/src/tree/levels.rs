@@ -1,10 +1,10 @@
 //! The live tables, by level.
 //!
-//! **Invariant: of two versions of a key the newer stands in the earlier run.** Level 0 is a list
-//! of runs, the newest first. Each further level is a stack of lanes, each a run of its own, the
-//! newest on top. Above lane 0, each table overlaps one in the lane below. The tables of a run
-//! ascend and share no key, and none crosses a guard of its level. A `Levels` never changes: an
-//! edit makes a new one.
+//! **Invariant: the newer of two versions of a key is in the earlier run.** Level 0 is a list of
+//! runs, the newest first. Each further level is a stack of runs called lanes, the newest on top.
+//! Above lane 0, each table overlaps a table in the lane below. The tables of a run ascend and
+//! share no key, and none crosses a guard of its level. A `Levels` is immutable: an edit creates a
+//! new one.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
@@ -32,7 +32,7 @@ pub(crate) struct Levels {
     pub(crate) generation: u64,
     /// Level 0, the newest run first.
     pub(crate) fresh: Vec<Arc<Run>>,
-    /// The most runs of level 0 that lie over one slot of the last level.
+    /// The maximum number of level 0 runs that overlap one slot of the last level.
     pub(crate) fresh_depth: u32,
     /// Levels 1 and up, each with lane 0 first.
     sorted: [Vec<Arc<Run>>; LEVEL_COUNT - 1],
@@ -265,7 +265,7 @@ impl Levels {
         self.heat = Arc::new(self.heat.resized(Arc::clone(finest)));
     }
 
-    /// Panics where the tables break an invariant: costly.
+    /// Panics if the tables violate an invariant. This check is expensive.
     pub(crate) fn check(&self) {
         for level in 1..=LEVEL_MAX {
             let (lanes, slots) = (self.lanes(level), self.slots(level));
@@ -305,7 +305,8 @@ impl Levels {
         self.fresh.iter().chain(sorted)
     }
 
-    /// The runs of `level`: of level 0 the newest first, below lane 0 first.
+    /// The runs of `level`. In level 0 the newest run comes first. In other levels lane 0 comes
+    /// first.
     pub(crate) fn lanes(&self, level: u8) -> &[Arc<Run>] {
         match level {
             0 => &self.fresh,
@@ -318,7 +319,8 @@ impl Levels {
         &self.slots[usize::from(level) - 1]
     }
 
-    /// The lowest lane of `level` above all that `meta` overlaps there, except for `removed`.
+    /// The lowest lane of `level` that is above all tables that overlap `meta`, ignoring the tables
+    /// in `removed`.
     pub(crate) fn lane_for(&self, level: u8, meta: &TableMeta, removed: &BTreeSet<u64>) -> u64 {
         let lanes = self.lanes(level).iter().rev();
         let below = lanes.clone().find(|lane| {
@@ -378,7 +380,7 @@ impl Levels {
         Ok(())
     }
 
-    /// Whether a table of `level` or below may hold a key at or behind `start` and before `end`,
+    /// Whether a table of `level` or below may hold a key at or after `start` and before `end`,
     /// apart from `inputs`.
     pub(crate) fn is_any_below(
         &self,
@@ -420,7 +422,7 @@ fn lane_index(lane: u64) -> usize {
 const LANE_COUNT: usize = 8;
 const _: () = assert!(LANE_COUNT as u64 == LANES_MAX);
 
-/// Whether `live` fulfils what [`Levels`] relies on.
+/// Checks that `live` satisfies the invariants that [`Levels`] relies on.
 pub(crate) fn check(live: &LiveSet) -> Result<(), Damage> {
     let mut tables: Vec<_> = live.tables.values().collect();
     tables.sort_unstable_by_key(|t| (t.level, t.run, &t.meta.smallest));

@@ -1,14 +1,14 @@
 //! The list of live tables, as a log of edits.
 //!
-//! **Invariant: an edit counts once it is synced, and damage to a single record never makes an
-//! acknowledged edit disappear silently.** Each record carries the watermark: where the last
-//! completed sync ended. After every edit a seal is appended and synced, which says how far the
-//! edit reached. Bad bytes below any watermark are corruption; above all watermarks they are a torn
-//! tail.
+//! **Invariant: an edit takes effect once it is synced, and damage to a single record never makes
+//! an acknowledged edit disappear silently.** Each record carries a watermark: the offset at which
+//! the last completed sync ended. After every edit, a seal record is appended and synced. Its
+//! watermark marks the end of the edit. Bad bytes below any watermark are corruption. Bad bytes
+//! above all watermarks are a torn tail.
 //!
-//! A manifest is replaced by a whole new one (rollover) when it has grown and at every open: write
-//! and sync N+1; append and sync `superseded by N+1` to N (the commit point); barrier; delete N.
-//! An open thereby makes durable what it recovered, before anything is built on it.
+//! A manifest is replaced by a new one (rollover) when it has grown and at every open. The steps
+//! are: write and sync N+1; append and sync `superseded by N+1` to N (the commit point); barrier;
+//! delete N. An open thereby makes the recovered state durable before anything is built on it.
 
 mod inspect;
 pub(crate) mod record;
@@ -59,8 +59,8 @@ impl Manifest {
     /// Starts a new manifest with all of `recovered` and makes it the store's only one.
     ///
     /// # Errors
-    /// The old manifest still counts, unless the error is `SyncFailed`; then either may count, and
-    /// both have the same content.
+    /// The old manifest stays current, unless the error is `SyncFailed`. Then either may be
+    /// current, and both have the same content.
     pub(crate) fn start(
         store: Arc<dyn BlockStore>,
         entropy: Arc<dyn Entropy>,
@@ -72,9 +72,9 @@ impl Manifest {
         if let Some(current) = recovered.current {
             current.supersede(manifest.successor())?;
         }
-        // One by one. Debris goes first, since it must not outlive the beginning of the chain. Then
-        // the oldest goes first, since a manifest that comes back after a crash must find its
-        // successor.
+        // Delete them one by one. Leftovers of incomplete rollovers are deleted first, since they
+        // must not outlive the start of the chain. The chain is then deleted oldest first, since a
+        // manifest that reappears after a crash must find its successor.
         for number in recovered.old {
             manifest.store.barrier()?;
             manifest.forget(number)?;
@@ -83,7 +83,7 @@ impl Manifest {
         Ok(manifest)
     }
 
-    /// The manifest that counts, as it was read; no edit can be made.
+    /// Opens the current manifest as it was recovered. It accepts no edits.
     ///
     /// # Errors
     /// `NoStore` when there is none.
@@ -155,8 +155,9 @@ impl Manifest {
     /// Makes `edit` durable.
     ///
     /// # Errors
-    /// `Io` with `NoSpace` and other failures of the append: the edit does not count. `SyncFailed`:
-    /// it may or may not, and every later edit fails with [`Error::Failed`].
+    /// After `Io` with `NoSpace` or another failure of the append, the edit has no effect. After
+    /// `SyncFailed` it may or may not be durable, and every later edit fails with
+    /// [`Error::Failed`].
     pub(crate) fn commit(&mut self, edit: &VersionEdit) -> Result<(), Error> {
         if self.failed {
             return Err(Error::Failed);
@@ -174,8 +175,8 @@ impl Manifest {
         self.append_synced(Kind::Edit, &edit.encode())?;
         self.live.apply(edit).expect(fits);
         self.trial = Some(trial);
-        // The edit is durable. The seal only lets damage to the edit be told from a torn tail, and
-        // the next record does so too. If the sync fails here, the next edit reports it.
+        // The edit is durable. The seal only distinguishes damage to the edit from a torn tail, and
+        // the next record does that too. If the sync fails here, the next edit reports it.
         if let Err(error) = self.seal() {
             self.failed |= error.kind() != Some(IoErrorKind::NoSpace);
         }
@@ -219,8 +220,9 @@ impl Manifest {
         let next = match named {
             Ok(next) => next,
             Err(error) => {
-                // Delete the new manifest, which no other names. After a failed sync this one may
-                // name it; then the next open decides, and both have the same tables.
+                // Delete the new manifest, since no other manifest names it. After a failed sync,
+                // keep it, since this manifest may name it. The next open then decides, and both
+                // have the same tables.
                 if !self.failed {
                     let _ = self.forget(number);
                 }
@@ -283,7 +285,7 @@ impl Manifest {
     fn append_synced_bytes(&mut self, bytes: &[u8]) -> Result<(), Error> {
         let at = align_up(self.end, self.head.align);
         if let Err(error) = append(&*self.object, at, bytes) {
-            // NoSpace: none of it counts, and the same range may be appended again.
+            // After `NoSpace` the append has no effect, and the same range may be appended again.
             self.failed = error.kind != IoErrorKind::NoSpace;
             return Err(error.into());
         }
@@ -318,7 +320,7 @@ pub(crate) struct Predecessor {
 
 impl Predecessor {
     /// The commit point of a rollover at open. Bytes of a torn tail stay where they are; the
-    /// record goes behind them.
+    /// record goes after them.
     fn supersede(self, successor: Successor) -> Result<(), Error> {
         let at = align_up(self.object.len()?, self.head.align);
         let bytes = successor.encode_twice(&self.head, at, self.watermark);

@@ -30,8 +30,8 @@ pub(crate) struct RunWriter {
     cut_bytes: u64,
     /// No table crosses one of these.
     guards: Slots,
-    /// A table of at least `border_bytes` ends at these keys, so that it lies over one slot of the
-    /// level below. It also ends where its keyspace ends.
+    /// A table of at least `border_bytes` ends at these keys, so that it overlaps only one slot of
+    /// the level below. It also ends where its keyspace ends.
     borders: Slots,
     border_bytes: u64,
     /// The first key that the table under construction may not hold, and the first border in it.
@@ -41,7 +41,7 @@ pub(crate) struct RunWriter {
     filter_bits: Option<u32>,
     /// Range tombstones of the whole run; each table gets its part.
     ranges: RangeTombstones,
-    /// Where the table under construction begins: behind everything in the tables before.
+    /// Where the table under construction begins: after everything in the tables before.
     from: Vec<u8>,
     values: ValueWriter,
     builder: Option<Box<TableBuilder>>,
@@ -69,8 +69,8 @@ impl RunWriter {
         }
     }
 
-    /// Cuts tables at the guards of `level`, which is not level 0, and small ones at those of the
-    /// level below.
+    /// Cuts tables at the guards of `level`, which is not level 0. Tables of at least
+    /// `border_bytes` are also cut at the guards of the level below.
     pub(crate) fn for_level(mut self, levels: &Levels, level: u8) -> Self {
         self.guards = levels.slots(level).clone();
         if level < LEVEL_MAX {
@@ -79,7 +79,8 @@ impl RunWriter {
         self
     }
 
-    /// Cuts tables at the guards of `level`, which is not level 0, where that is worth a table.
+    /// Cuts tables at the guards of `level`, which is not level 0, unless the table would be too
+    /// small.
     pub(crate) fn above_level(mut self, levels: &Levels, level: u8, options: &Options) -> Self {
         self.borders = levels.slots(level).clone();
         let least = u64::from(options.table.block_bytes);
@@ -150,7 +151,7 @@ impl RunWriter {
                 self.end_slots(tree, Some(key))?;
             } else if is_behind(&self.border) {
                 if builder.size_estimate() >= self.border_bytes {
-                    // Range tombstones behind the border belong to the next table.
+                    // Range tombstones after the border belong to the next table.
                     let border = self.border.take();
                     self.cut(border.as_deref())?;
                 } else {
@@ -167,7 +168,7 @@ impl RunWriter {
         Ok(())
     }
 
-    /// The first border behind `key`: of a slot below, or of its keyspace.
+    /// The first border after `key`: of a slot below, or of its keyspace.
     fn border_behind(&self, key: &[u8]) -> Option<Bytes> {
         let end = keys::end_of(keys::id_of(key));
         let slot = self.borders.guards().get(self.borders.of(key));
@@ -293,6 +294,5 @@ impl fmt::Debug for RunWriter {
     }
 }
 
-/// A table is cut at a border once it has one part in this many of the bytes at which it is cut
-/// anyway.
+/// A table is cut at a border once it has reached its target size divided by this number.
 const BORDER_FRACTION: u64 = 32;

@@ -1,4 +1,4 @@
-//! A table of the live set, open.
+//! An open table of the live set.
 //!
 //! **Invariant: a table that left the live set is deleted once it has no readers, and not before.**
 //! Readers hold a handle. When the last handle on an obsolete table is dropped, its number goes to
@@ -33,7 +33,7 @@ pub(crate) struct TableFile {
 #[derive(Debug)]
 pub(crate) struct Garbage {
     objects: Mutex<Vec<ObjectId>>,
-    /// Where the threads wait that can delete them.
+    /// Wakes the threads that can delete the objects.
     work: Arc<Park>,
 }
 
@@ -41,7 +41,7 @@ impl TableFile {
     /// Opens a table that the manifest names.
     ///
     /// # Errors
-    /// `Corrupt` when it is not there, or not the one that the manifest means.
+    /// `Corrupt` when the table is missing or does not match the manifest.
     pub(crate) fn open(
         store: &dyn BlockStore,
         cache: &Arc<BlockCache>,
@@ -70,7 +70,7 @@ impl TableFile {
         self.meta().size + values
     }
 
-    /// The value file that a value of `kind` lies in, if it lies in one.
+    /// The value file that a value of `kind` is in, if it is in one.
     ///
     /// # Errors
     /// `Corrupt` when the table points into none.

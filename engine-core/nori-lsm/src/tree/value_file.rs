@@ -1,4 +1,4 @@
-//! A value file of the live set, open.
+//! An open value file of the live set.
 //!
 //! **Invariant: a value file lives as long as a live table or a reader's view refers to it.**
 //! Tables hold handles on the files that they point into. When the last handle on a file that left
@@ -37,7 +37,7 @@ pub(crate) struct ValueRef {
     pub(crate) bytes: u64,
 }
 
-/// Reads values of several files, those of each file nearly in the order in which they lie.
+/// Reads values from several files. The reads of each file are expected to be nearly sequential.
 #[derive(Debug)]
 pub(crate) struct ValueReaders {
     options: IterOptions,
@@ -64,7 +64,7 @@ impl ValueFileHandle {
     /// Opens a value file that the manifest names.
     ///
     /// # Errors
-    /// `Corrupt` when it is not there; `Table` when it is not the one that the manifest means.
+    /// `Corrupt` when the file is missing; `Table` when it does not match the manifest.
     pub(crate) fn open(
         store: &dyn BlockStore,
         cache: &Arc<BlockCache>,
@@ -94,7 +94,7 @@ impl ValueFileHandle {
         self.obsolete.store(true, Ordering::Release);
     }
 
-    /// The value under `pointer`, as a table has it.
+    /// Reads the value that `pointer` refers to. `pointer` is encoded as in a table.
     ///
     /// # Errors
     /// `Table`; `Corrupt` when the pointer is malformed.
@@ -176,7 +176,7 @@ impl ValueFiles {
         self.by_uid.insert(uid, Arc::clone(values));
     }
 
-    /// The file that `pointer`, as a table has it, leads into.
+    /// The file that `pointer` refers to. `pointer` is encoded as in a table.
     ///
     /// # Errors
     /// `Corrupt` when there is none.
@@ -195,10 +195,10 @@ impl ValueFiles {
     }
 }
 
-/// The file among `refs`, sorted by uid, that a value of `kind` lies in, if it lies in one.
+/// The file among `refs`, sorted by uid, that a value of `kind` is in, if it is in one.
 ///
 /// # Errors
-/// `Corrupt` on `table` when it lies in none of them.
+/// `Corrupt` on `table` when it is in none of them.
 pub(crate) fn file_of(
     refs: &[ValueRef],
     table: u64,
@@ -216,7 +216,7 @@ pub(crate) fn file_of(
     Ok(Some(Arc::clone(&known.values)))
 }
 
-/// The pointer in what is stored for a value of `kind`, which is behind its time if it has one.
+/// Extracts the pointer from a stored value of `kind`. It follows the expiry time, if there is one.
 pub(crate) fn pointer_in(kind: ValueKind, stored: &[u8]) -> &[u8] {
     stored.get(time_bytes(kind)..).unwrap_or(&[])
 }
@@ -267,7 +267,7 @@ fn uid_of(pointer: &[u8]) -> Option<u64> {
     pointer.first_chunk().map(|uid| u64::from_le_bytes(*uid))
 }
 
-/// Files that are read at once, each with a range of its own in memory.
+/// The maximum number of files that are read at once. Each reader buffers a range of its file.
 const READERS_MAX: usize = 16;
 
 const fn bad_pointer(object: ObjectId) -> Error {

@@ -1,8 +1,8 @@
 //! How much of each value file tables still point to, and which files are to be reclaimed.
 //!
-//! **Invariant: a file is here as long as a live table points into it**, with the total bytes of
-//! the values that tables point to. The rest of it is garbage, which takes space until the last
-//! pointer into the file is gone. A file with much garbage is *due*: a compaction that meets a
+//! **Invariant: a file is tracked as long as a live table points into it**, with the total bytes of
+//! the values that tables point to. The rest of the file is garbage, which takes space until the
+//! last pointer into the file is gone. A file with much garbage is *due*: a compaction that reads a
 //! pointer into it moves the value to another file. If that frees too little, the slot that points
 //! to most of the values in due files is compacted to move them.
 
@@ -88,7 +88,8 @@ impl ValueUsage {
         due.map(|used| used.values.meta().uid).collect()
     }
 
-    /// Garbage in these files for each hundred bytes that tables point to in all files.
+    /// The garbage in the files that are due at `one_in`, as a percentage of the referenced bytes
+    /// in all files.
     pub(crate) fn garbage_percent(&self, one_in: u64) -> u64 {
         let due = self.by_number.values().filter(|used| used.is_due(one_in));
         let garbage: u64 = due.map(Used::garbage).sum();

@@ -1,8 +1,8 @@
 //! Puts large values into value files while tables are written.
 //!
-//! **Invariant: when tables are finished, so is every value file that they point into**: it is
-//! durable before the manifest can name either. Until then nothing refers to it, and a job that is
-//! given up hands it to the garbage.
+//! **Invariant: when tables are finished, so is every value file that they point into.** The file
+//! is durable before the manifest can name it or the tables. Until then nothing refers to the file,
+//! and an abandoned job adds it to the garbage list.
 //!
 //! Values that already lie in files stay there, and only their pointers are copied. Values in files
 //! with much garbage are moved to new files.
@@ -31,7 +31,7 @@ pub(crate) struct ValueWriter {
     /// The numbers of all files so far, the one under construction included.
     numbers: Vec<u64>,
     done: Vec<(u64, ValueFileMeta)>,
-    /// What the table under construction points into: bytes by uid.
+    /// The bytes that the table under construction references in each value file, by uid.
     refs: Refs,
     /// What the table stores for the current value.
     stored: Vec<u8>,
@@ -39,7 +39,7 @@ pub(crate) struct ValueWriter {
     relocated_bytes: u64,
 }
 
-/// What a table points into: bytes by uid.
+/// The bytes that a table references in each value file, by uid.
 pub(crate) type Refs = BTreeMap<u64, u64>;
 
 impl Default for ValueWriter {
@@ -105,7 +105,7 @@ impl ValueWriter {
         Ok((key, &self.stored))
     }
 
-    /// Whether a value of so many bytes is to lie in a file.
+    /// Whether a value of this size belongs in a value file.
     fn takes(&self, tree: &Tree, kind: ValueKind, bytes: usize) -> bool {
         matches!(kind, ValueKind::Put | ValueKind::Expiring)
             && (tree.context.options.value_separation)
@@ -159,7 +159,7 @@ impl ValueWriter {
         Ok(())
     }
 
-    /// What the table that was just finished points into.
+    /// Takes the value file references of the table that was just finished.
     pub(crate) fn take_refs(&mut self) -> Refs {
         core::mem::take(&mut self.refs)
     }

@@ -1,8 +1,8 @@
 //! One change to the set of live tables, and the set after all changes.
 //!
-//! **Invariant: an edit fits the set it is applied to: it removes what is there and adds what is
-//! not.** Numbers only grow. An edit is a list of tagged fields in ascending order of their tags; a
-//! reader refuses a tag that it does not know, since the field may matter.
+//! **Invariant: an edit fits the set it is applied to: it removes only existing entries and adds
+//! only new ones.** Numbers only grow. An edit is a list of tagged fields in ascending order of
+//! their tags. A reader rejects an unknown tag, since the field may matter.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
@@ -24,7 +24,7 @@ use crate::{Damage, LANES_MAX, LEVEL_COUNT, LEVEL_MAX};
 pub(crate) struct VersionEdit {
     /// Every table made from now on has this number or a higher one.
     pub(crate) next_table: u64,
-    /// The highest seqno that tables know of; writes that are not flushed yet may be above it.
+    /// The highest seqno recorded for tables. Unflushed writes may be above it.
     pub(crate) last_seqno: SeqNo,
     /// The log's batches up to here are in tables.
     pub(crate) flushed_seqno: SeqNo,
@@ -47,12 +47,12 @@ pub(crate) struct VersionEdit {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LiveTable {
     pub(crate) level: u8,
-    /// In level 0 its run; a higher run is newer. In other levels its lane; of two versions of a
-    /// key the newer stands in the higher lane.
+    /// In level 0 its run; a higher run is newer. In other levels its lane; the newer of two
+    /// versions of a key is in the higher lane.
     pub(crate) run: u64,
     pub(crate) number: u64,
     pub(crate) meta: TableMeta,
-    /// When its newest entry was written, where tables are dropped by age.
+    /// When its newest entry was written. Recorded only if tables are dropped by age.
     pub(crate) born: Option<WallMs>,
     /// Numbers of the value files that it points into, ascending, each with the bytes of the values
     /// that it points to.
@@ -65,7 +65,7 @@ pub(crate) struct LiveValues {
     pub(crate) meta: ValueFileMeta,
     /// Bytes of the values that tables point to; the others are garbage.
     pub(crate) referenced: u64,
-    /// Tables that point into it; with none it is live no longer.
+    /// The number of tables that point into the file. At 0 the file is no longer live.
     tables: u64,
 }
 
@@ -191,7 +191,7 @@ impl VersionEdit {
         let mut noted = 0;
         while !reader.is_empty() {
             let tag = reader.varint()?;
-            // The three numbers once each, then any number of the others.
+            // The first three fields appear once each, followed by any number of the others.
             let is_next = match last {
                 ..tag::FLUSHED_SEQNO => tag == last + 1,
                 tag::FLUSHED_SEQNO => tag > last,
@@ -378,7 +378,7 @@ impl LiveSet {
         }
         for (number, bytes) in added {
             let values = self.values.get_mut(number).ok_or(Damage::Edit)?;
-            // Whether the sum fits the file shows only when all pointers are read: see `verify`.
+            // Only `verify`, which reads all pointers, can check that the sum fits the file.
             if *bytes > FIGURE_MAX {
                 return Err(Damage::Edit);
             }
@@ -425,7 +425,8 @@ impl LiveSet {
     }
 }
 
-/// Whether sums over tables, and numbers counted on from this table's, cannot overflow.
+/// Whether the table's numbers are small enough that sums over tables and later table and run
+/// numbers cannot overflow.
 fn is_countable(table: &LiveTable) -> bool {
     let meta = &table.meta;
     let figures = [
@@ -492,8 +493,8 @@ fn refs(reader: &mut Reader<'_>) -> Option<Vec<(u64, u64)>> {
     Some(refs)
 }
 
-/// The table `number` among those behind `at`: fields about tables come in their order, at most one
-/// each.
+/// Finds table `number` from index `at` on, and moves `at` past it. Per-table fields come in the
+/// order of the tables, at most one for each table.
 fn next_of<'a>(
     added: &'a mut [LiveTable],
     at: &mut usize,

@@ -132,7 +132,8 @@ impl Writer {
                 _ => break,
             };
             self.add_as(&filling, &next.0, next.1);
-            // Only now: a conflict check searches the staged batches first, then the memtable.
+            // Remove it only now, since a conflict check searches the staged batches first, then
+            // the memtable.
             self.staged.lock().pop_front();
         }
     }
@@ -181,7 +182,7 @@ impl Writer {
 }
 
 impl Staging {
-    /// Numbers writes from behind `last`.
+    /// Numbers writes starting after `last`.
     pub(super) const fn new(last: SeqNo) -> Self {
         Self {
             last,

@@ -1,9 +1,9 @@
-//! Conflict checks: whether what was read is unchanged when a write depends on it.
+//! Conflict checks: verify that the reads that a write depends on are unchanged.
 //!
-//! **Invariant: each write between a snapshot and the batch that depends on it is compared with
-//! what was read, and nothing is read from the tree while writers wait.** A [`Watch`] divides the
-//! work. Writers compare their own batches with it from the moment that it is set. Its owner checks
-//! the earlier writes without a lock. Under the staging lock only a flag is left to test.
+//! **Invariant: each write between a snapshot and the batch that depends on it is compared with the
+//! read set, and nothing is read from the tree while writers wait.** A [`Watch`] divides the work.
+//! Once it is registered, writers compare their own batches with it. Its owner checks the earlier
+//! writes without a lock. Only a flag remains to be tested under the staging lock.
 //!
 //! Tables that are installed directly are not batches. Their ranges are announced under that lock,
 //! and until they are installed, a check of reads in these ranges fails. A write that was checked
@@ -27,7 +27,8 @@ use crate::write::read_set::ReadSet;
 #[derive(Debug)]
 pub(crate) struct Watch {
     reads: ReadSet,
-    /// Something that was read has changed. The staging lock orders all accesses that decide.
+    /// Set when a key that was read has changed. The staging lock orders all accesses that affect
+    /// the outcome.
     is_hit: AtomicBool,
 }
 
@@ -44,7 +45,7 @@ impl Watch {
 }
 
 impl Staging {
-    /// Compares a change that takes its place among the writes with all watches.
+    /// Compares a change with all watches at the moment when it is ordered among the writes.
     pub(crate) fn tell_watches(&mut self, changes: impl Fn(&ReadSet) -> bool) {
         self.watches.retain(|watch| {
             let watch = watch.upgrade();
@@ -80,7 +81,7 @@ impl Writer {
         for ranges in &staging.announced {
             watch.hit_if(|reads| reads.meets_any(ranges));
         }
-        // A batch is visible before it leaves the staged ones.
+        // A batch becomes visible before it is removed from `staged`.
         for staged in self.staged.lock().iter() {
             watch.hit_if(|reads| reads.is_written_by(&staged.sealed));
         }
@@ -89,10 +90,10 @@ impl Writer {
         watch
     }
 
-    /// Announces that tables with the seqno `seqno`, which are in no batch, are about to change
-    /// `ranges`. Drop the result once they are installed. `None`: take a later seqno, since a write
-    /// was checked after `seqno` without seeing the tables, and the ranges were written after
-    /// `seqno`.
+    /// Announces that directly installed tables with the seqno `seqno` are about to change
+    /// `ranges`. Drop the result once they are installed. Returns `None` if the caller must take a
+    /// later seqno. That happens when a write was checked after `seqno` without seeing the tables,
+    /// and the ranges were written after `seqno`.
     ///
     /// # Errors
     /// `KeyspaceDropped`
@@ -104,7 +105,8 @@ impl Writer {
     ) -> Result<Option<Announced<'_>>, Error> {
         let ranges = Arc::new(ranges);
         let mut staging = self.staging.lock();
-        // A later seqno would stand above the range tombstone of the dropped keyspace.
+        // Tables with a later seqno would not be covered by the range tombstone of the dropped
+        // keyspace.
         if self.current.view().rules.state(keyspace) != State::Open {
             return Err(Error::KeyspaceDropped { keyspace });
         }

@@ -1,4 +1,4 @@
-//! Durability: which writes a power cut would leave.
+//! Durability: tracks which writes would survive a power cut.
 //!
 //! **Invariant: every write at or below [`Writer::durable_seqno`] survives any crash, and this
 //! seqno grows even when nothing more is written.** A sync that is due is a job like any other. So
@@ -58,8 +58,8 @@ impl Writer {
                 None => wal.durable_lsn().0 + Wal::UNSYNCED_BYTES_MAX,
             };
             self.durability.wake_at.store(wake_at, Ordering::SeqCst);
-            // Look again only now: a writer either sees the new `wake_at`, or its write is seen
-            // here.
+            // Check again only after the store above. Then either a writer sees the new `wake_at`,
+            // or this thread sees its write.
             if wal.wants_segment() {
                 return Some(Mono::ZERO);
             }
@@ -77,7 +77,7 @@ impl Writer {
         next.is_some_and(|at| at <= self.context.clock.now()) || wal.wants_segment()
     }
 
-    /// Prepares the next segment of the log, and syncs the log if that is due; writers go on
+    /// Prepares the next segment of the log, and syncs the log if that is due. Writers continue
     /// meanwhile.
     pub(crate) fn do_log_work(&self) -> Result<(), Error> {
         let Some(wal) = &self.wal else { return Ok(()) };
@@ -100,8 +100,8 @@ impl Writer {
         Ok(self.durable_seqno())
     }
 
-    /// Tells the timer that the log holds everything up to `committed`: wakes the threads that run
-    /// jobs if the log needs one.
+    /// Called when the log holds everything up to `committed`. Wakes the threads that run jobs if
+    /// the log needs a job.
     pub(super) fn arm_timer(&self, committed: Lsn) {
         let wake_at = &self.durability.wake_at;
         if committed.0 >= wake_at.load(Ordering::SeqCst) {

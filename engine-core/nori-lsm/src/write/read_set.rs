@@ -1,4 +1,4 @@
-//! What a transaction has read, and whether two snapshots differ there.
+//! The keys and ranges that a transaction has read, and whether two snapshots differ in them.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
@@ -61,7 +61,7 @@ impl ReadSet {
         self.keys.contains(key) || self.is_in_range(key)
     }
 
-    /// Whether any key of it lies at or behind `start` and before `end`.
+    /// Whether any key of it lies at or after `start` and before `end`.
     fn meets(&self, start: &[u8], end: &[u8]) -> bool {
         let key = self
             .keys
@@ -74,9 +74,9 @@ impl ReadSet {
         key.is_some_and(|key| **key < *end) || range.is_some_and(|(_, to)| *start < **to)
     }
 
-    /// Whether `later` reads something else here than `earlier`. Ranges are compared only where
-    /// tables or memtables came or went. Seqnos would not tell: ingested tables may have an older
-    /// one, and compactions drop tombstones.
+    /// Whether `later` and `earlier` differ in this set. Ranges are compared only where tables or
+    /// memtables were added or removed. Comparing seqnos is not enough: ingested tables may have an
+    /// older seqno, and compactions drop tombstones.
     pub(crate) fn differs(&self, earlier: &Snapshot, later: &Snapshot) -> Result<bool, Error> {
         let (old, new) = (&earlier.pin.view(), &later.pin.view());
         if self.is_written_in(new, earlier.seqno) {

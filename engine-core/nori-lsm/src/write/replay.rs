@@ -20,7 +20,7 @@ pub(crate) struct Replay {
     seed: u64,
     pub(crate) active: Arc<Memtable>,
     pub(crate) waiting: Vec<Arc<Memtable>>,
-    /// Where the first record lies that is not in tables.
+    /// The LSN of the first record that is not in tables.
     pub(crate) unflushed: Option<Lsn>,
     pub(crate) failed: Option<Error>,
 }

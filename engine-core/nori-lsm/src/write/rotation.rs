@@ -1,6 +1,7 @@
 //! Rotation: the active memtable starts to wait for its flush, and a new one begins.
 //!
-//! **Invariant: a rotation falls between two batches.** Both take the lock of the active memtable.
+//! **Invariant: a rotation happens between two batches.** Rotating and adding a batch both take the
+//! lock of the active memtable.
 
 use alloc::sync::Arc;
 
@@ -30,7 +31,7 @@ impl Writer {
         active.id
     }
 
-    /// Reserves a place behind everything written so far, and rotates the memtable for its flush.
+    /// Reserves a place after everything written so far, and rotates the memtable for its flush.
     pub(crate) fn reserve_place(&self) -> Result<Place, Error> {
         self.context.check_writable()?;
         let mut newest = 0;

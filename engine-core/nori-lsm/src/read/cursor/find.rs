@@ -90,7 +90,7 @@ impl Cursor {
         if !all {
             return merge.next();
         }
-        // No key lies between this one and itself with a zero behind it.
+        // Appending a zero byte gives the next possible key.
         self.key.push(0);
         let passed = merge.jump(&self.key);
         self.key.pop();
@@ -113,7 +113,7 @@ impl Cursor {
         merge.jump_to_version(&user, seen)
     }
 
-    /// Reads `key`. The merge stands on its newest visible version, which is an operand.
+    /// Reads `key`. The merge is on its newest visible version, which is an operand.
     fn fold_forward(&mut self) -> Result<Option<Stored>, Error> {
         let mut resolve = Resolve::default();
         let mut base = None;
@@ -148,7 +148,8 @@ impl Cursor {
             if entries % GAP_ENTRIES_MIN == 0 && self.cross_gap()? {
                 continue;
             }
-            // Before any version is read: a jump must not skip only some versions of a key.
+            // Check before reading any version, since a jump must not skip only some versions of a
+            // key.
             if !self.covers.is_empty() && self.sees(seqno) && self.pass_covered()? {
                 continue;
             }
@@ -221,9 +222,9 @@ impl Cursor {
         resolve.finish(&self.view.rules, &self.key, base)
     }
 
-    /// Whether a range tombstone covers the entry under the merge. If so, the merge has moved on:
-    /// by one entry, or, if the tombstone is of a newer source, over all that it covers in the
-    /// entry's source.
+    /// Returns whether a range tombstone covers the merge's current entry, and if so advances the
+    /// merge. It advances by one entry. If the tombstone is from a newer source, it may instead
+    /// skip all covered entries of the entry's source.
     fn pass_covered(&mut self) -> Result<bool, Error> {
         let merge = self.merge.as_mut().expect("the cursor was positioned");
         let (Some(source), Some(index)) = (merge.current(), merge.current_index()) else {
@@ -239,7 +240,7 @@ impl Cursor {
             return Ok(false);
         };
         self.covered_steps += 1;
-        // Everything of an older source is older than a tombstone over it.
+        // Every entry of an older source is older than a tombstone over it.
         let bounds = match over < index && self.covered_steps > COVERED_STEPS_MAX {
             true => cover.bounds(),
             false => None,
@@ -253,7 +254,7 @@ impl Cursor {
         Ok(true)
     }
 
-    /// Jumps over a known gap around the entry under the merge; returns whether there is one.
+    /// Jumps over a known gap around the merge's current entry; returns whether there is one.
     #[cold]
     fn cross_gap(&mut self) -> Result<bool, Error> {
         // Gaps do not include a transaction's own writes.
@@ -288,7 +289,7 @@ impl Cursor {
         Ok(true)
     }
 
-    /// Tells later cursors about the gap that ends where this one stands now.
+    /// Records the gap that ends at the current position, for use by later cursors.
     #[cold]
     pub(super) fn remember_gap(&mut self) {
         let Some(mut gap) = self.gap.take() else {
@@ -323,7 +324,7 @@ impl Cursor {
     }
 }
 
-/// The version that `source` stands on.
+/// The version that `source` is on.
 fn raw(source: &Source) -> Result<RawVersion, Error> {
     let (InternalKeyRef { seqno, kind, .. }, value) = (source.key(), source.value());
     Ok(RawVersion {

@@ -1,7 +1,7 @@
 //! The parts of a manifest, whole or damaged, for operators and tools.
 //!
 //! **Invariant: every byte of the object belongs to exactly one part, or is padding between
-//! records.** This does not decide which manifest counts; [`recover`](super::recover) does.
+//! records.** This does not decide which manifest is current; [`recover`](super::recover) does.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -23,13 +23,13 @@ use crate::{Damage, Error};
 pub struct ManifestPart {
     /// First byte.
     pub start: u64,
-    /// The byte behind it.
+    /// The end (exclusive).
     pub end: u64,
-    /// What stands there.
+    /// The content of the part.
     pub what: ManifestContent,
 }
 
-/// What stands in a part of a manifest.
+/// The content of a part of a manifest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ManifestContent {
@@ -44,9 +44,9 @@ pub enum ManifestContent {
     Base(EditInfo),
     /// A change.
     Edit(EditInfo),
-    /// A seal: proves that what stands before it was durable.
+    /// A seal, which proves that the preceding records were durable.
     Seal,
-    /// Names the manifest that counts instead.
+    /// Names the manifest that replaces this one.
     Superseded {
         /// Its number.
         number: u64,
@@ -65,7 +65,7 @@ pub enum ManifestContent {
 pub struct EditInfo {
     /// Every table made from now on has this number or a higher one.
     pub next_table: u64,
-    /// The highest seqno that tables know of; writes that are not flushed yet may be above it.
+    /// The highest seqno recorded for tables. Unflushed writes may be above it.
     pub last_seqno: SeqNo,
     /// The log's batches up to here are in tables.
     pub flushed_seqno: SeqNo,
@@ -170,7 +170,7 @@ pub fn inspect_manifest(
         match part.what {
             ManifestContent::Torn if at_tail && part.start >= proven => {}
             ManifestContent::Torn => part.what = ManifestContent::Bad(Damage::Record),
-            // Behind a torn tail stands at most the name of a successor.
+            // Only a record that names a successor may follow a torn tail.
             ManifestContent::Superseded { .. } => {}
             _ => at_tail = false,
         }

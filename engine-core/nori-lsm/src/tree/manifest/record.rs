@@ -1,7 +1,7 @@
 //! The bytes of a manifest: its head, and its records.
 //!
-//! **Invariant: a checksum covers the manifest's uid and the record's place**, so a record of
-//! another manifest, or of another place in this one, never verifies. The page
+//! **Invariant: a checksum covers the manifest's uid and the record's offset**, so a record from
+//! another manifest, or from another offset in this one, never verifies. The page
 //! `docs/formats/manifest.md` describes every byte.
 
 use alloc::vec::Vec;
@@ -27,13 +27,13 @@ pub(crate) enum Kind {
     Base = 1,
     /// A change to the set.
     Edit = 2,
-    /// Says how far the last sync reached.
+    /// Records how far the last sync reached.
     Seal = 3,
-    /// Names the manifest that counts instead of this one.
+    /// Names the manifest that replaces this one.
     Superseded = 4,
 }
 
-/// The manifest that counts instead.
+/// The manifest that replaces a superseded one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Successor {
     pub(crate) number: u64,
@@ -44,10 +44,10 @@ pub(crate) struct Successor {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Record<'a> {
     pub(crate) kind: Kind,
-    /// Everything below was synced when the record was written.
+    /// All bytes below this offset were synced when the record was written.
     pub(crate) watermark: u64,
     pub(crate) payload: &'a [u8],
-    /// The byte behind it.
+    /// The end offset of the record (exclusive).
     pub(crate) end: u64,
 }
 
@@ -120,7 +120,7 @@ impl Successor {
         payload
     }
 
-    /// Two records that say the same, the first at `at`: damage to either leaves the other.
+    /// Encodes the record twice, starting at `at`, so that one copy survives damage to the other.
     pub(crate) fn encode_twice(self, head: &Head, at: u64, watermark: u64) -> Vec<u8> {
         let payload = self.encode();
         let mut bytes = encode(head, at, Kind::Superseded, watermark, &payload);

@@ -1,10 +1,10 @@
-//! Finding the manifest that counts, and the tables it names.
+//! Finds the current manifest and the tables that it names.
 //!
 //! **Invariant: a store opens with every edit that was acknowledged, or not at all.**
 //!
-//! The chain of successors leads from the lowest manifest to the one that counts. The others are
-//! debris of rollovers that were not completed. But if one of them has edits of its own, the record
-//! that named it was lost, and the store does not open: the older manifest is out of date.
+//! The chain of successors leads from the lowest manifest to the current one. The others are
+//! debris: leftovers of incomplete rollovers. If such a manifest has edits of its own, the record
+//! that named it was lost. The older manifest is then out of date, so the store does not open.
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -22,11 +22,11 @@ use crate::{Damage, Error};
 #[derive(Debug)]
 pub(crate) struct Recovered {
     pub(crate) live: LiveSet,
-    /// The manifest that counts; `None` in a new store.
+    /// The current manifest; `None` in a new store.
     pub(super) current: Option<Predecessor>,
     /// The highest number in use.
     pub(super) number_max: u64,
-    /// Manifests to delete once a new one counts, in this order: debris, then the chain of
+    /// Manifests to delete once a new one is current, in this order: debris, then the chain of
     /// successors from its beginning to `current`.
     pub(super) old: Vec<u64>,
 }
@@ -43,7 +43,7 @@ impl Recovered {
     }
 }
 
-/// The live set of manifest `number` alone, wherever it stands in a chain.
+/// The live set of manifest `number` alone, regardless of its position in a chain.
 pub(crate) fn read_one(store: &dyn BlockStore, number: u64) -> Result<LiveSet, Error> {
     match read(store, number) {
         Ok(contents) => {
@@ -70,7 +70,7 @@ struct Contents {
 /// Why a manifest cannot be read.
 enum Unreadable {
     /// Its head or its base does not verify, and it is as short as a first manifest whose creation
-    /// was cut off: it never counted.
+    /// was interrupted. It was never the current manifest.
     Incomplete(Error),
     /// Anything else.
     Failed(Error),
@@ -219,9 +219,9 @@ fn read(store: &dyn BlockStore, number: u64) -> Result<Contents, Unreadable> {
 }
 
 impl Contents {
-    /// Decides what the bytes from `damaged` are, where a record should begin and none verifies: a
-    /// torn tail, or damage to durable records. Behind a torn tail there is only the record with
-    /// which an open named a successor.
+    /// Classifies the bytes from `damaged` on as a torn tail or as damage to durable records. A
+    /// record should begin at `damaged`, but none verifies there. A torn tail may be followed only
+    /// by the record with which an open named a successor.
     fn read_past_damage(&mut self, bytes: &[u8], damaged: u64) -> Result<(), Unreadable> {
         let id = ObjectId::manifest(self.head.number);
         let mut durable_to = 0;
