@@ -1,8 +1,8 @@
 //! An ordered key-value engine on block storage.
 //!
 //! **Invariant: a read returns what was last acknowledged for the key, or a typed error; never an
-//! older value, and never "not found" because of damage.** The engine owns no threads: background
-//! work is handed out as [`Job`]s.
+//! older value, and never "not found" because of damage.** Background work is handed out as
+//! [`Job`]s. `Lsm::open` starts a pool of threads for them; a host without threads steps them.
 #![no_std]
 #![forbid(unsafe_code)]
 #![doc = include_str!("../README.md")]
