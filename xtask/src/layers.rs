@@ -2,6 +2,8 @@
 //!
 //! **Invariant: a crate of this workspace depends only on the crates that the tables below allow.**
 
+mod rooms;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
@@ -159,7 +161,7 @@ fn no_manifest_has_an_arrow_that_the_picture_lacks() {
     let wrong = undrawn(&workspace());
     assert!(
         wrong.is_empty(),
-        "not drawn in DESIGN or ARCHITECTURE.md: {wrong:?}"
+        "not allowed by the tables in this file: {wrong:?}"
     );
 }
 

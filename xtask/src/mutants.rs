@@ -33,3 +33,19 @@ pub(crate) fn check(shell: &Shell) -> Result<()> {
 }
 
 const PAGE: &str = "docs/mutants.md";
+
+#[test]
+fn planted_bugs_are_only_in_files_of_their_own() {
+    let shell = crate::tools::at_root().expect("the repository's root");
+    let found = cmd!(
+        shell,
+        "git grep --untracked -l -F breaks(Mutant -- engine-core/*/src/*.rs"
+    );
+    let found = found.quiet().read().expect("some file has a mutant");
+    let is_own = |path: &&str| path.contains("/mutant") || path.ends_with("tests.rs");
+    let woven: Vec<&str> = found.lines().filter(|path| !is_own(path)).collect();
+    assert!(
+        woven.is_empty(),
+        "move the mutants of {woven:?} to a mutants.rs"
+    );
+}
