@@ -1,4 +1,4 @@
-//! The machine crates behind the ports.
+//! Adapters that implement the ports with the LSM, WAL, SWIM and placement crates.
 //!
 //! **Invariant: an adapter translates; it decides nothing that replicas must agree on.** Such
 //! decisions belong to the state machine, which the storage adapter calls.

@@ -6,12 +6,13 @@ use nori_raft as raft;
 use norikv_types::{Version, WallMs};
 use serde::{Deserialize, Serialize};
 
-/// The position and time after which every group begins in a cluster that replaces an earlier one,
+/// The log position and time at which every group starts when a cluster replaces an earlier one,
 /// for instance after a restore from a backup.
 ///
 /// **Invariant: no version, position or time of the earlier cluster is used again**, so a client's
-/// old version or cursor is recognised as out of date. The beginning lies above everything that the
-/// earlier cluster can have reached. The group of the cluster's map begins at 0 in every cluster.
+/// old version or cursor is recognised as out of date. The beginning is higher than anything that
+/// the earlier cluster can have reached. The group of the cluster's map begins at 0 in every
+/// cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Beginning {
     /// The first entry of each group has the next index, and at least this term. Neither number is
@@ -22,7 +23,7 @@ pub struct Beginning {
 }
 
 impl Beginning {
-    /// A replica that is empty at this beginning and has not voted.
+    /// The state of an empty replica that starts at this beginning and has not voted.
     pub(crate) fn replica(self) -> raft::Restored {
         let Version { term, index } = self.at;
         raft::Restored {

@@ -25,7 +25,7 @@ pub enum Call {
         key: Bytes,
         /// At most 1 MiB.
         value: Bytes,
-        /// What must hold for the write to happen.
+        /// The precondition of the write.
         expect: Expect,
         /// Idempotency key: repeating the write with it has no further effect. At most 256 bytes.
         idempotency: Option<Bytes>,
@@ -37,7 +37,7 @@ pub enum Call {
     Delete {
         /// 1 to 1,024 bytes.
         key: Bytes,
-        /// What must hold for the write to happen.
+        /// The precondition of the write.
         expect: Expect,
         /// Idempotency key: repeating the write with it has no further effect. At most 256 bytes.
         idempotency: Option<Bytes>,
@@ -53,14 +53,14 @@ pub enum Call {
     Scan {
         /// Empty for every key.
         prefix: Bytes,
-        /// Only keys above this one: the last key of the page before.
+        /// Only keys above this one: the last key of the previous page.
         after: Option<Bytes>,
-        /// Most items wanted; a page may end earlier.
+        /// The maximum number of items; a page may have fewer.
         limit: u32,
         /// How fresh the answer must be.
         consistency: Consistency,
-        /// The cursor of the previous page, empty for the first. The answer's cursor never lies
-        /// above it. Names every group or none.
+        /// The cursor of the previous page, empty for the first. The answer's cursor is never above
+        /// it. It must list either every group or no group.
         cursor: Vec<(GroupId, LogIndex)>,
     },
     /// Adds `by` to the decimal number under `key`; an absent key counts as 0.
@@ -87,18 +87,18 @@ pub enum Call {
         /// The cursor of the previous page. A group that is not named is watched from now on. If
         /// none is named, the answer comes at once and has the current positions.
         cursor: Vec<(GroupId, LogIndex)>,
-        /// Most events wanted; a page holds all events of one index or none.
+        /// The maximum number of events. The events of one index are never split across pages.
         limit: u32,
     },
     /// Moves replicas or leaders, flushes, or recovers a group.
     Admin(Admin),
-    /// Stores `value` under `key` until a time of day.
+    /// Stores `value` under `key` until an absolute wall-clock time.
     PutUntil {
         /// 1 to 1,024 bytes.
         key: Bytes,
         /// At most 1 MiB.
         value: Bytes,
-        /// What must hold for the write to happen.
+        /// The precondition of the write.
         expect: Expect,
         /// Idempotency key: repeating the write with it has no further effect. At most 256 bytes.
         idempotency: Option<Bytes>,
@@ -117,8 +117,8 @@ pub enum Call {
         /// How long ago the client made the key, in milliseconds; 0 in the first attempt.
         age_ms: u64,
     },
-    /// Reads the keys of one group from a shard on, shard by shard, each shard's in byte order. The
-    /// page says whether the group has more.
+    /// Reads the keys of one group shard by shard, starting at `shard`. Keys are in byte order
+    /// within each shard. The page says whether the group has more.
     ScanShards {
         /// The first shard, below 1,024; it decides the group.
         shard: ShardId,
@@ -126,14 +126,14 @@ pub enum Call {
         prefix: Bytes,
         /// In the first shard, only keys above this one.
         after: Option<Bytes>,
-        /// Most items wanted; a page may end earlier.
+        /// The maximum number of items; a page may have fewer.
         limit: u32,
         /// How fresh the answer must be.
         consistency: Consistency,
     },
 }
 
-/// A request of an operator for one group. Repeating it when it is done has no effect.
+/// A request of an operator for one group. Repeating a completed request has no effect.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Admin {
     /// Adds and removes voting replicas, in one step once the new ones have caught up. Answered by
@@ -153,7 +153,7 @@ pub enum Admin {
         /// The voter that is to lead.
         to: NodeId,
     },
-    /// Flushes what this node keeps of its groups in memory, so that it can release their log.
+    /// Flushes the in-memory data of this node's groups, so that the node can release their log.
     /// Answered by `Replicas` of the group when the flush has begun.
     Flush {
         /// A group that the node has a replica of.
@@ -184,7 +184,7 @@ pub struct Replicas {
     pub leader: Option<NodeId>,
 }
 
-/// The condition of a compare-and-set, judged when the write is applied.
+/// The condition of a compare-and-set, evaluated when the write is applied.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Expect {
     /// No condition.
@@ -201,14 +201,14 @@ pub enum Expect {
 pub enum Consistency {
     /// Sees every write acknowledged before it, confirmed by a majority.
     Linearizable,
-    /// Linearizable as long as clocks drift less than the configured bound and none stands still;
-    /// asks no other node. [`RaftOptions::lease_reads`](crate::RaftOptions::lease_reads) turns it
-    /// off.
+    /// Linearizable as long as clocks drift less than the configured bound and no clock stops.
+    /// Contacts no other node. [`RaftOptions::lease_reads`](crate::RaftOptions::lease_reads) turns
+    /// it off.
     Lease,
     /// Sees whatever the nearest replica has applied.
     StaleOk,
     /// Linearizable, served by the nearest replica: it asks the leader for the read index and
-    /// answers once it has applied that much. The leader reads no data.
+    /// answers once it has applied up to that index. The leader reads no data.
     Follower,
 }
 
@@ -242,7 +242,7 @@ pub enum Answer {
     },
     /// The transaction is durable on a majority and applied.
     Transacted {
-        /// The version of all that it wrote.
+        /// The version of every key that the transaction wrote.
         version: Version,
         /// Whether every comparison held.
         succeeded: bool,
@@ -271,10 +271,11 @@ pub struct Page {
     pub items: Vec<Item>,
     /// Whether there are keys after the last one. A page with `more` is never empty.
     pub more: bool,
-    /// Where each group was read, ascending by group: the page shows every change up to there, and
-    /// none after it. If the call had a cursor, this is the lower position of each group. A watch
-    /// from here misses no change. It repeats changes that later pages include: an event of a key
-    /// is old if its version is not above the item's.
+    /// The index at which each group was read, sorted by group. The page reflects every change up
+    /// to that index and none after it. If the call had a cursor, each group has the lower of the
+    /// two positions. A watch that starts at this cursor misses no change, but it repeats changes
+    /// that later pages include. An event is such a repetition if its version is not above the
+    /// version of the key's item.
     pub cursor: Vec<(GroupId, LogIndex)>,
 }
 
@@ -296,7 +297,7 @@ pub struct Item {
 pub struct WatchPage {
     /// The events, in the order of the log within a group.
     pub events: Vec<WatchEvent>,
-    /// Up to which position each group was watched, ascending by group.
+    /// The position that the watch has reached in each group, sorted by group.
     pub cursor: Vec<(GroupId, LogIndex)>,
 }
 
@@ -335,7 +336,7 @@ pub struct Failure {
     pub kind: ErrorKind,
     /// Whether the write took effect. `No` for every read.
     pub applied: Applied,
-    /// For people: what happened, in numbers.
+    /// A human-readable description, with the relevant numbers.
     pub message: String,
     /// The group's leader, if known.
     pub leader: Option<NodeId>,
@@ -386,7 +387,7 @@ impl Failure {
         Self::new(kind, Applied::No, message)
     }
 
-    /// A failure of `kind` with what is known about the write.
+    /// A failure of `kind` that states whether the write was applied.
     #[must_use]
     pub fn new(kind: ErrorKind, applied: Applied, message: impl Into<String>) -> Self {
         Self {

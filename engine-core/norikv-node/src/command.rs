@@ -47,7 +47,7 @@ pub enum Operation {
         key: Bytes,
         /// The value.
         value: Bytes,
-        /// What must hold for it to happen.
+        /// The precondition of the operation.
         expect: Expect,
         /// Time to live from when it is applied, in milliseconds of the replicated time.
         ttl_ms: Option<u64>,
@@ -56,7 +56,7 @@ pub enum Operation {
     Delete {
         /// The key.
         key: Bytes,
-        /// What must hold for it to happen.
+        /// The precondition of the operation.
         expect: Expect,
     },
     /// Adds to a decimal number; an absent key counts as 0. The time of expiry stays the same.
@@ -82,7 +82,7 @@ pub enum Outcome {
     },
     /// The condition of the compare-and-set does not hold; nothing changed.
     PreconditionFailed {
-        /// The version that is there; `None` when the key is absent.
+        /// The key's current version; `None` when the key is absent.
         actual: Option<Version>,
     },
     /// The idempotency key was used for another request; nothing changed.
@@ -112,14 +112,14 @@ pub enum Outcome {
     },
     /// One branch of the transaction was carried out.
     Transacted {
-        /// The version of all that it wrote.
+        /// The version of every key that the transaction wrote.
         version: Version,
-        /// Whether every comparison held, so that it was the first branch.
+        /// Whether every comparison held, in which case the first branch ran.
         succeeded: bool,
         /// One for each step, in order.
         answers: Vec<StepAnswer>,
     },
-    /// What a transaction reads is longer than an answer may be; nothing changed.
+    /// The values that a transaction reads exceed the size limit of an answer; nothing changed.
     AnswerTooLarge {
         /// Its length.
         bytes: u64,
@@ -165,7 +165,7 @@ impl Command {
     }
 
     /// The same command, without a stamp yet, for a value that expires at `end`. A leader that does
-    /// not know such commands uses the time to live that the command has.
+    /// not support absolute expiry times uses the command's time to live instead.
     #[must_use]
     pub fn until(self, end: WallMs) -> Self {
         Self {
@@ -191,8 +191,8 @@ impl Command {
         }
     }
 
-    /// The field `since` of format 3: since when the idempotency key exists, by the replicated
-    /// time. Before a leader stamps the command it is the key's age in milliseconds.
+    /// The field `since` of format 3: a lower bound on the replicated time at which the idempotency
+    /// key was created. Before a leader stamps the command it is the key's age in milliseconds.
     pub(crate) fn since_of(encoded: &[u8]) -> Option<u64> {
         let since = encoded.get(SINCE_AT..)?.first_chunk()?;
         (encoded.first() == Some(&AGED)).then(|| u64::from_le_bytes(*since))
@@ -242,7 +242,7 @@ impl Command {
         }
     }
 
-    /// The command in `bytes`, all of them.
+    /// Decodes a command that takes up all of `bytes`.
     ///
     /// # Errors
     /// [`CommandError::UnknownFormat`] and [`CommandError::Malformed`].
@@ -281,7 +281,7 @@ impl Command {
     }
 
     /// Stamps a put whose value expires at `end`. Stamp and time to live always add up to `end`,
-    /// even if that has passed, so that a repetition can be told from another request.
+    /// even if that has passed, so that a retry can be distinguished from a different request.
     fn stamped_until(encoded: &[u8], stamp: WallMs, end: WallMs) -> Option<Bytes> {
         let mut command = Self::decode(encoded).ok()?;
         let Operation::Put { ttl_ms, .. } = &mut command.operation else {
@@ -370,7 +370,7 @@ pub(crate) const UNTIL: u64 = 1 << 63;
 const STAMP_AT: usize = 1;
 /// Where `since` is, or the operation in format 2.
 const SINCE_AT: usize = 9;
-/// The variants of operations that begin with their only key: the first byte says which.
+/// The tags (first bytes) of the operations whose encoding begins with their only key.
 const PUT: u8 = 0;
 const DELETE: u8 = 1;
 const INCREMENT: u8 = 2;

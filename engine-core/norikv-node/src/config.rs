@@ -38,13 +38,14 @@ pub struct NodeConfig {
     pub entry: NodeEntry,
     /// The access rules until there is a map, and in the first map. `None`: only the map has them.
     pub access: Option<Access>,
-    /// The highest cluster version that this node takes part in; 1: it has no map.
+    /// The highest cluster version that this node supports. Version 1 has no map.
     pub version_max: u16,
     /// After a node was gone for this long, its replicas are replaced on other nodes.
     pub replace_after: Duration,
-    /// What the operator says about the cluster. Used only while the directory is undecided.
+    /// The operator's statement of whether the cluster already exists. Used only while the
+    /// directory is undecided.
     pub initial_cluster: InitialCluster,
-    /// A random number drawn at each start; it tells a restarted node from a slow one.
+    /// A random number drawn at each start; it distinguishes a restarted node from a slow one.
     pub boot: u64,
     /// Where clients and peers reach this node; spread by SWIM as the node's metadata.
     pub address: Bytes,
@@ -58,11 +59,11 @@ pub struct NodeConfig {
     pub keep_log_bytes: u64,
     /// Entries of flushed log that a group keeps for followers that are behind.
     pub keep_log_entries: u64,
-    /// Bytes of log not yet flushed, over all groups, above which a flush is asked for.
+    /// A flush is requested when the unflushed log of all groups exceeds this many bytes.
     pub unflushed_bytes_max: u64,
     /// Snapshot transfer.
     pub snapshot: SnapshotOptions,
-    /// How the log is read again for damage.
+    /// Settings for scrubbing, which rereads the log to detect damage.
     pub scrub: ScrubOptions,
     /// Seeds every random choice of the node.
     pub seed: u64,
@@ -80,18 +81,18 @@ pub struct RaftOptions {
     /// After this long without requests a group falls asleep: it sends nothing and has no lease
     /// until the next request. `None`: never. The same on every node.
     pub quiesce_after: Option<Duration>,
-    /// How far clocks may drift apart, in parts per million; leases are shorter by it.
+    /// How far clocks may drift apart, in parts per million; leases are shortened accordingly.
     pub clock_drift_ppm: u32,
-    /// Most appends under way to one follower.
+    /// The maximum number of appends in flight to one follower.
     pub inflight_messages_max: u32,
-    /// Most payload bytes of one append.
+    /// The maximum payload of one append, in bytes.
     pub append_bytes_max: u32,
-    /// Most payload bytes of entries that a leader has not committed, and of those not applied
-    /// here.
+    /// The limit on the payload bytes of a leader's uncommitted entries. It also limits the entries
+    /// that are not yet applied on this node.
     pub uncommitted_bytes_max: u64,
     /// Whether a leader answers lease reads alone, by its lease. Such a read may be stale if the
-    /// leader's clock stood still, for instance in a paused virtual machine. If this is off, a
-    /// majority confirms them like linearizable reads.
+    /// leader's clock stopped, for instance in a paused virtual machine. If this is off, a majority
+    /// confirms them like linearizable reads.
     pub lease_reads: bool,
 }
 
@@ -117,11 +118,11 @@ pub struct Limits {
     pub value_bytes_max: u32,
     /// Longest idempotency key, bytes.
     pub idempotency_bytes_max: u32,
-    /// Most items of one page of a scan; a larger limit is taken as this one.
+    /// The maximum number of items in a scan page. A larger limit is clamped to this value.
     pub scan_items_max: u32,
-    /// Bytes after which a group's part of a page ends; the first item always fits.
+    /// The size limit of one group's part of a page, in bytes; the first item always fits.
     pub scan_bytes_max: u32,
-    /// Calls, forwarded ones included, that may be under way here.
+    /// The maximum number of calls in progress on this node, including forwarded calls.
     pub calls_max: u32,
 }
 
@@ -133,32 +134,34 @@ pub struct SnapshotOptions {
     /// The window of a transfer: how many chunks its receiver requests beyond those that it has
     /// stored.
     pub window: u32,
-    /// Transfers that go on at once, in each direction; the others wait in order.
+    /// The maximum number of concurrent transfers in each direction. Further transfers are queued.
     pub streams_max: u32,
-    /// Bytes that all transfers out of this node read in a second, so that clients do not wait
-    /// behind them; 0 for no limit.
+    /// The rate limit of all outgoing transfers together, in bytes read per second. It keeps
+    /// transfers from delaying clients. 0 means no limit.
     pub bytes_per_second: u64,
     /// After this long without an answer a message is sent again.
     pub resend_after: Duration,
     /// After this long without progress a transfer gives its place to the next one, and the group's
     /// leader chooses another source.
     pub stall_after: Duration,
-    /// How long the rest of a stalled transfer is kept: its chunks and its export. The log after
-    /// the snapshot is kept as long, also after a complete transfer.
+    /// How long the chunks and the export of a stalled transfer are kept. The log after the
+    /// snapshot is kept for the same time, even after a complete transfer.
     pub keep_for: Duration,
 }
 
-/// How the log is read again for damage. The defaults read 512 MiB in half an hour.
+/// Settings for scrubbing, which rereads the log to detect damage. The defaults read 512 MiB in
+/// half an hour.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ScrubOptions {
-    /// After this long the next piece is read; `None`: the log is not read again.
+    /// The interval between the reads of two pieces. `None` disables scrubbing.
     pub interval: Option<Duration>,
     /// Bytes of a piece. Each piece belongs to one group.
     pub bytes: u64,
 }
 
 impl NodeConfig {
-    /// What the node tells each peer about itself, on every connection before the first frame.
+    /// The introduction that the node sends to each peer on every connection before the first
+    /// frame.
     #[must_use]
     pub fn introduction(&self) -> Bytes {
         Introduction::of(self).encode()

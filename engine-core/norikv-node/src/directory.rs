@@ -5,19 +5,19 @@ use alloc::vec::Vec;
 use norikv_types::NodeId;
 use serde::{Deserialize, Serialize};
 
-/// A node's data directory, as far as it matters to other nodes. It is durable before the node
-/// sends anything.
+/// The facts about a node's data directory that matter to other nodes. They are durable before the
+/// node sends anything.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Directory {
-    /// Drawn when the directory was made.
+    /// Chosen at random when the directory was created.
     pub id: DirectoryId,
     /// Whether it founded the cluster or joined it.
     pub standing: FoundingRole,
     /// The directories that founded the cluster, ascending by node. Empty where it is not known:
     /// while undecided, and in clusters that were founded by the first release.
     pub founders: Vec<(NodeId, DirectoryId)>,
-    /// The directories that founded the group of the cluster's map, ascending by node. Empty where
-    /// there is no such group yet: while a member runs a release that does not know it.
+    /// The directories that founded the group of the cluster's map, ascending by node. Empty until
+    /// that group exists, that is, while a member runs a release without support for it.
     pub map_founders: Vec<(NodeId, DirectoryId)>,
 }
 

@@ -2,8 +2,8 @@
 //!
 //! **Invariant: a node has one worker of each kind, and each runs its tasks in the order in which
 //! the node gave them out.** A native host gives each worker a thread (reads may have several); the
-//! simulator runs them inline. A host is five short loops: take an output, [`route`] it, run the
-//! worker, give its answer to the node.
+//! simulator runs them inline. A host consists of five short loops. Each output is passed to
+//! [`route`] and then to its worker, and the worker's answer goes back to the node.
 
 mod apply_worker;
 mod begin;

@@ -14,7 +14,7 @@ pub enum Error {
         /// The error of its Raft.
         error: nori_raft::Error,
     },
-    /// Nodes, groups and replication do not go together.
+    /// Nodes, groups and replication are incompatible.
     #[error("the cluster's plan is impossible: {0}")]
     Placement(norikv_placement::Error),
     /// A setting of failure detection is out of range.

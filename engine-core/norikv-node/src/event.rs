@@ -60,7 +60,7 @@ pub enum Event {
         group: GroupId,
         /// The sender.
         from: NodeId,
-        /// The (term, index) it shows.
+        /// The applied (term, index) of the snapshot.
         version: Version,
     },
     /// An empty replica began here at the request of a leader.
@@ -82,7 +82,7 @@ pub enum Event {
         /// The voter.
         node: NodeId,
     },
-    /// It is decided, durably, whether this node founds the cluster or joins it.
+    /// This node has durably decided whether it founds the cluster or joins it.
     Settled(FoundingRole),
     /// The cluster has a group for its map from now on, and this node founds it.
     MapFounded,
@@ -91,12 +91,12 @@ pub enum Event {
         /// Counts the changes of the map.
         revision: u64,
     },
-    /// This node is no member of its cluster any more: it may be stopped, and its data removed.
+    /// This node is no longer a member of its cluster: it may be stopped, and its data removed.
     Dismissed,
     /// This node has no data and cannot tell yet whether the cluster exists: these nodes have not
     /// answered.
     AwaitsPeers(Vec<NodeId>),
-    /// A peer was made with other settings. Reported once until that changes.
+    /// A peer was made with other settings. Reported once, and again only if the mismatch changes.
     PeerRefused(Mismatch),
     /// A frame was dropped.
     FrameRefused {

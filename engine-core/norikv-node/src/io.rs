@@ -101,7 +101,7 @@ pub enum Input {
         /// What was found.
         result: Result<Answer, PortError>,
     },
-    /// Everything of a group up to an index survives a crash without the log.
+    /// A group's state up to an index is flushed, so it survives a crash without the log.
     Flushed {
         /// The group.
         group: GroupId,
@@ -112,7 +112,7 @@ pub enum Input {
     Exported {
         /// Its session.
         session: SessionId,
-        /// The (term, index) that the export shows.
+        /// The applied (term, index) of the export.
         result: Result<Version, PortError>,
     },
     /// An export's next chunk.
@@ -158,21 +158,22 @@ pub enum Input {
     Leave,
     /// The deadline that [`Node::poll_timeout`](crate::Node::poll_timeout) gave has come.
     Timeout,
-    /// The time of day. It may jump. Between two such inputs the node counts on by its own clock.
+    /// The time of day. It may jump. Between two such inputs the node extrapolates with its
+    /// monotonic clock.
     Wall(WallMs),
 }
 
 /// An output of a node. After every input drain them all, in order.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Output {
-    /// Make this durable, then answer with [`Input::Durable`]. In order within the log.
+    /// Make this durable, then answer with [`Input::Durable`]. Writes must reach the log in order.
     Persist {
         /// The group it belongs to.
         group: GroupId,
         /// Hard state, reset and entries.
         persist: raft::Persist,
     },
-    /// Entries at or below are not needed any more.
+    /// Entries at or below this position are no longer needed.
     ReleaseLog {
         /// The group.
         group: GroupId,
@@ -190,13 +191,13 @@ pub enum Output {
     FetchEntries {
         /// The group.
         group: GroupId,
-        /// The reader that needs them; for the answer.
+        /// The reader that needs them. Pass it back in the answer.
         reader: raft::Reader,
-        /// The first one; for the answer.
+        /// The first entry to read. Pass it back in the answer.
         from: LogIndex,
         /// The last one wanted.
         up_to: LogIndex,
-        /// Bytes of entries after which to stop; one entry is always wanted.
+        /// Stop after this many bytes of entries, but read at least one entry.
         bytes_max: u64,
     },
     /// Read durable entries of the log to see whether they can be read, then answer with
@@ -204,11 +205,11 @@ pub enum Output {
     ScrubLog {
         /// The group.
         group: GroupId,
-        /// The first one; for the answer.
+        /// The first entry to read. Pass it back in the answer.
         from: LogIndex,
         /// The last one.
         up_to: LogIndex,
-        /// Bytes of entries after which to stop; one entry is always read.
+        /// Stop after this many bytes of entries, but read at least one entry.
         bytes_max: u64,
     },
     /// Run this query on the applied state, then answer with [`Input::ReadDone`].
@@ -231,7 +232,7 @@ pub enum Output {
     ExportChunk {
         /// The export.
         session: SessionId,
-        /// Most bytes wanted.
+        /// The maximum size of the chunk, in bytes.
         bytes_max: u32,
     },
     /// Keep a chunk of an incoming snapshot, then answer with [`Input::Staged`]. The first one

@@ -22,7 +22,7 @@ pub struct Mismatch {
     pub wrong: Option<NodeId>,
 }
 
-/// A setting that all nodes of a cluster share, and what it is on the two nodes.
+/// A setting that all nodes of a cluster share, and its value on each of the two nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Setting {
@@ -56,13 +56,13 @@ pub enum Setting {
     },
     /// The release: the cluster uses features that the other node does not know.
     Version {
-        /// The highest cluster version in which the other node takes part.
+        /// The highest cluster version that the other node supports.
         theirs: u16,
         /// The version of the cluster.
         cluster: u16,
     },
-    /// No setting: the two founded clusters of the same name at different times, each without the
-    /// other's directory.
+    /// No setting differs, but the two nodes founded clusters of the same name at different times,
+    /// each without the other's directory.
     Founding,
     /// The other node sends its settings in a format that this one cannot read.
     Unreadable,
@@ -126,7 +126,7 @@ impl fmt::Display for Mismatch {
     }
 }
 
-/// Where groups begin, in words.
+/// Displays the position at which groups begin.
 struct Start(Option<Beginning>);
 
 impl fmt::Display for Start {

@@ -271,7 +271,7 @@ impl Node {
     /// them; the stored data and the plan decide which it holds.
     ///
     /// # Errors
-    /// [`Error::Placement`] when nodes, groups and replication do not go together.
+    /// [`Error::Placement`] when nodes, groups and replication are incompatible.
     pub fn groups_of(config: &NodeConfig) -> Result<alloc::vec::Vec<GroupId>, Error> {
         Ok(all_groups(&router_of(config)?).collect())
     }
@@ -423,7 +423,7 @@ impl Node {
         self.scrub();
     }
 
-    /// Drains the outputs of every Raft, then closes the frames.
+    /// Drains the outputs of every Raft, then finishes the outgoing frames.
     fn drain_replicas(&mut self) {
         if self.halted.is_none() {
             while let Some(group) = self.dirty.pop_first() {
@@ -457,7 +457,8 @@ impl Node {
     }
 }
 
-/// Outputs for which the queue keeps room. A start or failover of many groups briefly needs more.
+/// The capacity that the output queue retains. A start or failover of many groups briefly needs
+/// more.
 const OUTBOX_KEPT: usize = 128;
 
 /// All possible groups. The map's group is last.

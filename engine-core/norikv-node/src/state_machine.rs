@@ -39,7 +39,7 @@ pub(crate) const KEY_BYTES_MAX: u32 = 32 << 10;
 pub(crate) const VALUE_BYTES_MAX: u32 = 4 << 20;
 /// Longest idempotency key of a command, bytes.
 pub(crate) const IDEMPOTENCY_BYTES_MAX: u32 = 32 << 10;
-/// Most bytes of all values that a transaction reads.
+/// The maximum total size of the values that a transaction reads, in bytes.
 pub(crate) const ANSWER_BYTES_MAX: u32 = 1 << 20;
 
 #[cfg(test)]

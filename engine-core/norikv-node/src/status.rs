@@ -86,7 +86,7 @@ pub struct ReplicaStatus {
     pub released_index: LogIndex,
     /// Whether it can serve.
     pub ready: bool,
-    /// Whether damage in the log may have destroyed its vote. It then takes part in nothing until
+    /// Whether damage in the log may have destroyed its vote. The replica is then inactive until
     /// the group's leader replaces it.
     pub in_doubt: bool,
     /// Whether it sleeps: there is nothing to do.

@@ -14,24 +14,24 @@ use serde::{Deserialize, Serialize};
 /// atomic batch.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transaction {
-    /// What decides between the branches.
+    /// The comparisons that select the branch.
     pub compares: Vec<Compare>,
-    /// What happens when every comparison holds.
+    /// The steps to execute if every comparison holds.
     pub then: Vec<Step>,
-    /// What happens when one does not.
+    /// The steps to execute if any comparison fails.
     pub otherwise: Vec<Step>,
 }
 
-/// A key and what must hold of it.
+/// A key and a condition on it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Compare {
     /// The key.
     pub key: Bytes,
-    /// What must hold.
+    /// The condition.
     pub check: Check,
 }
 
-/// What a [`Compare`] asks of its key.
+/// The condition that a [`Compare`] checks on its key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Check {
     /// It exists.
@@ -73,7 +73,7 @@ pub enum Step {
 pub enum StepAnswer {
     /// It wrote or removed; the version is the transaction's.
     Done,
-    /// It read this.
+    /// The step read this value.
     Value {
         /// The value.
         value: Bytes,
@@ -82,7 +82,7 @@ pub enum StepAnswer {
         /// When it expires, by the replicated time.
         expires_at: Option<WallMs>,
     },
-    /// It read that there is no such key.
+    /// The step found no such key.
     Absent,
 }
 

@@ -1,7 +1,7 @@
 //! The protocol between nodes: frames of several items each.
 //!
 //! **Invariant: a frame of another protocol version, another cluster or another address is never
-//! acted on, and no bytes make decoding panic.**
+//! acted on, and no input makes decoding panic.**
 //!
 //! Layout: postcard of the [`Envelope`], then postcard of one [`Item`] after another to the end of
 //! the frame. A frame is self-contained; a stream transport adds its length.
@@ -63,9 +63,9 @@ pub(crate) enum Item {
     Chunk(SnapshotChunk),
     /// Requests chunks of a snapshot.
     Fetch(SnapshotFetch),
-    /// The sender is alive; `boot` names its start.
+    /// The sender is alive; `boot` identifies the current run of its process.
     Alive { boot: u64 },
-    /// Tells the group's leader that the sender, in its start `boot`, has no replica.
+    /// Tells the group's leader that the sender has no replica. `boot` is the sender's boot number.
     NoReplica { group: GroupId, boot: u64 },
     /// Invites the receiver to start an empty replica. A quorum has confirmed the sending leader
     /// since the receiver sent `NoReplica` with `boot`. The leader's log ends at `index` and has
@@ -107,13 +107,13 @@ pub(crate) enum Item {
 /// Work carried out for another node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Request {
-    /// The sender's id for it; grows with each request of one start of the sender.
+    /// The sender's id for the request. It increases with each request until the sender restarts.
     pub(crate) token: u64,
-    /// The sender's start.
+    /// The sender's boot number.
     pub(crate) boot: u64,
     /// The group it is for.
     pub(crate) group: GroupId,
-    /// How often it may still be passed on.
+    /// How many more times it may be forwarded.
     pub(crate) hops: u8,
     /// Time left until the deadline, in nanoseconds: the clocks of two nodes are not compared.
     pub(crate) remaining_ns: u64,
@@ -171,7 +171,7 @@ pub(crate) enum Work {
 pub(crate) struct Reply {
     /// The request's token.
     pub(crate) token: u64,
-    /// The start of the node that asked.
+    /// The boot number of the node that sent the request.
     pub(crate) boot: u64,
     /// The group's leader, as far as the sender knows.
     pub(crate) leader: Option<NodeId>,
@@ -212,13 +212,13 @@ impl Work {
             Self::Get { consistency, .. }
             | Self::Scan { consistency, .. }
             | Self::ScanShards { consistency, .. } => Some(*consistency),
-            // Any replica has it.
+            // Any replica can serve a watch.
             Self::Watch { .. } => Some(Consistency::StaleOk),
         }
     }
 }
 
-/// Collects items into frames, one under way for each peer and lane.
+/// Collects items into frames, with one open frame for each peer and lane.
 #[derive(Debug)]
 pub(crate) struct FrameWriter {
     cluster: u64,
@@ -261,7 +261,8 @@ impl FrameWriter {
         }
     }
 
-    /// Every frame, each peer's and lane's in the order in which its items were pushed.
+    /// Removes and returns all frames. For each peer and lane, they are in the order in which their
+    /// items were pushed.
     pub(crate) fn take(&mut self) -> Vec<(NodeId, Lane, Bytes)> {
         let mut frames = core::mem::take(&mut self.full);
         frames.reserve_exact(self.open.len());
@@ -271,7 +272,7 @@ impl FrameWriter {
     }
 }
 
-/// Takes a frame apart.
+/// Decodes the items of a frame.
 #[derive(Debug)]
 pub(crate) struct FrameReader<'a> {
     rest: &'a [u8],
@@ -285,7 +286,8 @@ impl<'a> FrameReader<'a> {
         from: NodeId,
         to: NodeId,
     ) -> Result<Self, FrameRefusal> {
-        // The protocol alone first: what follows it may look different in another version.
+        // Decode the protocol version first: the rest may have a different layout in another
+        // version.
         let (protocol, _) =
             postcard::take_from_bytes::<u16>(bytes).map_err(|_error| FrameRefusal::Malformed)?;
         if protocol != PROTOCOL {

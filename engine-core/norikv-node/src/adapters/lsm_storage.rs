@@ -1,8 +1,9 @@
-//! [`Storage`] by `nori-lsm`, without a log of its own: the Raft log is the log.
+//! Implements [`Storage`] with `nori-lsm`. The LSM has no write-ahead log of its own, because the
+//! Raft log serves that purpose.
 //!
-//! **Invariant: what one entry changes and the applied (term, index) are in one batch**, so they
-//! are in one memtable and reach the disk in one flush. A crash always leaves the state after some
-//! entry, and the log is replayed from there.
+//! **Invariant: an entry's changes and the applied (term, index) are written in one batch**, so
+//! they are in one memtable and reach the disk in one flush. A crash always leaves the state after
+//! some entry, and the log is replayed from there.
 
 mod chunk;
 mod errors;
@@ -81,17 +82,17 @@ struct GroupMemory {
 }
 
 impl LsmStorage {
-    /// Opens the LSM in `store`, or makes a new one, for the groups of `placement`. Their number
-    /// must never change: it decides which keys belong to which group.
+    /// Opens the LSM in `store`, or makes a new one, for the groups of `placement`. The number of
+    /// groups must never change: it decides which keys belong to which group.
     ///
     /// Removes snapshots that were received but not installed.
     ///
     /// # Errors
-    /// `Fenced` when another process has the store; `Corrupt` when what was flushed cannot be read
-    /// back; I/O. Nothing that was stored is changed.
+    /// `Fenced` when another process has the store; `Corrupt` when flushed data cannot be read
+    /// back; I/O. Stored data is left unchanged.
     ///
     /// # Panics
-    /// When a figure of `options` is out of its range.
+    /// When a value in `options` is out of range.
     pub fn open(
         store: Arc<dyn BlockStore>,
         clock: Arc<dyn Clock>,
@@ -99,7 +100,7 @@ impl LsmStorage {
         options: nori_lsm::Options,
         placement: Placement,
     ) -> Result<Self, PortError> {
-        // A node's log is the Raft log.
+        // The LSM needs no write-ahead log: the Raft log serves that purpose.
         let mut options = nori_lsm::Options {
             log: Log::External,
             ..options
@@ -158,7 +159,7 @@ impl LsmStorage {
         self
     }
 
-    /// Figures about the LSM.
+    /// The LSM's statistics.
     #[must_use]
     pub fn stats(&self) -> Stats {
         self.inner.lsm.stats()
@@ -182,7 +183,8 @@ impl Inner {
         }
     }
 
-    /// Updates the memory after all of `group` was replaced, durably; its record is now `record`.
+    /// Updates the in-memory state after all of `group` was durably replaced. `record` is the
+    /// group's new record.
     fn replaced(&self, group: GroupId, record: GroupRecord) {
         let replica = self.replica(group);
         replica.positions.lock().installed(record);
@@ -190,7 +192,7 @@ impl Inner {
         replica.history.lock().reset(record.applied.index);
     }
 
-    /// Executes some of `entries`, at least one, and writes what they change in one batch.
+    /// Executes some of `entries`, at least one, and writes their changes in one batch.
     fn apply_some<'a>(
         &self,
         group: GroupId,
@@ -232,8 +234,8 @@ impl Inner {
         Ok(())
     }
 
-    /// The events after each position, until the page is full. Groups without room in it keep their
-    /// position.
+    /// Collects the events after each position until the page is full. Groups that no longer fit in
+    /// the page keep their position.
     fn watch(
         &self,
         positions: &[(GroupId, LogIndex)],
@@ -290,8 +292,8 @@ impl Storage for LsmStorage {
     /// applied (term, index).
     ///
     /// # Errors
-    /// As the port says. Of several batches those before the failed one are applied; asking again
-    /// skips them.
+    /// See [`Storage::apply`]. If there are several batches, those before the failed one stay
+    /// applied, and a retry skips them.
     fn apply(&self, group: GroupId, entries: &[Entry]) -> Result<Vec<Decided>, PortError> {
         let mut decided = Vec::with_capacity(entries.len());
         let mut rest = entries.iter().peekable();
@@ -466,18 +468,18 @@ impl Storage for LsmStorage {
     }
 }
 
-/// Bytes of changes after which a batch is written.
+/// A batch is written once its changes reach this many bytes.
 const BATCH_BYTES: u64 = 2 << 20;
-/// Idempotency keys that all groups remember together; the share of each has a minimum and a
-/// maximum.
+/// The total number of idempotency keys remembered across all groups. Each group's share has a
+/// minimum and a maximum.
 const SESSIONS: u64 = 131_072;
 /// Bytes of events that all groups keep for watchers.
 const HISTORY_BYTES: u64 = 16 << 20;
-/// Least bytes of events that each group can keep.
+/// The minimum size of each group's event history, in bytes.
 const HISTORY_BYTES_MIN: u64 = 64 << 10;
 
 const _: () = {
-    // The last entry of a batch adds what its command stores, and its remembered answer.
+    // The last entry of a batch adds the data of its command and its remembered answer.
     let entry = VALUE_BYTES_MAX + KEY_BYTES_MAX + ANSWER_BYTES_MAX + (64 << 10);
     assert!(BATCH_BYTES + (entry as u64) < BATCH_BYTES_MAX as u64);
     assert!(VALUE_BYTES_MAX + 64 < nori_lsm::VALUE_BYTES_MAX);

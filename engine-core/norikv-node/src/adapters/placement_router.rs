@@ -1,4 +1,4 @@
-//! [`Router`] by `norikv-placement`.
+//! Implements [`Router`] with `norikv-placement`.
 
 use alloc::vec::Vec;
 

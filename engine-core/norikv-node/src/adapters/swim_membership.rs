@@ -1,4 +1,4 @@
-//! [`Membership`] by `nori-swim`.
+//! Implements [`Membership`] with `nori-swim`.
 
 use alloc::vec::Vec;
 
@@ -15,12 +15,12 @@ pub struct SwimMembership {
 }
 
 impl SwimMembership {
-    /// A member as `config` says, with the node's address as its metadata.
+    /// Creates a member from `config`, with the node's address as its metadata.
     ///
     /// # Errors
     /// Those of [`Swim::new`]: a setting is out of range. Nothing was made.
     pub fn new(config: &NodeConfig, now: Mono) -> Result<Self, Error> {
-        // Not the seed that the Raft groups draw from.
+        // Use a different seed than the Raft groups do.
         let mut settings = Config::new(config.id, config.cluster, config.seed.rotate_left(17));
         settings.metadata = config.address.clone();
         settings.probe_interval = config.swim.probe_interval;

@@ -2,12 +2,12 @@
 //!
 //! **Invariant: for each group the log holds the newest hard state and every entry above the last
 //! released one, wherever segments begin and end.** Each segment opens with a table of all groups,
-//! so that older segments can be deleted. Before that, each of their entries was released, durably,
-//! or rewritten in a later segment.
+//! so that older segments can be deleted. A segment is deleted only after each of its entries was
+//! durably released or rewritten in a later segment.
 //!
 //! Kinds of records: an *append* truncates its group's log at its index and adds an entry, a
-//! *rewrite* copies an entry without truncating, a *hard state* replaces the former, a *reset*
-//! begins the group's log anew, a *release* says which entries are not needed any more.
+//! *rewrite* copies an entry without truncating, a *hard state* replaces the previous one, a
+//! *reset* restarts the group's log, and a *release* marks entries as no longer needed.
 
 mod fetch;
 mod group;
@@ -57,7 +57,7 @@ struct State {
     restored: BTreeMap<GroupId, GroupLog>,
     /// Segments that open with a table: only those may become the oldest.
     opened_with_table: BTreeSet<u64>,
-    /// Records of groups that are not known may have been lost to damage.
+    /// Damage may have destroyed the records of groups that are not known here.
     is_partial: bool,
     /// The end of the last table.
     table_end: Lsn,
@@ -74,20 +74,20 @@ struct State {
 const BATCH_PART: u64 = 8;
 /// Bytes that one batch takes at most.
 const BATCH_BYTES_MAX: u64 = 1 << 20;
-/// A table is written after this many bytes of log. This bounds the part that damage can put in
-/// doubt.
+/// A table is written after this many bytes of log. This limits how much of the log damage can make
+/// unreliable.
 const STATE_BYTES: u64 = 256 << 10;
 /// Tables take at most 1/`STATE_PART` of the log.
 const STATE_PART: u64 = 32;
 /// Bytes of a group in a table.
 const ROW_BYTES: u64 = 61;
-/// Room kept for what a segment needs besides records.
+/// Space reserved in a segment for data other than records.
 const SLACK_BYTES: u64 = 16 << 10;
 /// When the log is longer than this many segments, the oldest is emptied by rewriting its entries.
 const SEGMENTS_MAX: u64 = 4;
 
 impl WalLog {
-    /// Opens the log in `store`, reading back what it holds.
+    /// Opens the log in `store` and replays its contents.
     ///
     /// # Errors
     /// `Corrupt`, naming the segment and the range, where acknowledged records fail their checks;
@@ -188,17 +188,17 @@ impl WalLog {
         self.wal.wants_segment()
     }
 
-    /// Prepares the next segment if the active one is half full, while appends go on; returns
-    /// whether it did. Calling this now and then spares an append the wait for a new segment.
+    /// Prepares the next segment if the active one is half full, without blocking appends. Returns
+    /// whether it did. Call this periodically so that appends need not wait for a new segment.
     ///
     /// # Errors
-    /// As the store says; the log goes on, and the rotation will try again.
+    /// Any error of the store. The log remains usable, and the rotation will try again.
     pub fn prepare(&self) -> Result<bool, PortError> {
         self.wal.prepare().map_err(port_error)
     }
 
-    /// Writes a table of all groups, so that later damage leaves none of them in doubt, and marks
-    /// the log as cleanly closed; it accepts nothing more.
+    /// Writes a table of all groups, so that later damage leaves no group's state in doubt. Then
+    /// marks the log as cleanly closed. The log accepts no further writes.
     ///
     /// # Errors
     /// As [`append`](ReplicatedLog::append).
@@ -226,7 +226,7 @@ impl WalLog {
     }
 
     /// Stages `records` as one batch, after a table if a new segment is needed. Returns their
-    /// place. The caller updates the groups at once.
+    /// location. The caller must update the groups' state immediately.
     fn stage(&self, state: &mut State, records: &[WalRecordRef<'_>]) -> Result<Place, PortError> {
         let State {
             groups,
@@ -333,8 +333,8 @@ impl WalLog {
         Ok(())
     }
 
-    /// Deletes the oldest segments that have no live entry: one that is neither released, truncated
-    /// nor rewritten elsewhere.
+    /// Deletes the oldest segments that have no live entry. An entry is live if it is neither
+    /// released, truncated nor rewritten elsewhere.
     fn free(&self) -> Result<(), PortError> {
         let mut state = self.state.lock();
         let Some(keep_from) = self.freeable(&state) else {
@@ -480,7 +480,7 @@ fn active_segment(wal: &Wal) -> u64 {
     wal.segments().last().map_or(0, |segment| segment.number)
 }
 
-/// A failure of the log as the node sees it.
+/// Converts an error of the write-ahead log to a port error.
 fn port_error(error: nori_wal::Error) -> PortError {
     let kind = match &error {
         nori_wal::Error::Corrupt(_) => PortErrorKind::Corrupt,

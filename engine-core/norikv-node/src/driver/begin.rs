@@ -15,11 +15,11 @@ use crate::{
 /// founder.
 ///
 /// A host calls it before [`restore`](super::restore()), and between storing the decision about the
-/// founding and [`Input::Settled`](crate::Input::Settled). So a crash in between loses no
-/// beginning.
+/// founding and [`Input::Settled`](crate::Input::Settled). A crash between these steps therefore
+/// cannot lose the beginning.
 ///
 /// # Errors
-/// Those of the ports; asking again is fine.
+/// Those of the ports; the call can be retried.
 pub fn begin(
     log: &dyn ReplicatedLog,
     storage: &dyn Storage,
@@ -46,7 +46,7 @@ pub fn begin(
     if groups.is_empty() {
         return Ok(());
     }
-    // In this order: a log that is behind its storage is reset at the next start.
+    // The storage is written first: a log that is behind its storage is reset at the next start.
     storage.begin(&groups, beginning)?;
     let hard_state = beginning.hard_state();
     let reset = |group: &GroupId| PersistRef::reset(*group, &hard_state, beginning.at);

@@ -83,8 +83,8 @@ impl JobWorker {
     }
 
     /// Does a piece of background work of about `budget_bytes`. Call it again at once after
-    /// [`Maintenance::More`], else when [`Storage::wants_maintenance`] says so, and now and then
-    /// while entries are applied.
+    /// [`Maintenance::More`], when [`Storage::wants_maintenance`] returns true, and periodically
+    /// while entries are being applied.
     pub fn step(&mut self, budget_bytes: u64) -> (Maintenance, Vec<Input>) {
         if self.failed {
             return (Maintenance::Idle, Vec::new());
@@ -105,7 +105,7 @@ impl JobWorker {
         (state, inputs)
     }
 
-    /// Every group that is flushed further than before.
+    /// Reports each group whose flushed index has advanced.
     fn newly_flushed(&mut self) -> Vec<Input> {
         let mark = self.storage.flush_mark();
         if mark.is_some() && mark == self.mark {

@@ -25,7 +25,7 @@ pub struct Stored {
     pub invited: bool,
     /// Where its leader's log ended when it began empty; 0 if it did not.
     pub since: Version,
-    /// The replicated time of what is applied; 0: not known.
+    /// The replicated time of the applied state; 0 if unknown.
     pub time: WallMs,
 }
 
@@ -145,7 +145,7 @@ fn forget(log: &dyn ReplicatedLog, group: GroupId) -> Result<(), PortError> {
     log.append(&[PersistRef::reset(group, &hard_state, at)])
 }
 
-/// What the log holds of a group, if anything.
+/// Reads a group's state and entries from the log, if it has any.
 pub(super) fn read_group_log(
     log: &dyn ReplicatedLog,
     group: GroupId,

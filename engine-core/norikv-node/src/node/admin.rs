@@ -104,7 +104,8 @@ impl Node {
         let leader = replica.raft.leader();
         if leader != Some(self.config.id) {
             return match &pending.work {
-                // Not forwarded: the transfer could take the lead from a node that got it since.
+                // Do not forward the transfer: it could take leadership from a node that has become
+                // the leader in the meantime.
                 Work::Transfer { to } if leader == Some(*to) => {
                     let replicas = replicas_of(replica);
                     self.finish(id, Ok(Answer::Replicas(replicas)));
@@ -169,9 +170,9 @@ impl Node {
         }
     }
 
-    /// The leader makes every learner a voter once it has caught up. No learner is permanent: it
-    /// had lost its replica, or an operator added it and did not wait. If there is a map, the map
-    /// decides which nodes vote.
+    /// The leader makes every learner a voter once it has caught up. No learner is permanent: a
+    /// node is a learner only because it lost its replica, or because an operator added it and did
+    /// not wait. If there is a map, the map decides which nodes vote.
     pub(super) fn promote_learners(&mut self, group: GroupId) {
         if self.map().is_some() {
             return self.place(group);
@@ -198,8 +199,8 @@ impl Node {
         self.dispatch(id);
     }
 
-    /// The next step that makes learners voters; none for a node that an operator removed
-    /// meanwhile.
+    /// The next step in promoting learners to voters. Skips nodes that an operator has since
+    /// removed.
     fn next_promotion(&self, replica: &LocalReplica, nodes: &[NodeId]) -> Step {
         let own = replica.raft.configuration();
         let learns = |node: &NodeId| own.is_some_and(|own| own.is_learner(*node));
@@ -311,7 +312,7 @@ pub(super) fn replicas_of(replica: &LocalReplica) -> Replicas {
 
 /// How often the progress of a change is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// Entries that a learner may be behind when it becomes a voter.
+/// The maximum lag, in entries, at which a learner may be promoted to voter.
 const LAG_MAX: u64 = 256;
 /// The deadline of internal requests: longer than any node leads.
 pub(super) const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);

@@ -20,10 +20,10 @@ use crate::{
     Answer, Call, Command, Consistency, Failure, Lane, MemberState, Operation, Output, RequestId,
 };
 
-/// How often a request may be forwarded: from a node without a replica to a replica, from there to
-/// the leader, and once more when leadership moved meanwhile.
+/// How many times a request may be forwarded: from a node without a replica to a replica, from
+/// there to the leader, and once more when leadership moved meanwhile.
 const HOPS: u8 = 3;
-/// The cluster version from which on every member reads commands of format 3.
+/// The first cluster version in which every member can read commands of format 3.
 const AGES_SINCE: u16 = 2;
 
 impl Node {
@@ -247,12 +247,13 @@ impl Node {
                     // Another attempt needs the unstamped command, which holds the expiry time.
                     stamped(command.clone())
                 } else {
-                    // Taken out, so that a buffer that is not shared is stamped in place.
+                    // Move the command out, so that an unshared buffer is stamped in place.
                     *command = stamped(core::mem::take(command));
                     command.clone()
                 };
                 if let Some(replica) = self.replicas.get_mut(&group) {
-                    // The next command may come before this one is in the log.
+                    // Note the stamp now: the next command may be stamped before this one is in the
+                    // log.
                     replica.time.note(time, self.now);
                 }
                 let input = raft::Input::Propose {

@@ -1,7 +1,7 @@
 //! Dispatches the items of incoming frames, and forwards requests between nodes.
 //!
-//! **Invariant: a request is carried out at most once by one start of this node**, however often
-//! its frame arrives.
+//! **Invariant: a request is carried out at most once between two restarts of this node**, however
+//! often its frame arrives.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use core::time::Duration;
@@ -23,7 +23,7 @@ pub(crate) struct SeenRequests {
 
 #[derive(Debug, Default)]
 struct Window {
-    /// Tokens at or below were seen, or are too old to tell.
+    /// Tokens at or below this one were seen already, or are too old to check.
     floor: u64,
     tokens: BTreeSet<u64>,
 }

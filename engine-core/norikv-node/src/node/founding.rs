@@ -2,9 +2,9 @@
 //!
 //! **Invariant: a node whose directory is empty holds no replica and votes for nobody until it
 //! knows whether the cluster exists.** It becomes a founder only after every other node has
-//! answered, in this start, that it is undecided too, or that it counts this directory among the
-//! founders. If any node answers that the cluster exists without this directory, this node joins
-//! instead. It then holds only the replicas that leaders invite it to.
+//! answered, since this node started, that it is undecided too, or that it counts this directory
+//! among the founders. If any node answers that the cluster exists without this directory, this
+//! node joins instead. It then holds only the replicas that leaders invite it to.
 //!
 //! Why no vote is forgotten: every data directory has a unique id, and a node stores the ids of all
 //! founders before its first vote. That list cannot name a directory that is made later. So a node
@@ -17,8 +17,9 @@
 //! majority of answers is enough.
 //!
 //! **The group of the cluster's map is founded in the same way**, once all initial nodes support
-//! maps. A node votes in that group as a founder only after each initial node has reported, in this
-//! start, that it knows of no such group yet, or that it counts this directory among its founders.
+//! maps. A node votes in that group as a founder only after each initial node has reported, since
+//! this node started, that it knows of no such group yet, or that it counts this directory among
+//! its founders.
 //!
 //! **Nodes with different settings ignore each other**: they would place keys and count majorities
 //! differently. Each introduces itself on every connection before its first frame.
@@ -85,7 +86,7 @@ impl Founding {
         self.ask_at
     }
 
-    /// The highest cluster version that a peer supports; 0 if it has not said.
+    /// The highest cluster version that a peer supports; 0 if it has not reported one.
     pub(super) fn version_of(&self, peer: NodeId) -> u16 {
         match self.peers.get(&peer) {
             Some(Peer::Known(introduction)) => introduction.version_max,
@@ -276,7 +277,7 @@ impl Node {
     fn decision(&self) -> Option<(FoundingRole, Vec<(NodeId, DirectoryId)>)> {
         let (own, id) = (self.config.id, self.config.directory.id);
         let mut heard = BTreeMap::from([(own, id)]);
-        // The founders, as named by the first peer that names any.
+        // The list of founders from the first peer that reports a non-empty one.
         let mut told = Vec::new();
         let mut exists_without = self.config.initial_cluster == InitialCluster::Existing;
         for (peer, said) in &self.founding.peers {
@@ -288,7 +289,7 @@ impl Node {
                 }
                 Peer::Known(introduction) => &introduction.directory,
             };
-            // Nodes that joined later tell only that the cluster exists.
+            // The answers of nodes that joined later show only that the cluster exists.
             if self.config.nodes.contains(peer) {
                 heard.insert(*peer, directory.id);
             }
@@ -317,7 +318,7 @@ impl Node {
         enough.then_some((FoundingRole::Founder, founders))
     }
 
-    /// The directories that found the group of the cluster's map, once that is certain.
+    /// The founding directories of the map's group, once they are known for certain.
     fn map_founders(&self) -> Option<Vec<(NodeId, DirectoryId)>> {
         let Directory { id, .. } = self.config.directory;
         if self.config.version_max < VERSION || self.config.directory.has_map() {

@@ -77,8 +77,9 @@ impl Lifecycle {
         self.query_at
     }
 
-    /// Whether a message is a vote that an earlier replica here may have requested. The present one
-    /// may campaign in the same term, but with less log, so it must ask again in the next term.
+    /// Whether a message is a vote that an earlier replica here may have requested. The current
+    /// replica may campaign in the same term, but with a shorter log, so it must ask again in the
+    /// next term.
     pub(super) fn is_vote_for_earlier(&self, group: GroupId, message: &raft::Message) -> bool {
         #[cfg(feature = "mutants")]
         if mutants::late_vote_counts() {

@@ -217,9 +217,9 @@ fn check_ttl(ttl_ms: Option<u64>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Most comparisons and steps of a transaction.
+/// The maximum number of comparisons and steps in a transaction.
 const PARTS_MAX: u64 = 128;
-/// The most bytes of a transaction's keys and values, together.
+/// The maximum total size of a transaction's keys and values, in bytes.
 const TRANSACTION_BYTES_MAX: u32 = 2 << 20;
 
 const _: () = assert!(TRANSACTION_BYTES_MAX <= crate::state_machine::VALUE_BYTES_MAX);

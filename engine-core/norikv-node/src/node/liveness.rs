@@ -40,7 +40,7 @@ struct PeerLiveness {
     boot: Option<u64>,
     at: Mono,
     /// When its silence was noticed. This node may have been paused itself and have unread messages
-    /// of the peer, so it first gets a moment to read them.
+    /// from the peer, so it waits briefly before it marks the peer as silent.
     doubted: Option<Mono>,
     /// It has sent nothing for longer than the silence timeout.
     silent: bool,

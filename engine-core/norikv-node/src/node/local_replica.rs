@@ -197,7 +197,7 @@ impl LocalReplica {
 /// The Raft state that all replicas of a node share. `founders` are the members of most groups.
 pub(super) fn common_of(config: &NodeConfig, founders: &[NodeId]) -> Arc<raft::Common> {
     let founders = founders.iter().copied().chain(
-        // For a plan without groups any configuration will do.
+        // If the plan has no groups, any configuration is valid.
         founders.is_empty().then_some(config.id),
     );
     let configuration = match raft::Configuration::new(founders) {
@@ -231,7 +231,7 @@ fn term_at(restored: &raft::Restored, index: LogIndex) -> Term {
         .map_or(restored.snapshot.term, |entry| entry.term)
 }
 
-/// Limit of the bytes that the storage has been given and not yet applied, over all groups.
+/// The limit on bytes handed to the storage but not yet applied, across all groups.
 const UNAPPLIED_BYTES: u64 = 64 << 20;
-/// The least share of these bytes that a group gets.
+/// Each group's minimum share of that limit.
 const UNAPPLIED_BYTES_MIN: u64 = 256 << 10;

@@ -186,7 +186,8 @@ impl Node {
         let Some(map) = self.map() else { return };
         let own = self.config.id;
         let Some(known) = map.member(own) else {
-            // A map from before this node's invitation lacks it too, so check for a removal.
+            // A map from before this node's invitation has no entry for it either, so check whether
+            // the node was removed.
             if map.was_removed(own) && !core::mem::replace(&mut self.map.dismissed, true) {
                 self.emit_event(Event::Dismissed);
                 self.fail_all();

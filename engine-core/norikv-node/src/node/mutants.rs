@@ -22,7 +22,7 @@ pub(super) fn reads_before_applied() -> bool {
     breaks(Mutant::ReadsBeforeApplied)
 }
 
-/// Counts a vote that a removed replica requested for the new replica.
+/// Lets a new replica count a vote that its removed predecessor requested.
 pub(super) fn late_vote_counts() -> bool {
     breaks(Mutant::LateVoteCounts)
 }
@@ -64,7 +64,7 @@ pub(super) fn unflushed_floor(applied: LogIndex) -> Option<LogIndex> {
     breaks(Mutant::LogReleasedUnflushed).then_some(applied)
 }
 
-/// Takes any entry at a proposal's index for the proposal.
+/// Treats any entry at a proposal's index as that proposal.
 pub(super) fn term_of_other_entry(decided: Option<&Decided>) -> Option<Term> {
     let decided = decided.filter(|_| breaks(Mutant::OutcomeByIndexAlone))?;
     Some(decided.version.term)

@@ -29,12 +29,13 @@ pub(crate) struct PendingRequest {
     pub(crate) work: Work,
     pub(crate) client: Client,
     pub(crate) started: Mono,
-    /// The age of the write's idempotency key at `started`, in milliseconds, if the client told it.
+    /// The age of the write's idempotency key at `started`, in milliseconds, if the client supplied
+    /// it.
     pub(crate) key_age_ms: Option<u64>,
     pub(crate) deadline: Mono,
-    /// How often it may still be forwarded.
+    /// How many more times it may be forwarded.
     pub(crate) hops: u8,
-    /// How often it was retried.
+    /// How many times it was retried.
     pub(crate) attempts: u32,
     /// It is a write, and an earlier attempt may yet be applied.
     pub(crate) uncertain: bool,
@@ -68,7 +69,7 @@ impl PendingRequest {
         }
     }
 
-    /// The present age of the write's idempotency key, in milliseconds, if the client told it.
+    /// The present age of the write's idempotency key, in milliseconds, if the client supplied it.
     pub(crate) fn key_age_ms(&self, now: Mono) -> Option<u64> {
         let waited = now.since(self.started).as_nanos().div_ceil(1_000_000);
         let waited = u64::try_from(waited).unwrap_or(u64::MAX);
@@ -297,7 +298,7 @@ impl PendingRequests {
         changing.any(|pending| pending.client != Client::Internal && adds(pending))
     }
 
-    /// Requests of a group that wait for its replica here, other than for a lookup under way.
+    /// A group's requests that wait for the local replica, except those with a lookup in flight.
     pub(crate) fn of_group_here(&self, group: GroupId) -> alloc::vec::Vec<PendingId> {
         let here = |pending: &PendingRequest| {
             pending.group == group

@@ -124,7 +124,7 @@ impl Node {
             return;
         };
         if pending.work.is_admin() {
-            // The change goes on once its configuration is applied.
+            // The change continues once its configuration is applied.
             return;
         }
         if let Some(replica) = self.replicas.get_mut(&id) {
@@ -171,7 +171,7 @@ impl Node {
                 if let Some(leader) = leader {
                     self.resume_parked(id);
                     self.reroute_to_leader(id, leader);
-                    // Transfers may be done now; other changes go on at the new leader.
+                    // Transfers may be done now; other changes continue at the new leader.
                     for change in self.requests.changing(id) {
                         self.advance_change(change);
                     }

@@ -2,9 +2,9 @@
 //!
 //! **Invariant: a replica leads without a majority only if an operator asks for it, and only while
 //! every node that the operator calls lost is unreachable.** The operator picks the survivor with
-//! the newest log, and Raft checks what can be checked there ([`raft::Recovery`]). The map then
-//! forgets the lost nodes. They are ignored if they come back: they may be a majority of the
-//! group's former voters.
+//! the newest log, and Raft makes the checks that are possible on that node ([`raft::Recovery`]).
+//! The map then forgets the lost nodes. They are ignored if they come back: they may be a majority
+//! of the group's former voters.
 
 use alloc::format;
 
@@ -90,7 +90,7 @@ impl Node {
         let input = raft::Input::Recover(recovery);
         if let Err(error) = replica.raft.handle_input(self.now, input) {
             let kind = match error {
-                // It takes a moment until a replica misses its leader.
+                // A replica takes a moment to notice that its leader is gone.
                 raft::Error::NotRecovered {
                     fault: raft::RecoveryFault::HasLeader | raft::RecoveryFault::Installing,
                 } => ErrorKind::NoLeader,
@@ -107,7 +107,7 @@ impl Node {
         Ok(())
     }
 
-    /// Refuses to give up a node that answers.
+    /// Rejects a change that gives up a node as lost while that node is still alive.
     pub(super) fn check_map_change(&self, change: &MapChange) -> Result<(), Failure> {
         match change {
             MapChange::GiveUp(node) => self.check_gone(&[*node]),

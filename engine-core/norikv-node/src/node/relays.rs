@@ -47,7 +47,7 @@ impl Node {
     /// Passes a parked request to a node that knows the leader, or looks for such a node.
     pub(super) fn forward_by_relay(&mut self, id: PendingId, group: GroupId) {
         if !self.replicas.contains_key(&group) {
-            // Every node that can be reached was considered.
+            // Without a local replica, every reachable node was already considered.
             return;
         }
         let next = self.now + self.config.raft.election_timeout_max;

@@ -86,7 +86,8 @@ impl Node {
             let message = format!("{} has no replica of {group}", self.config.id);
             return Err(Failure::refused(ErrorKind::Invalid, message));
         };
-        // `flush_asked` stays as it is: if nothing is in memory, no end of the flush is reported.
+        // `flush_asked` stays as it is: if nothing is in memory, no completion of the flush is
+        // reported.
         self.outbox.push_back(Output::Flush);
         Ok(Answer::Replicas(replicas_of(replica)))
     }

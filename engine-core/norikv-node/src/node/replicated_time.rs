@@ -81,7 +81,7 @@ fn signed(millis: u64) -> i64 {
     i64::try_from(millis).unwrap_or(i64::MAX)
 }
 
-/// No stamp is so old.
+/// A sentinel that is lower than any real stamp.
 const UNKNOWN: i64 = i64::MIN;
 
 impl Node {
@@ -96,7 +96,7 @@ impl Node {
         self.wall().max(replicated)
     }
 
-    /// The time of day here; 0 where the host has not told it.
+    /// The time of day here; 0 if the host has not reported it.
     pub(super) fn wall(&self) -> WallMs {
         match self.wall {
             Some((at, wall)) => {

@@ -1,4 +1,4 @@
-//! Which entries of a group the log still needs, and how many bytes they are.
+//! Tracks which of a group's log entries are still needed, and their size.
 //!
 //! **Invariant: an entry is released only when it is applied and flushed**, so a restart replays
 //! whatever the storage lost. Slow followers may need the newest of these entries, so the log keeps

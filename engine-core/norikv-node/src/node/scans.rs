@@ -110,7 +110,8 @@ pub(super) fn share_bytes(bytes_max: u32, groups: u32) -> u32 {
         .clamp(bytes_max.min(64 << 10), bytes_max)
 }
 
-/// The first `limit` items of all pages, up to where a page may lack an item.
+/// Merges the pages and returns the first `limit` items. Stops at the point beyond which a group's
+/// page may be missing keys.
 fn merge(pages: impl Iterator<Item = Page>, limit: u32) -> Page {
     let mut items: Vec<Item> = Vec::new();
     let mut more = false;

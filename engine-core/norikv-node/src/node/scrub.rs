@@ -2,7 +2,7 @@
 //!
 //! **Invariant: in each round every committed entry that the log keeps is read once**, a bounded
 //! piece at a time. An unreadable entry is reported to its group's Raft, which restores it from
-//! memory or from peers. Uncommitted entries are left out: they may still be cut.
+//! memory or from peers. Uncommitted entries are left out: they may still be truncated.
 
 use nori_raft::{self as raft, Stretch};
 use norikv_types::{GroupId, LogIndex, Mono};

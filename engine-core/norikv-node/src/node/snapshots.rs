@@ -12,9 +12,9 @@
 //!
 //! The receiver drives the transfer. Its requests are credit, which grows as its storage saves
 //! chunks, so its disk sets the pace. After silence or a lost connection it asks again from the
-//! first missing chunk, so the transfer goes on with the same export where it stopped. If the
-//! source reports that it no longer has the export, the transfer starts over with another one. Any
-//! replica can be the source: what it has applied is committed.
+//! first missing chunk, so the transfer resumes the same export where it stopped. If the source
+//! reports that it no longer has the export, the transfer starts over with another one. Any replica
+//! can be the source: what it has applied is committed.
 //!
 //! In each direction a few transfers run at once and the others wait in a queue. A transfer that
 //! stalls lets the next one go first.

@@ -1,10 +1,10 @@
 //! The recent history of a group's replicated time.
 //!
-//! **Invariant: an entry that a leader appends after a moment has a stamp at or above the time that
-//! [`TimeHistory::at`] gives for that moment.** The entry follows all entries committed by then,
-//! and a leader stamps above the stamps in its log. The age of an idempotency key is measured by
-//! its client's clock alone; `at` turns it into a time that every replica can compare with the keys
-//! that it has forgotten.
+//! **Invariant: if a leader appends an entry after time t, the entry's stamp is at least the value
+//! of [`TimeHistory::at`] for t.** The entry follows all entries committed by then, and a leader
+//! stamps above the stamps in its log. The age of an idempotency key is measured by its client's
+//! clock alone; `at` turns it into a time that every replica can compare with the keys that it has
+//! forgotten.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -21,7 +21,7 @@ pub(crate) struct TimeHistory {
     newest: Sample,
     /// The stamp that was committed [`SLEEP_SAMPLE_AGE`] before the newest sample.
     floor: WallMs,
-    /// The samples between these two; `None` while the group sleeps.
+    /// The samples between `floor` and `newest`; `None` while the group sleeps.
     earlier: Option<Box<Earlier>>,
 }
 
@@ -97,7 +97,8 @@ impl Earlier {
         let old = self.0.iter().take_while(is_old).count();
         self.0.drain(..old.saturating_sub(1));
         self.0.push(sample);
-        // Drop the middle one of three neighbours if the outer two are close for their age.
+        // Drop the middle one of three neighbours if the outer two are close together relative to
+        // their age.
         let mut last = 0;
         for next in 1..self.0.len() {
             let sample = self.0[next];
@@ -112,8 +113,8 @@ impl Earlier {
 }
 
 impl Node {
-    /// The replicated time since which the idempotency key of a write exists: no write with this
-    /// key has a lower stamp. `None`: the client did not tell the key's age.
+    /// A lower bound on the replicated time at which a write's idempotency key was created: no
+    /// write with this key has a lower stamp. `None`: the client did not supply the key's age.
     pub(super) fn idempotency_key_since(&self, id: PendingId) -> Option<WallMs> {
         let pending = self.requests.get(id)?;
         let age_ms = pending.key_age_ms(self.now)?;
@@ -135,7 +136,8 @@ const SLEEP_SAMPLE_AGE: Duration = Duration::from_secs(60);
 const STEP: Duration = Duration::from_millis(10);
 /// How long samples are kept: as long as a group remembers an idempotency key.
 const KEPT: Duration = Duration::from_millis(crate::state_machine::SESSION_AGE_MS);
-/// After this time a leader gives a higher stamp than before: stamps are whole milliseconds.
+/// The interval after which a leader's stamp is certain to be higher, given that stamps are whole
+/// milliseconds.
 const STAMPS_APART: Duration = Duration::from_millis(2);
 
 #[cfg(test)]

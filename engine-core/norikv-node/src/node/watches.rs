@@ -1,7 +1,7 @@
 //! Watches: calls that wait for changes of keys.
 //!
 //! **Invariant: a watch answers with all events of a log index or none, and its cursor covers
-//! exactly the events answered so far**, so a caller that goes on from the cursor sees every event
+//! exactly the events answered so far**, so a caller that resumes from the cursor sees every event
 //! once. A watch holds one page at most. Further events wait in the storage, which reports when it
 //! no longer has them.
 //!
@@ -144,7 +144,7 @@ impl Watch {
         self.cursor.values().all(Option::is_some)
     }
 
-    /// The group that another node's watch is about; a host's caller watches all.
+    /// The single group that a peer's watch covers. A host's caller watches all groups.
     fn only_group(&self) -> Option<GroupId> {
         match self.client {
             WatchClient::Host(_) => None,
@@ -186,7 +186,7 @@ impl Node {
         self.watch_groups(client, deadline, prefix, positions, limit, at_once);
     }
 
-    /// Another node watches one group of which there is a replica here.
+    /// Starts a peer's watch on one group that has a local replica.
     pub(super) fn watch_for_peer(&mut self, id: PendingId) {
         let Some(pending) = self.requests.get(id) else {
             return;

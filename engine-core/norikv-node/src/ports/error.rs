@@ -29,7 +29,7 @@ pub enum PortErrorKind {
     NoSpace,
     /// Another process holds the store.
     Fenced,
-    /// A sync failed: what was written since the last good one may be lost.
+    /// A sync failed: data written since the last successful sync may be lost.
     SyncFailed,
     /// A peer's snapshot is malformed or incomplete.
     BadSnapshot,

@@ -55,7 +55,7 @@ pub struct Member {
     pub state: MemberState,
     /// Its SWIM incarnation.
     pub incarnation: u32,
-    /// What it says about itself: its address.
+    /// The metadata that it advertises: its address.
     pub metadata: Bytes,
 }
 

@@ -22,18 +22,18 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug {
     /// refuses all further calls.
     fn append(&self, batch: &[PersistRef<'_>]) -> Result<(), PortError>;
 
-    /// What the log holds of `group`; `None` if it has no record of it.
+    /// The stored state and entries of `group`; `None` if the log has no record of the group.
     ///
     /// # Errors
     /// `Corrupt` where acknowledged records cannot be read back.
     fn restore(&self, group: GroupId) -> Result<Option<GroupLog>, PortError>;
 
-    /// Durable entries of `group` from `from` on, ascending without gaps: as far as `up_to`, and no
-    /// more than `bytes_max` bytes of them but at least one. None when they were released. May run
-    /// beside everything else.
+    /// Reads consecutive durable entries of `group`, from `from` up to `up_to`. Returns at most
+    /// `bytes_max` bytes, but at least one entry. Returns no entries if they were released. May run
+    /// concurrently with any other method.
     ///
     /// # Errors
-    /// `Corrupt` where they do not verify any more; I/O.
+    /// `Corrupt` if the entries fail verification; I/O.
     fn read(
         &self,
         group: GroupId,
@@ -47,7 +47,7 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug {
     /// after the node has rewritten them.
     ///
     /// # Errors
-    /// I/O; asking again is fine.
+    /// I/O; the call can be retried.
     fn release(
         &self,
         group: GroupId,
@@ -109,7 +109,7 @@ impl<'a> PersistRef<'a> {
     }
 }
 
-/// What the log holds of a group.
+/// A group's state and entries in the log.
 #[derive(Debug, Clone, PartialEq)]
 pub struct GroupLog {
     /// The newest hard state.
@@ -132,10 +132,10 @@ pub struct LogReport {
     pub corrupt_bytes: u64,
     /// Bytes of a torn tail that was cut.
     pub uncertain_bytes: u64,
-    /// Groups that miss entries, or whose newest hard state may be lost.
+    /// Groups that are missing entries, or whose newest hard state may be lost.
     pub affected: Vec<GroupId>,
-    /// Those whose newest hard state may be lost: their replicas here take part in nothing until
-    /// they are replaced.
+    /// Groups whose newest hard state may be lost. Their local replicas are inactive until they are
+    /// replaced.
     pub doubtful: Vec<GroupId>,
     /// Each corrupt range: the object, its start and its exclusive end.
     pub ranges: Vec<(String, u64, u64)>,

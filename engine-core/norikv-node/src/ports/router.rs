@@ -13,7 +13,7 @@ pub trait Router: Send + fmt::Debug {
     /// The group that serves a shard.
     fn group_of(&self, shard: ShardId) -> GroupId;
 
-    /// The nodes that hold a group, in order of preference; empty for a group that is not there.
+    /// The nodes that hold a group, in order of preference; empty for a group that does not exist.
     fn replicas(&self, group: GroupId) -> &[NodeId];
 
     /// How many groups there are: their ids are `0..groups`.

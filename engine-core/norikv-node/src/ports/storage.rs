@@ -16,7 +16,8 @@ use crate::{Answer, Beginning, Chunk, Decided, PortError};
 /// **Invariant: a group's data, sessions and applied (term, index) change together and reach the
 /// disk together.** An entry at or below the stored applied index is never executed again.
 ///
-/// Applies and installs of one group never run at once; everything else may, from any thread.
+/// Applies and installs of one group never run concurrently. All other calls may run concurrently,
+/// from any thread.
 pub trait Storage: Send + Sync + fmt::Debug {
     /// The (term, index) of the last entry applied to `group`; zero for a new group.
     ///
@@ -32,8 +33,8 @@ pub trait Storage: Send + Sync + fmt::Debug {
     fn configuration(&self, group: GroupId) -> Result<Option<Configuration>, PortError>;
 
     /// The replicated time of `group`: the highest stamp of the commands applied. 0 for a new
-    /// group, and from a storage that cannot tell; the time may then go back over a restart of all
-    /// nodes.
+    /// group, or if the storage does not track it. In that case the time may go back when all nodes
+    /// restart.
     ///
     /// # Errors
     /// `Corrupt` and I/O; nothing changed.
@@ -49,14 +50,15 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// I/O, `NoSpace`: none of the entries is applied.
     fn apply(&self, group: GroupId, entries: &[Entry]) -> Result<Vec<Decided>, PortError>;
 
-    /// Looks up `query` in what is applied now, at one point in time.
+    /// Runs `query` on a consistent view of the currently applied state.
     ///
     /// # Errors
-    /// `Corrupt` where what was stored cannot be read.
+    /// `Corrupt` if stored data cannot be read.
     fn query(&self, query: &Query) -> Result<Answer, PortError>;
 
     /// Whether [`apply`](Self::apply) would neither read the disk nor wait for background work, so
-    /// that a host may call it on its event loop. A hint; false from a storage that cannot tell.
+    /// that a host may call it on its event loop. This is a hint; a storage that cannot tell
+    /// returns false.
     fn applies_in_memory(&self, group: GroupId, entries: &[Entry]) -> bool {
         let _ = (group, entries);
         false
@@ -73,12 +75,13 @@ pub trait Storage: Send + Sync + fmt::Debug {
     fn flushed(&self, group: GroupId) -> LogIndex;
 
     /// A mark that changes when [`flushed`](Self::flushed) has grown for some group. A caller with
-    /// many groups asks for each only then. `None`: ask always.
+    /// many groups needs to poll them only when the mark changes. `None` means that it must always
+    /// poll.
     fn flush_mark(&self) -> Option<u64> {
         None
     }
 
-    /// About how many bytes all groups take on the disk; 0 from a storage that cannot tell.
+    /// About how many bytes all groups take on the disk; 0 if the storage cannot tell.
     fn stored_bytes(&self) -> u64 {
         0
     }
@@ -93,7 +96,7 @@ pub trait Storage: Send + Sync + fmt::Debug {
     fn maintain(&self, budget_bytes: u64) -> Result<Maintenance, PortError>;
 
     /// Whether applied data waits for [`maintain`](Self::maintain). While it does not, an
-    /// occasional call is enough. True from a storage that cannot tell.
+    /// occasional call is enough. A storage that cannot tell returns true.
     fn wants_maintenance(&self) -> bool {
         true
     }
@@ -114,8 +117,8 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// I/O. The group is as it was.
     fn clear(&self, group: GroupId, origin: Origin) -> Result<(), PortError>;
 
-    /// Makes `groups`, which have nothing stored, begin after `beginning` without a key: all of
-    /// them or none, durable when it returns. They ascend, and there is at least one.
+    /// Initialises `groups`, which have nothing stored, as empty groups that start after
+    /// `beginning`. The change is atomic, and durable on return. `groups` is sorted and not empty.
     ///
     /// # Errors
     /// I/O. The groups are as they were.
@@ -141,7 +144,7 @@ pub enum Origin {
     /// By the cluster's plan: as a founder, if the plan places a replica here.
     #[default]
     Plan,
-    /// It is being removed. What the log still holds of it is void.
+    /// It is being removed. Any of its records that remain in the log are invalid.
     Cleared,
     /// It was removed, or began empty at the request of a leader. Either way it is not a founder.
     Invited,
@@ -153,13 +156,13 @@ pub enum Origin {
 
 /// A group's content at one point in time, in chunks.
 pub trait Export: Send + fmt::Debug {
-    /// The (term, index) it shows.
+    /// The applied (term, index) of the snapshot.
     fn at(&self) -> Version;
 
-    /// The next chunk, of about `bytes_max` bytes at most, more where one item alone is longer.
+    /// The next chunk, of about `bytes_max` bytes at most, or more if a single item is larger.
     ///
     /// # Errors
-    /// `Corrupt` and I/O: the export cannot go on.
+    /// `Corrupt` and I/O: the export cannot continue.
     fn next_chunk(&mut self, bytes_max: u32) -> Result<Chunk, PortError>;
 }
 
@@ -190,7 +193,7 @@ pub enum Query {
         key: Bytes,
     },
     /// The keys of one group that begin with `prefix`, in byte order over all its shards. Answered
-    /// by `Page`, whose cursor is what the group had applied at that point in time.
+    /// by `Page`, whose cursor is the group's applied index at the time of the read.
     Scan {
         /// The group.
         group: GroupId,
@@ -198,9 +201,9 @@ pub enum Query {
         prefix: Bytes,
         /// Only keys above this one.
         after: Option<Bytes>,
-        /// Most items.
+        /// The maximum number of items.
         limit: u32,
-        /// Key and value bytes after which the page ends; the first item always fits.
+        /// The size limit of the page's keys and values, in bytes; the first item always fits.
         bytes_max: u32,
     },
     /// Events of the keys that begin with `prefix`, after a position of each group. Answered by
@@ -210,12 +213,14 @@ pub enum Query {
         positions: Vec<(GroupId, LogIndex)>,
         /// Empty for every key.
         prefix: Bytes,
-        /// Most events. All events of the last index are given, even beyond the limit.
+        /// The maximum number of events. All events of the last index are returned, even beyond the
+        /// limit.
         limit: u32,
-        /// Bytes after which a group's events end.
+        /// The size limit of each group's events, in bytes.
         bytes_max: u32,
     },
-    /// The same keys as `Scan`, from a shard on: shard by shard, each shard's in byte order.
+    /// Like `Scan`, but reads shard by shard, starting at `shard`. Keys are in byte order within
+    /// each shard.
     ScanShards {
         /// The group.
         group: GroupId,
@@ -225,9 +230,9 @@ pub enum Query {
         prefix: Bytes,
         /// In the first shard, only keys above this one.
         after: Option<Bytes>,
-        /// Most items.
+        /// The maximum number of items.
         limit: u32,
-        /// Key and value bytes after which the page ends; the first item always fits.
+        /// The size limit of the page's keys and values, in bytes; the first item always fits.
         bytes_max: u32,
     },
 }

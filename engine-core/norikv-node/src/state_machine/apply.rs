@@ -21,9 +21,9 @@ use super::{IDEMPOTENCY_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX, keys};
 
 /// Executes entries of a group over a view that does not change meanwhile.
 ///
-/// **Invariant: `changes` holds all that the executed entries change**; written in one batch with
-/// the group's record that [`finish`](Self::finish) adds, they leave the store as if each entry had
-/// been executed alone.
+/// **Invariant: `changes` holds every change of the executed entries.** [`finish`](Self::finish)
+/// adds the group's record. Writing all of it in one batch gives the same state as executing each
+/// entry on its own.
 #[derive(Debug)]
 pub(crate) struct StateMachine<'a, V> {
     pub(super) view: &'a V,
@@ -119,7 +119,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
         self.record
     }
 
-    /// Bytes of what has changed so far.
+    /// The size of the changes so far, in bytes.
     pub(crate) const fn bytes(&self) -> u64 {
         self.changes.bytes()
     }

@@ -4,10 +4,10 @@ use alloc::collections::BTreeMap;
 
 use bytes::Bytes;
 
-/// Puts and deletes by stored key; of several changes of one key the last counts.
+/// Puts and deletes by stored key; if a key is changed several times, the last change wins.
 ///
-/// **Invariant: later entries of a batch see what earlier ones changed**, because every lookup asks
-/// here first.
+/// **Invariant: later entries of a batch see what earlier ones changed**, because every lookup
+/// checks this buffer first.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(crate) struct Changes {
     by_key: BTreeMap<Bytes, Option<Bytes>>,
@@ -43,5 +43,5 @@ impl Changes {
     }
 }
 
-/// More than the overhead of a change in a batch.
+/// An upper bound on the overhead of one change in a batch.
 const CHANGE_BYTES: u64 = 16;

@@ -48,7 +48,7 @@ pub(crate) fn data_key(shard: ShardId, key: &[u8]) -> Bytes {
     bytes.into()
 }
 
-/// The client's key in a stored one that [`data_key`] made.
+/// Extracts the client's key from a stored key that [`data_key`] made.
 pub(crate) fn user_key(stored: &Bytes) -> Bytes {
     stored.slice(DATA_PREFIX_BYTES.min(stored.len())..)
 }

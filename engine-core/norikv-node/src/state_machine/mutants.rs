@@ -21,7 +21,7 @@ pub(super) fn ignores_sessions() -> bool {
     breaks(Mutant::SessionsIgnored)
 }
 
-/// Takes another request with the same idempotency key for a repetition.
+/// Treats a different request with the same idempotency key as a retry.
 pub(super) fn ignores_fingerprint() -> bool {
     breaks(Mutant::NameBoundToNoRequest)
 }
@@ -39,7 +39,7 @@ pub(super) fn steps_miss_each_other() -> bool {
 /// The value of `key` in the view, without the changes of the current batch.
 ///
 /// # Errors
-/// Those of the view; `Corrupt` if the stored bytes are no value.
+/// Those of the view; `Corrupt` if the stored bytes are not a valid value.
 pub(super) fn value_before_batch<V: StateView>(
     machine: &StateMachine<'_, V>,
     key: &[u8],

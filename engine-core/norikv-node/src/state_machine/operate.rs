@@ -108,7 +108,7 @@ impl<V: StateView> StateMachine<'_, V> {
         self.add_event(key, Change::Delete);
     }
 
-    /// Adds an event. Of several events of a key in one entry only the last is kept.
+    /// Adds an event. If one entry has several events for a key, only the last is kept.
     fn add_event(&mut self, key: Bytes, change: Change) {
         let version = self.record.applied;
         let own = self

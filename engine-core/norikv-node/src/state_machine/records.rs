@@ -90,7 +90,7 @@ pub(crate) fn encode_value(version: Version, expires_at: Option<WallMs>, value: 
 /// What is stored under a client's `key`.
 ///
 /// # Errors
-/// `Corrupt` when it is no such record.
+/// `Corrupt` when the bytes are not a valid record of this kind.
 pub(crate) fn decode_value(key: &[u8], stored: &Bytes) -> Result<StoredValue, PortError> {
     let (version, expires_at, rest) = match stored.first() {
         Some(&EXPIRING) => {
@@ -126,7 +126,7 @@ pub(crate) fn encode_group(record: GroupRecord) -> Bytes {
 /// The group's record that is stored under `key`.
 ///
 /// # Errors
-/// `Corrupt` when it is no such record.
+/// `Corrupt` when the bytes are not a valid record of this kind.
 pub(crate) fn decode_group(key: &[u8], stored: &Bytes) -> Result<GroupRecord, PortError> {
     whole(GROUP, key, stored)
 }
@@ -139,7 +139,7 @@ pub(crate) fn encode_configuration(configuration: &Configuration) -> Bytes {
 /// The group's configuration that is stored under `key`.
 ///
 /// # Errors
-/// `Corrupt` when it is no such record.
+/// `Corrupt` when the bytes are not a valid record of this kind.
 pub(crate) fn decode_configuration(key: &[u8], stored: &Bytes) -> Result<Configuration, PortError> {
     whole(CONFIGURATION, key, stored)
 }
@@ -149,10 +149,10 @@ pub(crate) fn encode_session(session: &Session) -> Bytes {
     encode(SESSION, session)
 }
 
-/// The named write in what is stored under `key`.
+/// Decodes the named write that is stored under `key`.
 ///
 /// # Errors
-/// `Corrupt` when it is no such record.
+/// `Corrupt` when the bytes are not a valid record of this kind.
 pub(crate) fn decode_session(key: &[u8], stored: &Bytes) -> Result<Session, PortError> {
     whole(SESSION, key, stored)
 }

@@ -28,7 +28,7 @@ pub(crate) struct ScanQuery<'a> {
     pub(crate) prefix: &'a [u8],
     /// Only keys above it.
     pub(crate) after: Option<&'a [u8]>,
-    /// Most items; 0 is taken as 1, so that a page with `more` is never empty.
+    /// The maximum number of items. 0 is treated as 1, so that a page with `more` is never empty.
     pub(crate) limit: u32,
     /// Key and value bytes that a page does not exceed, unless its first item alone does.
     pub(crate) bytes_max: u32,
@@ -37,7 +37,7 @@ pub(crate) struct ScanQuery<'a> {
 /// The record of `group`; zero if it has applied nothing.
 ///
 /// # Errors
-/// What the view reports; `Corrupt` when what is stored is no record of a group.
+/// Any error of the view; `Corrupt` if the stored bytes are not a valid group record.
 pub(crate) fn group_record<V: StateView>(
     view: &V,
     group: GroupId,
@@ -52,7 +52,7 @@ pub(crate) fn group_record<V: StateView>(
 /// The value of `key`, which `group` serves.
 ///
 /// # Errors
-/// What the view reports; `Corrupt` when what is stored is no value.
+/// Any error of the view; `Corrupt` if the stored bytes are not a valid value.
 pub(crate) fn get<V: StateView>(view: &V, group: GroupId, key: &[u8]) -> Result<Answer, PortError> {
     let stored_key = data_key(shard_for(group, key), key);
     let Some(stored) = view.get(&stored_key)? else {
@@ -119,7 +119,8 @@ pub(crate) fn scan<V: StateView>(view: &V, query: &ScanQuery<'_>) -> Result<Page
     Ok(page)
 }
 
-/// The same items shard by shard. Of the first shard only keys above `query.after` count.
+/// Like [`scan`], but returns the items shard by shard. `query.after` applies only to the first
+/// shard.
 ///
 /// Costs a seek for each shard that it reaches, and one step per item.
 ///
@@ -176,8 +177,8 @@ fn empty_page(group: GroupId, applied: LogIndex) -> Page {
     }
 }
 
-/// The lowest key of a scan and the first one after it (`None`: there is no such key); `None` when
-/// no key can match.
+/// The inclusive lower bound and the exclusive upper bound of a scan. The upper bound is `None` if
+/// the scan has none. Returns `None` if no key can match.
 fn bounds(prefix: &[u8], after: Option<&[u8]>) -> Option<(Vec<u8>, Option<Vec<u8>>)> {
     let to = successor(prefix);
     let from = match after {
@@ -227,7 +228,7 @@ impl Head {
 }
 
 impl Ord for Head {
-    /// By key; no two shards have a key in common.
+    /// Orders by key; no two shards have a key in common.
     fn cmp(&self, other: &Self) -> Ordering {
         self.item.key.cmp(&other.item.key)
     }

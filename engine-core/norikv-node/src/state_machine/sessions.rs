@@ -5,11 +5,11 @@
 //! write takes slot n mod the number of slots, so it overwrites the oldest one. A write is
 //! forgotten earlier when it is older than [`SESSION_AGE_MS`] by the replicated time, or when all
 //! of them take more than [`SESSION_BYTES_MAX`]. Repeating a remembered write changes nothing, so
-//! it is not remembered for longer.
+//! it does not extend how long the write is remembered.
 //!
 //! Memory holds the hashes of the names, 16 bytes each. The outcome is read from its slot when a
-//! name comes back. Of two names with one hash the second is refused as another request, since the
-//! fingerprint covers the name.
+//! name comes back. If two names have the same hash, the second is refused as a different request,
+//! since the fingerprint covers the name.
 //!
 //! A name that is not remembered is new, or was forgotten. Names are forgotten in the order of
 //! their writes: a name that was made after the newest forgotten write was never executed.
@@ -28,7 +28,7 @@ use super::view::{Cursor, StateView};
 
 /// How long a group remembers a named write, in milliseconds of its replicated time.
 pub(crate) const SESSION_AGE_MS: u64 = 600_000;
-/// Most bytes that a group remembers; above that the oldest writes are forgotten.
+/// The size limit of a group's sessions, in bytes. Above it, the oldest writes are forgotten.
 pub(crate) const SESSION_BYTES_MAX: u64 = 16 << 20;
 
 /// The named writes that a group remembers.
@@ -47,7 +47,7 @@ struct Known {
     numbers: BTreeMap<u128, u64>,
     /// The number of the next named write.
     next: u64,
-    /// The bytes of all that is remembered.
+    /// The total size of the remembered writes, in bytes.
     bytes: u64,
 }
 
@@ -190,7 +190,7 @@ impl<V: StateView> StateMachine<'_, V> {
         let Some(newest_forgotten) = first.checked_sub(1) else {
             return Ok(false);
         };
-        // A write that was forgotten for its age is still in its slot.
+        // A write that was forgotten because of its age is still in its slot.
         let key = keys::slot_key(self.group, self.sessions.slot(newest_forgotten));
         let Some(stored) = self.lookup(&key)? else {
             return Ok(true);
@@ -217,7 +217,7 @@ impl<V: StateView> StateMachine<'_, V> {
             outcome: outcome.clone(),
         });
         if known.order.len() >= count_max {
-            // The new write takes its slot.
+            // The new write takes the slot of the oldest one.
             known.pop();
         }
         let bytes = stored.len() as u64;

@@ -6,7 +6,7 @@ use crate::PortError;
 
 /// An ordered map from stored keys to stored values, at one point in time.
 pub(crate) trait StateView {
-    /// Goes through a range.
+    /// Iterates over a range.
     type Cursor: Cursor;
 
     /// The value of `key`.
@@ -16,7 +16,7 @@ pub(crate) trait StateView {
     fn range(&self, from: Bytes, to: Bytes) -> Self::Cursor;
 }
 
-/// A walk through a range of a [`StateView`].
+/// A cursor over a range of a [`StateView`].
 pub(crate) trait Cursor {
     /// The next key and value; `None` after the last.
     fn next(&mut self) -> Result<Option<(Bytes, Bytes)>, PortError>;

@@ -23,7 +23,7 @@ pub(crate) struct Introduction {
     /// Where the groups begin. Encoded last, and left out if it is `None`.
     pub(crate) beginning: Option<Beginning>,
     pub(crate) directory: Directory,
-    /// The highest cluster version that the node takes part in.
+    /// The highest cluster version that the node supports.
     pub(crate) version_max: u16,
 }
 
@@ -138,7 +138,7 @@ impl Introduction {
     }
 }
 
-/// The layout of what follows it.
+/// The format version of the bytes that follow it.
 const FORMAT: u16 = 1;
 
 #[cfg(test)]

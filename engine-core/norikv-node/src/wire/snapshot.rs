@@ -1,7 +1,7 @@
 //! The messages about snapshots.
 //!
-//! **Invariant: every chunk names the transfer and the export it belongs to**, each with the start
-//! of the node that chose the name, so that chunks of two transfers are never confused.
+//! **Invariant: every chunk names the transfer and the export it belongs to**, each with the boot
+//! number of the node that chose the id, so that chunks of two transfers are never confused.
 
 use bytes::Bytes;
 use norikv_types::{GroupId, LogIndex, NodeId, Term, Version};
@@ -9,10 +9,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::SessionId;
 
-/// The id of a transfer (its receiver's) or of an export (its sender's). Ids of one start grow.
+/// The id of a transfer, chosen by its receiver, or of an export, chosen by its sender. Ids with
+/// the same boot number increase.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct StreamId {
-    /// The start of the node that named it.
+    /// The boot number of the node that chose the id.
     pub(crate) boot: u64,
     /// Its id there.
     pub(crate) session: SessionId,
@@ -31,14 +32,14 @@ pub(crate) struct SnapshotOffer {
     pub(crate) at_least: LogIndex,
 }
 
-/// From a receiver to a source: its credit.
+/// A receiver's request for chunks, which grants flow-control credit to the source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SnapshotFetch {
     /// The group.
     pub(crate) group: GroupId,
     /// The transfer.
     pub(crate) stream: StreamId,
-    /// The export of which it has the first chunks; without it any export will do.
+    /// The export whose first chunks the receiver already has. If `None`, any export is acceptable.
     pub(crate) export: Option<StreamId>,
     /// The first chunk that it lacks.
     pub(crate) next: u32,
@@ -59,7 +60,7 @@ pub(crate) struct SnapshotChunk {
     pub(crate) stream: StreamId,
     /// The export.
     pub(crate) export: StreamId,
-    /// The (term, index) that the export shows.
+    /// The applied (term, index) of the export.
     pub(crate) at: Version,
     /// Counts from 0.
     pub(crate) seq: u32,
@@ -85,7 +86,7 @@ pub(crate) struct SnapshotProgress {
     pub(crate) group: GroupId,
     /// The term of the offer.
     pub(crate) term: Term,
-    /// The (term, index) that the snapshot shows, once known.
+    /// The applied (term, index) of the snapshot, once known.
     pub(crate) at: Option<Version>,
     /// How far it is.
     pub(crate) state: SnapshotState,

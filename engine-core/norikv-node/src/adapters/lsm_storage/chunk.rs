@@ -5,8 +5,8 @@
 //! content is the same.
 //!
 //! Layout, little-endian: magic `NKVS` ‖ format u8 (1) ‖ last u8 (0 or 1) ‖ zero u16 ‖ group u32 ‖
-//! number u32 ‖ term u64 ‖ index u64 ‖ items length u32 ‖ items ‖ CRC-32 u32 of all before. An
-//! item is key length u32 ‖ value length u32 ‖ key ‖ value, both as stored.
+//! number u32 ‖ term u64 ‖ index u64 ‖ items length u32 ‖ items ‖ CRC-32 u32 of all preceding
+//! bytes. An item is key length u32 ‖ value length u32 ‖ key ‖ value, both as stored.
 
 use alloc::vec::Vec;
 
@@ -37,10 +37,10 @@ pub(super) enum ChunkError {
     /// Not a chunk at all.
     #[error("no magic of a chunk")]
     Magic,
-    /// Of a later version.
+    /// The chunk has a newer format version.
     #[error("chunk of format {0}, this version reads format {FORMAT}")]
     Format(u8),
-    /// A field has a value that it cannot have.
+    /// A field has an invalid value.
     #[error("malformed chunk")]
     Malformed,
 }

@@ -7,7 +7,8 @@ use nori_lsm::Error;
 
 use crate::{PortError, PortErrorKind};
 
-/// Converts an error of the LSM. Its text names object, offset and check.
+/// Converts an error of the LSM. The error's text names the object, the offset and the failed
+/// check.
 #[expect(
     clippy::needless_pass_by_value,
     reason = "the shape that `map_err` wants"

@@ -13,7 +13,7 @@ use norikv_types::{GroupId, WallMs};
 
 use crate::state_machine::{expiry_of, shard_in};
 
-/// The replicated time of each group, as far as it is flushed.
+/// The replicated time of each group's flushed state.
 #[derive(Debug)]
 pub(super) struct ExpiryFilter {
     placement: Placement,
@@ -21,7 +21,7 @@ pub(super) struct ExpiryFilter {
 }
 
 impl ExpiryFilter {
-    /// Knows no time yet, so it removes nothing.
+    /// Creates a filter that has no replicated times yet, and so removes nothing.
     pub(super) fn new(placement: Placement) -> Self {
         let stamps = placement.groups().chain([GroupId::MAP]);
         let stamps = stamps.map(|group| (group, AtomicU64::new(0))).collect();
@@ -35,7 +35,8 @@ impl ExpiryFilter {
         }
     }
 
-    /// Forgets the group's time. Its state is gone, and the next one may begin at an earlier time.
+    /// Forgets the group's time. The group's state is gone, and its next state may begin at an
+    /// earlier time.
     pub(super) fn forget(&self, group: GroupId) {
         if let Some(known) = self.of(group) {
             known.store(0, Ordering::Release);

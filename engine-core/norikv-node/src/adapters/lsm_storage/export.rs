@@ -31,7 +31,8 @@ pub(super) struct LsmExport {
 }
 
 impl LsmExport {
-    /// An export of the `ranges` of `group` in `view`; its record there is `record`.
+    /// Creates an export of the `ranges` of `group` in `view`. `record` is the group's record in
+    /// that view.
     pub(super) fn new(
         view: &LsmView,
         group: GroupId,

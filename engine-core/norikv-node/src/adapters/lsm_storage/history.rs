@@ -2,8 +2,8 @@
 //!
 //! **Invariant: every event with an index above `floor` and up to `seen` is here**, in the order of
 //! the log. Older events are dropped, an index at a time, to keep within the bound; those of the
-//! newest index always stay. A restart or an installed snapshot drops all. A watch that asks for
-//! dropped events gets the oldest position that it can ask for.
+//! newest index always stay. A restart or an installed snapshot drops all events. A watch that asks
+//! for dropped events gets the oldest position that it can ask for.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -29,7 +29,7 @@ pub(super) struct History {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct EventPage {
     pub(super) events: Vec<WatchEvent>,
-    /// There are no other events up to here.
+    /// The page has all matching events up to this index.
     pub(super) up_to: LogIndex,
 }
 
@@ -77,11 +77,11 @@ impl History {
         }
     }
 
-    /// Events after `after` of keys that begin with `prefix`: about `limit` of them at most, about
-    /// `bytes_max` bytes, but all events of an index or none.
+    /// Returns the events after `after` whose keys begin with `prefix`. `limit` and `bytes_max` are
+    /// approximate bounds, because the events of one index are never split across pages.
     ///
     /// # Errors
-    /// The oldest position that can be asked for, if `after` lies before it.
+    /// The oldest position that can be asked for, if `after` is older than that position.
     pub(super) fn events_after(
         &self,
         after: LogIndex,
@@ -124,7 +124,7 @@ impl History {
     }
 }
 
-/// Bytes that an event counts for.
+/// The size that an event is charged against the history's limit.
 fn cost(event: &WatchEvent) -> u64 {
     let value = match &event.change {
         crate::Change::Put { value, .. } => value.len(),
@@ -133,7 +133,7 @@ fn cost(event: &WatchEvent) -> u64 {
     (event.key.len() + value) as u64 + EVENT_BYTES
 }
 
-/// Counted for an event besides its bytes.
+/// The fixed overhead charged for each event.
 const EVENT_BYTES: u64 = 128;
 
 #[cfg(test)]

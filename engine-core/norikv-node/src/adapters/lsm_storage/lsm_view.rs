@@ -19,7 +19,7 @@ pub(super) struct LsmView {
     reads_disk: bool,
 }
 
-/// A walk through a range of a snapshot.
+/// A cursor over a range of a snapshot.
 pub(super) struct LsmCursor(Iter);
 
 impl LsmView {
@@ -32,7 +32,7 @@ impl LsmView {
         }
     }
 
-    /// The store as it is now, for single keys that are in memory.
+    /// A view of the current state that serves only point lookups from memory.
     pub(super) fn cached(lsm: &Lsm) -> Self {
         Self {
             reads_disk: false,

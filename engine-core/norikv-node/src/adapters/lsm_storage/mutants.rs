@@ -13,7 +13,7 @@ use super::lsm_view::LsmCursor;
 use crate::state_machine::{Cursor as _, GroupRecord, slots_range};
 use crate::{PortError, WatchEvent};
 
-/// Lets a watch continue over a snapshot, although the events in between are missing.
+/// Lets a watch continue across a snapshot, although the events in between are missing.
 pub(super) fn watches_over_snapshot() -> bool {
     breaks(Mutant::WatchOverSnapshot)
 }

@@ -1,6 +1,6 @@
 //! Stores the [`Origin`] of each replica.
 //!
-//! **Invariant: these records are this node's own**: they lie outside every group's ranges, so no
+//! **Invariant: these records are this node's own**: they are outside every group's ranges, so no
 //! snapshot carries or replaces them. Key `00 ‖ group u32` big-endian, value `01` and one byte: 1
 //! for cleared, 2 for invited; or 3, followed by the term and index at which the leader's log ended
 //! when the replica began, each a big-endian u64. Only clusters with a map write 3. Without a
@@ -45,7 +45,7 @@ pub(super) fn encode(origin: Origin) -> Option<Bytes> {
 }
 
 /// # Errors
-/// `Corrupt` when it is no such record.
+/// `Corrupt` when the bytes are not a valid record of this kind.
 pub(super) fn decode(group: GroupId, stored: Option<&[u8]>) -> Result<Origin, PortError> {
     match stored {
         None => Ok(Origin::Plan),

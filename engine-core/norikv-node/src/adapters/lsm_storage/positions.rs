@@ -7,9 +7,10 @@ use nori_lsm::SeqNo;
 
 /// How far a group is applied, and which earlier positions are not flushed yet.
 ///
-/// **Invariant: `unflushed` ascends, lies above `flushed`, and ends with what was applied last**,
-/// unless that is flushed. When many applies wait, it holds one in `stride` entries; a flush that
-/// ends between two of them is noticed a little late.
+/// **Invariant: `unflushed` is ascending, is above `flushed`, and ends with the last applied
+/// position**, unless that position is flushed. When many positions are unflushed, only one is kept
+/// for every `stride` entries. A flush that ends between two kept positions is noticed a little
+/// late.
 #[derive(Debug)]
 pub(super) struct Positions {
     record: GroupRecord,
@@ -19,7 +20,7 @@ pub(super) struct Positions {
 }
 
 impl Positions {
-    /// The positions of a group whose store was just opened: all that it holds is on disk.
+    /// The positions of a group whose store was just opened, so all of its data is on disk.
     pub(super) const fn opened(record: GroupRecord) -> Self {
         Self {
             record,
@@ -29,7 +30,7 @@ impl Positions {
         }
     }
 
-    /// The entries up to `record` were applied by a batch that ends at `seqno`.
+    /// Notes that the entries up to `record` were applied by a batch that ends at `seqno`.
     pub(super) fn applied(&mut self, seqno: SeqNo, record: GroupRecord) {
         assert!(
             record.applied.index > self.record.applied.index,
@@ -79,7 +80,7 @@ impl Positions {
     }
 }
 
-/// Positions remembered at once.
+/// The maximum number of unflushed positions that are kept.
 const UNFLUSHED_MAX: usize = 4_096;
 
 #[cfg(test)]

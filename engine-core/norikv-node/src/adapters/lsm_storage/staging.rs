@@ -28,13 +28,13 @@ pub(super) struct LsmStaging {
     inner: Arc<Inner>,
     group: GroupId,
     spool: Option<Spool>,
-    /// The highest key taken.
+    /// The highest key received so far.
     last_key: Option<Bytes>,
-    /// The (term, index) that the chunks show.
+    /// The applied (term, index) of the snapshot in the chunks.
     at: Option<Version>,
-    /// The group's record in the chunks; their first item.
+    /// The group's record, which is the first item of the first chunk.
     record: Option<GroupRecord>,
-    /// The last chunk is here.
+    /// The last chunk has arrived.
     complete: bool,
     /// A chunk was refused or could not be kept.
     failed: bool,
@@ -103,7 +103,7 @@ impl LsmStaging {
             }
             last = Some(key);
         }
-        // A copy: a slice would keep its whole chunk.
+        // Copy the key: a slice would keep the whole chunk in memory.
         self.last_key = last.map(|key| Bytes::copy_from_slice(&key));
         self.keep(bytes)?;
         self.complete = head.last;

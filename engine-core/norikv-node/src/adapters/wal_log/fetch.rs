@@ -1,8 +1,8 @@
 //! Reads entries back while the log is written to.
 //!
-//! **Invariant: the result is what the group's log holds now, or held when it was asked.** An entry
-//! is returned only if it has the term that the log has at its index, so a truncated entry is never
-//! taken for the one that replaced it.
+//! **Invariant: the result matches the group's log either now or at the time of the call.** An
+//! entry is returned only if it has the term that the log has at its index, so a truncated entry is
+//! never mistaken for the one that replaced it.
 
 use alloc::format;
 use alloc::vec::Vec;
@@ -19,7 +19,7 @@ impl WalLog {
     /// As [`ReplicatedLog::read`](crate::ReplicatedLog::read).
     ///
     /// # Errors
-    /// As there.
+    /// The same as for that method.
     pub(super) fn fetch(
         &self,
         group: GroupId,

@@ -1,4 +1,4 @@
-//! What the log holds of one group, and in which segments.
+//! Tracks one group's entries in the log, and the segments that hold them.
 //!
 //! **Invariant: the spans are disjoint, ascend, and cover exactly the entries above `start`,** so
 //! each live entry is in exactly one segment.
@@ -18,13 +18,13 @@ use super::table::Row;
 #[derive(Debug, Clone, Default)]
 pub(super) struct GroupState {
     pub(super) hard_state: HardState,
-    /// Entries at or below are not needed any more.
+    /// Entries at or below this position are no longer needed.
     pub(super) start: Version,
     /// The newest `start` that is written in the log.
     pub(super) logged_start: Version,
     spans: Vec<Span>,
-    /// How far the log reached, if its end is lost to damage, with the term of the hard state at
-    /// that time.
+    /// If damage destroyed the end of the log: the former last index, with the term of the hard
+    /// state at that time.
     pub(super) lost: Option<Version>,
     /// Damage may have destroyed a newer hard state.
     pub(super) is_doubtful: bool,
@@ -52,11 +52,11 @@ pub(super) struct Place {
     pub(super) lsn: Lsn,
 }
 
-/// Bytes of log after which a span is ended, so that an entry is found by reading about as many.
+/// A span ends after this many bytes of log, which roughly bounds the bytes read to find an entry.
 const SPAN_BYTES: u64 = 64 << 10;
 
 impl GroupState {
-    /// A group that is written to for the first time, as far as is known.
+    /// The state of a group that has no known earlier records.
     pub(super) fn new(is_doubtful: bool) -> Self {
         Self {
             is_doubtful,
@@ -64,7 +64,7 @@ impl GroupState {
         }
     }
 
-    /// Updates the state by a record that was written to `place`.
+    /// Applies a record that was written at `place` to the state.
     pub(super) fn apply(&mut self, record: &WalRecordRef<'_>, place: Place) {
         match record {
             WalRecordRef::Append { entry, .. } => self.append(entry.version(), entry.size(), place),
@@ -110,8 +110,8 @@ impl GroupState {
         }
     }
 
-    /// Adds an entry that was read back. Entries before it may be missing. `apart`: damage lies
-    /// between it and the entry before, so a new span begins.
+    /// Adds an entry that was read back. Entries before it may be missing. If `apart` is set,
+    /// damage separates it from the previous entry, so it starts a new span.
     pub(super) fn found(&mut self, entry: &Entry, place: Place, apart: bool) {
         let (at, bytes) = (entry.version(), entry.size());
         let reached = self.last().next() == at.index && !apart;
@@ -133,7 +133,7 @@ impl GroupState {
         }
     }
 
-    /// Releases the entries up to `up_to`, or all if it lies above the last one.
+    /// Releases the entries up to `up_to`, or all entries if `up_to` is above the last one.
     pub(super) fn release(&mut self, up_to: LogIndex) {
         let up_to = up_to.min(self.last());
         if up_to <= self.start.index {
@@ -173,7 +173,7 @@ impl GroupState {
             first.shrink(at.index.next(), first.high);
         }
         self.terms.retain(|begin| begin.index > at.index);
-        // The term of the first entry that is left may have begun before it.
+        // The term of the first remaining entry may have begun at an earlier index.
         if let (Some(index), Some(term)) = (first, term)
             && self.terms.first().is_none_or(|begin| begin.index > index)
         {
@@ -182,7 +182,7 @@ impl GroupState {
         self.lost = self.lost.filter(|lost| lost.index > at.index);
     }
 
-    /// The last entry; that of `start` when there is none above it.
+    /// The index of the last entry, or the index of `start` if no entry follows it.
     pub(super) fn last(&self) -> LogIndex {
         self.spans.last().map_or(self.start.index, |span| span.high)
     }
@@ -244,7 +244,8 @@ impl GroupState {
         if self.terms.last().is_none_or(|begin| begin.term != at.term) {
             self.terms.push(at);
         }
-        // The lost end no longer matters once the log is as long again, or has a later term.
+        // The lost end no longer matters once the log has regained its former length or has a later
+        // term.
         if self
             .lost
             .is_some_and(|lost| at.index >= lost.index || at.term > lost.term)
@@ -319,7 +320,8 @@ impl GroupState {
         }
     }
 
-    /// Joins neighbours in one segment around `place`, so that rewriting a run makes one span.
+    /// Merges adjacent spans of the same segment around `place`, so that a rewritten run of entries
+    /// becomes one span.
     fn join_around(&mut self, place: usize) {
         let mut at = place.saturating_sub(1);
         while at + 1 < self.spans.len() && at <= place + 1 {
@@ -355,7 +357,7 @@ impl Span {
         self.at <= lsn && lsn.0 - self.at.0 < SPAN_BYTES
     }
 
-    /// Keeps `low..=high` of it, and as large a part of the bytes.
+    /// Shrinks the span to `low..=high`, and scales its byte count in proportion.
     fn shrink(&mut self, low: LogIndex, high: LogIndex) {
         *self = self.shrunk(low, high);
     }

@@ -32,7 +32,7 @@ pub(super) enum WalRecord<E = Entry, T = Table> {
     },
     /// The group's log is emptied and restarts after `at`.
     Reset { group: GroupId, at: Version },
-    /// Entries at or below are not needed any more.
+    /// Entries at or below this position are no longer needed.
     Release { group: GroupId, up_to: Version },
     /// The state of all groups.
     State { table: T },
@@ -59,7 +59,7 @@ const CONFIGURATION: u8 = 2;
 const ELIDED: u8 = 3;
 /// The size of a shared allocation. It is freed with the last of its commands.
 const ARENA_BYTES: usize = 4 << 10;
-/// A larger command has memory of its own.
+/// Commands larger than this get their own allocation.
 const SHARED_BYTES_MAX: usize = ARENA_BYTES / 4;
 
 impl WalRecordRef<'_> {

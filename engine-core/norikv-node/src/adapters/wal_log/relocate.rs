@@ -84,7 +84,7 @@ impl WalLog {
             if lsn >= segment.end {
                 break;
             }
-            // Of several records of one index, the last one in the segment counts.
+            // If several records have the same index, the last one in the segment wins.
             if let Some(WalRecord::Append { group, entry } | WalRecord::Rewrite { group, entry }) =
                 WalRecord::decode(&payload, &mut commands)
             {
@@ -142,8 +142,8 @@ impl WalLog {
     fn rewrite(&self, old: u64, found: &Found) -> Result<(), PortError> {
         let mut entries = found.iter().peekable();
         while entries.peek().is_some() {
-            // Locked for a batch at a time, so that appends go on in between. Entries that they
-            // truncate are no longer live and are not rewritten.
+            // Locked for a batch at a time, so that appends can run between batches. Entries that
+            // they truncate are no longer live and are not rewritten.
             let mut state = self.state.lock();
             let mut batch: Vec<WalRecordRef<'_>> = Vec::new();
             let mut bytes = 0;

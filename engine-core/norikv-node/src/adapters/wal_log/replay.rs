@@ -1,8 +1,8 @@
-//! Reads the log back: from the oldest table on, record by record.
+//! Replays the log record by record, starting at the oldest table.
 //!
-//! **Invariant: replay applies the records in order, and yields logs without unexplained gaps or an
-//! error.** Entries may be read out of order: a rewritten entry follows entries with higher
-//! indexes.
+//! **Invariant: replay applies the records in order, and yields either an error or logs without
+//! unexplained gaps.** Entries may be read out of order: a rewritten entry follows entries with
+//! higher indexes.
 //!
 //! Corrupt bytes may have truncated, replaced or released anything. So after them the state of a
 //! group is unproven until the next table. An entry from before the damage is valid if it was
@@ -38,7 +38,7 @@ pub(super) struct Replay {
     malformed: Option<PortError>,
     /// Where each corrupt range ends.
     damage: Vec<Lsn>,
-    /// Records of groups that are not known may have been lost.
+    /// Damage may have destroyed the records of groups that are not known here.
     pub(super) is_partial: bool,
 }
 
@@ -46,7 +46,7 @@ pub(super) struct Replay {
 struct ReplayedGroup {
     hard_state: HardState,
     start: Version,
-    /// The last index, by the newest table or record.
+    /// The last index, according to the newest table or record.
     last: LogIndex,
     entries: Runs,
     /// Entries from before damage, which may have been replaced by a damaged record.
@@ -88,7 +88,7 @@ impl Replay {
         }
     }
 
-    /// The state and the log of every group; `segments` tells in which segment an entry is.
+    /// The state and the log of every group; `segments` is used to find each entry's segment.
     ///
     /// # Errors
     /// `Corrupt` when a record is malformed, or entries are missing though nothing is damaged.
@@ -282,7 +282,7 @@ impl ReplayedGroup {
         self.suspect = (from <= up_to).then_some(Stretch { from, up_to });
     }
 
-    /// Proves suspect entries: the log is known to hold `at` after the damage.
+    /// Validates suspect entries by log matching, given that the log holds `at` after the damage.
     fn prove(&mut self, at: Version) {
         let Some(Stretch { from, up_to }) = self.suspect else {
             return;
@@ -321,7 +321,7 @@ impl ReplayedGroup {
         }
     }
 
-    /// Entries that are missing up to the last one.
+    /// The ranges of missing entries, up to the last index.
     fn damaged(&self) -> Vec<Stretch> {
         let mut stretches = Vec::new();
         let mut next = self.start.index.next();
@@ -338,7 +338,7 @@ impl ReplayedGroup {
         stretches
     }
 
-    /// Whether every entry above `start` up to the last one is there.
+    /// Whether every entry above `start` up to the last index is present.
     fn check(&self, group: GroupId) -> Result<(), PortError> {
         let Some(missing) = self.damaged().first().copied() else {
             return Ok(());

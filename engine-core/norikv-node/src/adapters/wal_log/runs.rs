@@ -1,7 +1,8 @@
 //! The entries of one group, collected while the log is read back.
 //!
-//! **Invariant: they ascend by index, and each index is there once.** Nearly all come in order, so
-//! they are kept in runs without gaps, which take little more room than the entries themselves.
+//! **Invariant: entries are sorted by index, and each index occurs once.** Nearly all arrive in
+//! order, so they are kept in runs without gaps, which take little more room than the entries
+//! themselves.
 
 use alloc::collections::BTreeMap;
 use alloc::vec;
@@ -14,7 +15,7 @@ use norikv_types::LogIndex;
 /// Entries of one group and the position of each in the log; indexes may be missing.
 #[derive(Debug, Default)]
 pub(super) struct Runs {
-    /// By their first index. None is empty or longer than [`RUN_MAX`].
+    /// The runs, keyed by their first index. No run is empty or longer than [`RUN_MAX`].
     runs: BTreeMap<LogIndex, Vec<(Lsn, Entry)>>,
 }
 
@@ -62,7 +63,7 @@ impl Runs {
         }
     }
 
-    /// Drops the entries in `stretch`, at the cost of a step for every entry.
+    /// Drops the entries in `stretch`. Takes time linear in the number of entries.
     pub(super) fn remove(&mut self, stretch: Stretch) {
         let before = core::mem::take(&mut self.runs);
         for (lsn, entry) in before.into_values().flatten() {
@@ -120,7 +121,7 @@ fn offset(first: LogIndex, index: LogIndex) -> usize {
     usize::try_from(index.0.saturating_sub(first.0)).unwrap_or(usize::MAX)
 }
 
-/// Entries in a run.
+/// The maximum number of entries in a run.
 const RUN_MAX: usize = 1_024;
 
 #[cfg(test)]

@@ -1,4 +1,5 @@
-//! The state of all groups at one moment: opens each segment, and is repeated within the log.
+//! A table records the state of all groups at one moment. Each segment starts with one, and more
+//! are written periodically.
 //!
 //! Version u8 (2), flags u8 (1: groups that are not listed may have been written to), then for each
 //! group in order: group u32 · hard state (term, vote, commit: u64 each) · start (term, index: u64
@@ -17,7 +18,7 @@ use super::record::{
 const VERSION: u8 = 2;
 const UNPROVEN: u8 = 1;
 
-/// Groups at one moment.
+/// The state of all groups at one moment.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Table {
     pub(super) rows: Vec<Row>,
@@ -30,7 +31,7 @@ pub(super) struct Table {
 pub(super) struct Row {
     pub(super) group: GroupId,
     pub(super) hard_state: HardState,
-    /// Entries at or below are not needed any more.
+    /// Entries at or below this position are no longer needed.
     pub(super) start: Version,
     /// The last entry; term 0 where that is not known.
     pub(super) last: Version,

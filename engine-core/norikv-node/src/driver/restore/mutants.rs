@@ -9,7 +9,7 @@ pub(super) fn empty_replica_votes() -> bool {
     breaks(Mutant::EmptyReplicaVotes)
 }
 
-/// Has the last applied entry applied again, if the log after `start` still holds it.
+/// Causes the last applied entry to be applied again, if the log after `start` still holds it.
 pub(super) fn one_entry_earlier(applied: Version, start: Version) -> Option<Version> {
     let repeats = breaks(Mutant::RestartAppliesLastAgain) && applied.index > start.index;
     repeats.then(|| Version {

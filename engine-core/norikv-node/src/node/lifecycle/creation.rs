@@ -77,7 +77,7 @@ impl Node {
 
     /// Begins a replica without history.
     pub(super) fn start_empty(&mut self, id: GroupId, since: Version) {
-        // Not fresh: it must not vote at once.
+        // The replica is not marked as fresh, because it must not vote immediately.
         let mut restored = raft::Restored {
             fresh: false,
             ..raft::Restored::fresh()

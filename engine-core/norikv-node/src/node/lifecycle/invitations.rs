@@ -16,7 +16,7 @@ use crate::{Event, Lane};
 /// Invitations that wait until a quorum confirms this leader.
 #[derive(Debug, Default)]
 pub(super) struct Invitations {
-    /// By the Raft read that asks the quorum.
+    /// Keyed by the Raft read that asks the quorum for confirmation.
     by_read: BTreeMap<raft::ReadId, Invitation>,
     next: u64,
 }

@@ -26,7 +26,8 @@ pub(crate) struct Bookkeeping {
     /// Whether this replica is a member by the newest configuration applied.
     pub(in crate::node) member: bool,
     /// This replica belongs to the group by the configuration at this index. Earlier entries that
-    /// name this node concern an earlier replica here. 0: none is known, as for a founder.
+    /// name this node concern an earlier replica here. 0 if no such index is known, as for a
+    /// founder.
     pub(in crate::node) member_since: LogIndex,
     /// The index of each configuration that is being applied, and whether it contains this replica.
     pub(in crate::node) configurations: Vec<(LogIndex, bool)>,
@@ -40,7 +41,7 @@ impl Bookkeeping {
         self.configuration_index > LogIndex(0) && self.in_force_index <= self.configuration_index
     }
 
-    /// Whether nothing is under way, so that all fields can be derived from what is applied.
+    /// Whether nothing is under way, so that all fields can be derived from the applied state.
     pub(in crate::node) fn is_derivable(&self) -> bool {
         let idle = self.persisting == 0 && self.applying == 0 && self.configurations.is_empty();
         self.is_configuration_applied() && self.member && idle
@@ -80,7 +81,7 @@ impl LocalReplica {
         }
     }
 
-    /// Takes over the configurations up to the applied index. Returns whether there were any, and
+    /// Adopts the configurations up to the applied index. Returns whether there were any, and
     /// whether they remove this replica. `id` is this node. The replica stays if a later
     /// configuration in its log adds it again: the leader that added it counts on its data.
     pub(in crate::node) fn apply_configurations(&mut self, id: NodeId) -> (bool, bool) {
@@ -98,7 +99,7 @@ impl LocalReplica {
         let is_back = is_back && own.in_force_index > applied;
         for (index, member) in own.configurations.drain(..another) {
             let was_member = own.member || own.member_since > LogIndex(0);
-            // Removals from before this replica began concern an earlier one.
+            // Removals from before this replica began refer to an earlier replica.
             removed = index > own.member_since && was_member && !member;
             own.member = member;
             own.configuration_index = index;

@@ -35,7 +35,7 @@ struct MapTask {
     requester: Requester,
     started: Mono,
     deadline: Mono,
-    /// How often a map was proposed.
+    /// How many times a map was proposed.
     attempts: u32,
     /// The map that is being stored.
     proposed: Option<Box<ClusterMap>>,

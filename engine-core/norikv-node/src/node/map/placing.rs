@@ -22,7 +22,7 @@ use crate::wire::Work;
 #[derive(Debug, Default)]
 pub(super) struct Placing {
     groups: BTreeSet<GroupId>,
-    /// Groups whose lead was handed over from here, and when that may be tried again.
+    /// Groups whose leadership this node has transferred, and when a transfer may be tried again.
     handed: BTreeMap<GroupId, Mono>,
     /// This node is about to stop, and hands over every group that another node can lead.
     leaves: bool,
@@ -140,9 +140,9 @@ impl Node {
     }
 }
 
-/// Groups led by one node whose replicas may move at the same time.
+/// The maximum number of groups led by one node that may move replicas at the same time.
 const MOVES_MAX: usize = 4;
-/// Entries that a node may be behind when it is to take over.
+/// The maximum lag, in entries, at which a node may take over leadership.
 const LAG_MAX: u64 = 64;
 /// The shortest time between two leadership transfers of a group. Writes wait during a transfer.
 const HAND_OVER_AGAIN: Duration = Duration::from_secs(5);

@@ -36,7 +36,8 @@ pub(super) struct PlanCache {
 }
 
 impl PlanCache {
-    /// Whether the map needs no moves without `away`. Calls `is_placed` only if that is not known.
+    /// Whether the map needs no moves while the members in `away` are absent. Calls `is_placed`
+    /// only if the answer is not cached.
     fn holds(&mut self, away: BTreeSet<NodeId>, is_placed: impl FnOnce() -> bool) -> bool {
         if self.away.as_ref() != Some(&away) {
             self.away = is_placed().then_some(away);
@@ -94,7 +95,8 @@ impl Node {
         is_as_planned
     }
 
-    /// The map without expired and dismissed entries, and with the version that all understand.
+    /// The map without expired and dismissed entries, and with the version that all members
+    /// support.
     fn pruned(&self, map: &ClusterMap) -> ClusterMap {
         let mut next = map.expire(self.wall()).dismiss(&self.map.planner.empty);
         next.version = next.version.max(self.common_version(map));
@@ -119,7 +121,8 @@ impl Node {
         next.following(map)
     }
 
-    /// The highest cluster version that every member supports; 0 if one has not said.
+    /// The highest cluster version that every member supports; 0 if any member has not reported
+    /// one.
     fn common_version(&self, map: &ClusterMap) -> u16 {
         let joined = |role: &NodeRole| !matches!(role, NodeRole::Invited { .. });
         let members = map.members.iter().filter(|member| joined(&member.role));

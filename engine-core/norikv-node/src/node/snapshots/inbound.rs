@@ -30,7 +30,7 @@ pub(super) struct Inbound {
     pub(super) source: NodeId,
     /// Another source that the newest offer names. It is used once the present source stalls.
     other: Option<NodeId>,
-    /// The export that comes in, and its position.
+    /// The export being received, and its position.
     export: Option<(StreamId, Version)>,
     /// The chunk that comes next.
     next: u32,
@@ -40,12 +40,13 @@ pub(super) struct Inbound {
     up_to: u32,
     /// The number of all chunks, known once the last one has arrived.
     count: Option<u32>,
-    /// How often the next chunk was asked for again.
+    /// How many times the next chunk was requested again.
     again: u32,
     asked: Mono,
     /// When a chunk last came or was saved, or the transfer was last admitted from the queue.
     progressed: Mono,
-    /// As `progressed`, or when it was allowed to stall because no other transfer waited.
+    /// The same as `progressed`, or the last time that a stall was tolerated because no other
+    /// transfer was waiting.
     stall_checked: Mono,
     pub(super) phase: Phase,
 }
@@ -55,7 +56,8 @@ pub(super) struct Inbound {
 pub(super) enum Phase {
     /// Chunks come in, or it waits for its turn.
     Coming,
-    /// All chunks are saved. Raft is told with the next offer whose term fits.
+    /// All chunks are saved. The snapshot is passed to Raft once there is an offer with a term that
+    /// Raft accepts.
     Complete,
     /// It was offered to Raft.
     Offered,
@@ -92,7 +94,7 @@ impl Inbound {
         let forget = self.progressed + options.keep_for;
         match self.phase {
             Phase::Coming if is_streaming => {
-                // Asking a slow source often would make it slower.
+                // Back off: frequent requests would make a slow source even slower.
                 let again = self.asked + options.resend_after * (1 << self.again.min(BACK_OFF_MAX));
                 Some(
                     forget
@@ -131,7 +133,7 @@ impl Node {
             inbound.leader = from;
             inbound.term = offer.term;
             if !matches!(inbound.phase, Phase::Coming | Phase::Complete) {
-                // A snapshot that Raft was offered cannot be withdrawn.
+                // A snapshot that was offered to Raft cannot be withdrawn.
                 return self.report_progress(group, SnapshotState::Received);
             }
             inbound.at_least = offer.at_least;
@@ -378,5 +380,5 @@ impl Node {
     }
 }
 
-/// How often the interval between repeated requests doubles.
+/// How many times the interval between repeated requests may double.
 const BACK_OFF_MAX: u32 = 4;

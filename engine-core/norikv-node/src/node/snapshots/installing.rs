@@ -1,6 +1,6 @@
 //! Offers complete snapshots to Raft, and installs them.
 //!
-//! **Invariant: a snapshot that Raft was offered is neither replaced nor dropped before Raft has
+//! **Invariant: a snapshot that was offered to Raft is neither replaced nor dropped before Raft has
 //! decided on it**, and is installed after every entry that was handed out before.
 
 use nori_raft as raft;

@@ -35,7 +35,8 @@ pub(super) struct Offer {
 /// An offer that ended recently.
 #[derive(Debug)]
 pub(super) struct EndedOffer {
-    /// The log after this index is needed until the follower goes on from it, or until `until`.
+    /// The log after this index is needed until the follower resumes replication from it, or until
+    /// `until`.
     index: Option<LogIndex>,
     until: Mono,
     /// The source, if the offer failed because of it.
@@ -73,7 +74,8 @@ impl Offer {
 }
 
 impl Snapshots {
-    /// The log after this index is needed by a follower that gets a snapshot now, or just got one.
+    /// The index after which the log must be kept for followers that are receiving a snapshot or
+    /// have just received one.
     pub(crate) fn oldest_needed(&self, group: GroupId, now: Mono) -> Option<LogIndex> {
         let all = (group, NodeId(0))..=(group, NodeId(u64::MAX));
         let sending = (self.offers.range(all.clone())).filter_map(|(_, offer)| offer.at);
@@ -85,7 +87,7 @@ impl Snapshots {
 
 impl Node {
     /// Offers a snapshot to a follower. This replaces an earlier offer: Raft asks again only after
-    /// it has given that one up.
+    /// it has abandoned the earlier offer.
     pub(in crate::node) fn offer_snapshot(&mut self, group: GroupId, to: NodeId) {
         let Some(replica) = self.replicas.get(&group) else {
             return;
@@ -105,9 +107,9 @@ impl Node {
         self.snapshots.offers.insert((group, to), offer);
     }
 
-    /// The replica that is the source of the fewest snapshots. It is this leader only if no other
-    /// replica can be the source, if the others have more to send, or if the previous source
-    /// failed.
+    /// Chooses the replica that is sending the fewest snapshots. The leader chooses itself only if
+    /// no other replica can be the source, if the others have more to send, or if the previous
+    /// source failed.
     fn choose_source(&self, group: GroupId, to: NodeId) -> NodeId {
         let own = self.config.id;
         let ended = self.snapshots.ended_offers.get(&(group, to));
@@ -193,7 +195,8 @@ impl Node {
         }
     }
 
-    /// Ends an offer and tells Raft, which asks anew if the follower still needs one.
+    /// Ends an offer and tells Raft, which requests another snapshot if the follower still needs
+    /// one.
     fn end_offer(&mut self, key: (GroupId, NodeId), ending: Ending) {
         let Some(offer) = self.snapshots.offers.remove(&key) else {
             return;

@@ -36,7 +36,7 @@ pub(super) struct Outbound {
     stall_checked: Mono,
 }
 
-/// What the storage does for an export.
+/// The state of an export in the storage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     /// The export is not requested yet.

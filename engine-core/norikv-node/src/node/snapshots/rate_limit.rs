@@ -1,7 +1,7 @@
 //! Limits the total rate at which a node reads and sends snapshots.
 //!
 //! **Invariant: within any time t at most rate × (t + [`AHEAD`]) bytes plus one chunk are read.**
-//! Transfers take turns, chunk by chunk, so none of them stands still.
+//! Transfers take turns, chunk by chunk, so none of them starves.
 
 use alloc::collections::VecDeque;
 use core::time::Duration;
@@ -47,7 +47,7 @@ impl RateLimiter {
     }
 }
 
-/// The burst: unused rate of up to this long may be spent at once.
+/// The burst size: up to this much time of unused budget may be spent at once.
 const AHEAD: Duration = Duration::from_millis(100);
 
 #[cfg(test)]

@@ -40,7 +40,7 @@ impl Interest {
         }
     }
 
-    /// Watches that may see something of what was applied to a group.
+    /// The watches that may match a key in the entries applied to a group.
     pub(super) fn in_entries(&self, group: GroupId, entries: &[Entry]) -> BTreeSet<WatchId> {
         let mut found = BTreeSet::new();
         for prefixes in [None, Some(group)].iter().filter_map(|own| self.0.get(own)) {
@@ -54,10 +54,10 @@ impl Interest {
     }
 }
 
-/// Adds the watches whose prefix `key` begins with.
+/// Adds the watches whose prefix matches `key`.
 fn collect(prefixes: &Prefixes, mut key: &[u8], found: &mut BTreeSet<WatchId>) {
-    // Every watched prefix of the key is also a prefix of the greatest entry up to the key. So it
-    // is enough to go on with what that entry and the key share.
+    // Every watched prefix of the key is also a prefix of the greatest entry up to the key. So the
+    // search can continue with the common prefix of that entry and the key.
     while let Some((prefix, watches)) = prefixes
         .range::<[u8], _>((Bound::Unbounded, Bound::Included(key)))
         .next_back()
