@@ -106,8 +106,9 @@ impl EventLoop {
         Turn::On
     }
 
-    /// Lets the sockets' tasks run: they send what the last turn left, and add inputs to this one.
-    /// A larger turn needs fewer packets and syncs. Never waits for input that has not arrived.
+    /// Lets the sockets' tasks run: they send the outputs of the last turn, and add inputs to this
+    /// turn. A larger turn needs fewer packets and syncs. Never waits for input that has not
+    /// arrived.
     async fn gather(inbox: &UnboundedReceiver<Message>) {
         for _ in 0..GATHER_ROUNDS {
             let before = inbox.len();
@@ -236,7 +237,8 @@ impl EventLoop {
         self.node.handle_input(now, input);
     }
 
-    /// Handles all outputs of the node, in order, and those that their results cause at once.
+    /// Handles all outputs of the node, in order, including any further outputs that their
+    /// immediate results cause.
     async fn drain(&mut self) {
         self.lines.applies.begin_turn();
         loop {
@@ -313,7 +315,8 @@ impl EventLoop {
         self.transport.introduce(introduction);
     }
 
-    /// Sends the collected outputs of the turn, first to the disk, which is slower.
+    /// Sends the collected outputs of the turn, starting with the disk writes, because the disk is
+    /// slower.
     fn flush(&mut self) {
         if !self.out.log.is_empty() {
             self.lines.log(core::mem::take(&mut self.out.log));
@@ -342,7 +345,7 @@ impl EventLoop {
     }
 }
 
-/// Runs `work` on a thread that may block, while the sockets go on.
+/// Runs `work` on a thread that may block, while the sockets keep being served.
 async fn on_disk<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     match spawn_blocking(work).await {
         Ok(done) => done,
@@ -356,7 +359,8 @@ async fn on_disk<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -
 const WAIT_MAX: Duration = Duration::from_secs(3_600);
 /// How often the node gets the time of day while it has inputs.
 const WALL_INTERVAL: Duration = Duration::from_millis(500);
-/// How often the sockets are read before a turn, while they deliver more.
+/// The maximum number of times that the sockets are read before a turn, as long as they deliver
+/// more input.
 const GATHER_ROUNDS: u32 = 3;
 /// Maximum inputs of a turn, so that outputs are sent even if the inbox never empties.
 const BATCH_MAX: u64 = 256;

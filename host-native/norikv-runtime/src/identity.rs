@@ -2,8 +2,8 @@
 //!
 //! **Invariant: the identity is written before anything else in the directory, and changes only
 //! while the node holds no data, or to add the founders of the map's group.** It determines where
-//! every key lies and whether this node may vote. A node with another configuration must not touch
-//! the data.
+//! every key is stored and whether this node may vote. A node with another configuration must not
+//! touch the data.
 //!
 //! The file `identity` is described in `docs/formats/identity.md`.
 
@@ -44,7 +44,7 @@ impl Identity {
     /// Claims `path`, which exists and is locked, for the node of `config`, and returns its record
     /// of the founding. An empty directory gets the id `drawn`.
     ///
-    /// An undecided directory holds no data yet, so it takes over changed settings.
+    /// An undecided directory holds no data yet, so it adopts changed settings.
     ///
     /// # Errors
     /// `Foreign` names the first thing that differs; `Unidentified` when there is data but no

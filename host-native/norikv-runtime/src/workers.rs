@@ -26,7 +26,8 @@ use crate::traces::StepKind;
 
 /// The channels to the workers. Dropping them ends the workers after their queued tasks.
 pub(crate) struct Lines {
-    /// The standard channel sleeps at once. Crossbeam's yields first, which each write would pay.
+    /// A standard channel, whose receiver sleeps immediately. Crossbeam's receiver yields first,
+    /// which would add a cost to every write.
     log: mpsc::Sender<Vec<PersistTask>>,
     pub(crate) applies: Applies,
     reader: ReadWorker,
@@ -156,7 +157,7 @@ pub(crate) fn start(
 }
 
 /// Writes all waiting batches with one group commit. Seals the end of an idle `wal`, so that
-/// recovery can tell it from a torn tail.
+/// recovery can distinguish it from a torn tail.
 fn run_log(
     mut worker: LogWorker,
     tasks: &mpsc::Receiver<Vec<PersistTask>>,
