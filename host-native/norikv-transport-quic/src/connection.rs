@@ -145,7 +145,7 @@ async fn greet(
             Ok(())
         }
         Err(Failed::Duplicate) => {
-            // The peer accepted this connection before it learnt of the one that is kept. Frames
+            // The peer accepted this connection before it learnt of the winning connection. Frames
             // that it has already written here are still read, but none are sent.
             read(shared, connection, hello, control);
             let connection = connection.clone();

@@ -42,8 +42,8 @@ pub(crate) async fn dial_forever(shared: Arc<Shared>, peer: Arc<Peer>) {
                 wait = Duration::ZERO;
             }
             Err(Failed::Duplicate) => {
-                // The connection that is kept is about to be registered here, or was lost before
-                // that.
+                // The winning connection is about to be registered here, or was lost before it
+                // could be.
                 wait = HEAD_START;
             }
             Err(Failed::Refused(_) | Failed::Lost) => {

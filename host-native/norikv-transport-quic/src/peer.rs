@@ -66,7 +66,7 @@ struct Link {
     stop: watch::Sender<bool>,
 }
 
-/// Returned for a connection that became the peer's.
+/// Returned when a connection becomes the peer's active connection.
 pub(crate) struct Joined {
     /// Turns true when another connection takes over.
     pub(crate) stop: watch::Receiver<bool>,
@@ -164,8 +164,9 @@ impl Peer {
             .map_err(|_lost| SendError::NotConnected(self.id))
     }
 
-    /// Makes `connection` the peer's, unless the existing one wins. A replaced connection finishes
-    /// its streams and is closed a little later; after a restart of the peer it is closed at once.
+    /// Makes `connection` the peer's active connection, unless the existing one wins. A replaced
+    /// connection finishes its streams and is closed a little later; after a restart of the peer it
+    /// is closed at once.
     ///
     /// # Errors
     /// `Duplicate` when the existing one wins; `Refused` when the peer was removed meanwhile.
@@ -236,7 +237,7 @@ impl Peer {
         Ok(Joined { stop: stopped })
     }
 
-    /// Reports that `connection` was lost, if it is still the peer's.
+    /// Reports that `connection` was lost, if it is still the peer's active connection.
     pub(crate) fn leave(&self, connection: &Connection, reason: DownReason, sink: &Sink) {
         let mut state = self.state.lock();
         let current = |link: &Link| link.connection.stable_id() == connection.stable_id();
@@ -292,7 +293,7 @@ impl Peer {
     }
 }
 
-/// How long a replaced connection may go on delivering what was written to it.
+/// How long a replaced connection may keep delivering the data that was written to it.
 pub(crate) const LINGER: core::time::Duration = core::time::Duration::from_secs(1);
 
 /// Error codes for closing a connection.
@@ -301,7 +302,7 @@ pub(crate) mod close {
     pub(crate) const SHUTDOWN: u32 = 0;
     /// The pair has another connection.
     pub(crate) const DUPLICATE: u32 = 1;
-    /// The first frame of a stream was refused; the reason is in words.
+    /// The first frame of a stream was refused; the close reason has a human-readable explanation.
     pub(crate) const REFUSED: u32 = 2;
     /// A frame over the limit, or a second stream for a lane.
     pub(crate) const PROTOCOL: u32 = 3;
