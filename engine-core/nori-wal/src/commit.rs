@@ -17,8 +17,8 @@ use crate::state::{Health, State};
 use crate::wal::LINK_LEN;
 use crate::{Error, Lsn, Wal};
 
-/// The exclusive right to write, or to sync beside the writer. If a panic drops this guard, it
-/// poisons the log, so other callers do not wait for ever.
+/// The exclusive right to write, or to sync concurrently with the writer. If a panic drops this
+/// guard, it poisons the log, so other callers do not wait for ever.
 #[derive(Debug)]
 pub(crate) struct Leader<'a> {
     wal: &'a Wal,
@@ -41,7 +41,8 @@ impl Wal {
         self.state.lock()
     }
 
-    /// Leads or follows until `target` is written, and synced if the policy requires it.
+    /// Returns once `target` is written, and synced if the policy requires it. The caller either
+    /// writes as the leader or waits for the current leader.
     pub(crate) fn reach<'a>(
         &'a self,
         mut state: MutexGuard<'a, State>,
@@ -53,7 +54,8 @@ impl Wal {
         Ok(Lsn(state.written))
     }
 
-    /// Leads or follows until `target`, which is written, is durable.
+    /// Returns once `target`, which must already be written, is durable. The caller either syncs or
+    /// waits for a running sync.
     pub(crate) fn reach_durable<'a>(
         &'a self,
         mut state: MutexGuard<'a, State>,
@@ -259,7 +261,7 @@ impl Wal {
         }
     }
 
-    /// Takes the role of the caller that syncs.
+    /// Makes the caller the only thread that syncs.
     fn begin_sync<'a>(&'a self, state: &mut State) -> Leader<'a> {
         assert!(!state.syncing, "one sync at a time");
         state.syncing = true;

@@ -15,7 +15,7 @@ pub enum Error {
     /// is poisoned.
     #[error("{0}")]
     Io(#[from] IoError),
-    /// Bytes that were synced once do not verify now. The log was not opened and nothing changed.
+    /// Bytes that were once synced fail verification. The log was not opened and nothing changed.
     #[error("the log is corrupt: {0}")]
     Corrupt(CorruptRange),
     /// The batch or table is over a limit. Nothing was staged.
@@ -28,8 +28,8 @@ pub enum Error {
         /// The size of the batch or table in bytes.
         got: u64,
     },
-    /// An earlier sync or append failed: batches that were not acknowledged by then may or may not
-    /// survive. The log accepts nothing more; open it anew to find out.
+    /// An earlier sync or append failed. Batches that were not acknowledged by then may or may not
+    /// survive. The log accepts no more writes; reopen it to see which batches survived.
     #[error("an earlier sync or append failed; open the log anew")]
     Poisoned,
     /// The log was closed. Nothing was staged.
@@ -63,7 +63,7 @@ pub enum Limit {
     TableBytesMax,
 }
 
-/// Bytes that were synced once and do not verify now.
+/// A range of bytes that was once synced and now fails verification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct CorruptRange {
     /// The segment.

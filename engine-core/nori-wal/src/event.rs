@@ -1,7 +1,7 @@
 //! Events of a log, for observers.
 //!
-//! **Invariant: events take bounded memory**: the log keeps the last ones until they are drained,
-//! and counts those that it had to drop.
+//! **Invariant: events take bounded memory.** The log keeps the most recent events until they are
+//! drained, and counts the events that it had to drop.
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -16,13 +16,13 @@ use crate::{CorruptRange, Lsn, LsnRange};
 pub enum Event {
     /// Opening cut a torn tail.
     Torn(LsnRange),
-    /// Opening met bytes that were synced once and do not verify; only in salvage mode.
+    /// Recovery found bytes that were once synced and now fail verification. Only in salvage mode.
     Corrupt(CorruptRange),
     /// Everything below a position became durable.
     Synced {
         /// The position.
         end: Lsn,
-        /// Syncs since the event before.
+        /// The number of syncs since the previous event.
         syncs: u64,
     },
     /// A segment was ended and the next one begun.
@@ -33,7 +33,7 @@ pub enum Event {
         to: ObjectId,
         /// Its first position.
         base: Lsn,
-        /// It uses the space of a released segment, or space that was preallocated.
+        /// Whether the new segment uses recycled or preallocated space.
         ready: bool,
     },
     /// Space for the next segment was preallocated.

@@ -25,8 +25,8 @@ use crate::record::{self, Outgoing, Records};
 /// ```
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SegmentHeader {
-    /// The segment is a bridge: recovery wrote it, with copies of the frames above the watermark.
-    /// It is valid only if it is complete.
+    /// The segment is a bridge: recovery wrote it, with copies of the frames above the watermark. A
+    /// bridge is valid only if it is complete.
     pub bridge: bool,
     /// The bytes after the frames may be old ones of a recycled object.
     pub recycled: bool,
@@ -40,7 +40,7 @@ pub(crate) struct SegmentHeader {
     pub torn_end: u64,
     pub data_start: u32,
     pub align: u32,
-    /// Preallocated bytes: if the object is shorter, something other than this log cut it.
+    /// Preallocated bytes. If the object is shorter, something other than this log truncated it.
     pub reserve: u64,
     /// The offset of the header's copy; 0 in version 1, which has no copy.
     pub copy_at: u32,
@@ -93,7 +93,7 @@ pub(crate) enum Kind {
     Group = b'G',
     /// The table of the segment.
     Table = b'T',
-    /// Nothing; its watermark proves everything before it durable.
+    /// No body. Its watermark proves that all earlier frames are durable.
     Seal = b'S',
     /// The successor's number and uid. The last frame of a segment.
     Link = b'L',
@@ -150,12 +150,12 @@ impl SegmentHeader {
         out
     }
 
-    /// The uid in a header of segment `number` that does not verify, if it is still legible.
+    /// Returns the uid from a damaged header of segment `number`, if the uid can still be read.
     pub(crate) fn claimed_uid(bytes: &[u8; HEADER_LEN], number: u64) -> Option<u64> {
         (u64_at(bytes, 16) == number).then(|| u64_at(bytes, 8))
     }
 
-    /// The header of segment `number`, if `bytes` from `offset` are it or its copy.
+    /// Decodes `bytes`, read at `offset`, as the header of segment `number` or as its copy.
     pub(crate) fn decode(
         bytes: &[u8; HEADER_LEN],
         number: u64,
@@ -212,13 +212,13 @@ impl SegmentHeader {
 }
 
 impl FrameHeader {
-    /// The head of a frame at `offset`, if these bytes are one.
+    /// Decodes the frame header at `offset`; `None` if the bytes are not a valid header.
     pub(crate) fn decode(bytes: &[u8; FRAME_HEADER_LEN], uid: u64, offset: u64) -> Option<Self> {
         let header = Self::claimed(bytes)?;
         (u32_at(bytes, 36) == checksum(uid, offset, &bytes[..36])).then_some(header)
     }
 
-    /// Reads these bytes as the head of a frame, without its checksum.
+    /// Decodes a frame header without verifying its checksum.
     pub(crate) fn claimed(bytes: &[u8; FRAME_HEADER_LEN]) -> Option<Self> {
         let header = Self {
             kind: Kind::of(bytes)?,
@@ -262,7 +262,7 @@ impl FrameHeader {
 }
 
 impl Kind {
-    /// The kind that the first bytes of a frame name.
+    /// Reads the kind from the first bytes of a frame.
     pub(crate) fn of(bytes: &[u8]) -> Option<Self> {
         let [b'N', b'W', b'F', kind, ..] = bytes else {
             return None;
@@ -325,18 +325,18 @@ impl FrameBuf {
         self.bytes.len() == FRAME_HEADER_LEN
     }
 
-    /// The finished frame has at least this length: a copy takes as much room as its original.
+    /// Pads the finished frame to at least `len` bytes, so that a copy is as long as its original.
     pub(crate) const fn pad_to(&mut self, len: u64) {
         self.len_min = len;
     }
 
-    /// Bytes that the finished frame takes at least.
+    /// The minimum length of the finished frame in bytes.
     pub(crate) fn room(&self) -> u64 {
         self.len().max(self.len_min)
     }
 
-    /// Pads to `align`, and fills in head and checksums for this place. Does
-    /// nothing when that was done before.
+    /// Pads the frame to `align`, and fills in the header and the checksums for `uid` and `offset`.
+    /// Does nothing if the frame is already finished.
     pub(crate) fn finish(&mut self, uid: u64, offset: u64, watermark: u64, align: u32) {
         if core::mem::replace(&mut self.finished, true) {
             return;

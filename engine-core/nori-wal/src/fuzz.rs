@@ -31,7 +31,8 @@ fn log(bytes: &[u8]) {
     read(&image, geometry, &options, &known, true);
 }
 
-/// As `log`, with checksums that fit again: anything may be replayed, but nothing may panic.
+/// As `log`, but recomputes the checksums after the damage. Any records may be replayed, but
+/// nothing may panic.
 fn forged(bytes: &[u8]) {
     let tape = &mut Tape::new(bytes);
     let (mut image, geometry, options, _) = written(tape);
@@ -44,7 +45,7 @@ fn forged(bytes: &[u8]) {
     read(&image, geometry, &options, &|_| {}, false);
 }
 
-/// Bytes as the body of a group.
+/// Parses arbitrary bytes as the body of a group.
 fn records(bytes: &[u8]) {
     let mut taken = 0;
     for record in Records::new(0, bytes) {
@@ -55,7 +56,7 @@ fn records(bytes: &[u8]) {
     assert!(taken <= bytes.len() as u64);
 }
 
-/// A log with a few segments, as it lies on disk, and what was appended to it.
+/// Writes a log with a few segments. Returns its disk image and the appended records.
 fn written(tape: &mut Tape<'_>) -> (Image, Geometry, Options, Vec<Vec<u8>>) {
     let geometry = Geometry {
         unit: UNIT,
@@ -133,7 +134,7 @@ fn read(
             continue;
         };
         check(&seen);
-        // A log that opened goes on, and opens again.
+        // A log that opened must accept appends and open again.
         if wal.append(&[b"after"]).is_err() {
             continue;
         }
@@ -180,7 +181,7 @@ fn open(
     )
 }
 
-/// Makes the checksums of the header, of its copy and of all frames fit.
+/// Recomputes the checksums of the header, of its copy and of all frames.
 fn forge(bytes: &mut [u8]) {
     if bytes.len() < HEADER_LEN {
         return;

@@ -34,8 +34,8 @@ pub enum Inspected<'a> {
         log: LogId,
         /// Its bytes.
         payload: &'a [u8],
-        /// Whether its own checksum fits. If it does not although the frame verifies, the record
-        /// was written wrong.
+        /// Whether the record's own checksum matches. A mismatch inside a valid frame means that
+        /// the record was already wrong when it was written.
         verifies: bool,
     },
     /// Bytes that should be a header or frames, and do not verify.
@@ -47,7 +47,7 @@ pub enum Inspected<'a> {
         /// What they should have been.
         part: BadPart,
     },
-    /// What follows the last frame; always last.
+    /// The bytes after the last frame. This is always the last part.
     Rest {
         /// First byte.
         start: u64,
@@ -62,7 +62,7 @@ pub enum Inspected<'a> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct HeaderInfo {
-    /// Drawn anew each time the object becomes a segment.
+    /// A random number, chosen each time the object becomes a segment.
     pub uid: u64,
     /// The number in the object's name.
     pub number: u64,
@@ -74,7 +74,7 @@ pub struct HeaderInfo {
     pub predecessor: Option<(u64, u64)>,
     /// Where the predecessor's frames ended.
     pub predecessor_end: Lsn,
-    /// Where the predecessor's torn tail ended; equal to `predecessor_end`: none was cut.
+    /// Where the predecessor's torn tail ended. Equals `predecessor_end` if there was no torn tail.
     pub torn_end: Lsn,
     /// Offset of the first frame.
     pub data_start: u32,
@@ -114,7 +114,7 @@ pub enum FrameKind {
     Group,
     /// The table of the segment.
     Table,
-    /// Nothing; it proves everything before it durable.
+    /// No body. It proves that all earlier frames are durable.
     Seal,
     /// The next segment's number and uid.
     Link {
@@ -135,7 +135,7 @@ pub enum BadPart {
     Header,
     /// The body of a frame whose head verifies.
     Body,
-    /// One or more frames: good ones follow.
+    /// One or more frames that are followed by valid frames.
     Frames,
 }
 
@@ -147,7 +147,7 @@ pub enum Rest {
     Zeros,
     /// Old bytes of a recycled object, or a torn tail.
     Stale,
-    /// Bytes that are neither: a torn tail, or frames that were damaged.
+    /// Neither zeros nor stale bytes: a torn tail, or damaged frames.
     Torn,
 }
 
@@ -175,7 +175,7 @@ pub struct VerifiedSegment {
     pub bad_header: Option<Range<u64>>,
     /// Records in the frames that verify.
     pub records: u64,
-    /// Records whose own checksum does not fit.
+    /// Records whose own checksum does not match.
     pub bad_records: u64,
     /// Ranges between frames that do not verify. A torn tail is not among them.
     pub bad: Vec<Range<u64>>,
@@ -184,7 +184,7 @@ pub struct VerifiedSegment {
 }
 
 impl Verified {
-    /// Whether nothing is wrong. A torn tail is no damage.
+    /// Whether the log is undamaged. A torn tail does not count as damage.
     #[must_use]
     pub fn is_sound(&self) -> bool {
         self.recovery.corrupt.is_empty()
@@ -197,8 +197,8 @@ impl Verified {
 }
 
 impl Wal {
-    /// Walks over the segment `object` and calls `see` with everything in it, front to back. This
-    /// works for damaged logs, too, and for logs that do not open.
+    /// Reads the segment `object` from front to back and calls `see` for each part. This also works
+    /// for damaged logs, and for logs that do not open.
     ///
     /// # Errors
     /// `Io` where the object is not there or cannot be read at all, `Version`.
@@ -276,8 +276,8 @@ impl Wal {
         Ok(())
     }
 
-    /// Reads and checks every byte of every segment of the log in `store`: takes no lock and changes
-    /// nothing. Segments of a log that is written to meanwhile may look torn or be gone.
+    /// Reads and checks every byte of every segment of the log in `store`. Takes no lock and
+    /// changes nothing. If the log is written concurrently, segments may appear torn or missing.
     ///
     /// # Errors
     /// `Io` other than `Media`, `Version`. Damage is reported in the result, not as an error.
@@ -397,7 +397,7 @@ fn tell_gap(start: u64, end: u64, see: &mut dyn FnMut(Inspected<'_>)) {
     }
 }
 
-/// The uid that the bytes of a header state, whether they verify or not.
+/// Reads the uid from a segment header without verifying the header.
 fn stated_uid(object: &dyn BlockObject) -> Result<u64, Error> {
     let mut head = [0; 16];
     match object.read_at(0, &mut head) {

@@ -17,8 +17,8 @@ use crate::segment::Segment;
 use crate::walker::Walker;
 use crate::{CorruptRange, Damage, Error, Lsn, LsnRange, Wal};
 
-/// Iterates over the records from a position on, in order. Ends at the durable end, and continues
-/// if `next` is called again later: so a reader can follow the log.
+/// Iterates over the records in order, starting at a given position. Returns `None` at the durable
+/// end, but a later call to `next` returns newer records, so a reader can tail the log.
 #[derive(Debug)]
 pub struct Iter<'a> {
     wal: &'a Wal,
@@ -100,8 +100,8 @@ impl Wal {
         (segment.object.read_at(offset, dst)).map_err(|error| media(segment, offset, error))
     }
 
-    /// Why the bytes at `lsn` did not verify: the segment was released meanwhile, no record starts
-    /// there, or the frame around it is damaged.
+    /// Determines why the bytes at `lsn` did not verify: the segment was released concurrently, no
+    /// record starts there, or the enclosing frame is damaged.
     fn why(&self, segment: &Segment, lsn: u64, none: Error) -> Result<Vec<u8>, Error> {
         let mut walker = segment.walk_near(lsn, self.store.geometry().unit)?;
         while let Some(frame) = walker.next()? {
@@ -120,7 +120,7 @@ impl Wal {
         Err(self.damaged(segment, lsn))
     }
 
-    /// The frame around `lsn` does not verify.
+    /// Builds the error for a damaged frame that contains `lsn`.
     fn damaged(&self, segment: &Segment, lsn: u64) -> Error {
         let (held, segments) = self.readable();
         if !segments.iter().any(|live| live.number == segment.number) {
@@ -151,9 +151,9 @@ impl<'a> Iter<'a> {
         }
     }
 
-    /// Waits until something happens to the log, at most for `timeout`. Returns at once if there
-    /// are durable records to read. To follow the log, call this whenever the iterator ends. `Idle`
-    /// when the log accepts no more records, or no other thread could append any.
+    /// Waits up to `timeout` for the log to change. Returns at once if there are durable records to
+    /// read. To tail the log, call this whenever the iterator ends. Returns `Idle` if the log
+    /// accepts no more records, or if no other thread could append any.
     pub fn wait(&self, timeout: Option<Duration>) -> Waited {
         let ticket = self.wal.park.ticket();
         let state = self.wal.state.lock();

@@ -1,4 +1,4 @@
-//! A write-ahead log that tells a torn tail from corruption.
+//! A write-ahead log that distinguishes a torn tail from corruption.
 //!
 //! **Invariant: every acknowledged record is replayed after any crash, or reported as damaged. It
 //! is never cut silently.** Every commit group carries a watermark: all bytes below it had been

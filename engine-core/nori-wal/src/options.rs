@@ -9,34 +9,36 @@ use crate::Lsn;
 /// How a log is opened. `Options::default()` suits a server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Options {
-    /// Full size of a segment in bytes. If commits wait for syncs and the store recycles, segments
-    /// are preallocated. Then they begin small, and double until they have this size.
+    /// Full size of a segment in bytes. If commits wait for syncs and the store supports recycling,
+    /// segments are preallocated. Preallocated segments start small and double up to this size.
     pub segment_bytes: u64,
-    /// Size in bytes of the segment that opening begins. A preallocated one has at most 1 MiB.
+    /// Size in bytes of the segment that is created when the log is opened. If it is preallocated,
+    /// it has at most 1 MiB.
     pub first_segment_bytes: u64,
-    /// Largest batch in bytes, 8 for each record included; also the largest commit group.
+    /// Maximum size of a batch in bytes, counting 8 bytes of overhead per record. Also limits the
+    /// size of a commit group.
     pub batch_bytes_max: u32,
-    /// Released segments that are kept for reuse; beyond that they are deleted.
+    /// The maximum number of released segments to keep for reuse. Further ones are deleted.
     pub spares_max: u32,
-    /// Records with at least this many bytes are compressed with LZ4, if that makes them shorter by an
-    /// eighth; `None`: none are.
+    /// Records with at least this many bytes are compressed with LZ4, if that makes them shorter by
+    /// an eighth. `None` disables compression.
     pub compress_min: Option<u32>,
     /// What to do about corruption.
     pub mode: OpenMode,
     /// What a batch waits for before it counts as committed.
     pub sync: SyncPolicy,
-    /// The owner that takes the store's lock; `None` draws a new one. If the host has acquired the
-    /// store itself, this is the host's owner.
+    /// The owner that takes the store's lock; `None` generates a random one. If the host has
+    /// already acquired the store, pass the host's owner.
     pub owner: Option<Owner>,
-    /// The host needs all records from this position on. If the log begins after it or ends before
-    /// it, segments were removed. The log cannot detect that by itself. 0: no check.
+    /// The first position that the host needs. If the log begins after it or ends before it,
+    /// segments were removed, which the log cannot detect by itself. 0 disables the check.
     pub from: Lsn,
 }
 
-/// Another name for [`Options`], which stays distinct among a program's other options.
+/// An alias of [`Options`], for programs that import several types of that name.
 pub type WalConfig = Options;
 
-/// What opening does about corruption: bytes that were synced once and do not verify now.
+/// How recovery handles corruption: bytes that were once synced and now fail verification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OpenMode {
     /// Refuse to open. For a log without replicas.

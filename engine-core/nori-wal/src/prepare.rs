@@ -12,7 +12,7 @@ use crate::sizing::preallocates;
 use crate::state::State;
 use crate::{Error, Lsn, Wal};
 
-/// An object that waits to become a segment.
+/// A recycled or preallocated object that will become a segment.
 #[derive(Debug)]
 pub(crate) struct Spare {
     pub object: Arc<dyn BlockObject>,
@@ -33,8 +33,8 @@ impl Wal {
         })
     }
 
-    /// Whether the active segment is half full and no other is ready to follow it: call
-    /// [`prepare`](Self::prepare) then, so that the next rotation need not wait for a new segment.
+    /// Whether the active segment is half full and no spare is ready. If so, call
+    /// [`prepare`](Self::prepare), so that the next rotation need not wait for a new segment.
     pub fn wants_segment(&self) -> bool {
         let state = self.state.lock();
         let active = state.active();

@@ -18,7 +18,7 @@ use core::fmt;
 
 use crate::format::{FRAME_HEADER_LEN, RECORD_HEADER_LEN, checksum, u32_at};
 
-/// One of the logs that share a stream. Each user of a shared [`Wal`](crate::Wal) takes one.
+/// Identifies one of the logical logs in a shared [`Wal`](crate::Wal). Each user has its own id.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LogId(pub u32);
 
@@ -47,7 +47,7 @@ pub(crate) struct Record<'a> {
     bytes: &'a [u8],
 }
 
-/// A payload on its way into a group.
+/// A payload that is ready to be appended to a group.
 #[derive(Debug)]
 pub(crate) struct Outgoing<'a> {
     log: LogId,
@@ -81,12 +81,12 @@ impl<'a> Record<'a> {
         })
     }
 
-    /// Bytes that it takes.
+    /// The encoded length in bytes.
     pub(crate) const fn len(&self) -> u64 {
         self.bytes.len() as u64
     }
 
-    /// Whether its own checksum fits, in the segment `uid`.
+    /// Whether the record's checksum matches, given the segment's `uid`.
     pub(crate) fn verifies(&self, uid: u64) -> bool {
         checksum(uid, self.lsn, &self.bytes[4..]) == u32_at(self.bytes, 0)
     }
@@ -115,8 +115,8 @@ impl<'a> Record<'a> {
 }
 
 impl<'a> Outgoing<'a> {
-    /// `payload` for `log`; as LZ4 if it has at least `compress_min` bytes and gets shorter by an
-    /// eighth.
+    /// Prepares `payload` for `log`. Compresses it with LZ4 if it has at least `compress_min` bytes
+    /// and shrinks by an eighth.
     pub(crate) fn new(log: LogId, payload: &'a [u8], compress_min: Option<u32>) -> Self {
         let plain = Self {
             log,
@@ -140,7 +140,7 @@ impl<'a> Outgoing<'a> {
         }
     }
 
-    /// Bytes that it takes in a group.
+    /// The encoded length in bytes.
     pub(crate) fn len(&self) -> u64 {
         let extra = u64::from(self.log != LogId::MAIN) + u64::from(self.raw_len.is_some());
         (RECORD_HEADER_LEN + self.data.len()) as u64 + 4 * extra

@@ -1,9 +1,9 @@
 //! Opening: finds the log's segments, its end, and any damage.
 //!
-//! **Invariant: bytes below the highest verified watermark were synced once, so if they do not
-//! verify, they are reported and never cut. Bytes at or above it were never proven durable: the log
-//! ends at the first bad one.** Frames that verify above the watermark may not be synced, so they
-//! are rewritten and synced before opening returns.
+//! **Invariant: bytes below the highest verified watermark were once synced, so damage to them is
+//! reported and never truncated. Bytes at or above the watermark were never proven durable, so the
+//! log ends at the first bad byte among them.** Valid frames above the watermark may not be synced,
+//! so they are rewritten and synced before opening returns.
 //!
 //! 1. [`Inventory`] reads every header and finds the newest segment that counts.
 //! 2. [`Replay`] walks the chain that ends there, hands out its records, and decides where it ends.
@@ -59,7 +59,7 @@ pub struct Recovery {
 }
 
 impl Recovery {
-    /// The result for a log that not even salvage mode can open.
+    /// The result for a log that cannot be opened even in salvage mode.
     pub(crate) fn hopeless(range: CorruptRange) -> Self {
         Self {
             uncertain: None,
@@ -72,7 +72,7 @@ impl Recovery {
         }
     }
 
-    /// Whether the log holds everything from `from` on; 0 asks for nothing.
+    /// Checks that the log holds all records from `from` on. A `from` of 0 disables the check.
     ///
     /// # Errors
     /// `Corrupt`: segments are missing at its beginning, or all of it.
@@ -84,7 +84,7 @@ impl Recovery {
     }
 }
 
-/// The range from `from` on that a log of `first..end` lacks.
+/// Returns the range at or after `from` that is missing from a log that spans `first..end`.
 fn lacks(first: u64, end: u64, from: Lsn) -> Option<CorruptRange> {
     let is_held = first <= from.0 && from.0 <= end;
     (from.0 > 0 && !is_held).then(|| CorruptRange {

@@ -14,8 +14,8 @@ use crate::segment::Segment;
 use crate::{Error, LogId, Lsn, Wal};
 
 impl Wal {
-    /// Frees the segments that lie wholly below `lsn`, oldest first: they are kept for reuse or
-    /// deleted. The active one stays. Durable when this returns.
+    /// Frees the segments that are entirely below `lsn`, oldest first. They are kept for reuse or
+    /// deleted. The active segment is never freed. The release is durable when this returns.
     ///
     /// # Errors
     /// As [`commit`](Self::commit); those freed before the failure stay freed.

@@ -44,8 +44,8 @@ pub(crate) struct Blank {
 }
 
 impl Wal {
-    /// Ends the active segment and begins the next, unless `add` more bytes turn out to fit. The
-    /// next segment has room for them; without `add`, for the largest batch.
+    /// Ends the active segment and begins the next, unless `add` more bytes still fit. The next
+    /// segment has room for `add` bytes, or for the largest batch if `add` is `None`.
     pub(crate) fn roll(&self, table: &[u8], add: Option<u64>) -> Result<(), Error> {
         let mut state = self.stop_staging()?;
         if add.is_some_and(|add| self.fits(&state, add)) {
@@ -57,8 +57,8 @@ impl Wal {
         let size = state.sizing.rotated(link_lsn, table, add);
         let spare = state.spares.pop_front();
         let ready = spare.is_some();
-        // Numbers grow along the log. A spare whose number is below the active segment's gets a new
-        // one.
+        // Segment numbers must increase along the log, so a spare with a lower number than the
+        // active segment is renumbered.
         let kept = spare
             .as_ref()
             .map(|spare| spare.object.id().number)
@@ -149,7 +149,7 @@ impl Wal {
         }
     }
 
-    /// Writes a frame that proves everything committed before it durable.
+    /// Writes a frame that proves that all earlier commits are durable.
     pub(crate) fn prove(&self) -> Result<(), Error> {
         let state = self.stop_staging()?;
         if state.sealed && state.rooted {
@@ -207,8 +207,8 @@ pub(crate) fn blank(
             } else {
                 store.recycle(object.id(), id)?
             };
-            // Make its new name durable first: otherwise a crash could bring back a log segment,
-            // under its old name, whose head is overwritten.
+            // Make the spare's new name durable first. Otherwise a crash could bring the segment
+            // back under its old name, with an overwritten header.
             object.sync()?;
             return Ok(Blank {
                 object,
@@ -269,8 +269,8 @@ pub(crate) fn begin(
         blank.object.sync()
     };
     let written = if head.is_first {
-        // Opening takes a store without a valid header for a new log only if nothing lies beyond
-        // the header's units. So the header must be durable before anything lies there.
+        // Recovery treats a store without a valid header as a new log only if it has no data beyond
+        // the header's units. So the header must be durable before anything is written there.
         let (first, rest) = bytes.split_at(header.copy_at as usize);
         write(0, first).and_then(|()| write(header.copy_at, rest))
     } else {

@@ -70,7 +70,7 @@ impl Segment {
         self.end.load(Ordering::Acquire)
     }
 
-    /// Frames up to `end`, of which the last starts at `frame`, are durable.
+    /// Records that the frames up to `end` are durable. The last of them starts at `frame`.
     pub(crate) fn advance(&self, frame: u64, end: u64) {
         self.mark(frame);
         self.extend(end);
@@ -92,7 +92,7 @@ impl Segment {
         }
     }
 
-    /// A record of `log` was staged that ends at `end`.
+    /// Records that a staged record of `log` ends at `end`.
     pub(crate) fn note(&self, log: LogId, end: u64) {
         let mut last = self.last.lock();
         if last.0 != log {

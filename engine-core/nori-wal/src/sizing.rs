@@ -1,6 +1,6 @@
 //! The size of the next segment.
 //!
-//! **Invariant: a segment has room for its table and for the batch that it was begun for.**
+//! **Invariant: a segment has room for its table and for the batch that caused the rotation.**
 //!
 //! Preallocation costs space and time in proportion to the size. So a preallocated segment has as
 //! many bytes as were written since opening, until segments have their full size. Bytes that were
@@ -57,16 +57,16 @@ impl Sizing {
         }
     }
 
-    /// The segment that opening begins with `table`.
+    /// The size of the segment that is created, with `table`, when the log is opened.
     pub(crate) fn first(&self, table: &[u8]) -> Size {
         self.size(self.first_bytes, table, Some(0))
     }
 
-    /// The segment that begins at `lsn` with `table` and a batch of `add` bytes. `None`: the host
-    /// rotates, and may stage any batch next.
+    /// The size of the segment that begins at `lsn` with `table` and a batch of `add` bytes. `add`
+    /// is `None` if the host asked for the rotation; a batch of any size may then follow.
     pub(crate) fn rotated(&mut self, lsn: u64, table: &[u8], add: Option<u64>) -> Size {
         let size = self.size(self.bytes_at(lsn), table, add);
-        // Such batches and tables will come again: later spares need room for them.
+        // Batches and tables of this size are likely to recur, so later spares need room for them.
         self.floor_bytes = self.floor_bytes.max(2 * size.bytes_min);
         size
     }
@@ -107,7 +107,7 @@ pub(crate) fn preallocates(store: &dyn BlockStore, options: &Options) -> bool {
     options.sync.is_durable() && store.geometry().recycle
 }
 
-/// The largest preallocated segment that opening begins.
+/// The maximum size of the preallocated segment that is created when the log is opened.
 const FIRST_BYTES_MAX: u64 = 1 << 20;
 /// A segment of the full size has room for a batch of this size. Larger ones are rare, and get a
 /// larger segment when they come.

@@ -43,13 +43,14 @@ pub(crate) struct State {
     pub grown: bool,
     /// A leader is writing.
     pub busy: bool,
-    /// A sync beside the leaders' writes is running.
+    /// A sync is running concurrently with the leaders' writes.
     pub syncing: bool,
     /// The active segment is about to change; staging waits.
     pub rolling: bool,
     pub health: Health,
     pub next_number: u64,
-    /// Numbers to use first: they are below that of the segment that is being preallocated.
+    /// Object numbers to use first. They are lower than the number of the segment that is being
+    /// preallocated.
     pub reserved: Range<u64>,
     pub spares: VecDeque<Spare>,
     /// The next segment is being preallocated.
@@ -75,8 +76,8 @@ impl State {
             .expect("there is always an active segment")
     }
 
-    /// A number for an object of the log. Spares must have higher numbers than all segments that
-    /// were ever part of the log: opening treats segments that are missing above the lowest number
+    /// Allocates an object number. Spares must have higher numbers than all segments that were ever
+    /// part of the log, because recovery treats any segment that is missing above the lowest number
     /// as lost.
     pub(crate) fn allot(&mut self) -> u64 {
         self.reserved.next().unwrap_or_else(|| {

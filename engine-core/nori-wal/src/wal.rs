@@ -32,9 +32,9 @@ pub struct Wal {
     pub(crate) align: u32,
     pub(crate) state: Mutex<State>,
     pub(crate) park: Park,
-    /// The position below which each log needs no records any more.
+    /// For each log, the position below which its records were released.
     pub(crate) released: Mutex<BTreeMap<LogId, u64>>,
-    /// One release at a time.
+    /// Serialises releases.
     pub(crate) releasing: Mutex<()>,
 }
 
@@ -54,10 +54,10 @@ impl Wal {
 
     /// Opens the log in `store`, replays what it holds, and begins a new segment.
     ///
-    /// `replay` gets, in order, the table of each segment that has one and every record. Finally it
-    /// gets [`Replayed::End`], where it may give the new segment a table. It may be called before a
-    /// corruption is found, so keep what it builds only when opening succeeds. When this returns,
-    /// everything replayed is durable.
+    /// `replay` is called, in order, for each segment's table (if it has one) and for every record.
+    /// The last call is [`Replayed::End`], where the callback may supply a table for the new
+    /// segment. Corruption may be found after some calls, so use the replayed state only if opening
+    /// succeeds. When this returns, everything replayed is durable.
     ///
     /// # Errors
     /// `Corrupt` (strict mode only), `Version`, `Io`; the log is as it was.
@@ -104,11 +104,11 @@ impl Wal {
         }
     }
 
-    /// Copies `batch` into the open group. The batch is atomic: after a crash all of its records
-    /// are there or none. Returns the end of the batch: durable once
-    /// [`durable_lsn`](Self::durable_lsn) reaches it. Without compression, record `i` starts at
-    /// that position minus the payloads from `i` on and minus
-    /// [`RECORD_OVERHEAD`](Self::RECORD_OVERHEAD) for each.
+    /// Copies `batch` into the open group. The batch is atomic: after a crash either all of its
+    /// records exist or none do. Returns the end position of the batch. The batch is durable once
+    /// [`durable_lsn`](Self::durable_lsn) reaches that position. Without compression, record `i`
+    /// starts at that position minus the sizes of the records from `i` on. The size of a record is
+    /// its payload plus [`RECORD_OVERHEAD`](Self::RECORD_OVERHEAD).
     ///
     /// Does no I/O unless the group or the segment is full; then it commits or rotates first.
     ///
@@ -118,7 +118,7 @@ impl Wal {
         self.stage_to(LogId::MAIN, batch)
     }
 
-    /// As [`stage`](Self::stage), for `log`. Its records take four bytes more each than those of
+    /// As [`stage`](Self::stage), for `log`. Each record takes four more bytes than a record of
     /// [`LogId::MAIN`].
     ///
     /// # Errors
@@ -214,8 +214,8 @@ impl Wal {
         Ok(Lsn(state.durable))
     }
 
-    /// When to call [`sync_due`](Self::sync_due): at once if that lies in the past. `None` while
-    /// there is nothing to sync, or a sync is running.
+    /// When to call [`sync_due`](Self::sync_due). If the time is in the past, call it at once.
+    /// `None` while there is nothing to sync, or a sync is running.
     pub fn next_sync(&self) -> Option<Mono> {
         self.state.lock().next_sync(self.options.sync)
     }
@@ -237,9 +237,9 @@ impl Wal {
         Ok(true)
     }
 
-    /// Ends the active segment and begins one headed by `table` (if it is not empty); everything
-    /// staged becomes durable first. The table is durable when this returns, and the largest
-    /// batch fits behind it.
+    /// Makes all staged batches durable, ends the active segment and begins a new one. The new
+    /// segment starts with `table`, unless that is empty. The table is durable when this returns,
+    /// and the largest batch fits after it.
     ///
     /// # Errors
     /// `TooLarge`, `Closed`. `Io` with `NoSpace`: the active segment stays. Else as
@@ -253,9 +253,9 @@ impl Wal {
         self.roll(table, None)
     }
 
-    /// Commits, then writes a frame that proves the last group durable. Call it when the log falls
-    /// idle: only a later frame tells damage to the last group from a torn tail. Does nothing when
-    /// nothing was committed since the last time.
+    /// Commits, then writes a frame that proves that the last group is durable. Call this when the
+    /// log becomes idle: without a later frame, damage to the last group looks like a torn tail.
+    /// Does nothing if nothing was committed since the last seal.
     ///
     /// # Errors
     /// As [`commit`](Self::commit).
@@ -318,8 +318,8 @@ impl Wal {
             .collect()
     }
 
-    /// Unsynced bytes at which a sync is due whatever the policy: a rotation has to wait for their
-    /// sync.
+    /// The number of unsynced bytes at which a sync is due under every policy. The limit exists
+    /// because a rotation has to wait until these bytes are synced.
     pub const UNSYNCED_BYTES_MAX: u64 = 8 << 20;
 
     /// Bytes that each record takes besides its payload.
@@ -379,8 +379,8 @@ pub(crate) fn tail_reserve(align: u32) -> u64 {
     aligned(FRAME_HEADER_LEN as u64, align) + aligned(LINK_LEN, align)
 }
 
-/// The alignment of frames in `store`: without power-safe overwrite no frame shares a unit with a
-/// later one.
+/// The alignment of frames in `store`. Without power-safe overwrite, a frame must not share a unit
+/// with a later frame.
 pub(crate) fn frame_align(store: &dyn BlockStore) -> u32 {
     let geometry = store.geometry();
     if geometry.psow {

@@ -129,8 +129,8 @@ impl Walker {
         Ok(None)
     }
 
-    /// The highest watermark in any bytes that look like a frame head; 0 if there are none. It
-    /// serves segments whose uid is lost, where no frame can be verified.
+    /// The highest watermark in any bytes that look like a frame header; 0 if there are none. Used
+    /// for segments whose uid is lost, where no frame can be verified.
     pub(crate) fn claimed_watermark(&mut self) -> Result<u64, IoError> {
         let mut highest = 0;
         while self.seek()? {
@@ -143,7 +143,7 @@ impl Walker {
         Ok(highest)
     }
 
-    /// Moves to the next place that starts like a frame.
+    /// Moves to the next offset whose bytes look like the start of a frame.
     fn seek(&mut self) -> Result<bool, IoError> {
         let mut content = self.at;
         while self.at < self.content && self.extent - self.at >= FRAME_HEADER_LEN as u64 {
@@ -201,8 +201,8 @@ impl Walker {
             Err(error) if error.kind == IoErrorKind::Media => {}
             other => return other,
         }
-        // Read unit by unit, so that only unreadable units count as bad. Those are filled with a
-        // byte that makes no valid frame.
+        // Read unit by unit, so that only unreadable units count as bad. They are filled with a
+        // byte that cannot form a valid frame.
         let mut at = self.window_start;
         let mut rest = self.window.as_mut_slice();
         while !rest.is_empty() {
@@ -221,7 +221,7 @@ impl Walker {
         Ok(())
     }
 
-    /// Whether something between the offsets begins like a group.
+    /// Whether any bytes between the two offsets look like the start of a group frame.
     pub(crate) fn names_group(&mut self, from: u64, to: u64) -> Result<bool, IoError> {
         let to = to.min(self.extent);
         if from >= to {
@@ -232,7 +232,7 @@ impl Walker {
         Ok(chunks.any(|chunk| Kind::of(chunk) == Some(Kind::Group)))
     }
 
-    /// The offset after the last byte from `from` on that is not zero.
+    /// The offset just past the last non-zero byte at or after `from`.
     pub(crate) fn content_end(&mut self, from: u64) -> Result<u64, IoError> {
         let (mut at, mut end) = (from, from);
         while at < self.content {

@@ -1,7 +1,7 @@
 //! The new end of the log: a bridge with the rewritten frames, and the next segment.
 //!
-//! **Invariant: the bridge is synced last, and counts only if it is complete.** That sync switches
-//! from the old end of the log to the new one.
+//! **Invariant: the bridge is synced last, and is valid only if it is complete.** That sync
+//! switches from the old end of the log to the new one.
 
 use nori_env::{BlockObject, BlockStore, Entropy, IoError, ObjectId};
 

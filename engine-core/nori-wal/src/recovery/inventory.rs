@@ -1,8 +1,8 @@
 //! Finds the objects that are segments of the log.
 //!
-//! **Invariant: a segment counts as part of the log only if its predecessor names it in a link
-//! frame, or if it holds a frame that was written after that link.** A bridge counts only if it is
-//! complete. All other segments were never part of the log.
+//! **Invariant: a segment is part of the log only if its predecessor names it in a link frame, or
+//! if it holds a frame that was written after that link.** A bridge is part of the log only if it
+//! is complete. All other segments were never part of the log.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -39,7 +39,7 @@ pub(super) struct Item {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Piece<'a> {
     pub name: Name,
-    /// `None`: the object is not there.
+    /// `None` if the object is missing.
     pub item: Option<&'a Item>,
 }
 
@@ -105,7 +105,7 @@ impl Inventory {
         at.ok().and_then(|at| self.items.get(at))
     }
 
-    /// The newest segment that counts; `None`: the log is new.
+    /// The newest segment that is part of the log; `None` if the log is new.
     pub(super) fn newest(&self) -> Result<Option<&Item>, Error> {
         for item in self.items.iter().rev() {
             if let Some(header) = &item.header
@@ -114,8 +114,8 @@ impl Inventory {
                 return Ok(Some(item));
             }
         }
-        // No segment counts, as after a first opening that was interrupted. But if no header
-        // verifies although there may be frames, more than one thing is damaged.
+        // No segment is part of the log, which is normal if the first open was interrupted. But if
+        // no header verifies and there may be frames, the log is damaged in several places.
         if self.is_headless() {
             for item in &self.items {
                 let mut walker = Walker::new(&item.object, 0, None, 0, self.unit)?;
@@ -136,7 +136,7 @@ impl Inventory {
         Ok(None)
     }
 
-    /// The pieces from the oldest to `newest`, along the predecessors.
+    /// Follows the predecessors back from `newest`. Returns the chain, oldest segment first.
     pub(super) fn chain<'a>(&'a self, newest: Option<&'a Item>) -> Result<Vec<Piece<'a>>, Error> {
         let mut pieces = Vec::new();
         let mut next = newest.map(|item| Piece {
@@ -151,8 +151,8 @@ impl Inventory {
             let header = piece.item.and_then(|item| item.header);
             next = match header {
                 Some(header) => header.predecessor.and_then(|name| self.piece(name)),
-                // Its predecessor is unknown: take the next lower segment that verifies, and those
-                // that its links lead to.
+                // The predecessor is unknown. Use the next lower segment that verifies, and the
+                // segments that its links lead to.
                 None => {
                     let below = self.below(piece.name.number);
                     let between = self.between(below, piece.name.number)?;
@@ -166,7 +166,7 @@ impl Inventory {
     }
 
     /// The segments between `from` and `to`, found by following links from `from` on. None of their
-    /// headers verifies, so they count only if the links lead to `to`.
+    /// headers verifies, so they are accepted only if the links lead to `to`.
     fn between(&self, from: Option<Piece<'_>>, to: u64) -> Result<Vec<Piece<'_>>, Error> {
         let mut between = Vec::new();
         let mut last = from.map(|from| from.name);
@@ -219,8 +219,8 @@ impl Inventory {
         })
     }
 
-    /// The highest verified watermark, of all headers and of the frames in the newest segment and
-    /// the one before. Older frames carry lower ones than those headers.
+    /// The highest verified watermark in any header, or in any frame of the two newest segments.
+    /// Older frames have lower watermarks than those segments' headers.
     pub(super) fn watermark(&self, newest: Option<&Item>) -> Result<u64, Error> {
         let headers = self.items.iter().filter_map(|item| item.header);
         let mut watermark = headers.map(|header| header.watermark).max().unwrap_or(0);
@@ -251,8 +251,8 @@ impl Inventory {
     /// The segments above `number` that have damaged headers, each with its highest watermark. They
     /// are outside the chain, because no verified segment links to them.
     ///
-    /// Preallocated objects, and recycled ones with their old header, are not among them.
-    /// Unverified frame heads are trusted only if the device cannot read the header, which a crash
+    /// Preallocated objects, and recycled objects with their old header, are excluded. Unverified
+    /// frame headers are trusted only if the device cannot read the segment header, which a crash
     /// never causes.
     pub(super) fn nameless(&self, number: u64) -> Result<Vec<(&Item, u64)>, Error> {
         let headless = |item: &&Item| item.id.number > number && item.header.is_none();
@@ -297,7 +297,7 @@ impl Inventory {
         }
         let mut walker = self.walk(item, header)?;
         while let Some(frame) = walker.next()? {
-            // The table is written before the segment is named; its watermark is lower.
+            // The table frame is written before the segment is linked, so its watermark is lower.
             if frame.header.watermark >= header.base {
                 return Ok(true);
             }
@@ -332,7 +332,7 @@ impl Inventory {
         (header.uid == name.uid).then_some(item)
     }
 
-    /// The successor that the segment names; with `whole` only if no frame before that is bad.
+    /// The successor that the segment links to. With `whole`, a link after a bad frame is ignored.
     fn link_of(
         &self,
         item: &Item,
@@ -375,7 +375,7 @@ pub(crate) fn read_header(
     match read_header_at(object, id, 0)? {
         Ok(header) => Ok(Some(header)),
         Err(NotAHeader::Bad) => Ok(read_header_at(object, id, copy_at(unit))?.ok()),
-        // A payload must never be taken for a copy.
+        // The offset of the copy holds old payloads, which must not be mistaken for a header.
         Err(NotAHeader::StaleVersion1) => Ok(None),
         Err(NotAHeader::Version(version)) => Err(Error::Version {
             object: id,

@@ -23,7 +23,7 @@ pub(super) struct Replay<'a> {
     pub at: u64,
     pub uncertain: Option<LsnRange>,
     pub corrupt: Vec<CorruptRange>,
-    /// How many of the corrupt ranges the callback has got.
+    /// The number of corrupt ranges that were already passed to the callback.
     told: usize,
     pub clean: bool,
     pub records: u64,
@@ -35,7 +35,7 @@ pub(super) struct Replay<'a> {
     pieces: Vec<Arc<Segment>>,
     /// The successor that the last frame named.
     link: Option<Name>,
-    /// The end was found; nothing after it counts.
+    /// The end of the log was found; everything after it is ignored.
     ended: bool,
 }
 
@@ -121,9 +121,9 @@ impl<'a> Replay<'a> {
         self.account()
     }
 
-    /// No segment names a bridge, and only the bridge names the segment after it. If the headers of
-    /// both are damaged, the chain ends before them as if they had never been written. But the
-    /// heads of their frames still say how far the log was synced.
+    /// No segment links to a bridge, and only the bridge links to the segment after it. If the
+    /// headers of both are damaged, the chain ends before them as if they had never been written.
+    /// Their frame headers still show how far the log was synced.
     fn nameless(&mut self) -> Result<(), Error> {
         let last = self.last.map_or(0, |name| name.number);
         for (item, synced) in self.inventory.nameless(last)? {
@@ -202,7 +202,7 @@ impl<'a> Replay<'a> {
         let walker = match &header {
             Some(header) => {
                 if header.base > self.at {
-                    // Frames that the previous segment should hold, up to this base, are missing.
+                    // The previous segment is missing frames: it ends before this segment's base.
                     let missing = named.map_or(piece.name.number, |name| name.number);
                     let missing = nori_env::ObjectId::log(missing);
                     self.report(missing, 0, 0, header.base, Damage::Missing)?;
@@ -257,13 +257,13 @@ impl<'a> Replay<'a> {
                 break;
             }
             if self.pieces.is_empty() && segment.is_none() {
-                // Without a header only this frame tells where the log begins: frames before it are
-                // lost with the header.
+                // Without a header, only this frame shows where the log begins. Any earlier frames
+                // were lost with the header.
                 let first = self.inventory.data_start_min();
                 self.at = lsn.saturating_sub(frame.offset.saturating_sub(first));
             }
             if lsn < self.at {
-                // This position was dealt with already, in an older segment.
+                // An older segment already covered this position.
                 offset = frame.offset + u64::from(frame.header.len);
                 continue;
             }
@@ -275,7 +275,7 @@ impl<'a> Replay<'a> {
                 };
                 let (found, end) = (frame.offset, frame.header.end());
                 if lsn > self.watermark && self.at >= self.watermark {
-                    // Torn: a good frame after the first bad one does not count.
+                    // A torn tail: valid frames after the first bad frame are ignored.
                     self.end_torn(self.at, end);
                     break;
                 }
@@ -332,8 +332,8 @@ impl<'a> Replay<'a> {
         Ok(())
     }
 
-    /// No further frame verifies in this piece: that is damage below the watermark, and the end of
-    /// the log above it.
+    /// Handles the rest of a segment in which no further frame verifies. Below the watermark this
+    /// is corruption. Above the watermark it is the end of the log.
     fn tail(
         &mut self,
         item: &Item,
@@ -357,7 +357,8 @@ impl<'a> Replay<'a> {
         }
         let reserve = item.header.map_or(0, |header| header.reserve);
         if walker.extent() < reserve {
-            // Its length was durable before it was linked, so another program truncated it.
+            // The segment's length was durable before it was linked, so another program truncated
+            // it.
             let end = self.at + reserve.saturating_sub(offset);
             self.report(item.id, walker.extent(), reserve, end, Damage::Frame)?;
         } else if headless && offset == 0 {
@@ -385,8 +386,8 @@ impl<'a> Replay<'a> {
             let end = walker.content_end(offset)?;
             return Ok((end > offset).then(|| LsnRange::new(self.at, self.at + (end - offset))));
         }
-        // Old bytes of a recycled object follow: only a frame head for this position shows that a
-        // write was torn.
+        // The rest of a recycled object holds stale bytes. Only a frame header with this position
+        // is evidence of a torn write.
         let room = walker.extent().saturating_sub(offset);
         let ours = room >= 16 && {
             let bytes = walker.bytes(offset, 16)?;
@@ -402,8 +403,8 @@ impl<'a> Replay<'a> {
         self.ended = true;
     }
 
-    /// Bytes below the watermark that do not verify: refused in strict mode, noted and skipped in
-    /// salvage mode.
+    /// Handles bad bytes below the watermark. Strict mode returns an error; salvage mode records
+    /// the range and skips it.
     fn report(
         &mut self,
         object: nori_env::ObjectId,
