@@ -34,7 +34,8 @@ pub(crate) struct Block {
     /// Where entries end and restart points begin.
     entries_end: u32,
     restart_count: u32,
-    /// Buckets of the hash index, behind the restart points; 0: there is none.
+    /// The number of buckets in the hash index, which follows the restart points; 0 without an
+    /// index.
     bucket_count: u16,
     /// Length of the common prefix of the keys at the first and the last restart point.
     common: u32,
@@ -278,8 +279,8 @@ impl Block {
                 matched = 0;
             }
             if entry.shared < matched {
-                // It differs from the entry before within the bytes that the target shares with
-                // that entry. So it is greater than the target.
+                // This entry differs from the previous entry within the prefix that the target
+                // shares with the previous entry. So this entry is greater than the target.
                 return Ok(None);
             }
             if entry.shared == matched {
@@ -294,8 +295,8 @@ impl Block {
                     _ => {}
                 }
             }
-            // Otherwise it shares more with the entry before than the target does, so it is still
-            // smaller.
+            // Otherwise this entry shares more with the previous entry than the target does, so it
+            // is still smaller than the target.
             at = entry.value_end;
         }
         Ok(None)
@@ -361,8 +362,8 @@ impl Block {
     }
 }
 
-/// Eight bytes of `key` from byte `from` on, padded with zeros. Where two such numbers differ, they
-/// order as the keys do.
+/// Eight bytes of `key` from byte `from` on, padded with zeros. If two such numbers differ, they
+/// compare in the same order as their keys.
 #[inline]
 fn head(key: &[u8], from: usize) -> u64 {
     let rest = key.get(from..).unwrap_or(&[]);

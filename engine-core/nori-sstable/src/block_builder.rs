@@ -100,12 +100,13 @@ impl BlockBuilder {
         self.payload.len() + 4 * self.restarts.len() + 4 + hash_index_bytes(keys)
     }
 
-    /// Bytes of the payload, at most, after adding an entry of `user` and `value` bytes.
+    /// An upper bound on the payload size after adding an entry with a key of `user` bytes and a
+    /// value of `value` bytes.
     pub(crate) fn len_with(&self, user: usize, value: usize) -> usize {
         self.len() + 15 + user + 8 + value + 4
     }
 
-    /// Appends the restart points, lends the payload to `take`, and starts over.
+    /// Appends the restart points, passes the payload to `take`, and resets the builder.
     pub(crate) fn finish<T>(&mut self, take: impl FnOnce(&[u8]) -> T) -> T {
         for restart in &self.restarts {
             self.payload.extend_from_slice(&restart.to_le_bytes());

@@ -35,8 +35,8 @@ pub struct TableBuilder {
     data: BlockBuilder,
     index: IndexBuilder,
     filter: FilterBuilder,
-    /// Whether the filter under construction has no key yet. Then the next entry's key is added,
-    /// even if the entry before has the same key.
+    /// Whether the filter under construction has no key yet. If so, the next entry's key is added
+    /// even if the previous entry has the same key.
     filter_is_fresh: bool,
     properties: Properties,
     range_tombstones: Vec<RangeTombstone>,
@@ -289,7 +289,7 @@ impl TableBuilder {
         self.index.close(filter);
     }
 
-    /// Writes the partitions, each with its filter behind it, and the top index over them.
+    /// Writes the index partitions, each followed by its filter, and then the top index.
     fn put_index(&mut self) -> Result<Option<BlockHandle>, Error> {
         let partitions = self.index.take();
         self.properties.index_partitions = partitions.len() as u64;

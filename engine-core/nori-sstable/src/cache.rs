@@ -24,7 +24,7 @@ pub(crate) use links::Links;
 pub struct BlockCache {
     shards: Box<[RwLock<Shard>]>,
     capacity: u64,
-    /// Bytes that open tables hold outside: filters, indexes.
+    /// Bytes that open tables hold outside the cache, for filters and indexes.
     pinned: AtomicU64,
     linked_hits: AtomicU64,
 }
@@ -62,7 +62,7 @@ pub(crate) enum Cached {
 pub(crate) struct CacheKey {
     pub(crate) uid: u64,
     pub(crate) offset: u64,
-    /// The checksum that the block's parent stores. It tells the blocks of two files apart if a
+    /// The checksum that the block's parent stores. It distinguishes the blocks of two files if a
     /// caller gave both the same uid. That is rare, so the hash leaves it out.
     pub(crate) checksum: u32,
 }
@@ -157,7 +157,8 @@ impl BlockCache {
         self.resize();
     }
 
-    /// As [`pin`](Self::pin), if all pins stay within half the budget; false if not.
+    /// As [`pin`](Self::pin), but returns false and pins nothing if the pinned bytes would exceed
+    /// half the budget.
     pub(crate) fn try_pin(&self, bytes: u64) -> bool {
         let limit = self.capacity / 2;
         let pinned = self
@@ -178,7 +179,7 @@ impl BlockCache {
         self.resize();
     }
 
-    /// Divides the budget that the pins leave among the shards.
+    /// Divides the unpinned part of the budget among the shards.
     fn resize(&self) {
         let left = self
             .capacity

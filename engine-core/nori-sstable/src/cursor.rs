@@ -14,7 +14,7 @@ use crate::{Damage, block::Block, block::Entry, key};
 #[derive(Debug)]
 pub(crate) struct Cursor {
     block: Option<Arc<Block>>,
-    /// The current entry; `None` before the first, behind the last and without a block.
+    /// The current entry; `None` before the first entry, after the last, or without a block.
     entry: Option<Entry>,
     /// First byte of that entry.
     at: usize,
@@ -51,7 +51,7 @@ impl Cursor {
         self.block = Some(block);
     }
 
-    /// Lets go of the block.
+    /// Releases the block.
     pub(crate) fn leave(&mut self) {
         self.block = None;
         self.stand_nowhere();
@@ -145,7 +145,7 @@ impl Cursor {
         Ok(())
     }
 
-    /// Moves to the next entry; invalid behind the last.
+    /// Moves to the next entry. After the last entry the cursor is invalid.
     #[inline]
     pub(crate) fn next(&mut self) -> Result<(), Damage> {
         self.run.clear();

@@ -16,8 +16,8 @@ pub enum Error {
         /// Which check it fails.
         what: Damage,
     },
-    /// The host failed. While reading: nothing changed. While building: the object is incomplete;
-    /// delete it.
+    /// An I/O operation failed. A failed read changes nothing. A failure while building leaves an
+    /// incomplete object, which the caller should delete.
     #[error(transparent)]
     Io(#[from] IoError),
     /// The table was written by another version of this crate. Nothing changed.
@@ -44,7 +44,7 @@ pub enum Error {
         /// The limit.
         max: u32,
     },
-    /// An entry does not follow the one before it. It was not added.
+    /// An entry does not sort after the previous entry. It was not added.
     #[error("entry {index} is not greater than the one before it")]
     OutOfOrder {
         /// Its number, from 0.
@@ -55,7 +55,7 @@ pub enum Error {
     Empty,
 }
 
-/// Which check stored bytes fail.
+/// The check that the stored bytes failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Damage {
@@ -73,8 +73,8 @@ pub enum Damage {
         /// As computed over its bytes.
         got: u32,
     },
-    /// The block passes its own checksum, but its parent stores another: it is stale or
-    /// misdirected.
+    /// The block passes its own checksum, but its parent stores a different checksum. The block is
+    /// stale or misdirected.
     #[error("checksum {got:#010x} where the parent says {expected:#010x}")]
     NotTheChild {
         /// As stored in the parent.
@@ -85,13 +85,13 @@ pub enum Damage {
     /// The footer does not end in the magic of a table.
     #[error("no magic of a table")]
     Magic,
-    /// The footer belongs to another table than the manifest's.
+    /// The footer does not belong to the table that the manifest describes.
     #[error("the footer describes another table")]
     NotTheTable,
     /// A handle points outside the table.
     #[error("a handle points outside the table")]
     Handle,
-    /// The block is of another kind than its parent needs.
+    /// The block is not of the kind that its parent expects.
     #[error("block kind {got} where {expected} belongs")]
     Kind {
         /// What the parent needs.
@@ -123,7 +123,7 @@ pub enum Damage {
     /// The range tombstones are malformed or out of order.
     #[error("malformed range tombstones")]
     RangeTombstones,
-    /// A key does not follow the one before it, or lies on the wrong side of a separator.
+    /// A key does not sort after the previous key, or is on the wrong side of a separator.
     #[error("keys out of order")]
     Order,
     /// The hash index of a block does not find a key of the block.

@@ -44,7 +44,7 @@ pub(crate) struct FilterBuilder {
 }
 
 impl FilterBuilder {
-    /// With 0 bits a key nothing is kept and there is no filter.
+    /// With 0 bits per key, the builder collects nothing and produces no filter.
     pub(crate) fn new(options: &TableOptions) -> Self {
         Self {
             kind: options.filter,

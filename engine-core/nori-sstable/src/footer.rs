@@ -94,8 +94,8 @@ impl Footer {
         let body = bytes.get(..CHECKSUM_AT).unwrap_or(&[]);
         let got = footer_checksum(uid, size, body);
         if stored != got {
-            // The checksum does not fit the parent's uid. If it fits the stored uid, this is the
-            // footer of another table.
+            // The checksum does not match with the expected uid. If it matches with the stored uid,
+            // this is the footer of another table.
             if footer_checksum(stored_uid, stored_size, body) == stored {
                 return damaged(Damage::NotTheTable);
             }

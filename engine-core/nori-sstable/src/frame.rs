@@ -75,8 +75,8 @@ impl Framer {
         }
     }
 
-    /// Appends the block to `out`, to lie at byte `offset` of the table. Only data blocks and
-    /// values are compressed: index and filter are read too often.
+    /// Appends the block to `out`. `offset` is the block's position in the table. Only data blocks
+    /// and values are compressed, because index and filter blocks are read too often.
     ///
     /// # Panics
     /// When the payload is 4 GiB or longer.

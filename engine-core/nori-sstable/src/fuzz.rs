@@ -153,7 +153,7 @@ fn walk(table: &Arc<Table>) {
     let _ = table.range_tombstones().covering(b"k3", SeqNo::MAX);
 }
 
-/// An arbitrary payload of a block whose checksum fits: no search in it panics or goes on for ever.
+/// Searches an arbitrary block payload with a valid checksum. No search may panic or loop for ever.
 fn block(bytes: &[u8]) {
     let tape = &mut Tape::new(bytes);
     let interval = 1 + u32::from(tape.byte() % 4);
@@ -222,7 +222,7 @@ fn block(bytes: &[u8]) {
     }
 }
 
-/// Arbitrary payloads of the other kinds of blocks, and of LZ4, behind checksums that fit.
+/// Decodes arbitrary payloads with valid checksums as the other kinds of block, and as LZ4.
 fn parts(bytes: &[u8]) {
     let tape = &mut Tape::new(bytes);
     match tape.byte() % 6 {
@@ -269,7 +269,7 @@ fn range_tombstones(encoded: &[u8]) {
     assert_eq!(codec::decode(&codec::encode(&set)), Ok(set));
 }
 
-/// A frame whose checksum fits around a payload that may not be LZ4 at all.
+/// Opens a frame with a valid checksum whose payload may not be valid LZ4.
 fn lz4(tape: &mut Tape<'_>) {
     let mut framed = vec![0; 4];
     let kind = BlockKind::Data;

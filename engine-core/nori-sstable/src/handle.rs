@@ -1,4 +1,4 @@
-//! Where a block lies, and what its checksum has to be.
+//! The location and the expected checksum of a block.
 
 use alloc::vec::Vec;
 
@@ -35,7 +35,7 @@ impl BlockHandle {
         rest.is_empty().then_some(handle)
     }
 
-    /// Reads a handle; also returns the bytes behind it.
+    /// Reads a handle; also returns the remaining bytes.
     #[inline]
     pub(crate) fn read_first(data: &[u8]) -> Option<(Self, &[u8])> {
         let (offset, at) = varint::read_u64(data, 0)?;

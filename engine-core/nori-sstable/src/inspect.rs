@@ -65,9 +65,10 @@ enum Pass {
     Done,
 }
 
-/// What a manifest would store about the table in `object`, from its footer and its entries. The
-/// table is checked only against itself: it may not be the one that a manifest names. If the first
-/// or the last data block is damaged, that end of the key range is empty.
+/// Derives the metadata that a manifest would store for the table in `object`, from its footer and
+/// its entries. The table is checked only against itself, so it may not be the table that a
+/// manifest names. If the first or the last data block is damaged, that end of the key range is
+/// empty.
 ///
 /// # Errors
 /// `Corrupt`, `Unsupported` or `Io` when the table cannot be read.
@@ -233,7 +234,7 @@ impl Blocks {
 impl Iterator for Blocks {
     type Item = Result<BlockInfo, Error>;
 
-    /// Continues behind a damaged block; skips the data blocks under a damaged index partition.
+    /// Continues after a damaged block, and skips the data blocks of a damaged index partition.
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             if let Some((handle, kind, separator)) = self.queue.next() {

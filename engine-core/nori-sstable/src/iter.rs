@@ -1,8 +1,8 @@
 //! Iterates over a table, in both directions.
 //!
 //! **Invariant: a valid iterator points to an entry of a verified block; after an error it is
-//! invalid until the next seek.** A block is loaded when the iterator enters it. From the second
-//! uncached block in one direction, the iterator reads ahead in growing ranges.
+//! invalid until the next seek.** A block is loaded when the iterator enters it. After two uncached
+//! blocks in one direction, the iterator reads ahead in growing ranges.
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -118,7 +118,7 @@ impl TableIter {
         self.settle(result)
     }
 
-    /// Moves to the next entry; behind the last the iterator is invalid.
+    /// Moves to the next entry. After the last entry the iterator is invalid.
     ///
     /// # Errors
     /// `Corrupt` or `Io`; the iterator is invalid.
@@ -136,7 +136,7 @@ impl TableIter {
         self.settle(result)
     }
 
-    /// Moves to the entry before; before the first the iterator is invalid.
+    /// Moves to the previous entry. Before the first entry the iterator is invalid.
     ///
     /// # Errors
     /// `Corrupt` or `Io`; the iterator is invalid.
@@ -366,7 +366,7 @@ impl TableIter {
         self.table.corrupt(offset, what)
     }
 
-    /// A data block that is not in the cache: from the range read before, or from the device.
+    /// Loads an uncached data block from the read-ahead buffer or from the device.
     fn read_block(
         &mut self,
         handle: BlockHandle,

@@ -10,7 +10,7 @@ use core::cmp::Ordering;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// The place of a write in its store's order; at most [`SeqNo::MAX`] (56 bits).
+/// A sequence number, which orders the writes of a store; at most [`SeqNo::MAX`] (56 bits).
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
@@ -44,7 +44,7 @@ pub struct InternalKey {
     pub user: Bytes,
     /// The sequence number of the write.
     pub seqno: SeqNo,
-    /// What the version says about its key.
+    /// The kind of the write.
     pub kind: ValueKind,
 }
 
@@ -55,7 +55,7 @@ pub struct InternalKeyRef<'a> {
     pub user: &'a [u8],
     /// The sequence number of the write.
     pub seqno: SeqNo,
-    /// What the version says about its key.
+    /// The kind of the write.
     pub kind: ValueKind,
 }
 

@@ -2,7 +2,7 @@
 
 use crate::PrefixExtractor;
 
-/// How a table is built. Readers need none of it.
+/// Options for building a table. Readers do not need them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TableOptions {
     /// Bytes of entries at which a data block is closed; it may be exceeded by one entry.
@@ -15,13 +15,15 @@ pub struct TableOptions {
     pub bits_per_key: u32,
     /// What kind of filter.
     pub filter: FilterKind,
-    /// A filter for each index partition instead of one for the table. The table's filter would
-    /// stay in memory while the table is open; those of partitions go through the cache.
+    /// Whether to build one filter per index partition instead of one for the table. A table's
+    /// filter stays in memory while the table is open, whereas partition filters go through the
+    /// cache.
     pub partition_filters: bool,
     /// Prefixes of keys that the filters contain as well:
     /// [`Table::may_contain_prefix`](crate::Table::may_contain_prefix).
     pub prefix_extractor: Option<PrefixExtractor>,
-    /// A hash index in each data block: a get needs no binary search, at about one byte a key.
+    /// Whether to add a hash index to each data block. It costs about one byte per key and saves
+    /// the binary search in a get.
     pub hash_index: bool,
     /// How data blocks are compressed. A block that shrinks by less than an eighth stays as it is.
     pub compression: Compression,

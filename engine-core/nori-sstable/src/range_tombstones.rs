@@ -22,7 +22,7 @@ pub struct RangeTombstone {
     pub start: Bytes,
     /// The exclusive end of the range.
     pub end: Bytes,
-    /// The place of the deletion in the order of writes.
+    /// The sequence number of the deletion.
     pub seqno: SeqNo,
 }
 
@@ -46,8 +46,9 @@ impl RangeTombstones {
     /// The set of all tombstones in `list`, in any order; empty ranges delete nothing and are left
     /// out.
     ///
-    /// Cost: n log n comparisons, and a sequence number for each tombstone in each fragment that it
-    /// covers: n² of them if all ranges overlap. [`newest`](Self::newest) has no such worst case.
+    /// Costs n log n comparisons, and stores one sequence number for each tombstone in each
+    /// fragment that it covers. That is n² numbers if all ranges overlap. [`newest`](Self::newest)
+    /// has no such worst case.
     #[must_use]
     pub fn new(list: impl IntoIterator<Item = RangeTombstone>) -> Self {
         sweep(list, |active| {
@@ -195,7 +196,7 @@ impl RangeTombstones {
             .partition_point(|fragment| *fragment.end <= *user_key)
     }
 
-    /// A set of fragments that fulfil the invariant already.
+    /// Builds a set from fragments that already satisfy the invariant.
     fn from_fragments(fragments: Vec<RangeFragment>) -> Self {
         debug_assert!(
             fragments.iter().all(|fragment| {

@@ -205,8 +205,8 @@ impl Table {
                 .unwrap_or(true)
     }
 
-    /// Whether a user key that begins with `prefix` may be in the table, by the filter alone; false
-    /// is certain. True also if the table has no
+    /// Whether a user key that begins with `prefix` may be in the table, by the filter alone. False
+    /// means that there is no such key. Also returns true if the table has no
     /// [`prefix_extractor`](crate::TableOptions::prefix_extractor), if the extractor finds nothing
     /// in `prefix`, or if the filter cannot be read.
     #[must_use]
@@ -225,8 +225,8 @@ impl Table {
                 .unwrap_or(true)
     }
 
-    /// Asks the filters of the partitions, starting with that of `from`, up to the first partition
-    /// whose last separator `is_behind` the searched keys.
+    /// Queries the partition filters, starting with the partition of `from`. Stops after the first
+    /// partition whose last separator is past the searched keys, as decided by `is_behind`.
     fn partitions_may_contain(
         &self,
         from: &[u8],

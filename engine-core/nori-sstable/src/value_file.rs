@@ -71,8 +71,9 @@ pub struct ValueInfo {
 }
 
 impl ValueFileMeta {
-    /// What a manifest would store about the value file in `object`, from its footer. The file is
-    /// checked only against itself: it may not be the one that a manifest names.
+    /// Derives the metadata that a manifest would store for the value file in `object`, from its
+    /// footer. The file is checked only against itself, so it may not be the file that a manifest
+    /// names.
     ///
     /// # Errors
     /// `Corrupt`, `Unsupported` or `Io` when the footer cannot be read.
@@ -105,8 +106,8 @@ impl ValueFile {
         }))
     }
 
-    /// The value under `pointer`: cached, or else read and verified, and cached if `fill_cache` says
-    /// so. It shares the memory of the cache.
+    /// Returns the value that `pointer` refers to. An uncached value is read and verified, and is
+    /// cached if `fill_cache` is set. The result shares the memory of the cache.
     ///
     /// # Errors
     /// `Corrupt` or `Io`; nothing changed, and other values may still be read.
@@ -191,7 +192,7 @@ impl ValueFile {
         Ok(value)
     }
 
-    /// Where the value lies, if it lies in this file.
+    /// The location of the value, after checking that it is in this file.
     fn check(&self, pointer: &ValuePointer) -> Result<BlockHandle, Error> {
         let handle = pointer.handle();
         let is_inside = pointer.uid == self.meta.uid

@@ -307,7 +307,7 @@ impl Verifier {
         Ok(())
     }
 
-    /// Checks that an entry follows the one before it and the separator before it.
+    /// Checks that an entry sorts after the previous entry and after the previous separator.
     fn check_order(&self, user: &[u8], trailer: u64) -> Result<(), Damage> {
         let follows = |other: &Option<(Vec<u8>, u64)>| {
             other

@@ -1,4 +1,4 @@
-//! The lower level of the index: one entry a data block, cut into partitions.
+//! The lower level of the index: one entry per data block, split into partitions.
 
 use alloc::vec::Vec;
 

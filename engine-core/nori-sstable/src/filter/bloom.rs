@@ -31,7 +31,7 @@ pub(crate) struct Bloom {
 pub(super) fn build(hashes: &[u64], bits_per_key: u32) -> Option<Vec<u8>> {
     let lines = (hashes.len() as u64 * u64::from(bits_per_key)).div_ceil(LINE_BITS);
     let lines = u32::try_from(lines).ok()?;
-    // ln 2 · bits a key is the best number of probes; 69/100 is near enough.
+    // The best number of probes is ln 2 · bits per key; 69/100 approximates ln 2.
     let probes = (bits_per_key * 69 / 100).clamp(1, u32::from(PROBES_MAX));
     let [probes, ..] = probes.to_le_bytes();
     let mut payload = Vec::new();

@@ -2,8 +2,8 @@
 //!
 //! A hash selects a position in each of three adjacent segments. It passes if the xor of the three
 //! fingerprints there equals its own fingerprint. With r bits, 2⁻ʳ of absent keys pass, whatever
-//! the number of keys. At 10 bits a key r is 8 (0.39 %) and 10⁶ keys take 9.0 bits each, 10⁴ keys
-//! 10, fewer a little more.
+//! the number of keys. At 10 bits per key, r is 8 (0.39 %). The filter then takes 9.0 bits per key
+//! for 10⁶ keys, 10 bits for 10⁴ keys, and slightly more for fewer keys.
 //!
 //! ```text
 //! u8 kind = 2 ‖ u8 r ‖ u8 s ‖ zero byte ‖ u32 segments ‖ u64 seed ‖ fingerprints ‖ 4 zero bytes
@@ -182,7 +182,8 @@ struct Peeling {
     xored: Vec<u64>,
     /// Positions with a single hash left.
     alone: Vec<u32>,
-    /// The hashes in the order of removal, each with the part whose position it had alone.
+    /// The hashes in the order of removal. Each comes with the part (0, 1, 2) at whose position it
+    /// was the only hash.
     order: Vec<(u64, u8)>,
 }
 
@@ -236,7 +237,7 @@ impl Peeling {
         self.order.len() == hashes.len()
     }
 
-    /// Puts a hash on a position or takes it off; gives the number of hashes there now.
+    /// Adds a hash to a position or removes it. Returns the new number of hashes at the position.
     fn toggle(&mut self, position: u32, mixed: u64, part: u32, on: bool) -> u32 {
         let at = position as usize;
         let (Some(count), Some(xored)) = (self.counts.get_mut(at), self.xored.get_mut(at)) else {
@@ -247,8 +248,8 @@ impl Peeling {
         *count >> 2
     }
 
-    /// The fingerprints that make every hash pass. In reverse order of removal, each hash sets the
-    /// position that it had alone.
+    /// Computes fingerprints with which every hash passes. In reverse order of removal, each hash
+    /// sets the position at which it was the only hash.
     fn assign(&self, width: u32) -> Vec<u16> {
         let mask = (1_u32 << width) - 1;
         let mut table = vec![0_u16; self.counts.len()];

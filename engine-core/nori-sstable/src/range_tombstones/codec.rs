@@ -67,7 +67,7 @@ fn fragment(data: &[u8], at: usize, before: &Bytes) -> Option<(RangeFragment, us
         return None;
     }
     let (count, mut at) = varint::read_u32(data, at)?;
-    // Each takes at least a byte. This bounds the memory that is allocated.
+    // Each sequence number takes at least one byte, so this check bounds the allocation.
     if count == 0 || count as usize > data.len() {
         return None;
     }

@@ -20,7 +20,7 @@ use crate::{
 };
 
 impl Table {
-    /// The handle in entry `slot` of an index partition; `None` behind its last.
+    /// The handle in entry `slot` of an index partition; `None` past the last entry.
     #[inline]
     pub(crate) fn child(&self, index: &Block, slot: u32) -> Result<Option<BlockHandle>, Damage> {
         if slot >= index.restart_count() {
@@ -185,7 +185,7 @@ impl Table {
     }
 }
 
-/// The uid and the checksum that the footer of an object of `size` bytes states, unchecked.
+/// Reads the uid and the checksum from the footer of an object of `size` bytes, unverified.
 pub(crate) fn footer_claims(object: &dyn BlockObject, size: u64) -> Result<(u64, u32), Error> {
     Ok(Footer::claims(&footer_bytes(object, size)?.1))
 }

@@ -23,7 +23,7 @@ const MAGIC: [u8; 8] = *b"NoriVal\0";
 const CHECKSUM_AT: usize = 44;
 const UNCHECKED: usize = FOOTER_BYTES - CHECKSUM_AT;
 
-/// What a footer says.
+/// The fields of a footer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Footer {
     pub(super) uid: u64,
@@ -48,7 +48,7 @@ impl Footer {
         (out, checksum)
     }
 
-    /// What the footer states about its file, unchecked.
+    /// The file's metadata according to the footer, unverified.
     pub(super) fn claims(bytes: &[u8; FOOTER_BYTES]) -> ValueFileMeta {
         let (footer, _, checksum) = fields(bytes);
         ValueFileMeta {
@@ -60,7 +60,7 @@ impl Footer {
         }
     }
 
-    /// Checks a footer against what its parent keeps.
+    /// Decodes a footer and checks it against the file's metadata.
     pub(super) fn decode(
         bytes: &[u8; FOOTER_BYTES],
         meta: &ValueFileMeta,
@@ -73,8 +73,8 @@ impl Footer {
         }
         let got = checksum(meta.uid, meta.size, body);
         if stored != got {
-            // The checksum does not fit the parent's uid. If it fits the stored uid, this is the
-            // footer of another file.
+            // The checksum does not match with the expected uid. If it matches with the stored uid,
+            // this is the footer of another file.
             if checksum(footer.uid, footer.size, body) == stored {
                 return damaged(Damage::NotTheTable);
             }

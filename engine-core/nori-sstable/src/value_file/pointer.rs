@@ -1,6 +1,7 @@
 //! What a table stores for a value that lies in a value file.
 //!
-//! **Invariant: a pointer has the checksum of its value**, as a parent has those of its blocks.
+//! **Invariant: a pointer holds the checksum of its value**, just as an index entry holds the
+//! checksum of its block.
 
 use alloc::vec::Vec;
 

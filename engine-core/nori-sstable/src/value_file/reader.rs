@@ -1,9 +1,8 @@
 //! Reads the values of one file roughly in file order.
 //!
 //! **Invariant: every returned value was verified against its pointer, wherever its bytes came
-//! from.** When an uncached value lies shortly after the previous one, the reader reads ahead in
-//! growing ranges. A scan in key order meets the values of one flush in the order of the file, with
-//! gaps.
+//! from.** When an uncached value is located shortly after the previous one, the reader reads ahead
+//! in growing ranges. A scan in key order reads the values of one flush in file order, with gaps.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
