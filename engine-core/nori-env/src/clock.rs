@@ -13,7 +13,8 @@ pub trait Clock: Send + Sync + fmt::Debug {
     fn wall(&self) -> WallMs;
 }
 
-/// A source of seeds and uids. Deterministic in the simulator, the system's elsewhere.
+/// A source of seeds and uids. The simulator uses a deterministic source; other hosts use the
+/// system's generator.
 pub trait Entropy: Send + Sync + fmt::Debug {
     /// 64 bits that earlier draws do not predict.
     fn draw(&self) -> u64;

@@ -1,7 +1,7 @@
 //! A raw device: numbered blocks of one size.
 //!
-//! **Invariant: blocks written before a successful `flush` survive any later crash.** Of the blocks
-//! written since, a crash leaves any subset, each old, new or torn.
+//! **Invariant: blocks written before a successful `flush` survive any later crash.** After a
+//! crash, each block written since the last flush may be old, new or torn.
 
 use core::fmt;
 
@@ -12,7 +12,7 @@ mod mem;
 pub use self::mem::MemDevice;
 
 /// Numbered blocks of [`Geometry::unit`] bytes. A device belongs to one
-/// [`ExtentStore`](crate::ExtentStore), which keeps readers and writers of one block apart.
+/// [`ExtentStore`](crate::ExtentStore), which prevents concurrent reads and writes of one block.
 pub trait BlockDevice: Send + Sync + fmt::Debug {
     /// How the blocks behave: `unit` is their size. With `psow` a torn block is a mixture of its
     /// old and new bytes; without it, the block may hold any bytes.

@@ -10,7 +10,7 @@ use crate::ObjectId;
 /// includes the operating system's message, if there is one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IoError {
-    /// What went wrong; decides what may be done about it.
+    /// The kind of failure, which determines how the caller may react.
     pub kind: IoErrorKind,
     /// The operation that failed.
     pub op: IoOp,
@@ -33,13 +33,13 @@ pub enum IoErrorKind {
     /// The range asked for reaches beyond the object's end; nothing was read.
     #[error("the range reaches beyond the end of the object")]
     ShortRead,
-    /// The device is full. No part of the operation counts; it can be repeated once there is room.
+    /// The device is full. Treat the operation as not done; it can be repeated once there is space.
     #[error("no space left on the device; free some and try again")]
     NoSpace,
     /// The device reports that it cannot read the stored data.
     #[error("the device cannot read this range")]
     Media,
-    /// Interrupted before anything happened; ask again.
+    /// Interrupted before anything happened; retry the operation.
     #[error("interrupted before anything happened")]
     Interrupted,
     /// Another owner holds the store.

@@ -50,7 +50,7 @@ impl<'a> Tape<'a> {
         *first
     }
 
-    /// A number below `bound`, 0 for 0; from as many bytes as the bound needs.
+    /// A number below `bound`, or 0 if `bound` is 0. Consumes as many bytes as the bound needs.
     pub fn below(&mut self, bound: u64) -> u64 {
         let mut number = 0;
         let mut reach = 1_u64;
@@ -131,7 +131,7 @@ impl<'a> Tape<'a> {
 }
 
 impl Image {
-    /// What `store` holds.
+    /// Copies the objects of `store` into an image.
     ///
     /// # Panics
     /// When it cannot be read.
@@ -150,7 +150,7 @@ impl Image {
         }
     }
 
-    /// A store that holds this.
+    /// Builds a store with the objects of this image.
     ///
     /// # Panics
     /// Never.

@@ -12,9 +12,9 @@ use crate::{BlockObject, BlockStore, Geometry, IoError, IoErrorKind, IoOp, Objec
 
 /// A store in memory: deterministic, and the same on every host.
 ///
-/// Cloning gives another handle on the same objects, as opening a directory a second time would:
-/// the lock taken through one handle is released when that handle and the objects opened through
-/// it are gone.
+/// Cloning gives another handle on the same objects, like opening a directory a second time. A lock
+/// taken through a handle is released when that handle and the objects opened through it are
+/// dropped.
 #[derive(Debug)]
 pub struct MemStore {
     handle: Arc<Handle>,
@@ -56,7 +56,7 @@ struct MemData {
 #[derive(Debug, Default)]
 struct Content {
     bytes: Vec<u8>,
-    /// Readable bytes; those behind `bytes` are zero.
+    /// The readable length. Anything past the end of `bytes` reads as zero.
     extent: u64,
     /// Bytes counted against the capacity.
     charged: u64,

@@ -15,8 +15,8 @@ pub trait BlockObject: Send + Sync + fmt::Debug {
     /// The object's name.
     fn id(&self) -> ObjectId;
 
-    /// Bytes that can be read. For an object created with a reserve or recycled this is the
-    /// readable extent, and the bytes behind the last append are zero or stale.
+    /// The number of readable bytes. For an object that was created with a reserve or recycled,
+    /// this is the whole readable extent, and the bytes after the last append are zero or stale.
     ///
     /// # Errors
     /// Whatever the host reports; the object is unchanged.
@@ -102,8 +102,8 @@ pub struct Geometry {
     /// Tearing and alignment unit in bytes, a power of two: an unsynced append leaves each unit
     /// old, new or torn.
     pub unit: u32,
-    /// Power-safe overwrite: a write harms only bytes in its range. Without it acknowledged bytes
-    /// never share a unit with later bytes.
+    /// Power-safe overwrite: an interrupted write harms only bytes in its range. Without it, the
+    /// engine never puts acknowledged bytes and later bytes in the same unit.
     pub psow: bool,
     /// Whether [`BlockStore::recycle`](crate::BlockStore::recycle) is supported and worth it.
     pub recycle: bool,
@@ -125,7 +125,7 @@ pub struct ReadRequest {
 pub enum Advice {
     /// Front to back: read ahead.
     Sequential,
-    /// Here and there: do not read ahead.
+    /// Random access: do not read ahead.
     Random,
     /// Not needed again: caches may drop the data.
     DontNeed,

@@ -14,8 +14,8 @@ pub trait BlockStore: Send + Sync + fmt::Debug {
     /// How the store's blocks behave.
     fn geometry(&self) -> Geometry;
 
-    /// Takes the store's exclusive lock for `owner`, until the store is dropped. Asking again as
-    /// the same owner is fine.
+    /// Takes the store's exclusive lock for `owner`, until the store is dropped. The same owner may
+    /// acquire it again.
     ///
     /// # Errors
     /// `Fenced` when another owner holds it; nothing changed.

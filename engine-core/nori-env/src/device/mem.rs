@@ -51,7 +51,7 @@ impl MemDevice {
         }
     }
 
-    /// The bytes of `len` at block `lba`, if the device has them.
+    /// The byte range of length `len` that starts at block `lba`, if it is within the device.
     fn range(&self, lba: u64, len: usize) -> Option<core::ops::Range<usize>> {
         let unit = u64::from(self.geometry.unit);
         debug_assert!((len as u64).is_multiple_of(unit), "whole blocks");

@@ -1,4 +1,4 @@
-//! Where the bytes of an object lie.
+//! The location of an object's bytes on the device.
 
 use alloc::vec::Vec;
 
@@ -78,7 +78,7 @@ impl Map {
         }
     }
 
-    /// The runs of device blocks under `count` blocks from `first`, in order.
+    /// Maps `count` blocks of the object, starting at `first`, to runs of device blocks, in order.
     ///
     /// # Panics
     /// When the object has fewer.

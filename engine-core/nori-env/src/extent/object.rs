@@ -40,7 +40,7 @@ impl ExtentObject {
         }
     }
 
-    /// Gives the new object `bytes` of zeros.
+    /// Allocates `bytes` for a new object and fills them with zeros.
     pub(super) fn set_aside(&self, bytes: u64) -> Result<(), IoError> {
         let failed = |kind| self.id.error(kind, IoOp::Create, 0);
         self.disk.reach(&self.node, bytes).map_err(failed)?;
@@ -116,8 +116,8 @@ impl ExtentObject {
         Ok(())
     }
 
-    /// The runs of the device under `bytes`, whole blocks, from block `first` of the object. The
-    /// map's lock is released before the device is used.
+    /// Maps `bytes` (whole blocks) of the object, starting at block `first`, to runs of device
+    /// blocks. The map's lock is released before the device is used.
     fn runs(&self, first: u64, bytes: usize) -> Vec<Extent> {
         let count = bytes as u64 / u64::from(self.disk.layout.unit);
         self.node.map.read().runs(first, count)

@@ -78,7 +78,7 @@ struct State {
 pub(super) struct Node {
     serial: u64,
     pub(super) map: RwLock<Map>,
-    /// The change that gave it its newest name.
+    /// The number of the change that gave the object its newest name.
     born: AtomicU64,
 }
 
@@ -146,7 +146,7 @@ impl ExtentStore {
         Ok(Self::with(device, layout, table, free))
     }
 
-    /// As [`open`](Self::open), but formats the device if no format of it was ever finished.
+    /// As [`open`](Self::open), but formats the device if it was never completely formatted.
     ///
     /// # Errors
     /// As [`open`](Self::open) and [`format`](Self::format), but not `NotFound`.
@@ -479,7 +479,7 @@ impl State {
         map.cut(0, |extent| self.free.give(extent));
     }
 
-    /// Whether the table has room for so many more names and extents.
+    /// Whether the table has room for this many additional names and extents.
     fn fits(&self, layout: &Layout, names: u64, extents: u64) -> bool {
         let names = self.names.len() as u64 + names;
         Table::bytes(names, self.extents + extents, names) <= layout.slot_bytes()
@@ -495,8 +495,8 @@ impl State {
         for (id, node) in &self.names {
             let object = *seen.entry(node.serial).or_insert_with(|| {
                 let mut map = node.map.read().clone();
-                // Blocks behind the synced length belong to the object only while this process
-                // lives.
+                // Blocks past the synced length belong to the object only in memory, until this
+                // process exits.
                 map.cut(layout.blocks_of(map.synced), |_| {});
                 map.len = map.synced;
                 table.objects.push(map);

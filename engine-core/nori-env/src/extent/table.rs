@@ -34,7 +34,7 @@ pub(super) struct Layout {
     pub(super) unit: u32,
     /// Blocks of the device.
     pub(super) blocks: u64,
-    /// Blocks of a slot. Slot A begins the device, slot B follows, and behind it the data.
+    /// The number of blocks in a slot. The device holds slot A, then slot B, then the data.
     pub(super) slot_blocks: u64,
 }
 
@@ -84,7 +84,7 @@ impl Layout {
 }
 
 impl Table {
-    /// Bytes of a table of so many objects, extents and names.
+    /// The encoded size of a table with this many objects, extents and names.
     pub(super) const fn bytes(objects: u64, extents: u64, names: u64) -> u64 {
         HEAD_LEN as u64
             + objects * OBJECT_LEN as u64

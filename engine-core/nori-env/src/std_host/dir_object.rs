@@ -99,8 +99,8 @@ impl BlockObject for DirObject {
             Err(error) => {
                 let failure = object_error(&error, self.id, IoOp::Append, at);
                 if failure.kind == IoErrorKind::NoSpace && !self.reserved {
-                    // No part of the append counts, so restore the length. If that fails too, the
-                    // bytes behind the end are unspecified, as after any other failure.
+                    // A failed append must have no effect, so restore the length. If that fails
+                    // too, the bytes after the end are unspecified, as after any other failure.
                     drop(self.with_file(|file| file.set_len(before)));
                 }
                 Err(failure)

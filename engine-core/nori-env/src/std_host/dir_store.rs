@@ -328,7 +328,7 @@ impl BlockStore for DirStore {
 }
 
 /// Reserves `bytes` and writes zeros over them, so that overwriting them later changes neither the
-/// length nor the extent tree. Synced here, where it is expected to take long.
+/// length nor the extent tree. Syncs them now, while the caller expects a delay.
 fn prewrite(file: &File, bytes: u64) -> io::Result<()> {
     os::set_aside(file, bytes)?;
     let zeros = alloc::vec![0u8; usize::try_from(bytes.min(PREWRITE_CHUNK)).unwrap_or(4096)];
@@ -367,9 +367,9 @@ const GEOMETRY: Geometry = Geometry {
     capacity: None,
 };
 
-/// Bytes of zeros in one write. The page cache keeps the bytes of one write in one folio, and ext4
-/// examines every block of a folio when a few of its bytes are written: a small append costs 1.2 µs
-/// after writes of 1 MiB, and 0.3 µs after these.
+/// The number of zero bytes per write. The page cache keeps the bytes of one write in one folio,
+/// and ext4 examines every block of a folio when a few of its bytes are written. A small append
+/// costs 1.2 µs after writes of 1 MiB, and 0.3 µs after writes of this size.
 const PREWRITE_CHUNK: u64 = 16 << 10;
 
 #[cfg(test)]

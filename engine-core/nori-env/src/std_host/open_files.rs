@@ -71,7 +71,8 @@ impl OpenFiles {
         self.max.store(max.max(1), Ordering::Relaxed);
     }
 
-    /// Counts `file`, which was opened from `path`, and closes others if there are too many.
+    /// Starts tracking `file`, which was opened from `path`. Closes other files if too many are
+    /// open.
     pub(super) fn add(&self, path: PathBuf, writable: bool, file: File) -> Arc<Slot> {
         static SERIAL: AtomicU64 = AtomicU64::new(1);
         let slot = Arc::new(Slot {
@@ -174,7 +175,7 @@ impl OpenFiles {
 impl Clock {
     /// Closes files until `count` are left, or no other may be closed.
     fn close_down_to(&mut self, count: usize) {
-        // The first turn may only clear the flags.
+        // The first sweep of the clock hand may only clear the `used` flags.
         for _ in 0..2 * self.open.len() {
             if self.open.len() <= count {
                 return;

@@ -7,8 +7,8 @@ use norikv_types::{Mono, WallMs};
 use super::os;
 use crate::{Clock, Entropy};
 
-/// The system's clocks. On Linux the monotonic clock runs on while the machine is suspended, so a
-/// lease expires during that time too.
+/// The system's clocks. On Linux the monotonic clock keeps running while the machine is suspended,
+/// so a lease expires during that time too.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct SystemClock;
 

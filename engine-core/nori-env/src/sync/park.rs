@@ -58,7 +58,8 @@ impl Park {
         self.wakes.fetch_add(1, Ordering::AcqRel);
     }
 
-    /// Sleeps until a wake after `ticket` was taken, at most for `timeout`. `step` is not called.
+    /// Sleeps for at most `timeout`, until there has been a wake since `ticket` was taken. `step`
+    /// is not called.
     #[cfg(any(unix, windows))]
     pub fn wait(
         &self,

@@ -57,7 +57,7 @@ pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
     )
 }
 
-/// The kind of the errors that [`io::ErrorKind`] does not tell apart.
+/// Classifies the errors that [`io::ErrorKind`] does not distinguish.
 pub(crate) fn kind_of(error: &io::Error) -> IoErrorKind {
     match Errno::from_io_error(error) {
         Some(Errno::IO) => IoErrorKind::Media,

@@ -44,7 +44,7 @@ pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
     error.raw_os_error() == Some(ERROR_TOO_MANY_OPEN_FILES)
 }
 
-/// The kind of the errors that [`io::ErrorKind`] does not tell apart.
+/// Classifies the errors that [`io::ErrorKind`] does not distinguish.
 pub(crate) fn kind_of(error: &io::Error) -> IoErrorKind {
     match error.raw_os_error() {
         Some(ERROR_CRC | ERROR_SECTOR_NOT_FOUND | ERROR_READ_FAULT | ERROR_IO_DEVICE) => {
@@ -54,7 +54,7 @@ pub(crate) fn kind_of(error: &io::Error) -> IoErrorKind {
     }
 }
 
-/// Each call names its offset, so threads may share the file although its cursor moves.
+/// Each call passes its own offset, so threads may share the file although its cursor moves.
 pub(crate) fn read_exact_at(file: &File, mut dst: &mut [u8], mut offset: u64) -> io::Result<()> {
     while !dst.is_empty() {
         let count = file.seek_read(dst, offset)?;
