@@ -27,14 +27,14 @@ pub(crate) struct Broadcast {
 pub(crate) struct Broadcasts {
     /// Each with its expiry time.
     queue: BTreeMap<Place, (Broadcast, Mono)>,
-    /// Broadcasts that were ever queued.
+    /// The total number of broadcasts queued so far.
     stamp: u64,
     seen: BTreeSet<(NodeId, u64)>,
     /// The entries of `seen`, oldest first, each with the time at which it is forgotten.
     forget: VecDeque<(Mono, (NodeId, u64))>,
 }
 
-/// A place in the queue. Those sent least go first, and of those the oldest.
+/// A position in the queue. Broadcasts are ordered by how often they were sent, then oldest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
     sent: u32,
@@ -68,7 +68,7 @@ impl Broadcasts {
         }
     }
 
-    /// Drops the broadcasts whose life has ended, and updates the life of the others.
+    /// Drops expired broadcasts, and updates the remaining lifetime of the others.
     pub(crate) fn age(&mut self, now: Mono) {
         self.queue.retain(|_, (broadcast, end)| {
             broadcast.life_ms = u16::try_from(end.since(now).as_millis()).unwrap_or(LIFE_MS);
@@ -76,7 +76,8 @@ impl Broadcasts {
         });
     }
 
-    /// The broadcasts at `places` were sent once more. They are dropped at `bound`.
+    /// Counts one more transmission of the broadcasts at `places`. A broadcast is dropped after
+    /// `bound` transmissions.
     pub(crate) fn sent(&mut self, places: Vec<Place>, bound: u32) {
         for place in places {
             let sent = place.sent + 1;
@@ -90,8 +91,8 @@ impl Broadcasts {
         self.queue.clear();
     }
 
-    /// Offers the broadcasts after those in `taken` to `fits`, in order, until it refuses one. Adds
-    /// the accepted ones to `taken`.
+    /// Passes the broadcasts that follow those in `taken` to `fits`, in order, until `fits` returns
+    /// false. Adds the accepted broadcasts to `taken`.
     pub(crate) fn offer(&self, taken: &mut Vec<Place>, mut fits: impl FnMut(&Broadcast) -> bool) {
         let rest = self.queue.iter().skip(taken.len());
         let fitting = rest.take_while(|(_, (broadcast, _))| fits(broadcast));

@@ -19,22 +19,22 @@ pub struct Config {
     pub incarnation: Incarnation,
     /// The cluster's id; packets of other clusters are dropped.
     pub cluster: u64,
-    /// What the member says about itself, at most 128 bytes.
+    /// This member's metadata, at most 128 bytes.
     pub metadata: Bytes,
     /// The protocol period: one member is probed in each (SWIM §3.1).
     pub probe_interval: Duration,
-    /// How long to wait for an ack before pinging again and asking others to ping; below the
-    /// period.
+    /// How long to wait for an ack before pinging again and asking others to ping. Must be shorter
+    /// than `probe_interval`.
     pub probe_timeout: Duration,
     /// How many others are asked to probe a silent member, k (SWIM §3.1).
     pub indirect_probes: u32,
     /// Time between packets that carry only gossip. None is sent while there is no news.
     pub gossip_interval: Duration,
-    /// Members that such a packet goes to.
+    /// The number of members that each round of gossip is sent to.
     pub gossip_fanout: u32,
     /// λ: a rumour is sent λ·⌈log₂(members + 1)⌉ times.
     pub retransmit_multiplier: u32,
-    /// Shortest suspicion: this many periods, times log₁₀ of the members.
+    /// The minimum suspicion timeout is this many periods, times log₁₀ of the number of members.
     pub suspicion_multiplier: u32,
     /// Longest suspicion, as a multiple of the shortest.
     pub suspicion_max_factor: u32,

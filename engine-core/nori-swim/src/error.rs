@@ -51,7 +51,7 @@ pub enum Error {
         /// Bytes given.
         got: u32,
     },
-    /// This member has left; make a new one to return.
+    /// This member has left. Create a new instance to rejoin.
     #[error("this member has left the cluster")]
     Left,
     /// A broadcast that does not fit into its half of a packet.
@@ -77,16 +77,16 @@ pub enum PacketError {
         /// Its length, bytes.
         at: u64,
     },
-    /// It is not of this protocol.
+    /// The packet does not belong to this protocol.
     #[error("the packet does not begin with the magic number")]
     Magic,
-    /// It speaks another version.
+    /// The packet has another protocol version.
     #[error("the packet speaks protocol version {got}")]
     Version {
         /// The version it names.
         got: u8,
     },
-    /// Its bytes changed on the way.
+    /// The packet was corrupted in transit.
     #[error("checksum {expected:#010x} expected, {got:#010x} computed")]
     Checksum {
         /// The checksum it carries.
@@ -151,8 +151,8 @@ pub enum PacketError {
 }
 
 impl PacketError {
-    /// Whether the packet is intact but does not belong here: its cluster, protocol version or
-    /// address is another one, or its sender is not a member.
+    /// Whether the packet is intact but not meant for this node: it has a different cluster,
+    /// protocol version or address, or its sender is not a member.
     #[must_use]
     pub const fn is_foreign(self) -> bool {
         matches!(

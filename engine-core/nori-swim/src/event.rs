@@ -20,7 +20,7 @@ pub enum Event {
         state: MemberState,
         /// Its incarnation now.
         incarnation: Incarnation,
-        /// What it says about itself.
+        /// Its metadata.
         metadata: Bytes,
     },
     /// A seed answered: this node is in the cluster.
@@ -80,16 +80,17 @@ pub enum Event {
         /// Its last state.
         state: MemberState,
     },
-    /// A member reports that another does not answer. The first report makes the other a suspect.
-    /// The next few shorten its time to refute. Each accuser is reported once.
+    /// A member reports that another member does not answer. The first report makes that member a
+    /// suspect. The next few reports shorten the suspicion timeout. Each accuser is reported once.
     Accused {
         /// The suspect.
         node: NodeId,
         /// The member that got no answer, possibly this node.
         by: NodeId,
     },
-    /// The answer to a probe came after its period: the member lives, but the network or one of the two
-    /// is slower than [`Config::probe_interval`](crate::Config::probe_interval) allows.
+    /// The answer to a probe arrived after its period. The member is alive, but the network or one
+    /// of the two nodes is slower than [`Config::probe_interval`](crate::Config::probe_interval)
+    /// allows.
     AnsweredLate {
         /// The member.
         node: NodeId,

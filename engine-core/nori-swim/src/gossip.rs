@@ -1,7 +1,8 @@
 //! News that is still to be sent, piggybacked on every packet (SWIM §4.1).
 //!
-//! **Invariant: for each member at most one statement waits, the newest, and it is sent no more
-//! often than the retransmission bound.** Statements sent least go first, and of those the newest.
+//! **Invariant: only the newest statement about each member is queued, and it is sent no more often
+//! than the retransmission bound.** Statements are ordered by how often they were sent, then newest
+//! first.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -56,9 +57,10 @@ impl Gossip {
         self.rumours.is_empty()
     }
 
-    /// Offers the rumours in order of urgency to `fits`, which says whether the packet took one.
-    /// Stops after a few refusals: the packet is then almost full, and a thousand rumours may be
-    /// left. An accepted rumour is dropped once it was sent `bound` times.
+    /// Passes the rumours to `fits` in order of priority; `fits` returns whether the rumour was
+    /// added to the packet. Stops after a few refusals, because the packet is then almost full and
+    /// a thousand rumours may be left. An accepted rumour is dropped once it was sent `bound`
+    /// times.
     pub(crate) fn take(
         &mut self,
         bound: u32,

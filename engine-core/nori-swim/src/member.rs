@@ -33,9 +33,9 @@ pub enum MemberState {
     Alive,
     /// Some member got no answer from it. It can still refute the suspicion.
     Suspect,
-    /// It did not refute in time. It is asked again now and then.
+    /// It did not refute the suspicion in time. It is still pinged occasionally.
     Faulty,
-    /// It left the cluster and said so.
+    /// It announced that it left the cluster.
     Left,
 }
 
@@ -48,7 +48,7 @@ pub struct Member {
     pub state: MemberState,
     /// The incarnation that the state belongs to.
     pub incarnation: Incarnation,
-    /// What the member says about itself, at most [`METADATA_BYTES_MAX`].
+    /// The member's metadata, at most [`METADATA_BYTES_MAX`] bytes.
     pub metadata: Bytes,
 }
 
@@ -106,7 +106,7 @@ impl Member {
     }
 }
 
-/// Refuses metadata that is longer than a packet takes.
+/// Refuses metadata that is too long for a packet.
 pub(crate) fn check_metadata(metadata: &Bytes) -> Result<(), Error> {
     match metadata.len() <= usize::from(METADATA_BYTES_MAX) {
         true => Ok(()),

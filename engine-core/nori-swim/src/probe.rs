@@ -100,9 +100,9 @@ impl Probe {
         self.again_at = (self.repeats < REPEATS_MAX).then_some(now + share);
     }
 
-    /// The points that its failure adds to the local health score. Each missing nack adds one,
-    /// since this node may be at fault. If no other member could be asked, it adds one (Lifeguard
-    /// §III).
+    /// The points that this probe's failure adds to the local health score. Each missing nack adds
+    /// one point, since this node may be at fault. If no other member could be asked, the failure
+    /// adds one point (Lifeguard §III).
     pub(crate) fn blame(&self) -> u32 {
         if self.asked.is_empty() {
             return 1;

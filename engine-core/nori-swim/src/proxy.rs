@@ -64,7 +64,7 @@ impl Proxies {
         self.0.remove(&own)
     }
 
-    /// One probe to answer with a nack now; forgets those whose time is over.
+    /// Returns one probe that is due for a nack, and removes expired probes.
     pub(crate) fn unanswered(&mut self, now: Mono) -> Option<Proxied> {
         self.0
             .retain(|_, proxied| proxied.nack_at.is_some() || proxied.until > now);

@@ -1,7 +1,7 @@
 //! Tracks when members left or died, so that they can be forgotten later.
 //!
-//! **Invariant: a member in here is neither alive nor suspect in the table.** Forgetting it keeps
-//! the table from growing for ever where members come and go.
+//! **Invariant: a tracked member is neither alive nor suspect in the table.** Forgetting such
+//! members keeps the table from growing for ever as members come and go.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -19,7 +19,7 @@ impl Reaper {
         self.0.entry(node).or_insert(now);
     }
 
-    /// `node` is back, or forgotten.
+    /// Stops tracking `node`, which has returned or was forgotten.
     pub(crate) fn spare(&mut self, node: NodeId) {
         self.0.remove(&node);
     }

@@ -11,7 +11,7 @@ use norikv_types::{Mono, NodeId};
 use crate::Config;
 use crate::scale::{confirmed_milli, log10_milli};
 
-/// All suspicions that this node times.
+/// The running suspicion timers of this node.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Suspicions(BTreeMap<NodeId, Suspicion>);
 
@@ -22,7 +22,8 @@ struct Suspicion {
     /// When the last confirmation came. The deadline is never before it.
     confirmed: Mono,
     timing: Timing,
-    /// The members that suspect it; the first is not a confirmation. At most `wanted` + 1.
+    /// The members that suspect the node, at most `wanted` + 1. The first accuser does not count as
+    /// a confirmation.
     accusers: BTreeSet<NodeId>,
     first: NodeId,
 }
@@ -99,7 +100,7 @@ impl Suspicions {
         self.0.get(&node).map(|suspicion| suspicion.first)
     }
 
-    /// A suspect whose time is over at `now`.
+    /// Returns a suspect whose timeout has expired at `now`.
     pub(crate) fn expired(&self, now: Mono) -> Option<NodeId> {
         let mut all = self.0.iter();
         all.find(|(_, suspicion)| suspicion.deadline() <= now)

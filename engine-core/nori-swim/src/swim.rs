@@ -60,7 +60,7 @@ pub struct Swim {
     roster: Option<Vec<NodeId>>,
     prng: Prng,
     sequence: u32,
-    /// When the next round of gossip goes out; `None` while there is nothing to tell.
+    /// When the next round of gossip is sent; `None` while there is nothing to send.
     gossip_at: Option<Mono>,
     /// The earliest time of the next round: one interval after the last.
     gossip_from: Mono,
@@ -87,7 +87,7 @@ pub enum Input {
     },
     /// Leave the cluster. The other members then know that this node left and did not fail.
     Leave,
-    /// The deadline came.
+    /// The deadline has passed.
     Timeout,
 }
 
@@ -159,9 +159,9 @@ impl Swim {
         })
     }
 
-    /// A member that begins with the records in `members`, so that it need not learn a large
-    /// cluster anew. Members that were live count as alive until they are found not to be. If its
-    /// own record is among them, it continues above that incarnation.
+    /// Creates a member that starts with the records in `members`, so that it need not rediscover a
+    /// large cluster. Members that were live count as alive until they are found to have failed. If
+    /// `members` includes this node's own record, the node continues above that incarnation.
     ///
     /// # Errors
     /// Those of [`Swim::new`], also for an invalid record in `members`. Nothing was made.
@@ -200,7 +200,7 @@ impl Swim {
         Ok(swim)
     }
 
-    /// Takes one input in; then drain the outputs.
+    /// Processes one input. The caller must then drain the outputs.
     ///
     /// # Errors
     /// [`Error::Left`] for [`Input::Join`] and [`Input::Leave`] after this member left; nothing
@@ -385,9 +385,10 @@ impl Swim {
         }
     }
 
-    /// Whether `node` reports other metadata than is known at the same incarnation: it has
-    /// restarted and lost its state. The answer to its join contains its old record. It then
-    /// overrides that record with a higher incarnation, which all other members accept.
+    /// Whether `node` reports metadata that differs from our record at the same incarnation, which
+    /// means that it has restarted and lost its state. The answer to its join contains its old
+    /// record. The node then overrides that record with a higher incarnation, which all other
+    /// members accept.
     fn differs_in_metadata(&self, node: NodeId, record: &Record) -> bool {
         let said = &record.member;
         let differs = |known: &Member| {
@@ -417,7 +418,8 @@ impl Swim {
             self.tick_probe(now);
             self.tick_exchange(now);
         }
-        // After the probe: its failure may be the confirmation that ends a suspicion.
+        // This runs after the probe, because a failed probe may be the confirmation that ends a
+        // suspicion.
         while let Some(node) = self.suspicions.expired(now) {
             self.convict(now, node);
         }
@@ -438,8 +440,8 @@ impl Swim {
         self.judge_health(|health| health.worsen(1));
     }
 
-    /// Sends `message` with as many rumours as fit. The recipient's own record goes first if it is
-    /// not alive here (Lifeguard §III, the buddy system), or if `remind` is set.
+    /// Sends `message` with as many rumours as fit. The recipient's own record goes first if this
+    /// node does not consider it alive (Lifeguard §III, the buddy system), or if `remind` is set.
     fn send(&mut self, to: NodeId, message: Message, remind: bool) {
         let Self {
             config,

@@ -41,7 +41,7 @@ impl Table {
         own
     }
 
-    /// Inserts or replaces `member`. A new one moves all records behind it.
+    /// Inserts or replaces `member`. An insertion shifts all later records.
     pub(crate) fn set(&mut self, member: Member) {
         let now_live = member.state.is_live();
         let mut was_live = false;
@@ -132,8 +132,8 @@ impl Table {
     }
 
     /// A hash of the live members' states, incarnations and metadata. Equal views have equal
-    /// digests. Dead members do not count: each node forgets them at a time of its own, and new
-    /// nodes never hear of them.
+    /// digests. Dead members are excluded, because each node forgets them at a different time and
+    /// new nodes never learn of them.
     pub(crate) fn digest(&self) -> u64 {
         let mut hash = Xxh64::new(0);
         for member in self.iter().filter(|member| member.state.is_live()) {

@@ -32,7 +32,8 @@ impl Swim {
         if self.broadcasts.is_busy() {
             return Err(Error::BroadcastsWaiting);
         }
-        // A counter alone would repeat after a restart, while others remember its old values.
+        // A counter alone would repeat ids after a restart, while other members still remember
+        // them.
         let parts = [
             self.config.seed,
             u64::from(self.incarnation().0),

@@ -112,7 +112,7 @@ impl Swim {
         self.table.set(refuted);
         self.spread(now, self.config.id, None);
         if said.state == MemberState::Suspect {
-            // A member waited in vain for an answer from this node (Lifeguard §III).
+            // Another member got no answer from this node (Lifeguard §III).
             self.judge_health(|health| health.worsen(1));
         }
     }
@@ -137,7 +137,7 @@ impl Swim {
             .table
             .sample(&mut self.prng, fanout, me, MemberState::is_live);
         if chosen.is_empty() {
-            // There is no member to tell, and a new one gets the whole table.
+            // There is no member to send to, and a new member gets the whole table anyway.
             self.gossip = Gossip::default();
             self.broadcasts.clear();
         }

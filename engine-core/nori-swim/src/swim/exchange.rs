@@ -37,9 +37,10 @@ impl Joining {
 }
 
 impl Swim {
-    /// Adds seeds and asks them to join. Unlike [`Input::Join`](crate::Input::Join) this keeps the
-    /// seeds so far, and a member that has joined stays joined. It asks the new seeds once, and
-    /// then one silent seed every [`Config::recover_interval`](crate::Config).
+    /// Adds seeds and sends them join requests. Unlike [`Input::Join`](crate::Input::Join), this
+    /// keeps the existing seeds, and a member that has joined stays joined. Such a member contacts
+    /// the new seeds once, and then one silent seed every
+    /// [`Config::recover_interval`](crate::Config).
     ///
     /// # Errors
     /// [`Error::Left`] after this member left; nothing changed.
@@ -186,7 +187,7 @@ impl Swim {
         if !self.joining.answered && self.joining.seeds.binary_search(&from).is_ok() {
             self.joining.answered = true;
             self.joining.retry_at = None;
-            // Pieces of the welcome may be lost: compare again soon.
+            // Packets of the answer to the join may be lost, so compare tables again soon.
             self.sync_at = now + self.config.probe_interval;
             self.tell(Event::Joined { seed: from });
         }
@@ -215,7 +216,7 @@ impl Swim {
     pub(super) fn complete(&mut self, from: NodeId, first: NodeId, last: NodeId, said: &[Record]) {
         let news = self.table.range(first, last).filter(|known| {
             let same = said.iter().find(|it| it.member.node == known.node);
-            // A dead member is no news to a peer that does not know it.
+            // Do not send a dead member to a peer that has no record of it.
             match same {
                 Some(same) => known.overrides(&same.member),
                 None => known.state.is_live(),
@@ -228,8 +229,7 @@ impl Swim {
         }
     }
 
-    /// Packs `members`, ascending, into packets whose id ranges follow on each other from first to
-    /// last without a gap.
+    /// Packs `members`, ascending, into packets whose id ranges are contiguous.
     fn pieces<'a>(
         &self,
         to: NodeId,

@@ -97,5 +97,5 @@ impl Swim {
     }
 }
 
-/// How long the dead are remembered, unless a host sets another time.
+/// How long dead members are remembered, unless the host sets another time.
 pub(super) const REAP_AFTER: Duration = Duration::from_secs(24 * 3_600);
