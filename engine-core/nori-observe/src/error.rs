@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 
 use crate::Kind;
 
-/// A refused registration. The meter is as it was.
+/// A refused registration. The meter is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {

@@ -27,5 +27,5 @@ pub use meter::Meter;
 pub use sample::{Kind, Sample, Unit, Value};
 pub use shown::Shown;
 
-// It appears in the signature of `EventSink`.
+// Re-exported because it appears in the signature of `EventSink`.
 pub use norikv_types::Mono;

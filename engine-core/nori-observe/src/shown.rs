@@ -22,7 +22,7 @@ impl Distribution {
     /// from about a microsecond to about a minute, for others every power of four up to 2⁴⁰.
     #[must_use]
     pub fn shown(&self, unit: Unit) -> Shown {
-        // Bounds are 2ᵉ − 1 for these exponents e: there the buckets of a distribution end exactly.
+        // Bounds are 2ᵉ − 1 for these exponents e, because those are exact bucket boundaries.
         let (divisor, exponents): (f64, &[u32]) = match unit {
             Unit::AsNamed => (1.0, &EXPONENTS_PLAIN),
             Unit::NanosecondsAsSeconds => (1e9, &EXPONENTS_NANOS),
