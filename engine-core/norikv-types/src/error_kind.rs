@@ -30,7 +30,7 @@ pub enum Remedy {
     Stop,
 }
 
-/// The small set of failures an API caller can meet.
+/// The small set of failures that an API call can return.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -41,7 +41,7 @@ pub enum ErrorKind {
     TooLarge,
     /// No such key.
     NotFound,
-    /// A compare-and-set found another version than it expected.
+    /// A compare-and-set found a different version than it expected.
     PreconditionFailed,
     /// An idempotency key was used again for a different request.
     IdempotencyMismatch,

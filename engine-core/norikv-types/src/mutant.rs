@@ -92,7 +92,7 @@ mod planted {
     }
 }
 
-/// One entry a mutant: its name, the crate it lives in, the world that must catch it, what it does.
+/// Each entry has a mutant's name, its crate, the `World` that must catch it, and a description.
 macro_rules! mutants {
     ($($(#[$doc:meta])* $name:ident: $krate:literal, $world:ident, $what:literal;)*) => {
         /// A rule that is broken on purpose. Each is a real or a plausible bug.
@@ -166,7 +166,7 @@ mutants! {
     /// Against dissertation §4.2.3 and §6.4.1: a lease is safe only if voters ignore candidates
     /// while they hear from their leader.
     VotesDuringALease: "nori-raft", Cluster, "grants votes while it hears its leader";
-    /// A voter that restarted has forgotten that it just heard a leader.
+    /// A restarted voter has forgotten that it recently heard from a leader.
     RestartForgetsTheLease: "nori-raft", Cluster,
         "votes right after a restart, though it may just have renewed a lease";
     /// Raft §5.3: upstream's servers accepted acknowledgements of any term.
@@ -226,13 +226,13 @@ mutants! {
     /// Raft figure 2, receiver step 5: "index of last new entry".
     CommitsUnverified: "nori-raft", Cluster,
         "commits up to the end of its log, not of what the leader verified";
-    /// A follower acknowledges what it shares with the leader's log, not the end of its own.
+    /// A follower acknowledges only the entries that match the leader's log, not its whole log.
     AcksWholeLog: "nori-raft", Cluster, "acknowledges entries that are not the leader's";
     /// Raft figure 13, step 6: "retain log entries following it". Upstream's compaction dropped them.
     SnapshotDropsTail: "nori-raft", Unit, "drops the entries behind a snapshot with those below";
-    /// Alagappan et al., FAST '18: what was acknowledged may be committed.
+    /// Alagappan et al., FAST '18: an acknowledged entry may be committed.
     VotesWhileDamaged: "nori-raft", Cluster, "votes though it lost entries that it acknowledged";
-    /// The same: an acknowledgement covers every entry before it.
+    /// The same paper: an acknowledgement covers every earlier entry.
     AcksWhatItLost: "nori-raft", Unit, "acknowledges entries behind one that it lost";
     /// A peer's entry at that index may come from another leader and never have been committed.
     RepairTakesAnyTerm: "nori-raft", Unit, "repairs its log with entries of any term";
@@ -254,19 +254,21 @@ mutants! {
     /// then elect a leader that lacks acknowledged writes.
     FoundsUnasked: "norikv-node", Cluster,
         "takes an empty directory for that of a new cluster, without asking the other nodes";
-    /// One power cut can put two of three replicas in doubt, and they may hold the only copies.
+    /// One power cut can leave two of three replicas unsure of their state, and they may hold the
+    /// only copies.
     ErasesVoterInDoubt: "norikv-node", Cluster,
         "erases a replica whose vote is in doubt before a confirmed leader has it as a learner";
     /// Nodes with different settings place keys and count majorities differently.
     HearsOtherClusters: "norikv-node", Cluster, "hears nodes that were made with other settings";
     /// Upstream decided compare-and-set at the proposal: 16 of 16 concurrent ones succeeded.
     CasNotDecidedAtApply: "norikv-node", Cluster, "writes without looking at what was expected";
-    /// A leader that restarts quickly is not missed, but has forgotten that it led. No simulated
-    /// run catches this: the lost connection wakes the groups, too, and the new replica campaigns.
+    /// If a leader restarts quickly, its followers notice no silence, but it has forgotten that it
+    /// was the leader. No simulated run catches this: the lost connection also wakes the groups,
+    /// and the new replica campaigns.
     NewStartUnnoticed: "norikv-node", Unit,
         "leaves groups asleep under a leader that came back as another start";
-    /// The votes were given to a replica with a longer log than the one that counts them. Simulated
-    /// runs catch this mutant, and the next two, only once in hundreds.
+    /// The votes were granted to an earlier replica that had a longer log than the replica that
+    /// counts them. Simulated runs catch this mutant, and the next two, only once in hundreds.
     LateVoteCounts: "norikv-node", Unit,
         "counts votes that were given to an earlier replica of its node";
     /// A node that lags may still rely on the earlier replica of the same node.
@@ -280,13 +282,14 @@ mutants! {
     /// The repetition wrote nothing, so no value has its version.
     RepeatAnsweredAnew: "norikv-node", Cluster,
         "answers a repeated write with the version of the repetition";
-    /// Upstream did not store which request a name was used for.
+    /// Upstream did not store which request an idempotency key was used for.
     NameBoundToNoRequest: "norikv-node", Unit,
         "answers another request of the same name with the first one's answer";
-    /// A group remembers only so many names. An unknown name may have been used and forgotten.
+    /// A group remembers a limited number of idempotency keys. An unknown key may have been used
+    /// and forgotten.
     NameAgeIgnored: "norikv-node", Unit,
         "executes a repeated write though its name may have been forgotten";
-    /// Each replica has its own clock, so replicas would differ in what has expired.
+    /// Each replica has its own clock, so replicas would disagree on which values have expired.
     ExpiryByLocalClock: "norikv-node", Cluster, "judges what has ended by its own clock";
     /// The page's cursor then covers an event that the page lacks.
     WatchSkipsAVersion: "norikv-node", Cluster, "leaves the last event of a page of a watch out";
@@ -323,7 +326,7 @@ mutants! {
     /// Upstream's compaction dropped entries that were still needed.
     LogReleasedUnflushed: "norikv-node", Cluster,
         "releases log that is applied but not flushed";
-    /// Off by one in what was applied.
+    /// An off-by-one error in the applied index.
     RestartAppliesLastAgain: "norikv-node", Cluster,
         "executes the last applied entry again after a restart";
     /// The table at the start of a segment replaces the segments before it.
@@ -368,7 +371,7 @@ mutants! {
     SnapshotSeesLater: "nori-lsm", Storage, "shows a snapshot what was written after it";
     /// Found in other engines.
     IterGivesDeleted: "nori-lsm", Storage, "gives deleted keys in scans";
-    /// An edit counts once it is synced.
+    /// A manifest edit is durable only once it is synced.
     EditUnsynced: "nori-lsm", Storage, "does not sync the manifest";
     /// Found in other engines.
     TablesDeletedBeforeEdit: "nori-lsm", Storage,
@@ -402,7 +405,7 @@ mutants! {
     IndirectAckDropped: "nori-swim", Unit, "does not pass on what an indirect probe found";
     /// Upstream sent every gossip message once.
     RumourSentOnce: "nori-swim", Unit, "sends each rumour once";
-    /// SWIM §4.2: a member knows its own state, and refutes what is wrong about it.
+    /// SWIM §4.2: a member knows its own state, and refutes wrong statements about itself.
     BelievesOthersOfItself: "nori-swim", Gossip,
         "believes what other members say about it";
     /// After a partition, two halves that consider each other faulty would never merge again.

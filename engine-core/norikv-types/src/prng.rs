@@ -42,7 +42,7 @@ impl Prng {
         self.below(1_000_000) < u64::from(parts)
     }
 
-    /// Uniform in `min..=max`, in nanoseconds. The two are less than 584 years apart.
+    /// Uniform in `min..=max`, in nanoseconds. `min` and `max` must be less than 584 years apart.
     ///
     /// # Panics
     /// When `min` is above `max`.
