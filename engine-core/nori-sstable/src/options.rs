@@ -5,7 +5,7 @@ use crate::PrefixExtractor;
 /// Options for building a table. Readers do not need them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TableOptions {
-    /// Bytes of entries at which a data block is closed; it may be exceeded by one entry.
+    /// The maximum size of a data block in bytes. A larger entry gets a block of its own.
     pub block_bytes: u32,
     /// Bytes of entries at which an index partition is closed.
     pub index_block_bytes: u32,
