@@ -21,7 +21,7 @@ pub struct NodeStatus {
     pub ready: bool,
     /// Whether it stopped for a failure of its disk.
     pub halted: bool,
-    /// Calls under way, forwarded ones included.
+    /// Calls in progress, including forwarded ones.
     pub calls: u32,
     /// The groups of the cluster, in order of ids.
     pub groups: Vec<GroupStatus>,

@@ -57,7 +57,7 @@ impl NodeMetrics {
             let word = kind.word();
             for outcome in OUTCOMES {
                 let labels = [("kind", word), ("outcome", outcome)];
-                let help = "Calls of clients of this node, by what came of them.";
+                let help = "Client calls to this node, by outcome.";
                 requests.insert(
                     (kind, outcome),
                     meter.counter("norikv_requests", help, &labels)?,
@@ -85,37 +85,49 @@ impl NodeMetrics {
         Ok(Self {
             requests,
             durations,
-            calls: gauge("norikv_calls", "Calls under way, forwarded ones included.")?,
+            calls: gauge(
+                "norikv_calls",
+                "Calls in progress, including forwarded ones.",
+            )?,
             forwarded: counter("norikv_forwarded", "Requests passed on to another node.")?,
             proposals: counter("norikv_proposals", "Writes handed to Raft here.")?,
             applied: counter("norikv_applied", "Log entries applied.")?,
             groups_led: gauge("norikv_groups_led", "Groups that this node leads.")?,
-            groups_asleep: gauge("norikv_groups_asleep", "Groups asleep here: nothing to do.")?,
+            groups_asleep: gauge(
+                "norikv_groups_asleep",
+                "Idle groups that sleep on this node.",
+            )?,
             halted: gauge(
                 "norikv_halted",
                 "1 when the node stopped for a failed disk.",
             )?,
             commits: counter("norikv_commits", "Log entries committed.")?,
             committed: BTreeMap::new(),
-            leader_changes: counter("norikv_leader_changes", "Leaders learnt of.")?,
-            snapshots_sent: counter("norikv_snapshots_sent", "Snapshots sent whole.")?,
-            snapshots_failed: counter("norikv_snapshots_failed", "Snapshots not sent whole.")?,
+            leader_changes: counter("norikv_leader_changes", "Leader changes seen.")?,
+            snapshots_sent: counter(
+                "norikv_snapshots_sent",
+                "Snapshot transfers that were completed.",
+            )?,
+            snapshots_failed: counter(
+                "norikv_snapshots_failed",
+                "Snapshot transfers that failed.",
+            )?,
             snapshots_resumed: counter(
                 "norikv_snapshots_resumed",
-                "Snapshots that went on from where they stood still.",
+                "Snapshot transfers that were resumed.",
             )?,
             snapshots_installed: counter("norikv_snapshots_installed", "Snapshots installed.")?,
             frames_refused,
             log_damaged: counter("norikv_log_damaged", "Log entries found unreadable.")?,
-            scrub_rounds: counter(
-                "norikv_log_scrubs",
-                "Times that the whole log was read again for damage.",
-            )?,
+            scrub_rounds: counter("norikv_log_scrubs", "Complete scans of the log for damage.")?,
             log_repaired: counter(
                 "norikv_log_repaired",
-                "Replicas whose log has everything again that it had lost.",
+                "Replicas whose damaged log was repaired.",
             )?,
-            misuse: counter("norikv_protocol_misuse", "Messages no correct peer sends.")?,
+            misuse: counter(
+                "norikv_protocol_misuse",
+                "Messages from peers that violate the protocol.",
+            )?,
             members,
         })
     }
