@@ -14,6 +14,7 @@ mod component;
 mod guests;
 #[cfg(test)]
 mod layers;
+mod manual;
 mod mutants;
 mod nightly;
 mod outside;

@@ -1,0 +1,104 @@
+//! Runs the commands and programs of the documentation from the pages' own text, as a reader would.
+//!
+//! **Invariant: something runs each block of code or commands**: a doctest, a test that
+//! [`pages::ELSEWHERE`] names, or this step. The tests of this module fail on any other block.
+//!
+//! To add a block, write it into its page. If the page is not in [`pages::PAGES`] yet, add it. If a
+//! command needs files or a cluster, or does not end by itself, add a note on it there.
+
+mod cargo;
+mod markdown;
+pub(crate) mod notes;
+mod pages;
+mod reader;
+mod sizes;
+mod terminal;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
+use std::thread;
+
+use anyhow::{Result, ensure};
+use xshell::{Shell, cmd};
+
+use crate::tools;
+use cargo::Workspace;
+use notes::Page;
+use reader::Reader;
+use terminal::Terminal;
+
+/// Follows the pages, and checks the command lines in the prose of all pages.
+pub(crate) fn run(shell: &Shell) -> Result<()> {
+    let followed = follow(shell, pages::PAGES);
+    check_prose(shell).and(followed)
+}
+
+/// Runs the blocks of `pages` with the programs that the step of the tests has built.
+pub(crate) fn follow(shell: &Shell, pages: &[Page]) -> Result<()> {
+    let workspace = Workspace::load(shell.current_dir(), tools::target_dir(shell))?;
+    let waiting = Mutex::new(pages.iter().zip(1..));
+    let next = || waiting.lock().ok()?.next();
+    let read = || {
+        let mut reports = Vec::new();
+        while let Some((page, host)) = next() {
+            let report = Reader::follow(&workspace, page, host);
+            print!("{report}");
+            reports.push(report);
+        }
+        reports
+    };
+    let reports: Vec<_> = thread::scope(|scope| {
+        let readers = [(); READERS].map(|()| scope.spawn(read));
+        let reports = readers.map(|reader| reader.join().expect("a reader does not panic"));
+        reports.into_iter().flatten().collect()
+    });
+
+    let mut counts = BTreeMap::new();
+    for line in reports.iter().flat_map(|report| &report.lines) {
+        *counts.entry(line.treatment).or_insert(0) += 1;
+    }
+    for (treatment, count) in counts {
+        println!("{count:>4} {treatment}");
+    }
+    let failed = reports.iter().filter(|report| report.failure.is_some());
+    let failed: Vec<_> = failed.map(|report| report.page).collect();
+    ensure!(failed.is_empty(), "a reader cannot follow {failed:?}");
+    Ok(())
+}
+
+/// Checks each command line in backticks with its program's parser, without running it.
+fn check_prose(shell: &Shell) -> Result<()> {
+    let workspace = Workspace::load(shell.current_dir(), tools::target_dir(shell))?;
+    let terminal = Terminal::open(&workspace, 0)?;
+    let mut checked = BTreeSet::new();
+    let mut faults = Vec::new();
+    for page in every_page(shell)? {
+        for span in markdown::spans(&shell.read_file(&page)?) {
+            for command in span.text.split(" && ") {
+                if workspace.knows(command)
+                    && checked.insert(command.to_owned())
+                    && let Err(why) = workspace.check(&terminal, command)
+                {
+                    faults.push(format!("{page}:{}: {why:#}", span.line));
+                }
+            }
+        }
+    }
+    println!("{:>4} command lines in prose parsed", checked.len());
+    ensure!(faults.is_empty(), "{}", faults.join("\n"));
+    Ok(())
+}
+
+/// The paths of all Markdown files of the repository.
+fn every_page(shell: &Shell) -> Result<Vec<String>> {
+    let listed = cmd!(
+        shell,
+        "git ls-files --cached --others --exclude-standard *.md"
+    );
+    Ok(listed.quiet().read()?.lines().map(String::from).collect())
+}
+
+/// Pages that are followed at once. Most of their time is spent waiting for elections and disks.
+const READERS: usize = 3;

@@ -1,0 +1,188 @@
+//! Checks command lines without running them, and replaces `cargo` with the programs that are built.
+
+use std::path::PathBuf;
+use std::{env, fs};
+
+use anyhow::{Context, Result, bail, ensure};
+use cargo_metadata::{MetadataCommand, Package, Target};
+
+use super::terminal::{Ended, Terminal, foreign_host};
+
+/// The checkout, its packages, and its target directory.
+pub(super) struct Workspace {
+    pub(super) root: PathBuf,
+    pub(super) target: PathBuf,
+    packages: Vec<Package>,
+}
+
+impl Workspace {
+    pub(super) fn load(root: PathBuf, target: PathBuf) -> Result<Self> {
+        let metadata = MetadataCommand::new().current_dir(&root).no_deps().exec()?;
+        Ok(Self {
+            root,
+            target,
+            packages: metadata.packages,
+        })
+    }
+
+    /// Whether [`Self::check`] can check `command`: it calls cargo or a program of the workspace.
+    pub(super) fn knows(&self, command: &str) -> bool {
+        match &words(command)[..] {
+            [cargo, verb, ..] if cargo == "cargo" => VERBS.contains(&&**verb),
+            [program, _, ..] => self.programs().any(|it| it.name == *program),
+            _ => false,
+        }
+    }
+
+    /// Checks that the subcommands, flags, packages and other names in `command` exist.
+    pub(super) fn check(&self, terminal: &Terminal, command: &str) -> Result<()> {
+        let words = words(command);
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        let mut parts = words.splitn(2, |word| *word == "--");
+        match (parts.next().unwrap_or_default(), parts.next()) {
+            (["cargo", "xtask", arguments @ ..], _) => self.check_xtask(terminal, arguments),
+            (own @ ["cargo", ..], arguments) => {
+                parse(terminal, own)?;
+                match (self.check_names(own)?, arguments) {
+                    (Some(program), Some(arguments)) if program.is_bin() => {
+                        parse(terminal, &[&[&*program.name], arguments].concat())
+                    }
+                    _ => Ok(()),
+                }
+            }
+            (own, _) => parse(terminal, own),
+        }
+        .with_context(|| format!("`{command}`"))
+    }
+
+    /// `command` with the built program in place of `cargo run`. Any other use of cargo is only
+    /// checked, and gives `None`.
+    pub(super) fn without_cargo(
+        &self,
+        terminal: &Terminal,
+        command: &str,
+    ) -> Result<Option<String>> {
+        let words = words(command);
+        if words.first().is_none_or(|program| program != "cargo") {
+            return Ok(Some(command.to_owned()));
+        }
+        self.check(terminal, command)?;
+        let own = words
+            .iter()
+            .map(String::as_str)
+            .take_while(|it| *it != "--");
+        let arguments = command.split_once(" -- ").map_or("", |(_, it)| it.trim());
+        let program = self.check_names(&own.collect::<Vec<_>>())?;
+        Ok(program.map(|program| match program.is_bin() {
+            true => format!("{} {arguments}", program.name),
+            false => format!("target/release/examples/{} {arguments}", program.name),
+        }))
+    }
+
+    /// Checks the names in cargo's arguments. Returns the program that `cargo run` would run.
+    fn check_names(&self, words: &[&str]) -> Result<Option<&Target>> {
+        if words.get(1) == Some(&"xtask") {
+            return Ok(None);
+        }
+        // `cargo add` and `cargo install` name their packages without `-p`.
+        let ours = |word: &&str| word.starts_with("nori") || word.starts_with("keyvalue-");
+        for name in words.iter().copied().filter(ours) {
+            self.package(name)?;
+        }
+        let package = self.package(value(words, "-p").unwrap_or(DEFAULT_PACKAGE))?;
+        let features = value(words, "--features").into_iter();
+        for feature in features.flat_map(|list| list.split(',')) {
+            ensure!(
+                package.features.contains_key(feature),
+                "no feature {feature}"
+            );
+        }
+        if let Some(profile) = value(words, "--profile") {
+            self.ensure_mentions("Cargo.toml", &format!("[profile.{profile}]"))?;
+        }
+        let mut targets = package.targets.iter();
+        let target = match value(words, "--example").or_else(|| value(words, "--test")) {
+            Some(name) => targets.find(|it| it.name == name && !it.is_lib()),
+            None if words.get(1) == Some(&"run") => targets.find(|it| it.is_bin()),
+            None => return Ok(None),
+        };
+        let target = target.with_context(|| format!("{} has no such target", package.name))?;
+        Ok((words.get(1) == Some(&"run")).then_some(target))
+    }
+
+    fn check_xtask(&self, terminal: &Terminal, arguments: &[&str]) -> Result<()> {
+        let xtask = env::current_exe()?.display().to_string();
+        let command = [&[&*xtask], arguments].concat();
+        parse(terminal, &command)?;
+        match (arguments, value(arguments, "--only")) {
+            (["test", ..], Some(step)) => {
+                let list = shlex::try_join([&*xtask, "test", "--list", "--only", step])?;
+                ensure!(!terminal.run(&list)?.said.is_empty(), "no step {step}");
+                Ok(())
+            }
+            // Listing the nightly steps would build the fuzz targets.
+            (["nightly", ..], Some(step)) => self.ensure_mentions("xtask/src/nightly.rs", step),
+            (["mutants", name, ..], _) if !name.starts_with('-') && !is_placeholder(name) => {
+                self.ensure_mentions("docs/mutants.md", &format!("| {name} |"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn package(&self, name: &str) -> Result<&Package> {
+        let found = self.packages.iter().find(|it| it.name.as_str() == name);
+        found.with_context(|| format!("no package {name}"))
+    }
+
+    fn programs(&self) -> impl Iterator<Item = &Target> {
+        let targets = self.packages.iter().flat_map(|package| &package.targets);
+        targets.filter(|target| target.is_bin() && target.name != "xtask")
+    }
+
+    fn ensure_mentions(&self, file: &str, text: &str) -> Result<()> {
+        let content = fs::read_to_string(self.root.join(file))?;
+        ensure!(content.contains(text), "{file} has no {text:?}");
+        Ok(())
+    }
+}
+
+/// Lets the program parse its arguments: clap reads them in order, and `--help` ends the run.
+fn parse(terminal: &Terminal, words: &[&str]) -> Result<()> {
+    let mut line = shlex::try_join(words.iter().copied().chain(["--help"]))?;
+    while let Some(host) = foreign_host(&line) {
+        line = line.replace(host, "127.0.0.1");
+    }
+    let Ended { status, said } = terminal.run(&line)?;
+    // Prose may name a flag without its value, or with a placeholder.
+    let lacks_value = said.starts_with("error: a value is required");
+    let refused = said
+        .split('\'')
+        .nth(1)
+        .filter(|_| said.starts_with("error: "));
+    if status == 0 || lacks_value || refused.is_some_and(is_placeholder) {
+        return Ok(());
+    }
+    bail!("{}", said.trim_end())
+}
+
+/// Whether `word` is like `N`, `FILE` or `wal|sst`.
+fn is_placeholder(word: &str) -> bool {
+    word.contains(['|', '…']) || word.chars().all(|it| it.is_ascii_uppercase())
+}
+
+/// The program and the arguments of `command`, without `time` and variables before them.
+fn words(command: &str) -> Vec<String> {
+    let words = shlex::split(command).unwrap_or_default().into_iter();
+    let words = words.skip_while(|word| word == "time" || word.contains('='));
+    words.collect()
+}
+
+/// The word after `flag`.
+fn value<'a>(words: &[&'a str], flag: &str) -> Option<&'a str> {
+    words.iter().copied().skip_while(|it| *it != flag).nth(1)
+}
+
+/// The subcommands of cargo that are checked.
+const VERBS: [&str; 7] = ["add", "build", "doc", "install", "run", "test", "xtask"];
+/// The workspace's `default-members`.
+const DEFAULT_PACKAGE: &str = "norikv-server";

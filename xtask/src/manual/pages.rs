@@ -1,0 +1,55 @@
+//! The pages that have commands or programs, and what runs them.
+
+mod clusters;
+mod tools;
+
+use super::markdown::Code;
+use super::notes::Page;
+
+/// The pages that this step follows, the slowest first.
+pub(super) const PAGES: &[Page] = &[
+    tools::MEMBERSHIP,
+    tools::CHAOS,
+    tools::REAL_PROCESSES,
+    tools::BENCH,
+    clusters::README,
+    clusters::OPERATIONS,
+    tools::SIMULATION,
+    tools::SCENARIO,
+    tools::PERFORMANCE,
+    tools::RAFT_PERFORMANCE,
+    tools::CONTRIBUTING,
+    tools::MUTANTS,
+    tools::WEB_DEMO,
+    tools::WEB,
+    tools::EDGE,
+    tools::EDGE_README,
+    tools::CONFORMANCE,
+    tools::CONFORMANCE_README,
+    clusters::BACKUP,
+    clusters::HTTP,
+    clusters::IMPORT_EXPORT,
+    clusters::KEYS_AND_VALUES,
+    clusters::MONITORING,
+    clusters::SECURITY,
+];
+
+/// The `console` blocks that a crate's tests run: the page, a part of the block, and the test's file.
+pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
+    ("docs/backup.md", "$ ", BACKUP_TESTS),
+    ("docs/cluster.md", "$ ", SERVER_TESTS),
+    ("docs/deploy.md", "$ ", SERVER_TESTS),
+    ("docs/edge.md", "serve visits.wasm --data", EDGE_TESTS),
+    ("docs/edge.md", "run command.wasm --data", EDGE_TESTS),
+    ("docs/edge.md", "serve visits.wasm --cluster", EDGE_TESTS),
+];
+const BACKUP_TESTS: &str = "host-native/norikv-server/tests/it/backup/manual.rs";
+const SERVER_TESTS: &str = "host-native/norikv-server/tests/it/manual.rs";
+const EDGE_TESTS: &str = "host-native/norikv-edge/tests/it/manual.rs";
+
+/// The file of the test that runs this block of `page`, if [`ELSEWHERE`] has it.
+pub(super) fn test_of(page: &str, block: &Code) -> Option<&'static str> {
+    let mut entries = ELSEWHERE.iter().filter(|_| block.language == "console");
+    let found = entries.find(|(path, part, _)| *path == page && block.text.contains(part));
+    found.map(|(_, _, test)| *test)
+}

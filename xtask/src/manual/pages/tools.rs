@@ -1,0 +1,218 @@
+//! Notes on the pages about the simulator, the harnesses, the benchmarks and WebAssembly.
+
+use crate::manual::notes::Note::{
+    Exits, Given, Parsed, Saved, Skipped, Smaller, Stays, Then, With,
+};
+use crate::manual::notes::Page;
+
+pub(super) const CONTRIBUTING: Page = Page {
+    path: "CONTRIBUTING.md",
+    scene: &["ln -s release target/profiling"],
+    notes: &[
+        ("--example run", &[Then("said ' 0 broken'")]),
+        (
+            "norikv dev",
+            &[
+                Stays("ready; Ctrl-C"),
+                Then("grep DEBUG norikv-data/node-1/log/norikv.log"),
+            ],
+        ),
+    ],
+    prose: &[
+        "cargo run --profile ci -p norikv-sim --example run -- 42",
+        "norikv sim --seed 42 --minimise",
+        "cargo run --release -p norikv-bench -- --help",
+        "NORIKV_LOG=debug norikv dev",
+    ],
+};
+
+pub(super) const SIMULATION: Page = Page {
+    path: "docs/simulation.md",
+    notes: &[
+        ("--summary", &[Then("grep '2 runs, 0 broken' swarm.md")]),
+        (
+            "--minimise",
+            &[
+                Smaller("--minimise", "--minimise --minutes 0.02"),
+                Exits(&[1]),
+            ],
+        ),
+        ("--trace", &[Exits(&[1])]),
+    ],
+    ..Page::PLAIN
+};
+
+pub(super) const SCENARIO: Page = Page {
+    path: "docs/formats/scenario.md",
+    notes: &[
+        (
+            "[cluster]",
+            &[
+                Saved("cluster.toml"),
+                Then("norikv sim --scenario cluster.toml"),
+            ],
+        ),
+        (
+            "[storage]",
+            &[
+                Saved("storage.toml"),
+                Then("norikv sim --scenario storage.toml"),
+            ],
+        ),
+        (
+            "[gossip]",
+            &[
+                Saved("gossip.toml"),
+                Then("norikv sim --scenario gossip.toml"),
+            ],
+        ),
+    ],
+    ..Page::PLAIN
+};
+
+pub(super) const MUTANTS: Page = Page {
+    path: "docs/mutants.md",
+    notes: &[("xtask mutants", &[Parsed("the step `mutants` hunts them")])],
+    ..Page::PLAIN
+};
+
+pub(super) const MEMBERSHIP: Page = Page {
+    path: "docs/membership.md",
+    notes: &[
+        ("10000", &[Parsed("it is a nightly step")]),
+        (
+            "gossip_figures",
+            &[
+                Smaller("gossip_figures", "gossip_figures -- 10"),
+                Then("said '| 10 |'"),
+            ],
+        ),
+    ],
+    ..Page::PLAIN
+};
+
+pub(super) const CHAOS: Page = Page {
+    path: "host-native/norikv-chaos/README.md",
+    notes: &[
+        ("older", &[With("path/to/older", "target/release")]),
+        (
+            "chaos cluster",
+            &[Parsed(
+                "it takes a minute at any size; the crate's tests run it",
+            )],
+        ),
+    ],
+    ..Page::PLAIN
+};
+
+pub(super) const REAL_PROCESSES: Page = Page {
+    path: "docs/real-processes.md",
+    ..CHAOS
+};
+
+pub(super) const BENCH: Page = Page {
+    path: "host-native/norikv-bench/README.md",
+    notes: &[
+        ("/mnt/fast", &[With("/mnt/fast", ".")]),
+        // The tests' build has no other engines.
+        ("nori,fjall", &[Smaller("nori,fjall", "nori")]),
+        ("--also", &[With("old/norikv", "target/release/norikv")]),
+    ],
+    ..Page::PLAIN
+};
+
+pub(super) const PERFORMANCE: Page = Page {
+    path: "docs/performance.md",
+    notes: &[("apt-get", &[Skipped("it installs packages as root")])],
+    ..Page::PLAIN
+};
+
+pub(super) const RAFT_PERFORMANCE: Page = Page {
+    path: "docs/performance/raft.md",
+    ..Page::PLAIN
+};
+
+pub(super) const WEB_DEMO: Page = Page {
+    path: "web-demo/README.md",
+    notes: &[("xtask", &[Parsed("the page's steps build and serve it")])],
+    ..Page::PLAIN
+};
+
+pub(super) const WEB: Page = Page {
+    path: "host-wasm/norikv-web/README.md",
+    scene: &[
+        r#"cp -r web-demo/pkg . && echo '{"type":"module"}' >package.json"#,
+        // Node's `fetch` does not read files.
+        "echo 'import { readFile } from \"node:fs/promises\";
+            globalThis.fetch = (url) => readFile(url);' >world.js",
+    ],
+    notes: &[(
+        "await init()",
+        &[
+            Saved("world.js"),
+            Then("node world.js >hashes && test $(wc -l <hashes) = 2"),
+            Then("norikv sim --seed 42 --steps 2000 --nodes 5 | grep -F $(head -n 1 hashes)"),
+            Then("norikv sim --seed 7 | grep -F $(tail -n 1 hashes)"),
+        ],
+    )],
+    prose: &[],
+};
+
+pub(super) const EDGE: Page = Page {
+    path: "docs/edge.md",
+    notes: &[
+        (
+            "store::open",
+            &[
+                Saved("excerpt.rs"),
+                Then(
+                    "grep -Ff excerpt.rs host-wasm/norikv-edge-guests/src/visits.rs | diff -w - excerpt.rs",
+                ),
+            ],
+        ),
+        (
+            "norikv_store.js",
+            &[
+                // The library of `jco transpile`, which the page's tests have installed.
+                Given(
+                    r#"ln -s web-demo/node_modules . && echo '{"type":"module"}' >package.json && node --input-type=module -e '
+                    import { readFileSync } from "node:fs";
+                    import { transpileBytes, writeFiles } from "@bytecodealliance/jco-transpile";
+                    const component = readFileSync("target/components/norikv_store.wasm");
+                    const { files } = await transpileBytes(component, { name: "norikv_store", outDir: "norikv" });
+                    await writeFiles(files);'"#,
+                ),
+                Saved("store.js"),
+                Then("test $(node store.js) = world"),
+            ],
+        ),
+    ],
+    ..Page::PLAIN
+};
+
+pub(super) const EDGE_README: Page = Page {
+    path: "host-native/norikv-edge/README.md",
+    notes: &[
+        (
+            "-- serve",
+            &[With("./data", "./data --http $OWN:8080"), Stays("serves")],
+        ),
+        (
+            "curl",
+            &[With("curl http://127.0.0.1", "curl --silent http://$OWN")],
+        ),
+        ("-- sim", &[Smaller("1..200", "1..1")]),
+    ],
+    ..Page::PLAIN
+};
+
+pub(super) const CONFORMANCE: Page = Page {
+    path: "docs/keyvalue-conformance.md",
+    scene: &["cp target/components/norikv_store.wasm provider.wasm"],
+    ..Page::PLAIN
+};
+
+pub(super) const CONFORMANCE_README: Page = Page {
+    path: "host-native/keyvalue-conformance/README.md",
+    ..CONFORMANCE
+};

@@ -1,0 +1,65 @@
+# Read before each command. The terminal sets these variables:
+#   $ROOT   the repository
+#   $TARGET cargo's target directory
+#   $OWN    a loopback address for this page alone, so that its fixed ports are free
+#   $SAID   a file with the output of the page's latest command
+#   $STATE  a file with the variables and aliases of the earlier commands
+set -a
+shopt -s expand_aliases
+. "$STATE"
+trap '{ export -p; alias; } >"$STATE.new" && mv "$STATE.new" "$STATE"' EXIT
+
+# Repeats a command until it succeeds. The terminal ends it if that takes too long.
+eventually() {
+    until "$@"; do sleep 0.1; done
+}
+
+# Waits for `norikv dev --output json >dev.json`, and sets $HTTP to the first node's address.
+ready() {
+    eventually grep -qs '"ready":true' dev.json
+    HTTP=$(sed -n '1s/.*"http":"\([^"]*\)".*/\1/p' dev.json)
+}
+
+# Kills this node of `norikv dev`, and waits until it has ended.
+kill_node() {
+    local pid
+    pid=$(sed -n "$1"'s/.*"pid":\([0-9]*\).*/\1/p' dev.json)
+    kill -9 "$pid" && eventually test ! -d "/proc/$pid"
+}
+
+# Succeeds if the cluster has a map, and no replica is left to move.
+settled() {
+    norikv cluster status | grep 'every replica is where it belongs'
+}
+
+# Succeeds if group $1 has the voters $2 and no learner.
+voters() {
+    norikv shard list | grep -E "^ $1 +[0-9]+ +$2 +- "
+}
+
+# Succeeds if the page's latest command printed each of the arguments.
+said() {
+    for text; do grep -F -- "$text" "$SAID" || return; done
+}
+
+# Succeeds if the key $1 has the value $2.
+holds() {
+    test "$(norikv get "$1")" = "$2"
+}
+
+# Succeeds if a node accepts this norikv.toml. Only the node at $HTTP is called, no address in the file.
+accepts() {
+    mkdir -p configured && cp "$1" configured/norikv.toml
+    norikv doctor --data-dir configured --endpoint "$HTTP" | grep norikv.toml | tee /dev/stderr | grep -Eq 'toml +node 1 +- *$'
+}
+
+# The same for a part of a norikv.toml.
+accepts_part() {
+    printf '%s\n' 'cluster = "00000000000000ff"' 'node = 1' 'groups = 8' "http = \"$OWN:8001\"" "quic = \"$OWN:7001\"" |
+        cat - "$1" >whole.toml && accepts whole.toml
+}
+
+# Waits until the node at this address is ready.
+serves() {
+    eventually curl --fail --silent "http://$1/readyz"
+}

@@ -1,0 +1,144 @@
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::markdown::{self, Code};
+use super::notes::{Note, Page};
+use super::*;
+use crate::clients;
+
+fn followed() -> impl Iterator<Item = &'static Page> {
+    pages::PAGES.iter().chain(clients::PAGES)
+}
+
+/// The pages that a crate includes as documentation, so that their Rust blocks are doctests.
+fn doctested(shell: &Shell) -> Vec<PathBuf> {
+    let include = "doc = include_str!(\"";
+    let found = cmd!(shell, "git grep --untracked -F {include} -- *.rs :!xtask");
+    let found = found.quiet().read().unwrap();
+    let pages = found.lines().filter_map(|line| {
+        let (source, _) = line.split_once(':')?;
+        let (page, _) = line.split_once(include)?.1.split_once('"')?;
+        let page = shell.current_dir().join(source).with_file_name(page);
+        fs::canonicalize(page).ok()
+    });
+    pages.collect()
+}
+
+/// Whether a block is output, a drawing or bytes, and not something to run.
+fn is_picture(page: &str, block: &Code) -> bool {
+    let is_bytes = matches!(&*block.language, "" | "hex" | "json");
+    block.language == "text" || (is_bytes && page.starts_with("docs/formats/"))
+}
+
+#[test]
+fn something_runs_every_block() {
+    let shell = tools::at_root().unwrap();
+    let doctested = doctested(&shell);
+    let (mut blocks, mut not_run) = (0, Vec::new());
+    for path in every_page(&shell).unwrap() {
+        let file = fs::canonicalize(shell.current_dir().join(&path)).unwrap();
+        let page = followed().find(|page| page.path == path);
+        for block in markdown::blocks(&fs::read_to_string(&file).unwrap()) {
+            let is_rust = block.language.starts_with("rust") && !block.language.contains("ignore");
+            let runs = (is_rust && doctested.contains(&file))
+                || pages::test_of(&path, &block).is_some()
+                || page.is_some_and(|page| block.is_commands() || reader::is_saved(page, &block));
+            blocks += 1;
+            if !runs && !is_picture(&path, &block) {
+                not_run.push(format!("{path}:{} ({})", block.line, block.language));
+            }
+        }
+    }
+    assert!(blocks > 100, "{blocks}");
+    assert!(
+        not_run.is_empty(),
+        "nothing runs these blocks; see xtask/src/manual.rs: {not_run:#?}"
+    );
+}
+
+#[test]
+fn every_note_applies_to_some_code() {
+    let shell = tools::at_root().unwrap();
+    for page in followed() {
+        let text = shell.read_file(page.path).unwrap();
+        let commands = reader::commands(page, &text);
+        assert!(!commands.is_empty(), "{} has nothing to run", page.path);
+        let parts = page.notes.iter().map(|(part, _)| part);
+        for part in parts.chain(page.prose) {
+            let applies = commands.iter().any(|(_, it)| it.text.contains(part));
+            assert!(applies, "{} has no {part:?}", page.path);
+        }
+    }
+}
+
+#[test]
+fn the_named_tests_read_their_pages() {
+    let shell = tools::at_root().unwrap();
+    for (page, _, test) in pages::ELSEWHERE {
+        let source = shell.read_file(Path::new(test)).unwrap();
+        assert!(source.contains(&format!("/{page}\");")), "{test}: {page}");
+    }
+}
+
+#[test]
+fn a_console_block_is_cut_into_commands_and_output() {
+    let page = "Text.\n\n```console\n$ a 'b # c'  # why\n$ d '\n$ e' \\\n  f\nout\n```\n`g\nh`";
+    let [block] = &markdown::blocks(page)[..] else {
+        panic!("one block");
+    };
+    let commands = block.commands();
+    let commands: Vec<_> = commands.iter().map(|it| (&*it.text, &*it.shown)).collect();
+    assert_eq!(commands, [("a 'b # c'", ""), ("d '\n$ e'   f", "out\n")]);
+    let spans = markdown::spans(page);
+    assert_eq!((block.line, spans[0].line, &*spans[0].text), (3, 10, "g h"));
+}
+
+#[test]
+fn only_what_a_note_names_may_differ_in_output() {
+    let same = |a, b, notes| reader::comparable(a, notes) == reader::comparable(b, notes);
+    assert!(same("a  1\n\n", " a 1", &[]));
+    assert!(!same("a 1", "a 2", &[]));
+    assert!(same("a 1.5 0c", "a 22.0 f3", &[Note::OtherNumbers]));
+    assert!(!same("a 1", "b 1", &[Note::OtherNumbers]));
+    assert!(same("a\ndisk 1", "a\ndisk full", &[Note::Except("disk")]));
+}
+
+#[test]
+fn hosts_outside_this_machine_are_recognised() {
+    for (line, host) in [
+        ("curl http://$HTTP/kv http://127.0.0.1:8080/", None),
+        ("cargo install --git file://$PWD", None),
+        (
+            "norikv init --nodes 127.0.0.1:1,10.0.0.2:1",
+            Some("10.0.0.2"),
+        ),
+        ("redis-cli -h db1.example", Some("db1.example")),
+        ("curl https://shop.invalid/kv", Some("shop.invalid")),
+    ] {
+        assert_eq!(terminal::foreign_host(line), host, "{line}");
+    }
+}
+
+#[test]
+fn sizes_replace_flags_of_the_same_name() {
+    let smaller = sizes::scale_down("norikv sim --seeds 1..1000 --jobs 8");
+    assert_eq!(smaller.as_deref(), Some("norikv sim --jobs 8 --seeds 1..2"));
+    assert_eq!(sizes::scale_down("norikv sim --seed 42"), None);
+}
+
+#[test]
+fn names_that_the_workspace_lacks_are_refused() {
+    let shell = tools::at_root().unwrap();
+    let workspace = Workspace::load(shell.current_dir(), tools::target_dir(&shell)).unwrap();
+    let terminal = Terminal::open(&workspace, 0).unwrap();
+    let check = |command: &str| workspace.check(&terminal, command);
+    let sound = "cargo run --profile ci -p norikv-sim --features mutants --example run -- 42";
+    check(sound).unwrap();
+    for word in ["--profile", "ci", "norikv-sim", "mutants", "run --"] {
+        let wrong = sound.replace(
+            &format!(" {word} "),
+            &format!(" {} ", word.replace('i', "y").replace('u', "o")),
+        );
+        assert!(check(&wrong).is_err(), "{wrong}");
+    }
+}
