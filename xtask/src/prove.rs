@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use xshell::{Shell, cmd};
 
 use crate::steps::Steps;
-use crate::{clients, component, guests, manual, mutants, outside, page, tools};
+use crate::{clients, component, guests, manual, mutants, outside, page, reference, site, tools};
 
 /// Runs the steps, or those whose name contains `only`.
 pub(crate) fn run(shell: &Shell, only: Option<&str>, list: bool) -> Result<()> {
@@ -46,6 +46,13 @@ pub(crate) fn run(shell: &Shell, only: Option<&str>, list: bool) -> Result<()> {
     steps.add("released", || released(shell));
     steps.add("clients in other languages", || clients::run(shell));
     steps.add("commands of the manual", || manual::run(shell));
+    steps.add("references", || {
+        let binary = tools::target_dir(shell).join("ci/norikv");
+        reference::run(shell, Some(binary), false)
+    });
+    steps.add("site", || {
+        site::build(shell, Some(site::DEMO.as_ref())).map(drop)
+    });
     steps.add("mutants", || mutants::check(shell));
     steps.add("page in Chromium", || in_chromium(shell));
     if let Some(part) = only {
