@@ -32,7 +32,7 @@
 //!     sender.
 //!
 //! # Source layout
-//! A module uses only modules of the steps before its own.
+//! Each module uses only modules that are listed in an earlier item.
 //! 1. `protocol`: settings, entries, messages, configurations, inputs, outputs and errors.
 //! 2. `log` (the log, its writes and its application) and `membership` (the configuration in force).
 //! 3. The sub-protocols, each with its own state: `election`, `replication`, `reads`, `repair` and

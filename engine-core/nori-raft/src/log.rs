@@ -1,14 +1,14 @@
-//! The log, its way to the disk, and its way to the state machine.
+//! The log: its entries, their persistence, and their delivery to the state machine.
 //!
 //! Owns [`Log`] (where terms begin, and the newest entries), [`Durability`] (writes under way, and
-//! the messages that wait for them) and [`Applier`] (what the state machine was given). Uses
+//! the messages that wait for them) and [`Applier`] (entries handed to the state machine). Uses
 //! `protocol`.
 //!
-//! **Invariant: terms never fall along the log, and each index after `start` up to `last` lies in
-//! exactly one run of a term** (log matching, Raft §5.3). The entries in memory are the newest
-//! ones, without a gap. Older ones are in the host's log and are read back when they are needed.
-//! Entries that are not durable, or were appended since the start and are not committed, are always
-//! in memory. Committed entries are never cut.
+//! **Invariant: terms never decrease along the log, and each index after `start` up to `last`
+//! belongs to exactly one run of entries with the same term** (log matching, Raft §5.3). The
+//! entries in memory are the newest ones, without a gap. Older ones are in the host's log and are
+//! read back when they are needed. Entries that are not durable are always in memory, as are
+//! uncommitted entries that were appended since startup. Committed entries are never truncated.
 
 mod applier;
 mod durability;
@@ -27,7 +27,7 @@ use crate::protocol::{Entries, Entry, SnapshotMeta};
 pub(crate) use self::applier::Applier;
 pub(crate) use self::durability::Durability;
 
-/// The log as far as the machine must know it.
+/// The log's metadata and its newest entries.
 #[derive(Debug)]
 pub(crate) struct Log {
     /// The position before the first entry.
@@ -41,8 +41,8 @@ pub(crate) struct Log {
 }
 
 impl Log {
-    /// A log that continues after `snapshot`. The caller has checked the invariant; missing entries
-    /// are damaged ones.
+    /// A log that continues after `snapshot`. The caller has checked the invariant; any gap in
+    /// `entries` is due to damage.
     pub(crate) fn new(snapshot: SnapshotMeta, mut entries: Vec<Entry>) -> Self {
         let start = snapshot.version();
         let mut terms: VecDeque<Version> = VecDeque::new();
@@ -50,7 +50,8 @@ impl Log {
         for (at, entry) in entries.iter().enumerate() {
             let next = last.index.next();
             if entry.index != next {
-                // Damaged entries count as of the term before them until they are repaired.
+                // Until they are repaired, damaged entries are assumed to have the preceding
+                // entry's term.
                 whole_from = at;
                 if terms.is_empty() {
                     terms.push_back(Version {
@@ -73,7 +74,7 @@ impl Log {
         }
     }
 
-    /// A log without entries in memory. Without `terms` all entries have the last one's term.
+    /// A log without entries in memory. If `terms` is `None`, all entries have the term of `last`.
     pub(crate) fn resumed(start: Version, terms: Option<&[Version]>, last: Version) -> Self {
         let first = Version {
             term: last.term,
@@ -127,7 +128,7 @@ impl Log {
         self.last = at;
     }
 
-    /// A damaged entry was repaired: the first missing one of its stretch.
+    /// Records the repair of the entry at `at`, which was the first missing entry of its range.
     pub(crate) fn fill(&mut self, at: Version) {
         let above = self.terms.partition_point(|run| run.index <= at.index);
         let merges = (self.terms.get(above)).is_some_and(|run| run.term == at.term);
@@ -170,7 +171,7 @@ impl Log {
         self.last = Version { term, index: keep };
     }
 
-    /// Drops the entries at or below `index`, which then is the start.
+    /// Drops the entries at or below `index`, which becomes the log's start.
     pub(crate) fn compact(&mut self, index: LogIndex) {
         if index <= self.start.index {
             return;
@@ -200,8 +201,8 @@ impl Log {
         self.recent.clear();
     }
 
-    /// Drops the oldest batches of entries from memory, as long as it holds more than `bytes_max`
-    /// and they end at or below `settled`.
+    /// Drops the oldest batches from memory while more than `bytes_max` bytes are held. Only
+    /// batches that end at or below `settled` are dropped.
     pub(crate) fn evict(&mut self, settled: LogIndex, bytes_max: u64) {
         self.recent.evict(settled, bytes_max);
     }
@@ -233,7 +234,7 @@ impl Log {
         self.last.index
     }
 
-    /// Index of the first entry in memory; of the next one to come when there is none.
+    /// The index of the first entry in memory, or the next index to append if memory holds none.
     pub(crate) fn recent_from(&self) -> LogIndex {
         let first = self
             .recent
@@ -259,12 +260,12 @@ impl Log {
         }
     }
 
-    /// Whether (term, index) is in the log, as far as the log reaches back.
+    /// Whether the log has this (term, index). Returns false below the log's start.
     pub(crate) fn contains(&self, at: Version) -> bool {
         self.term(at.index) == Some(at.term)
     }
 
-    /// Whether these are consecutive entries of the log from `from` on, one at least.
+    /// Whether `entries` is not empty and matches the log's consecutive entries starting at `from`.
     pub(crate) fn contains_all(&self, from: LogIndex, entries: &Entries) -> bool {
         let expected = (from.0..).map(LogIndex);
         let is_in_log = |(entry, index): (&Entry, LogIndex)| {
@@ -291,7 +292,8 @@ impl Log {
         self.recent.command_bytes(from, to)
     }
 
-    /// The entries `from..=to`, all in memory, in shared memory. None when `to` is before `from`.
+    /// Returns the entries `from..=to`, which must be in memory, in a shared buffer. The result is
+    /// empty if `to` is before `from`.
     pub(crate) fn share(&mut self, from: LogIndex, to: LogIndex) -> Entries {
         if to < from {
             return Entries::new();
@@ -300,20 +302,22 @@ impl Log {
         self.recent.share(from, to)
     }
 
-    /// Where the first piece of `from..=to`, all in memory, ends if they are applied in pieces.
+    /// The last index of the first chunk in which `from..=to` is applied. The entries must be in
+    /// memory.
     pub(crate) fn piece_end(&self, from: LogIndex, to: LogIndex) -> LogIndex {
         self.assert_recent(from, to);
         self.recent.piece_end(from, to)
     }
 
-    /// Takes the entries `from..=to`, all in memory, out of it, and drops all before them.
+    /// Removes the entries `from..=to` from memory and returns them. Also drops all earlier
+    /// entries.
     pub(crate) fn release(&mut self, from: LogIndex, to: LogIndex) -> Entries {
         self.assert_recent(from, to);
         self.recent.release(from, to)
     }
 
-    /// As many of the entries `from..=to`, all in memory, as `bytes_max` allows, one at least, and
-    /// their size.
+    /// Returns the longest prefix of `from..=to` that fits in `bytes_max`, and its size. The prefix
+    /// has at least one entry. The entries must be in memory.
     pub(crate) fn share_some(
         &mut self,
         from: LogIndex,
@@ -324,8 +328,9 @@ impl Log {
         self.recent.share_some(from, to, bytes_max)
     }
 
-    /// The largest entry at or below `at.index` whose term is not above `at.term`: everything after
-    /// it conflicts with a log that has `at` (Raft §5.3, last paragraph). The start if none is.
+    /// The last entry at or below `at.index` whose term is not above `at.term`, or the log's start
+    /// if there is none. Later entries conflict with a log that contains `at` (Raft §5.3, last
+    /// paragraph).
     pub(crate) fn agreement_before(&self, at: Version) -> Version {
         let mut index = at.index.min(self.last.index);
         for run in self.terms.iter().rev() {

@@ -1,11 +1,12 @@
-//! Which of the log's configurations is in force, and which may follow it.
+//! Tracks the configuration in force, and validates changes to it.
 //!
 //! Owns [`Membership`]. Uses `protocol`.
 //!
 //! **Invariant: the newest configuration in the log is in force, committed or not** (dissertation
-//! §4.1). It is rolled back when its entry is cut. Committed entries are never cut, so only the
-//! newest committed configuration is kept. If the log has none, the state machine's is in force; if
-//! that has none, the founding one.
+//! §4.1). It is rolled back when its entry is truncated. Committed entries are never truncated, so
+//! only the newest committed configuration is kept. If the log has no configuration, the state
+//! machine's is in force. If the state machine has none either, the founding configuration is in
+//! force.
 
 #[cfg(feature = "mutants")]
 pub(crate) mod mutants;
@@ -23,15 +24,16 @@ use crate::protocol::{
 pub(crate) struct Membership {
     /// The newest one that cannot be rolled back: committed, or from before the log.
     base: Configuration,
-    /// The index of `base`, or a later one at which it is still in force; 0: the founding one.
+    /// The index of `base`, or a later index at which it is still in force. It is 0 for the
+    /// founding configuration.
     base_index: LogIndex,
     /// Above `base_index`, ascending.
     stack: Vec<(LogIndex, Configuration)>,
 }
 
 impl Membership {
-    /// `stored` is the state machine's configuration, which has applied everything up to `applied`;
-    /// without it `founding` is in force. Newer ones come from `entries`.
+    /// `stored` is the configuration of the state machine, which has applied the log up to
+    /// `applied`. If it is `None`, `founding` is used. Newer configurations come from `entries`.
     pub(crate) fn new(
         founding: Configuration,
         stored: Option<Configuration>,
@@ -67,15 +69,15 @@ impl Membership {
             .map_or(&self.base, |(_, configuration)| configuration)
     }
 
-    /// The index of its entry, or a later one up to which it is known to be in force; 0: it is in
-    /// no log.
+    /// The index of the current configuration's entry, or a later index at which it is known to be
+    /// in force. It is 0 if the configuration is in no log.
     pub(crate) fn index(&self) -> LogIndex {
         self.stack
             .last()
             .map_or(self.base_index, |(index, _)| *index)
     }
 
-    /// Whether it may be rolled back.
+    /// Whether the current configuration may still be rolled back.
     pub(crate) fn is_uncommitted(&self) -> bool {
         !self.stack.is_empty()
     }
@@ -91,8 +93,8 @@ impl Membership {
             .any(|configuration| configuration.can_lead(id))
     }
 
-    /// The configuration that a leader appends for `change`. `term_committed`: it has committed an
-    /// entry of its own term.
+    /// The configuration that a leader appends for `change`. `term_committed` is true if the leader
+    /// has committed an entry of its own term.
     ///
     /// # Errors
     /// Why the change is refused.
@@ -114,7 +116,7 @@ impl Membership {
         self.after(change)
     }
 
-    /// The configuration that follows a joint one which the leader leaves by itself.
+    /// The next configuration, if the current one is joint and the leader leaves it automatically.
     pub(crate) fn after_auto_leave(&self) -> Option<Configuration> {
         let current = self.current();
         if !current.is_joint() || !current.leaves_by_itself() {
@@ -143,7 +145,8 @@ impl Membership {
         }
     }
 
-    /// The log was cut at `from`. Returns whether another configuration is in force.
+    /// Handles a truncation of the log at `from`. Returns whether the configuration in force
+    /// changed.
     pub(crate) fn truncate(&mut self, from: LogIndex) -> bool {
         assert!(
             from > self.base_index,

@@ -12,8 +12,8 @@
 //! place of its heartbeat. A follower with the same log, all committed and applied, agrees and
 //! stops its timer. Once all have agreed to the same round the leader stops, too. If an answer is
 //! lost, the leader asks again with the next heartbeat; a follower that it cannot reach keeps it
-//! awake. After it woke, a leader uses later rounds than before, so that a follower can tell its
-//! messages from late ones.
+//! awake. After waking, a leader uses higher round numbers, so that a follower can distinguish new
+//! messages from delayed ones.
 
 use alloc::vec::Vec;
 
@@ -32,7 +32,7 @@ pub(crate) struct Quiescence {
 #[derive(Debug, PartialEq, Eq)]
 enum Sleep {
     Awake,
-    /// A leader asked its peers in this round; these agreed.
+    /// The leader asked its peers to sleep in `round`, and is collecting their agreement.
     Asked {
         round: u64,
         agreed: Vec<NodeId>,
@@ -106,7 +106,8 @@ impl Quiescence {
     }
 
     /// Whether the replica sleeps and `message` wakes it: late messages from before it fell asleep
-    /// do not. `term` is the replica's, `round` the newest that it heard from its leader.
+    /// do not. `term` is the replica's term, and `round` is the newest heartbeat round that it
+    /// received from its leader.
     #[inline]
     pub(crate) fn is_woken_by(&self, message: &Message, term: Term, round: u64) -> bool {
         if !self.is_asleep() {

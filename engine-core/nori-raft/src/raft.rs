@@ -4,7 +4,7 @@
 //! Owns [`Raft`]: the term, the role, the leader, the commit index, and the state of every
 //! sub-protocol. Uses every module except `replica`. No other module has an `impl Raft`.
 //!
-//! **Invariant: the term never falls, the commit index never falls, and no entry is handed out for
+//! **Invariant: the term and the commit index never decrease, and no entry is handed out for
 //! application twice.**
 
 mod dormant;
@@ -54,7 +54,7 @@ pub struct Raft {
     config: Config,
     /// The latest time of any input.
     now: Mono,
-    /// Latest term seen; never falls (Raft §5.1).
+    /// Latest term seen; never decreases (Raft §5.1).
     term: Term,
     ballot: Ballot,
     /// The leader of `term`, where known.
@@ -69,7 +69,7 @@ pub struct Raft {
     follower_reads: FollowerReads,
     log: Log,
     durability: Durability,
-    /// Never falls; at or below the log's end.
+    /// Never decreases; at or below the log's end.
     commit_index: LogIndex,
     applier: Applier,
     outbox: Outbox,
@@ -93,7 +93,7 @@ impl Raft {
         } = restored.hard_state;
         let mut durability = Durability::new(restored.last_index());
         if restored.snapshot.term > term {
-            // A snapshot became durable before the term it came in. No message was sent in that
+            // The snapshot became durable before its term was stored. No message was sent in that
             // term.
             (term, voted_for) = (restored.snapshot.term, None);
             durability.stage_hard_state();
@@ -148,8 +148,8 @@ impl Raft {
     /// unchanged.
     ///
     /// # Panics
-    /// When the host contradicts itself: it reports as applied what it was not given, compacts or
-    /// exports beyond what it applied, or installs a snapshot that it was not told to.
+    /// When the host contradicts itself: it reports entries as applied that were never handed out,
+    /// compacts or exports beyond its applied index, or installs a snapshot without being asked to.
     pub fn handle_input(&mut self, now: Mono, input: Input) -> Result<(), Error> {
         if clock_jumped(self.now, now, &self.config) {
             self.end_lease();
@@ -239,8 +239,8 @@ impl Raft {
         Ok(())
     }
 
-    /// The next thing to do; drain until `None` after every input, or after several, whose writes
-    /// and messages are then batched.
+    /// Returns the next output. Drain until `None` after every input, or after several inputs to
+    /// batch their writes and messages.
     #[inline]
     pub fn poll_output(&mut self) -> Option<Output> {
         if self.outbox.is_empty() && (self.dirty || self.is_quiescent()) {
@@ -249,7 +249,7 @@ impl Raft {
         self.outbox.pop()
     }
 
-    /// When to hand in [`Input::Timeout`]; `None`: never.
+    /// The time at which to feed [`Input::Timeout`], or `None` if no timer is running.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Mono> {
         let due = match &self.role {

@@ -35,9 +35,9 @@ impl LeaderReads {
         }
     }
 
-    /// Takes a read. Returns whether the lease answers it now, at `commit_index`; otherwise it
-    /// waits. `term_committed`: an entry of this term is committed. `lease`: the read may rely on
-    /// the lease.
+    /// Accepts a read. Returns true if the lease allows it to be served now, at `commit_index`.
+    /// Otherwise the read is queued. `term_committed` is true if an entry of this term is
+    /// committed. `lease` is true if the read may rely on the lease.
     pub(crate) fn admit(
         &mut self,
         origin: ReadOrigin,
@@ -48,7 +48,8 @@ impl LeaderReads {
     ) -> bool {
         #[cfg(feature = "mutants")]
         let term_committed = term_committed || mutants::reads_before_first_commit();
-        // Only a commit of its own term shows a leader what is committed (dissertation §6.4).
+        // A leader knows the true commit index only after it commits an entry of its own term
+        // (dissertation §6.4).
         if !term_committed {
             self.queue.defer(origin);
             return false;

@@ -14,9 +14,10 @@
 //! follows an entry here and the peer leads this term or knows the entry to be committed. It is
 //! *rewritten*: stored again at its old index.
 //!
-//! If the end of the log is lost, its content is unknown. The replica is repaired once its log
-//! matches a leader's, or is committed, as far as it ever reached. An entry of a later term than
-//! any that it may have acknowledged is enough, too (leader completeness, §5.4.3).
+//! If the end of the log is lost, its content is unknown. The replica is then repaired once its log
+//! matches a leader's, or is committed, up to its former last index. A shorter prefix is enough if
+//! it ends in a later term than any entry that the replica may have acknowledged (leader
+//! completeness, §5.4.3).
 
 mod accept;
 mod hole;
@@ -38,10 +39,10 @@ use crate::protocol::{
 pub(crate) use self::accept::{Offer, Verdict};
 pub(crate) use self::piece::{check_fetch, check_piece, read_piece};
 
-/// What a replica has lost of its log and votes.
+/// Tracks the entries and votes that a replica has lost.
 #[derive(Debug)]
 pub(crate) struct Repair {
-    /// `None`: nothing.
+    /// `None` if nothing is lost.
     damage: Option<Box<Damage>>,
 }
 
@@ -72,8 +73,8 @@ struct Lost {
 }
 
 impl Repair {
-    /// What is missing in `restored`. The term of a stretch is known if the
-    /// entries before and after it have the same one.
+    /// Determines which entries are missing in `restored`. The term of a stretch is known if the
+    /// entries before and after it have the same term.
     pub(crate) fn new(restored: &Restored, now: Mono) -> Self {
         let last = restored.last_index();
         let term_of = |index: LogIndex| match index == restored.snapshot.index {
@@ -283,7 +284,7 @@ impl Repair {
         lacking.map_or(INDEX_MAX, LogIndex::prev)
     }
 
-    /// The first entry below the log's end that did not come back yet.
+    /// The first entry below the log's end that has not been recovered yet.
     pub(crate) fn unfilled_from(&self) -> Option<LogIndex> {
         self.damage
             .as_ref()
@@ -317,18 +318,18 @@ impl Damage {
         }
     }
 
-    /// The first entry that is not durable again.
+    /// The first missing entry that has not been rewritten durably yet.
     fn first_missing(&self) -> Option<LogIndex> {
         self.holes.first().map(|hole| hole.from)
     }
 
-    /// The first entry that did not come back yet, below the log's end.
+    /// The first entry below the log's end that has not been recovered yet.
     fn first_unfilled(&self) -> Option<LogIndex> {
         let hole = self.holes.iter().find(|hole| !hole.is_filled())?;
         Some(hole.filled.next())
     }
 
-    /// What to ask for, `last` being the log's end.
+    /// The range to request next. `last` is the log's last index.
     fn wanted(&self, last: LogIndex) -> Option<Stretch> {
         match self.holes.iter().find(|hole| !hole.is_filled()) {
             Some(hole) if hole.end == HoleEnd::Asked => Some(Stretch {
@@ -337,8 +338,8 @@ impl Damage {
             }),
             Some(hole) => Some(Stretch {
                 from: hole.filled.next(),
-                // If the term is unknown, the entry after the stretch is needed to prove the last
-                // one.
+                // If the term is unknown, the entry after the stretch is needed to verify the
+                // stretch's last entry.
                 up_to: match hole.is_term_known {
                     true => hole.up_to,
                     false => hole.up_to.next(),

@@ -25,8 +25,8 @@ enum State {
 }
 
 impl Replica {
-    /// Starts a replica from what storage holds. Of `settings` only the founders, the priority and
-    /// the seed may differ from those in `common`.
+    /// Starts a replica from what storage holds. `settings` may differ from `common` only in the
+    /// founders, the priority and the seed.
     ///
     /// # Errors
     /// Those of [`Raft::new`].

@@ -35,8 +35,8 @@ pub(crate) use self::reply::check_reply;
 /// A leader's replication of its log.
 #[derive(Debug)]
 pub(crate) struct Replication {
-    /// The first entry of the leader's term. Once it is committed, the leader knows all that is
-    /// committed.
+    /// The first entry of the leader's term. Once it is committed, the leader's commit index is up
+    /// to date.
     first_index: LogIndex,
     /// The other members, by id, and recently removed ones.
     peers: Vec<Peer>,
@@ -152,7 +152,7 @@ impl Replication {
         self.uncommitted_bytes == 0 || total <= config.uncommitted_bytes_max
     }
 
-    /// Up to here every peer holds the log, but not beyond `limit`.
+    /// The highest index that every peer holds, capped at `limit`.
     pub(crate) fn held_by_all(&self, limit: LogIndex) -> LogIndex {
         let held = self.peers.iter().map(|peer| peer.match_index);
         held.fold(limit, LogIndex::min)

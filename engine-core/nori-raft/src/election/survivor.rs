@@ -23,7 +23,7 @@ impl Survivor<'_> {
     /// The configuration in which only this replica votes, and the other survivors are learners.
     ///
     /// # Errors
-    /// Why it may not lead alone.
+    /// Returns the reason why this replica may not lead alone.
     pub(crate) fn sole_voter_configuration(
         &self,
         recovery: &Recovery,
@@ -43,7 +43,7 @@ impl Survivor<'_> {
         let alone = Configuration::new([own]).map_err(|_node_zero| RecoveryFault::NoData)?;
         let is_empty = current.voters().is_empty() && self.log.last_index() == LogIndex(0);
         if is_empty && *committed == Version::default() {
-            // No survivor has anything of the group: it begins anew.
+            // No survivor has any state of the group, so the group starts from scratch.
             return Ok(alone);
         }
         if !current.contains(own) || current.is_witness(own) || self.lacks_commands {

@@ -17,12 +17,13 @@ pub(crate) struct ElectionTimer {
     guard_until: Mono,
     /// When a leader was last heard.
     heard_at: Option<Mono>,
-    /// Campaigns since then.
+    /// The number of campaigns since `heard_at`.
     campaigns: u32,
     prng: Prng,
 }
 
-/// What a sleeping replica keeps of its election timer: until when it must not vote.
+/// The part of the election timer that a sleeping replica keeps, so that it does not vote too
+/// early.
 #[derive(Debug)]
 pub(crate) struct VoteGuard {
     until: Mono,
@@ -52,7 +53,7 @@ impl ElectionTimer {
         timer
     }
 
-    /// What is kept while the replica sleeps.
+    /// Returns the state to keep while the replica sleeps.
     pub(crate) fn guard(&self) -> VoteGuard {
         VoteGuard {
             until: self.guard_until,
@@ -91,9 +92,9 @@ impl ElectionTimer {
         self.restart(config, now);
     }
 
-    /// A campaign begins. Its pre-vote changes nothing at the voters, so it is soon repeated: a
-    /// voter may have heard from the leader a moment later than this replica, and be ready to vote
-    /// a moment later. The waits grow up to the full timeout (Raft §5.2).
+    /// Sets a short timeout for a pre-vote. A voter that heard from the leader slightly later than
+    /// this replica refuses at first, and a pre-vote changes nothing at the voters, so it is
+    /// retried soon. The wait grows up to the full timeout (Raft §5.2).
     pub(crate) fn begin_campaign(&mut self, config: &Config, now: Mono) {
         self.wait_fraction(config, now, 8);
         self.campaigns = self.campaigns.saturating_add(1);
@@ -104,16 +105,16 @@ impl ElectionTimer {
         self.wait_fraction(config, now, 4);
     }
 
-    /// Another replica campaigns and got this one's pre-vote: a second campaign now would split the
-    /// votes.
+    /// Delays this replica's campaign after it granted a pre-vote, because a second campaign now
+    /// would split the vote.
     pub(crate) fn postpone(&mut self, config: &Config, now: Mono) {
         let min = config.election_timeout_min;
         let until = now + self.prng.duration(min / 4, min / 2);
         self.deadline = self.deadline.max(until);
     }
 
-    /// Waits a random time between 1/`fraction` and 2/`fraction` of the minimum timeout. It doubles
-    /// with each campaign, up to a full random timeout.
+    /// Waits a random time between 1/`fraction` and 2/`fraction` of the minimum timeout. The wait
+    /// doubles with each campaign, up to a full random timeout.
     fn wait_fraction(&mut self, config: &Config, now: Mono, fraction: u32) {
         let doublings = self.campaigns.min(8);
         let least = config.election_timeout_min / fraction * (1 << doublings);

@@ -1,17 +1,17 @@
 //! How a leader hands over its leadership (dissertation §3.10).
 //!
-//! **Invariant: once a leader has told another replica to campaign, no earlier round gives the
-//! leader a lease.** Voters consider that replica's vote request even if they hear from the leader.
-//! So the request carries the leader's newest round, and a voter that has heard a later one ignores
-//! it. No round begins until the transfer has ended. If the leader gives up the transfer and the
-//! request arrives late, the voters that support the leader's new lease have heard a later round
-//! and ignore it.
+//! **Invariant: once a leader has told another replica to campaign, no earlier heartbeat round
+//! gives the leader a lease.** Voters consider that replica's vote request even if they hear from
+//! the leader. So the request carries the leader's newest round, and a voter that has heard a later
+//! one ignores it. No round begins until the transfer has ended. If the leader gives up the
+//! transfer and the request arrives late, the voters that support the leader's new lease have heard
+//! a later round and ignore it.
 
 use norikv_types::{Mono, NodeId};
 
 use crate::protocol::{Config, ProposalId};
 
-/// A transfer under way.
+/// A leadership transfer in progress.
 #[derive(Debug)]
 pub(crate) struct LeadershipTransfer {
     proposal: ProposalId,
@@ -57,7 +57,7 @@ impl LeadershipTransfer {
         self.deadline
     }
 
-    /// Ends the transfer; the host is answered under this name.
+    /// Ends the transfer and returns the proposal id for the answer to the host.
     pub(crate) const fn into_proposal(self) -> ProposalId {
         self.proposal
     }

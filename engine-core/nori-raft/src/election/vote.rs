@@ -1,4 +1,4 @@
-//! A replica's vote, and the votes that a candidate has got.
+//! A replica's vote, and the votes that a candidate has received.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -24,7 +24,8 @@ impl Ballot {
         self.0
     }
 
-    /// Raft §5.2: one vote a term, first come first served.
+    /// Whether `candidate` may get the vote: one vote per term, first come first served (Raft
+    /// §5.2).
     pub(crate) fn is_open_to(&self, candidate: NodeId) -> bool {
         #[cfg(feature = "mutants")]
         if mutants::votes_twice() {
@@ -39,12 +40,12 @@ impl Ballot {
 pub(crate) struct Tally {
     granted: Vec<NodeId>,
     refused: Vec<NodeId>,
-    /// Set if an operator makes the candidate lead alone: the configuration that it will lead by.
+    /// The candidate's new single-voter configuration, if an operator makes it lead alone.
     alone: Option<Box<Configuration>>,
 }
 
 impl Tally {
-    /// The votes of a candidate that will lead by `alone`, in which it is the only voter.
+    /// The tally of a candidate that is the only voter in its new configuration, `alone`.
     pub(crate) fn alone(alone: Box<Configuration>) -> Self {
         Self {
             alone: Some(alone),
@@ -87,8 +88,8 @@ impl Tally {
     }
 }
 
-/// Whether a candidate's log, which ends at `last`, is not behind `log`. Raft §5.4.1: the later
-/// last term wins; in the same term the longer log.
+/// Whether a candidate's log, which ends at `last`, is not behind `log`. Raft §5.4.1: the log with
+/// the later last term wins. If the terms are equal, the longer log wins.
 pub(crate) fn is_up_to_date(last: Version, log: &Log) -> bool {
     #[cfg(feature = "mutants")]
     if mutants::ignores_log() {

@@ -1,9 +1,9 @@
 //! Hands committed entries and snapshots to the state machine.
 //!
-//! **Invariant: after the batch that is being applied, at most [`Config::unapplied_bytes_max`]
-//! bytes of entries are handed out, and one batch more.** Later committed entries wait in the log,
-//! which keeps few of them in memory and reads the others back when their turn comes. So a slow
-//! state machine costs a replica no more memory, however far it falls behind.
+//! **Invariant: beyond the batch that is being applied, at most [`Config::unapplied_bytes_max`]
+//! bytes of entries plus one batch are handed out.** Later committed entries wait in the log, which
+//! keeps few of them in memory and reads the others back when their turn comes. So a slow state
+//! machine costs a replica no more memory, however far it falls behind.
 
 use alloc::collections::VecDeque;
 
@@ -14,15 +14,15 @@ use super::Log;
 use super::mutants;
 use crate::protocol::{Config, Entries, Entry, Outbox, Output, Reader, SnapshotMeta};
 
-/// How far the state machine is, and what it has been given.
+/// Tracks which entries were handed to the state machine and which it has applied.
 #[derive(Debug)]
 pub(crate) struct Applier {
     /// Handed out in `Apply`; at or below the commit index and the durable index.
     handed_out_index: LogIndex,
     /// Applied, as the host reported; at or below `handed_out_index`.
     applied_index: LogIndex,
-    /// Batches that were handed out and are not applied: the last entry of each, and the bytes up
-    /// to its end.
+    /// Batches that were handed out but not yet applied. Each item holds the batch's last index and
+    /// the cumulative byte count up to that index.
     batches: VecDeque<(LogIndex, u64)>,
     /// The first of the committed entries that are being read back.
     fetching: Option<LogIndex>,
@@ -41,8 +41,8 @@ impl Applier {
         }
     }
 
-    /// Hands out the entries up to `to`, or asks the host to read them back. Those up to
-    /// `held_by_all` leave memory.
+    /// Hands out the entries up to `to`, or asks the host to read them back. Entries up to
+    /// `held_by_all` are dropped from memory.
     #[inline]
     pub(crate) fn hand_out(
         &mut self,
@@ -70,8 +70,8 @@ impl Applier {
         }
         while self.handed_out_index < to && !self.is_full(config) {
             let from = self.handed_out_index.next();
-            // After a restart a long log may be committed at once: in pieces, each can leave memory
-            // once it is applied.
+            // After a restart a long log may be committed at once. Apply it in chunks, so that each
+            // chunk can be freed once it is applied.
             let end = log.piece_end(from, to);
             let entries = match end <= held_by_all {
                 true => log.release(from, end),
@@ -81,8 +81,8 @@ impl Applier {
         }
     }
 
-    /// The host read entries back, or could not. Hands them out if they are next and end at or
-    /// below `to`.
+    /// Handles the result of a read from the host's log. Hands the entries out if they are the next
+    /// to apply and end at or below `to`.
     pub(crate) fn fetched(
         &mut self,
         from: LogIndex,

@@ -2,9 +2,9 @@
 //!
 //! **Invariant: a message that depends on stored state leaves only after the write that stored it,
 //! and every write before it, were reported durable** (Raft figure 2: "updated on stable storage
-//! before responding"). A report covers what that write stored *and* no later write cut. When a
-//! truncation is staged, everything that earlier writes stored at or above it stops counting at
-//! once, so a late report does not cover entries that replaced the ones that were cut.
+//! before responding"). A report covers only those entries of the write that no later write
+//! truncated. As soon as a truncation is staged, entries that earlier writes stored at or above it
+//! no longer count. So a late report does not cover their replacements.
 
 use alloc::collections::VecDeque;
 
@@ -14,10 +14,10 @@ use norikv_types::{LogIndex, NodeId, Term};
 use super::mutants;
 use crate::protocol::{Message, SnapshotMeta, WriteId};
 
-/// Writes under way and what waits for them.
+/// Writes in flight, and the messages that wait for them.
 #[derive(Debug)]
 pub(crate) struct Durability {
-    /// Number of the next write to be issued; what is staged now goes into it.
+    /// The number of the next write, which will carry the currently staged changes.
     next: u64,
     /// Every write up to this number is durable.
     completed: u64,
@@ -53,7 +53,8 @@ pub(crate) struct Staged {
 #[derive(Debug)]
 struct Pending {
     write: WriteId,
-    /// Last entry that is durable with it and that nothing cut since; never falls along the queue.
+    /// The last entry that this write makes durable and that was not truncated since. Never
+    /// decreases along the queue.
     last: LogIndex,
     done: bool,
 }
@@ -66,7 +67,7 @@ struct Held {
 }
 
 impl Durability {
-    /// Nothing under way; the log up to `durable_index` was read back from disk.
+    /// Starts with no write in flight. The log up to `durable_index` was read from disk.
     pub(crate) const fn new(durable_index: LogIndex) -> Self {
         Self {
             next: 1,
@@ -98,7 +99,7 @@ impl Durability {
         self.hard_state_write = self.next;
     }
 
-    /// Entries at and above `from` are new; whatever was stored there before is void.
+    /// Stages new entries at and above `from`. They invalidate the entries stored there before.
     #[inline]
     pub(crate) fn stage_entries(&mut self, from: LogIndex) {
         self.staged_from = Some(self.staged_from.map_or(from, |first| first.min(from)));
@@ -111,7 +112,8 @@ impl Durability {
         self.next
     }
 
-    /// A durable snapshot replaced the log: entries that writes under way store are void.
+    /// Records that a durable snapshot replaced the log, which invalidates the entries of writes in
+    /// flight.
     pub(crate) fn stage_reset(&mut self, snapshot: SnapshotMeta) {
         self.cut(LogIndex(0));
         self.staged_from = None;
@@ -125,7 +127,8 @@ impl Durability {
         self.durable_index = self.durable_index.max(index);
     }
 
-    /// Takes what is staged as the next write; `last` is the log's last index. `None`: nothing is.
+    /// Turns the staged changes into the next write, or returns `None` if nothing is staged. `last`
+    /// is the log's last index.
     #[inline]
     pub(crate) fn issue(&mut self, term: Term, last: LogIndex) -> Option<Staged> {
         if !self.is_staged() {
@@ -170,7 +173,7 @@ impl Durability {
             .is_some_and(|at| self.pending[at].write == write)
     }
 
-    /// A write was reported durable. True if more is durable now than before.
+    /// Records that a write is durable. Returns whether the durable prefix of writes grew.
     #[inline]
     pub(crate) fn complete(&mut self, write: WriteId) -> bool {
         if let Some(at) = self.position(write) {
@@ -211,7 +214,8 @@ impl Durability {
         None
     }
 
-    /// The next held message that may go; of acknowledgements in a row only the last.
+    /// Returns the next held message that may be sent. Consecutive acknowledgements are collapsed
+    /// into the last one.
     #[inline]
     pub(crate) fn release(&mut self) -> Option<(NodeId, Message)> {
         loop {

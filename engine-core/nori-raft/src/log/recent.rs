@@ -3,7 +3,7 @@
 //! **Invariant: the batches follow one another without a gap, and entries appended since the last
 //! batch follow in `open`.** A batch holds entries that were appended or arrived together. It is
 //! written, sent, stored and applied as it is, and shared by all outputs that carry it. Entries are
-//! copied only if a piece of the log is needed that is not a batch. Batches are dropped whole, the
+//! copied only when a requested range is not exactly one batch. Batches are dropped whole, the
 //! oldest first.
 
 use alloc::collections::VecDeque;
@@ -17,7 +17,7 @@ use crate::protocol::{Buffers, Entries, Entry};
 #[derive(Debug, Default)]
 pub(crate) struct Recent {
     batches: VecDeque<Batch>,
-    /// Appended here and in no batch yet.
+    /// Entries that were appended locally and are not in a batch yet.
     open: Vec<Entry>,
     /// The size of the entries in `open`.
     open_bytes: u64,
@@ -26,7 +26,7 @@ pub(crate) struct Recent {
     buffers: Buffers,
 }
 
-/// Entries that came together, one at least.
+/// One or more entries that were appended or received together.
 #[derive(Debug)]
 struct Batch {
     first: LogIndex,
@@ -52,7 +52,7 @@ impl Batch {
         }
     }
 
-    /// Its entries from `from` to `to`, as far as it has them.
+    /// The batch's entries that are within `from..=to`.
     fn part(&self, from: LogIndex, to: LogIndex) -> &[Entry] {
         part(&self.entries, self.first, from, to)
     }
@@ -93,7 +93,7 @@ impl Recent {
         self.batches.push_back(Batch::new(entries, bytes, own));
     }
 
-    /// Appends entries as they arrived, one at least.
+    /// Appends a non-empty batch of received entries as it is.
     pub(crate) fn extend(&mut self, entries: Entries) {
         self.close();
         self.append(entries, false);
@@ -113,8 +113,8 @@ impl Recent {
         }
     }
 
-    /// Drops batches, the oldest first, as long as there are more than `bytes_max` and the batch
-    /// ends at or below `settled`.
+    /// Drops the oldest batches while more than `bytes_max` bytes are held. Only batches that end
+    /// at or below `settled` are dropped.
     pub(crate) fn evict(&mut self, settled: LogIndex, bytes_max: u64) {
         while self.bytes > bytes_max
             && let Some(batch) = self.batches.pop_front_if(|batch| batch.last <= settled)
@@ -177,7 +177,7 @@ impl Recent {
         }
     }
 
-    /// The entries `from..=to`, which are here.
+    /// The entries `from..=to`, which must be in memory.
     pub(crate) fn share(&mut self, from: LogIndex, to: LogIndex) -> Entries {
         self.close();
         match self.batches.get(self.position(from)) {
@@ -186,8 +186,8 @@ impl Recent {
         }
     }
 
-    /// Where a piece of the entries `from..=to`, which are here, ends: with a batch, after about
-    /// [`PIECE_BYTES`] or at `to`.
+    /// The last index of the first chunk of `from..=to`, which must be in memory. A chunk ends at
+    /// the first batch boundary after about [`PIECE_BYTES`], or at `to`.
     pub(crate) fn piece_end(&self, from: LogIndex, to: LogIndex) -> LogIndex {
         let mut bytes = 0;
         let batches = self.batches.range(self.position(from)..);
@@ -200,8 +200,8 @@ impl Recent {
         to
     }
 
-    /// The entries `from..=to`, which are here and settled. Their batches are dropped, and all
-    /// before them.
+    /// Returns the entries `from..=to`, which must be in memory and no longer needed there. Drops
+    /// their batches and all earlier batches.
     pub(crate) fn release(&mut self, from: LogIndex, to: LogIndex) -> Entries {
         let whole = |batch: &mut Batch| batch.first == from && batch.last == to && !batch.own;
         if let Some(batch) = self.batches.pop_front_if(whole) {
@@ -213,8 +213,8 @@ impl Recent {
         entries
     }
 
-    /// As many of the entries `from..=to`, which are here, as `bytes_max` allows, one at least, and
-    /// their size.
+    /// Returns the longest prefix of `from..=to` that fits in `bytes_max`, and its size. The prefix
+    /// has at least one entry. The entries must be in memory.
     pub(crate) fn share_some(
         &mut self,
         from: LogIndex,
@@ -261,8 +261,8 @@ impl Recent {
         entries
     }
 
-    /// The batch that `index` lies in; the number of batches if it is above all of them. Looks at
-    /// the newest batches first: mostly one of them is needed.
+    /// The position of the batch that contains `index`, or the number of batches if `index` is
+    /// above all of them. Checks the newest batches first, because most lookups are for them.
     fn position(&self, index: LogIndex) -> usize {
         let newer = self.batches.iter().rev();
         let newer = newer.take_while(|batch| batch.last >= index).take(FEW);
@@ -288,11 +288,11 @@ fn part(entries: &[Entry], first: LogIndex, from: LogIndex, to: LogIndex) -> &[E
     entries.get(offset(from)..offset(to.next())).unwrap_or(&[])
 }
 
-/// Batches that are looked at one by one before the others are searched.
+/// The number of newest batches that are scanned linearly before the rest is searched.
 const FEW: usize = 4;
 
-/// Bytes after which a long run of entries is divided: restored entries into batches, and entries
-/// committed at once into pieces to apply.
+/// The chunk size for long runs of entries. It splits restored entries into batches, and entries
+/// that are committed at once into chunks to apply.
 const PIECE_BYTES: u64 = 512 << 10;
 
 #[cfg(test)]

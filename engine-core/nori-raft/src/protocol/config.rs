@@ -30,30 +30,30 @@ pub struct Config {
     /// Priority in elections, up to [`PRIORITY_MAX`]: the lower it is, the longer the replica waits
     /// before it campaigns. With 0 it never does.
     pub priority: u8,
-    /// A leader sends to every peer at least this often, on multiples of it; below
-    /// `election_timeout_min`.
+    /// A leader sends to every peer at least this often, at times that are multiples of this
+    /// interval. Must be below `election_timeout_min`.
     pub heartbeat_interval: Duration,
     /// By how much two clocks' rates may differ, in parts per million; shortens the lease.
     pub clock_drift_ppm: u32,
-    /// Append messages under way to one peer, at most.
+    /// The maximum number of append messages in flight to one peer.
     pub inflight_messages_max: u32,
-    /// Entry bytes under way to one peer, at most; one message is always allowed.
+    /// The maximum entry bytes in flight to one peer. One message is always allowed.
     pub inflight_bytes_max: u64,
-    /// Entry bytes in one message, at most; one entry is always allowed.
+    /// The maximum entry bytes in one message. One entry is always allowed.
     pub append_bytes_max: u32,
-    /// Command bytes in a leader's log above its commit index, at most; one command is always
-    /// allowed.
+    /// The maximum command bytes above a leader's commit index. One command is always allowed.
     pub uncommitted_bytes_max: u64,
     /// A leader puts its group to sleep after this time without a request; `None`: never. The host
     /// must then watch the leaders' nodes and feed [`Input::Wake`](crate::Input::Wake).
     pub quiesce_after: Option<Duration>,
-    /// Entry bytes that a leader keeps in memory for peers that lack them, at most. Entries that
-    /// are not durable or not committed are kept in addition.
+    /// The maximum entry bytes that a leader keeps in memory for lagging peers. Entries that are
+    /// not durable or not committed are kept in addition.
     pub recent_bytes_max: u64,
-    /// Entry bytes handed out after the batch that is being applied, at most; the last batch may
-    /// exceed this. Later entries wait, and are read back from the log if they have left memory.
+    /// The maximum entry bytes handed out beyond the batch that is being applied. The last batch
+    /// may exceed this. Later entries wait, and are read back from the log if they have left
+    /// memory.
     pub unapplied_bytes_max: u64,
-    /// Seed of the randomness (election timeouts). Replicas should differ in it.
+    /// The seed for random election timeouts. Each replica should have a different seed.
     pub seed: u64,
 }
 
@@ -111,8 +111,9 @@ impl Config {
         Err(Error::Config { fault })
     }
 
-    /// How long a lease lasts from the send time of its round (dissertation §6.4.1): the time in
-    /// which no supporter votes, by the slowest clock.
+    /// How long a lease lasts from the send time of its heartbeat round (dissertation §6.4.1). This
+    /// is the time in which the followers that answered grant no vote, reduced by the allowed clock
+    /// drift.
     pub(crate) fn lease_duration(&self) -> Duration {
         let parts = u128::from(1_000_000 - self.clock_drift_ppm);
         let nanos = self.election_timeout_min.as_nanos() * parts / 1_000_000;

@@ -1,10 +1,11 @@
 //! The members of a group and their roles.
 //!
-//! **Invariant: a configuration has a voter that holds data, no node in two roles, and is joint at
-//! most once.** A configuration that breaks this can neither be built nor deserialised. Only a
-//! [change] leads from one configuration to another, and every majority before it shares a voter
-//! with every majority after it: at most one voter differs (dissertation §4.1), or the two sets
-//! decide together until the group leaves the joint configuration (dissertation §4.3).
+//! **Invariant: a configuration has a voter that holds data, no node has two roles, and joint
+//! configurations are never nested.** A configuration that breaks this can neither be built nor
+//! deserialised. Only a [change] leads from one configuration to another, and every majority before
+//! it shares a voter with every majority after it: at most one voter differs (dissertation §4.1),
+//! or the two sets decide together until the group leaves the joint configuration (dissertation
+//! §4.3).
 //!
 //! [change]: Configuration::change
 
@@ -15,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::quorum::{JointQuorum, MajorityQuorum};
 
-/// The members of a group. Sorted everywhere.
+/// The members of a group. All lists are sorted.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "Parts")]
 pub struct Configuration {
@@ -41,32 +42,34 @@ struct Parts {
 /// A step for one node. Repeating one, or removing a node that is no member, changes nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
-    /// It votes and holds data. A learner is promoted.
+    /// Adds a member that votes and holds data, or promotes a learner.
     AddVoter(NodeId),
-    /// It gets entries, but neither votes nor counts towards a majority. A voter is demoted.
+    /// Adds a member that gets entries but neither votes nor counts towards a majority, or demotes
+    /// a voter.
     AddLearner(NodeId),
-    /// It votes and acknowledges, and gets no commands. Only a new node becomes one.
+    /// Adds a member that votes and acknowledges but gets no commands. Only a new node can become a
+    /// witness.
     AddWitness(NodeId),
-    /// It leaves the group.
+    /// Removes the node from the group.
     Remove(NodeId),
 }
 
 /// A change of the configuration; the steps are taken in order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MembershipChange {
-    /// At once if at most one voter differs; else through a joint configuration, which the leader
-    /// leaves by itself.
+    /// Changes directly if at most one voter differs. Otherwise uses a joint configuration, which
+    /// the leader leaves automatically.
     Auto(Vec<Change>),
-    /// At once; refused if more than one voter differs.
+    /// Changes directly. Refused if more than one voter differs.
     Simple(Vec<Change>),
-    /// Through a joint configuration.
+    /// Enters a joint configuration.
     Joint {
         /// The steps that lead to the incoming half.
         changes: Vec<Change>,
         /// Whether the leader leaves it once it is committed.
         auto_leave: bool,
     },
-    /// Out of the joint configuration.
+    /// Leaves the joint configuration.
     Leave,
 }
 
@@ -74,10 +77,10 @@ pub enum MembershipChange {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConfigurationFault {
-    /// Nobody would decide.
+    /// The configuration has no voters.
     #[error("no voter is left")]
     NoVoters,
-    /// Nobody would hold the data.
+    /// All voters are witnesses, so no voter would hold the data.
     #[error("no voter is left that holds data")]
     OnlyWitnesses,
     /// Node 0 never exists.
@@ -92,10 +95,10 @@ pub enum ConfigurationFault {
     /// Two majorities might share no voter.
     #[error("more than one voter changes without a joint configuration")]
     ManyVoters,
-    /// It must be left first.
+    /// The configuration is joint, and must be left before another change.
     #[error("the configuration is joint already")]
     Joint,
-    /// There is nothing to leave.
+    /// There is no joint configuration to leave.
     #[error("the configuration is not joint")]
     NotJoint,
     /// A member that has commands cannot become a witness, and a witness, which has none, cannot
@@ -105,7 +108,7 @@ pub enum ConfigurationFault {
 }
 
 impl Configuration {
-    /// These voters and nobody else.
+    /// A configuration with only these voters.
     ///
     /// # Errors
     /// `NoVoters` and `NodeZero`.
@@ -132,7 +135,7 @@ impl Configuration {
     /// The configuration after `change`. It equals `self` if there was nothing to change.
     ///
     /// # Errors
-    /// The result, or the way to it, is invalid.
+    /// The change or the resulting configuration is invalid.
     pub fn change(&self, change: &MembershipChange) -> Result<Self, ConfigurationFault> {
         match change {
             MembershipChange::Auto(changes) => {
@@ -166,7 +169,7 @@ impl Configuration {
         }
     }
 
-    /// The voters; of a joint configuration the incoming ones. Witnesses among them.
+    /// The voters, including witnesses. In a joint configuration these are the incoming voters.
     #[must_use]
     pub fn voters(&self) -> &[NodeId] {
         &self.voters
@@ -208,30 +211,30 @@ impl Configuration {
         self.auto_leave
     }
 
-    /// Whether it votes, in either half.
+    /// Whether `id` votes, in either half.
     #[must_use]
     pub fn is_voter(&self, id: NodeId) -> bool {
         contains(&self.voters, id) || contains(&self.outgoing, id)
     }
 
-    /// Whether it gets entries but does not vote.
+    /// Whether `id` gets entries but does not vote.
     #[must_use]
     pub fn is_learner(&self, id: NodeId) -> bool {
         contains(&self.learners, id)
     }
 
-    /// Whether it is a voter without commands.
+    /// Whether `id` is a voter without commands.
     #[must_use]
     pub fn is_witness(&self, id: NodeId) -> bool {
         contains(&self.witnesses, id)
     }
 
-    /// Whether it is a voter that holds data.
+    /// Whether `id` is a voter that holds data.
     pub(crate) fn can_lead(&self, id: NodeId) -> bool {
         self.is_voter(id) && !self.is_witness(id)
     }
 
-    /// Whether it belongs to the group in any role.
+    /// Whether `id` belongs to the group in any role.
     #[must_use]
     pub fn contains(&self, id: NodeId) -> bool {
         self.is_voter(id) || self.is_learner(id)

@@ -24,12 +24,12 @@ pub struct Entries {
 /// Buffers that may be used again.
 #[derive(Debug, Default)]
 pub(crate) struct Buffers {
-    /// The one that was given back first is at the front. Some may still be in use.
+    /// Ordered by the time of their return, oldest first. Some may still be in use.
     spare: VecDeque<Arc<Vec<Entry>>>,
 }
 
 impl Entries {
-    /// The same without their commands.
+    /// The same entries without their commands.
     pub(crate) fn for_witness(&self) -> Self {
         self.iter()
             .map(Entry::for_witness)

@@ -37,7 +37,7 @@ pub enum Payload {
     Elided,
 }
 
-/// What must survive a crash besides the log (Raft figure 2).
+/// The state besides the log that must survive a crash (Raft figure 2).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HardState {
     /// Latest term this replica has seen.
@@ -66,7 +66,7 @@ pub struct Stretch {
     pub up_to: LogIndex,
 }
 
-/// What storage holds when a replica starts.
+/// The stored state from which a replica starts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Restored {
     /// The newest durable hard state; the default when there is none.
@@ -81,7 +81,7 @@ pub struct Restored {
     /// The durable log after `snapshot`, without the `damaged` entries.
     pub entries: Vec<Entry>,
     /// Entries that were in the log and cannot be read, as separate stretches in ascending order.
-    /// The last one may lie at the log's end: then it says how far the log reached.
+    /// If the last stretch is at the log's end, it gives the log's former last index.
     pub damaged: Vec<Stretch>,
     /// The newest term or vote may be lost: the replica has forgotten what it promised. It takes no
     /// part in the group until it is erased and starts again as a learner.
@@ -169,7 +169,7 @@ impl Restored {
             .map_or(self.snapshot.index, |entry| entry.index)
     }
 
-    /// Checks that this machine can have written it.
+    /// Checks that a correct replica could have written this state.
     ///
     /// # Errors
     /// [`Error::Restored`] names the first fault.

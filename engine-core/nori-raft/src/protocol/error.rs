@@ -17,7 +17,7 @@ pub enum Error {
         /// What is wrong.
         fault: ConfigFault,
     },
-    /// What storage handed back cannot have been written by this machine; no machine was built.
+    /// The restored state cannot have been written by a correct replica. No machine was built.
     #[error("restored raft state is corrupt at index {index}: {fault:?}")]
     Restored {
         /// Index at which it was seen.
@@ -97,7 +97,7 @@ pub enum Misuse {
     Impostor,
     /// A term or an index beyond half of the 64-bit range.
     OutOfRange,
-    /// Entries that do not follow each other in index, or fall in term.
+    /// Entries whose indexes are not consecutive, or whose terms decrease.
     EntryOrder,
     /// An entry of a term above the message's.
     EntryTerm,

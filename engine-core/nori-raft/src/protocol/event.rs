@@ -10,26 +10,26 @@ use super::status::{PeerState, Role};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Event {
-    /// It took another role.
+    /// The replica changed its role.
     RoleChanged {
-        /// The new one.
+        /// The new role.
         role: Role,
         /// In this term.
         term: Term,
     },
-    /// It moved to another term.
+    /// The replica moved to another term.
     TermChanged {
-        /// The new one.
+        /// The new term.
         term: Term,
     },
-    /// It knows another leader, or none.
+    /// The replica learned of another leader, or no longer knows a leader.
     LeaderChanged {
-        /// The new one.
+        /// The new leader, if known.
         leader: Option<NodeId>,
         /// In this term.
         term: Term,
     },
-    /// It voted. The vote is sent only once it is durable.
+    /// The replica voted. The vote is sent only once it is durable.
     VoteCast {
         /// The candidate.
         candidate: NodeId,
@@ -38,33 +38,33 @@ pub enum Event {
     },
     /// More of the log is committed.
     CommitAdvanced {
-        /// Up to here.
+        /// The new commit index.
         commit_index: LogIndex,
     },
     /// Entries that conflicted with the leader's were dropped.
     LogTruncated {
-        /// From here on.
+        /// The first dropped index.
         from: LogIndex,
     },
-    /// Another configuration is in force, as [`Raft::configuration`](crate::Raft::configuration)
-    /// says.
+    /// The configuration in force changed. [`Raft::configuration`](crate::Raft::configuration)
+    /// returns the new one.
     ConfigurationChanged {
         /// Its entry, or the snapshot that brought it.
         index: LogIndex,
     },
-    /// A leader treats a peer differently.
+    /// A leader changed a peer's replication state.
     PeerStateChanged {
         /// The peer.
         peer: NodeId,
         /// The peer's new state.
         state: PeerState,
     },
-    /// It fell asleep: the group is idle.
+    /// The replica went to sleep because the group is idle.
     Quiesced {
         /// In this term.
         term: Term,
     },
-    /// It woke.
+    /// The replica woke up.
     Woke {
         /// In this term.
         term: Term,
@@ -78,7 +78,7 @@ pub enum Event {
     },
     /// Every peer was asked for the missing entries, and none sent them: they may be compacted
     /// there. If the host's state machine holds them durably, the host can compact this log past
-    /// them. Repeated while it stays so.
+    /// them. The event repeats while the repair is stalled.
     RepairStalled,
     /// All missing entries are back, and durable.
     Repaired,

@@ -1,4 +1,4 @@
-//! What goes into the machine and what comes out of it.
+//! The inputs and outputs of the machine.
 //!
 //! **Invariant: the machine has no other inputs and outputs**, so the arguments of
 //! [`Raft::new`](crate::Raft::new) and the list of (time, input) reproduce a run.
@@ -14,18 +14,18 @@ use super::event::Event;
 use super::message::Message;
 use super::recovery::Recovery;
 
-/// The host's name for a proposal; the machine only hands it back.
+/// The host's id for a proposal; the machine only hands it back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ProposalId(pub u64);
 
-/// The host's name for a read; the machine only hands it back.
+/// The host's id for a read; the machine only hands it back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ReadId(pub u64);
 
-/// The name of one write. Numbers grow by one from 1; the term is the replica's when it was issued.
+/// The id of one write. Numbers grow by one from 1; the term is the replica's when it was issued.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct WriteId {
-    /// Its number; first, so that ids order by it.
+    /// The write's number. It is the first field, so that ids are ordered by it.
     pub number: u64,
     /// The term it was issued in.
     pub term: Term,
@@ -34,11 +34,13 @@ pub struct WriteId {
 /// How a read is made linearizable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReadMode {
-    /// By a round of heartbeats (dissertation §6.4). Trusts no clock.
+    /// Confirms leadership with a round of heartbeats (dissertation §6.4). Does not rely on clocks.
     Linearizable,
-    /// By the leader's lease where it holds (dissertation §6.4.1), else by a round.
+    /// Uses the leader's lease if it is valid (dissertation §6.4.1), and a round of heartbeats
+    /// otherwise.
     Lease,
-    /// At this replica. If it does not lead, it asks the leader for the index (dissertation §6.4).
+    /// Reads at this replica. If it is not the leader, it asks the leader for the read index
+    /// (dissertation §6.4).
     Follower {
         /// Whether the leader's lease is enough.
         lease: bool,
@@ -94,7 +96,7 @@ pub enum Input {
     },
     /// Append a command. Answered by [`Output::Appended`] or [`Output::Dropped`].
     Propose {
-        /// For the answer.
+        /// The id that the answer carries.
         proposal: ProposalId,
         /// The command.
         command: Bytes,
@@ -104,7 +106,7 @@ pub enum Input {
     /// leader leaves a joint configuration by itself, the change is complete when the next
     /// configuration is applied.
     ChangeMembership {
-        /// For the answer.
+        /// The id that the answer carries.
         proposal: ProposalId,
         /// What to change.
         change: MembershipChange,
@@ -112,17 +114,17 @@ pub enum Input {
     /// Hand the leadership over. Answered by [`Output::Transferred`] or [`Output::Dropped`]; until
     /// then proposals are refused and leases do not hold (dissertation §3.10).
     Transfer {
-        /// For the answer.
+        /// The id that the answer carries.
         proposal: ProposalId,
         /// To this voter.
         to: NodeId,
     },
-    /// Ask from which index on a read is linearizable. Answered by [`Output::ReadReady`] or
+    /// Request the read index for a linearizable read. Answered by [`Output::ReadReady`] or
     /// [`Output::ReadRefused`].
     Read {
-        /// For the answer.
+        /// The id that the answer carries.
         read: ReadId,
-        /// By which means.
+        /// How the read is made linearizable.
         mode: ReadMode,
     },
     /// The write survives any crash from now on. Report each write, in any order: a write counts
@@ -132,12 +134,12 @@ pub enum Input {
     Applied(LogIndex),
     /// An [`Output::FetchEntries`] was done.
     EntriesFetched {
-        /// As asked.
+        /// Copied from the request.
         reader: Reader,
-        /// As asked.
+        /// Copied from the request.
         from: LogIndex,
-        /// Consecutive entries from `from` on, one at least, as the log holds them; `None`: they
-        /// cannot be read.
+        /// One or more consecutive entries of the log, starting at `from`. `None` if they cannot be
+        /// read.
         entries: Option<Entries>,
     },
     /// Durable entries cannot be read back from the log any more. They are written again, from
@@ -147,7 +149,7 @@ pub enum Input {
     Compact(LogIndex),
     /// An [`Output::ExportSnapshot`] was done; `None`: it failed.
     SnapshotExported {
-        /// For whom.
+        /// The peer that needs the snapshot.
         to: NodeId,
         /// What the export covers.
         snapshot: Option<SnapshotMeta>,
@@ -187,14 +189,14 @@ pub enum Input {
         /// When the leader's node was last heard of.
         heard: Mono,
     },
-    /// The host's clock went back, or may have stopped: the leader's lease ends. A jump that shows
-    /// in the times of inputs is detected without this.
+    /// The host's clock went back, or may have stopped: the leader's lease ends. The replica itself
+    /// detects jumps that are visible in the times of its inputs.
     ClockJumped,
     /// The time of [`Raft::poll_timeout`](crate::Raft::poll_timeout) came. Harmless when early.
     Timeout,
-    /// An operator says that a majority of the voters is lost for good: lead without it. Entries
-    /// that no survivor holds are lost, acknowledged ones among them. The replica leads soon,
-    /// unless it hears of a later term.
+    /// An operator declares a majority of the voters permanently lost, and asks this replica to
+    /// lead without them. Entries that no survivor holds are lost, even if they were acknowledged.
+    /// The replica leads soon, unless it hears of a later term.
     Recover(Recovery),
 }
 
@@ -205,9 +207,9 @@ pub enum Output {
     Persist(Persist),
     /// Send a message. Losing it is allowed.
     Send {
-        /// To whom.
+        /// The recipient.
         to: NodeId,
-        /// What.
+        /// The message.
         message: Message,
     },
     /// Apply these entries, in order, after all earlier ones. Committed and locally durable.
@@ -217,26 +219,26 @@ pub enum Output {
     },
     /// Read durable entries back from the log. Answered by [`Input::EntriesFetched`], once.
     FetchEntries {
-        /// Their consumer; for the answer.
+        /// The consumer of the entries. The answer carries it back.
         reader: Reader,
         /// The first one.
         from: LogIndex,
         /// The last one wanted.
         up_to: LogIndex,
-        /// Bytes of entries after which to stop; one entry is always wanted.
+        /// Stop after this many bytes of entries, but always read at least one entry.
         bytes_max: u64,
     },
     /// A proposal was appended to the log here. It has taken effect once this (term, index) is
     /// applied, and is lost if an entry of another term is applied at that index.
     Appended {
-        /// Which.
+        /// The proposal's id.
         proposal: ProposalId,
-        /// Where.
+        /// The term and index of its entry.
         version: Version,
     },
     /// A proposal was not appended and never will be.
     Dropped {
-        /// Which.
+        /// The proposal's id.
         proposal: ProposalId,
         /// Why.
         reason: Refusal,
@@ -250,14 +252,14 @@ pub enum Output {
     },
     /// Serve the read from any state at or after this index.
     ReadReady {
-        /// Which.
+        /// The read's id.
         read: ReadId,
         /// The state machine must have applied this.
         index: LogIndex,
     },
     /// The read cannot be served here.
     ReadRefused {
-        /// Which.
+        /// The read's id.
         read: ReadId,
         /// Why.
         reason: Refusal,
@@ -274,19 +276,19 @@ pub enum Output {
     /// Install the snapshot that was received, after all entries handed out before. Answered by
     /// [`Input::SnapshotInstalled`]; no entry is handed out until then.
     InstallSnapshot {
-        /// Which.
+        /// The snapshot's position.
         snapshot: SnapshotMeta,
     },
-    /// For logs, meters and pictures.
+    /// An event for logs, metrics and visualisations.
     Event(Event),
 }
 
 /// One atomic write to the log. Its parts take effect in the order of the fields.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Persist {
-    /// Its name for [`Input::Durable`].
+    /// The id to report in [`Input::Durable`].
     pub write: WriteId,
-    /// Replaces the stored one.
+    /// Replaces the stored hard state.
     pub hard_state: Option<HardState>,
     /// A snapshot replaced the log: all stored entries are void, and the log continues after this
     /// position.

@@ -32,9 +32,9 @@ pub enum Body {
     },
     /// The answer.
     PreVoteReply {
-        /// As asked.
+        /// Copied from the request.
         campaign: Term,
-        /// Whether it would.
+        /// Whether the sender would grant its vote.
         granted: bool,
     },
     /// `RequestVote` of Raft §5.2, in the message's term.
@@ -51,12 +51,12 @@ pub enum Body {
     Append(Append),
     /// The answer.
     AppendReply(AppendReply),
-    /// A heartbeat that asks the follower to stop its clock. Answered like a heartbeat, and also by
-    /// [`QuiesceReply`](Self::QuiesceReply) if the follower agrees.
+    /// A heartbeat that asks the follower to stop its election timer and sleep. Answered like a
+    /// heartbeat, and also by [`QuiesceReply`](Self::QuiesceReply) if the follower agrees.
     Quiesce(Quiesce),
-    /// The sender sleeps until it hears something.
+    /// The sender agrees, and sleeps until a message wakes it.
     QuiesceReply {
-        /// The round that asked.
+        /// The heartbeat round of the request.
         round: u64,
     },
     /// The leader hands over: campaign at once, without a pre-vote (dissertation §3.10).
@@ -74,13 +74,13 @@ pub enum Body {
         /// The round in which the leader told the candidate to campaign.
         round: u64,
     },
-    /// "From which index on are reads linearizable?" (dissertation §6.4).
+    /// Asks the leader for a read index (dissertation §6.4).
     ReadIndex(ReadIndex),
     /// The leader's answer.
     ReadIndexReply {
-        /// As asked.
+        /// The request that this answers.
         question: ReadIndex,
-        /// From here on.
+        /// The read index: the reads may be served once it is applied.
         index: LogIndex,
     },
     /// The sender lost these entries of its log and asks for them.
@@ -89,12 +89,13 @@ pub enum Body {
     Entries(LogPiece),
 }
 
-/// A follower's question to the leader: from which index on its reads are linearizable.
+/// A follower's request to the leader for a read index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReadIndex {
-    /// Drawn when the asking replica started, so that it ignores answers to questions from before.
+    /// Chosen at random when the requesting replica starts, so that it ignores answers to requests
+    /// from before a restart.
     pub nonce: u64,
-    /// Its number; an answer serves every read that arrived before the question was sent.
+    /// The request's number. An answer serves every read that arrived before the request was sent.
     pub number: u64,
     /// Whether the leader's lease is enough.
     pub lease: bool,
@@ -127,16 +128,17 @@ pub struct Append {
 /// A leader's heartbeat that asks to sleep.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quiesce {
-    /// The end of the leader's log, all of it committed and at every peer.
+    /// The end of the leader's log. The whole log is committed and stored on every peer.
     pub at: Version,
-    /// The round of heartbeats that this is.
+    /// The number of this heartbeat round.
     pub round: u64,
 }
 
 /// A follower's answer to an [`Append`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppendReply {
-    /// The round of the append that this answers: the sender followed the leader after it began.
+    /// The heartbeat round of the append that this answers. It proves that the sender still
+    /// followed the leader after that round began.
     pub round: u64,
     /// The result.
     pub outcome: AppendOutcome,

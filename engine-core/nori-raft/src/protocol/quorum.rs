@@ -81,7 +81,7 @@ impl MajorityQuorum<'_> {
             values.sort_unstable();
             return values[voters - self.size()];
         }
-        // Sorting this many would allocate memory: each is compared with all instead.
+        // Sorting this many values would allocate, so compare each value with all others instead.
         let at_least = |value| self.0.iter().filter(|voter| of(**voter) >= value).count();
         let values = self.0.iter().map(|voter| of(*voter));
         values
@@ -124,7 +124,7 @@ impl JointQuorum<'_> {
     }
 }
 
-/// Voters up to which their values are sorted on the stack.
+/// The largest number of voters whose values are sorted on the stack.
 const INLINE: usize = 16;
 
 #[cfg(test)]

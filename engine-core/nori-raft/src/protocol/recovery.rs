@@ -5,14 +5,15 @@ use alloc::vec::Vec;
 use norikv_types::{NodeId, Term, Version};
 use serde::{Deserialize, Serialize};
 
-/// What an operator and the survivors say about a group that lost its majority.
+/// Information from the operator and the survivors about a group that lost its majority.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recovery {
     /// Nodes that never come back.
     pub gone: Vec<NodeId>,
     /// The latest term that any survivor knows.
     pub term: Term,
-    /// The newest entry that any survivor knows to be committed; the default: there is none.
+    /// The newest entry that any survivor knows to be committed, or the default value if there is
+    /// none.
     pub committed: Version,
 }
 
@@ -26,7 +27,7 @@ pub enum RecoveryFault {
     /// The voters that are not gone can elect a leader.
     #[error("the group still has a majority without the nodes that are gone")]
     HasMajority,
-    /// The replica is on a node that is called gone.
+    /// The replica's own node is listed as gone.
     #[error("the replica itself is on a node that is called gone")]
     Gone,
     /// The replica is no member, or a witness, which has no commands.
@@ -38,10 +39,10 @@ pub enum RecoveryFault {
     /// A snapshot is being installed.
     #[error("the replica is installing a snapshot")]
     Installing,
-    /// Another survivor knows that an entry is committed which is not in this log.
+    /// This log lacks an entry that another survivor knows to be committed.
     #[error("the replica lacks committed entries that another survivor has")]
     Behind,
-    /// No message can carry the next term.
+    /// The next term would exceed the largest term that a message may carry.
     #[error("no term is left")]
     NoTerm,
 }

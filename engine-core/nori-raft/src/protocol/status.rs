@@ -11,17 +11,17 @@ use super::configuration::Configuration;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Role {
-    /// Takes the leader's log.
+    /// Replicates the leader's log.
     Follower,
     /// Asks whether a campaign could succeed.
     PreCandidate,
     /// Asks for votes.
     Candidate,
-    /// Its log is the group's.
+    /// Accepts proposals and replicates its log to the group.
     Leader,
 }
 
-/// How a leader treats a peer.
+/// The state of a leader's replication to a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PeerState {
@@ -56,7 +56,7 @@ pub struct Status {
     pub durable_index: LogIndex,
     /// Up to here it is committed.
     pub commit_index: LogIndex,
-    /// Term of the entry there; 0 where the log is damaged and does not tell.
+    /// The term of the entry at `commit_index`, or 0 if it is unknown because the log is damaged.
     pub commit_term: Term,
     /// Up to here entries were handed out for application.
     pub handed_out_index: LogIndex,
@@ -73,7 +73,7 @@ pub struct Status {
 pub struct PeerStatus {
     /// The peer.
     pub id: NodeId,
-    /// How it is treated.
+    /// The peer's replication state.
     pub state: PeerState,
     /// Up to here its log matches the leader's and is durable.
     pub match_index: LogIndex,

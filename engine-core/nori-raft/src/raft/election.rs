@@ -43,8 +43,8 @@ impl Raft {
         self.count_votes();
     }
 
-    /// Asks for votes in the next term; its own counts once it is durable. `transfer_round` is the
-    /// round in which the leader told this replica to campaign, if it did.
+    /// Asks for votes in the next term; its own vote counts once it is durable. `transfer_round` is
+    /// the round in which the leader told this replica to campaign, if it did.
     pub(super) fn campaign(&mut self, transfer_round: Option<u64>) {
         assert!(
             self.term < TERM_MAX,
@@ -62,8 +62,8 @@ impl Raft {
         self.send_to_voters(&body);
     }
 
-    /// Votes for itself and asks no other node: in `alone`, the configuration that it will lead by,
-    /// it is the only voter.
+    /// Votes for itself and asks no other node, because it is the only voter in its new
+    /// configuration, `alone`.
     pub(super) fn campaign_alone(&mut self, alone: Box<Configuration>) {
         self.timer.restart(&self.config, self.now);
         self.cast_vote(self.config.id);

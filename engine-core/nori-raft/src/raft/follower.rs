@@ -21,7 +21,7 @@ impl Raft {
         self.timer.heard(&self.config, self.now);
     }
 
-    /// An append of this term or a later one, checked.
+    /// Handles a validated append of this term or a later one.
     pub(super) fn receive_append(&mut self, from: NodeId, term: Term, append: Append) {
         let Append {
             prev,
@@ -99,7 +99,7 @@ impl Raft {
         }
     }
 
-    /// Drops the entries at and above `from`. Returns whether another configuration is in force.
+    /// Drops the entries at and above `from`. Returns whether the configuration in force changed.
     pub(super) fn truncate(&mut self, from: LogIndex) -> bool {
         self.log.truncate(from);
         self.repair.truncate(from);
@@ -107,8 +107,8 @@ impl Raft {
         self.membership.truncate(from)
     }
 
-    /// Tells the leader how much of its log is here. With `all` the answer waits until everything
-    /// received is durable; without it, it says what is durable now.
+    /// Tells the leader how much of its log this replica has. If `all` is set, the answer waits
+    /// until everything received is durable. Otherwise it reports the currently durable index.
     pub(super) fn acknowledge(&mut self, round: u64, all: bool) {
         if !matches!(self.role, RoleState::Follower) {
             return;
@@ -130,7 +130,7 @@ impl Raft {
     /// Answers the leader once the write `needs` is durable.
     fn reply(&mut self, needs: u64, reply: AppendReply) {
         // Even a rejection counts as support for the leader. A replica that may have forgotten a
-        // vote in a later term must not give it.
+        // vote in a later term must not support the leader.
         if let Some(leader) = self.leader.filter(|_| !self.is_amnesic()) {
             self.send_after(needs, leader, Body::AppendReply(reply));
         }

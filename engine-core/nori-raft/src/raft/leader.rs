@@ -28,7 +28,7 @@ impl LeaderState {
         }
     }
 
-    /// Whether nothing is under way and every peer holds the log up to `last`, which is all of it.
+    /// Whether nothing is in progress and every peer holds the whole log, which ends at `last`.
     pub(super) fn is_quiet(&self, last: LogIndex) -> bool {
         self.transfer.is_none() && self.reads.is_idle() && self.replication.is_quiet(last)
     }
@@ -135,7 +135,7 @@ impl Raft {
         version
     }
 
-    /// If the heartbeat is due: steps down without a quorum, else begins a round.
+    /// If the heartbeat is due, begins a new round, or steps down if no quorum answers.
     pub(super) fn heartbeat(&mut self) {
         let RoleState::Leader(leader) = &mut self.role else {
             return;
@@ -170,7 +170,7 @@ impl Raft {
         self.confirm_rounds();
     }
 
-    /// A leader's replication, and the parts of the replica that it sends appends with.
+    /// Borrows a leader's replication state together with the sender for its appends.
     #[inline]
     pub(super) fn replication(&mut self) -> Option<(&mut Replication, AppendSender<'_>)> {
         let RoleState::Leader(leader) = &mut self.role else {
@@ -188,7 +188,7 @@ impl Raft {
         Some((&mut leader.replication, sender))
     }
 
-    /// An answer of this term, checked.
+    /// Handles a validated reply to an append of this term.
     pub(super) fn receive_append_reply(&mut self, from: NodeId, reply: AppendReply) {
         let RoleState::Leader(leader) = &mut self.role else {
             return;
@@ -232,7 +232,7 @@ impl Raft {
         }
     }
 
-    /// Commits what a quorum holds durably.
+    /// Commits the entries that a quorum holds durably.
     pub(super) fn advance_commit(&mut self) {
         let RoleState::Leader(leader) = &self.role else {
             return;

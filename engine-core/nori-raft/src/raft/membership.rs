@@ -45,8 +45,8 @@ impl Raft {
         }
     }
 
-    /// What a leader does once a configuration is committed: it leaves a joint one, and steps down
-    /// when it is no voter.
+    /// Called when a configuration is committed. The leader leaves a joint configuration, and steps
+    /// down if it is no longer a voter.
     pub(super) fn configuration_committed(&mut self) {
         let RoleState::Leader(leader) = &self.role else {
             return;

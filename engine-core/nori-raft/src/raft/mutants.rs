@@ -59,7 +59,7 @@ pub(super) fn trusts_clock() -> bool {
     breaks(Mutant::LeaseOutlivesPause)
 }
 
-/// Answers a read that was `queued` for a round at once.
+/// Answers a read immediately although it was `queued` for a heartbeat round.
 pub(super) fn answer_without_round(raft: &mut Raft, queued: bool) {
     if queued && breaks(Mutant::ReadWithoutARound) {
         raft.confirm_rounds();

@@ -67,7 +67,7 @@ impl Raft {
         true
     }
 
-    /// A leader's heartbeat that asks to sleep, checked as the append that it is.
+    /// Handles the leader's request to sleep, which was validated as an append.
     pub(super) fn receive_quiesce(&mut self, from: NodeId, term: Term, quiesce: Quiesce) {
         let Quiesce { at, round } = quiesce;
         // The request is out of date if the leader has begun a later round.
@@ -110,7 +110,7 @@ impl Raft {
     fn fall_asleep(&mut self) {
         self.quiescence.fall_asleep();
         if let RoleState::Leader(leader) = &mut self.role {
-            // No round renews it during sleep.
+            // No heartbeat round renews the lease during sleep.
             leader.reads.end_lease();
         }
         self.outbox.event(Event::Quiesced { term: self.term });

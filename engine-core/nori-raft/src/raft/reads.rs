@@ -28,7 +28,7 @@ impl Raft {
         }
     }
 
-    /// A replica asks on behalf of its reads.
+    /// Handles another replica's request for a read index.
     pub(super) fn receive_read_index(&mut self, from: NodeId, question: ReadIndex) {
         self.leader_read(ReadOrigin::Remote(from, question), question.lease);
     }
@@ -41,14 +41,14 @@ impl Raft {
         }
     }
 
-    /// The answer of the leader of this term, checked.
+    /// Handles a validated read index reply from this term's leader.
     pub(super) fn receive_read_index_reply(
         &mut self,
         from: NodeId,
         question: ReadIndex,
         index: LogIndex,
     ) {
-        // No read waits for an earlier leader: they were refused when it changed.
+        // No read waits for an earlier leader: they were refused when the leader changed.
         if self.leader == Some(from) {
             self.follower_reads
                 .answered(question, index, &mut self.outbox);
@@ -75,7 +75,7 @@ impl Raft {
         }
     }
 
-    /// The clock is in doubt: the lease ends.
+    /// Ends the lease because the clock may be unreliable.
     pub(super) fn end_lease(&mut self) {
         #[cfg(feature = "mutants")]
         if mutants::trusts_clock() {
@@ -86,7 +86,7 @@ impl Raft {
         }
     }
 
-    /// As a leader, finds out from which index on a read is linearizable.
+    /// Determines the read index of a linearizable read. Only the leader does this.
     fn leader_read(&mut self, origin: ReadOrigin, lease: bool) {
         let RoleState::Leader(leader) = &mut self.role else {
             return;

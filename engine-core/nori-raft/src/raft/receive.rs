@@ -1,4 +1,4 @@
-//! Passes a peer's message, checked, to its sub-protocol.
+//! Dispatches a peer's validated message to its sub-protocol.
 //!
 //! **Invariant: a message's term is acted on before its content** (Raft §5.1).
 

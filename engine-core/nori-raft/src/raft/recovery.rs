@@ -6,7 +6,7 @@
 //! durable log is a majority, and its earlier entries are committed with that entry (Raft §5.4.2).
 //! The other survivors become learners.
 //!
-//! Entries that only the lost nodes held are lost, acknowledged ones among them. The survivors'
+//! Entries that only the lost nodes held are lost, even if they were acknowledged. The survivors'
 //! logs do not show such a loss, so a host does this only when an operator asks for it.
 
 use alloc::boxed::Box;

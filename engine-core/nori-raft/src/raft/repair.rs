@@ -98,8 +98,8 @@ impl Raft {
         let mut helped = self.repair.learn_hole_end(piece, leader_term, &self.log);
         let mut prev = piece.prev;
         for (at, entry) in piece.entries.iter().enumerate() {
-            // The entry before it here may conflict with the committed log: then this one does not
-            // follow it.
+            // The local entry before this one may conflict with the committed log. In that case
+            // this entry does not continue the local log.
             let follows = self.log.contains(prev) && !self.repair.is_unknown(prev.index);
             let offer = Offer {
                 entry,

@@ -92,8 +92,8 @@ impl Raft {
         self.outbox.send(to, self.term, Body::TimeoutNow { round });
     }
 
-    /// The leader of `term`, checked, wants this replica to take over: it campaigns at once,
-    /// without a pre-vote.
+    /// Handles a validated request from the leader of `term` to take over. This replica campaigns
+    /// at once, without a pre-vote.
     pub(super) fn receive_timeout_now(&mut self, from: NodeId, term: Term, round: u64) {
         if term < self.term {
             return;

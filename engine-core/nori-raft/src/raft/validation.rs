@@ -107,8 +107,8 @@ impl Raft {
         Ok(())
     }
 
-    /// A replica that lacks commands must never pass for one that has them all, even if the
-    /// configuration that made it a witness was rolled back.
+    /// A replica that lacks commands must never be mistaken for a replica with a complete log, even
+    /// if the configuration that made it a witness was rolled back.
     ///
     /// # Errors
     /// A command for a witness, or none for another member.
@@ -131,7 +131,7 @@ impl Raft {
     }
 
     /// # Errors
-    /// `at` contradicts what is committed, or what the leader of this term sent itself.
+    /// `at` contradicts a committed entry, or an entry that this term's leader sent earlier.
     fn check_agreement(&self, term: Term, at: Version) -> Result<(), Misuse> {
         if at.index > self.commit_index
             && (term > self.term || at.index > self.follower.received_index())

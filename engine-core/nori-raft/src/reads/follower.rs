@@ -1,11 +1,11 @@
 //! Reads at a replica that does not lead (dissertation §6.4).
 //!
-//! **Invariant: a read is served here only at an index that the leader confirmed for a question
-//! sent after the read arrived.** The leader treats a question like a read of its own. One question
-//! is under way at a time and stands for every read that came before it; later reads wait for the
-//! next one. A question that got no answer is asked again under a new number, and then also stands
-//! for the reads that came since. Numbers begin again when a replica restarts, so a question also
-//! carries a nonce that is drawn at each start.
+//! **Invariant: a read is served here only at an index that the leader confirmed for a read index
+//! request (a *question*) sent after the read arrived.** The leader treats a question like a local
+//! read. One question is in flight at a time, and it covers every read that arrived before it.
+//! Later reads wait for the next question. An unanswered question is sent again under a new number,
+//! and then also covers the reads that arrived since. Numbers start over when a replica restarts,
+//! so a question also carries a random nonce that is chosen at each start.
 
 use alloc::collections::VecDeque;
 
@@ -25,14 +25,14 @@ pub(crate) struct FollowerReads {
     /// The newest one that was answered.
     answered: u64,
     asked_at: Mono,
-    /// In order of arrival; the numbers never fall along it.
+    /// Ordered by arrival, so question numbers never decrease.
     waiting: VecDeque<Waiting>,
 }
 
 #[derive(Debug)]
 struct Waiting {
     read: ReadId,
-    /// The first question that came after it.
+    /// The number of the first question that is sent after the read arrived.
     number: u64,
     /// Whether the leader's lease is enough for it.
     lease: bool,

@@ -1,10 +1,10 @@
-//! The leader's lease: how long reads need no round.
+//! The leader's lease, during which reads need no round of heartbeats.
 //!
 //! **Invariant: while a lease holds no other leader can exist.** A follower that answered a round
 //! ignores candidates for the minimum election timeout after it received the round, which was after
 //! the leader sent it. So the lease counts from the *send* time of the newest round that a quorum
 //! answered, and is shorter than that timeout by the clock drift allowed (dissertation §6.4.1). It
-//! ends when the leader steps down, and when the leader's clock is in doubt.
+//! ends when the leader steps down, and when the leader's clock may be unreliable.
 
 use alloc::collections::VecDeque;
 use core::time::Duration;
@@ -81,7 +81,7 @@ pub(crate) fn clock_jumped(before: Mono, now: Mono, config: &Config) -> bool {
     now < before || (now > before && now.since(before) > SKIPPED_BEATS * config.heartbeat_interval)
 }
 
-/// Heartbeats that a leader may miss before its clock is in doubt.
+/// Heartbeats that a leader may miss before its clock is considered unreliable.
 const SKIPPED_BEATS: u32 = 2;
 
 #[cfg(test)]

@@ -24,7 +24,7 @@ pub(super) struct ReadQueue {
     confirmed: u64,
     /// Arrived before an entry of this term was committed.
     deferred: Vec<ReadOrigin>,
-    /// In order of arrival; rounds never fall along it.
+    /// Ordered by arrival, so round numbers never decrease.
     waiting: VecDeque<Waiting>,
 }
 
@@ -45,7 +45,7 @@ struct Waiting {
 }
 
 impl ReadQueue {
-    /// No read waits, and `round`, the newest one, is over.
+    /// Creates an empty queue whose newest round, `round`, is finished.
     pub(super) fn resumed(round: u64) -> Self {
         Self {
             round,
@@ -66,7 +66,7 @@ impl ReadQueue {
         });
     }
 
-    /// Nothing of this term is committed yet.
+    /// Defers a read until an entry of this term is committed.
     pub(super) fn defer(&mut self, origin: ReadOrigin) {
         self.deferred.push(origin);
     }
@@ -130,7 +130,8 @@ impl ReadQueue {
         self.round
     }
 
-    /// Every read here that got no answer. Other replicas refuse theirs when the leader changes.
+    /// Returns all unanswered local reads. Other replicas refuse their own reads when the leader
+    /// changes.
     pub(super) fn into_unanswered(self) -> impl Iterator<Item = ReadId> {
         let waiting = self.waiting.into_iter().map(|waiting| waiting.origin);
         waiting

@@ -15,13 +15,13 @@ pub(crate) struct Offer<'a> {
     pub(crate) entry: &'a Entry,
     /// The entry after it in the sender's log, where known.
     pub(crate) next: Option<&'a Entry>,
-    /// It follows an entry here, and the sender leads or knows it to be committed.
+    /// The entry follows a local entry, and the sender is the leader or knows it to be committed.
     pub(crate) trusted: bool,
     /// The sender leads the current term.
     pub(crate) from_leader: bool,
 }
 
-/// What became of an [`Offer`].
+/// The outcome of an [`Offer`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Verdict {
     /// It filled a hole.
@@ -82,8 +82,9 @@ impl Repair {
         verdict
     }
 
-    /// A piece that begins right after a hole names the hole's last entry in `prev`. Returns
-    /// whether this was learnt. `leader_term` is the current term if the sender leads it.
+    /// Learns the term of a hole's last entry from the `prev` of a piece that begins right after
+    /// the hole. Returns whether it did. `leader_term` is the current term if the sender is its
+    /// leader.
     pub(crate) fn learn_hole_end(
         &mut self,
         piece: &LogPiece,
@@ -113,8 +114,8 @@ impl Repair {
     }
 }
 
-/// Judges an offer for the next missing entry of `hole`. Notes in the hole if only the entry after
-/// it can prove the offer.
+/// Judges an offer for the next missing entry of `hole`. If the offer can only be verified by the
+/// entry after the hole, records that in `hole`.
 fn judge(
     hole: &mut Hole,
     offer: Offer<'_>,

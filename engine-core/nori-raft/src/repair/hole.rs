@@ -5,14 +5,14 @@ use norikv_types::{LogIndex, Term};
 /// A stretch of entries that cannot be read.
 #[derive(Debug)]
 pub(super) struct Hole {
-    /// The first entry that is not durable again.
+    /// The first entry that has not been rewritten durably yet.
     pub(super) from: LogIndex,
     pub(super) up_to: LogIndex,
     /// The entries before and after it have the same term, so all of it has that term.
     pub(super) is_term_known: bool,
     /// Up to here peers have sent the entries.
     pub(super) filled: LogIndex,
-    /// What a peer's log says of the last entry, by the entry after it.
+    /// Evidence about the last entry, derived from the entry after it in a peer's log.
     pub(super) end: HoleEnd,
     /// The write that stores the repaired entries.
     pub(super) write: u64,
@@ -23,7 +23,7 @@ pub(super) struct Hole {
 pub(super) enum HoleEnd {
     /// Nothing, and no peer was asked.
     Unknown,
-    /// A peer sent it without the entry after it: that one is asked for first.
+    /// A peer sent the last entry without its successor, so the successor is requested first.
     Asked,
     /// Its term: a log with the same next entry has the same entry here (log matching, Raft §5.3).
     Term(Term),

@@ -21,15 +21,15 @@ pub(crate) struct AppendSender<'a> {
 }
 
 impl Replication {
-    /// Sends every peer what it lacks, as far as its window allows. `durable` is the leader's
+    /// Sends every peer its missing entries, as far as its window allows. `durable` is the leader's
     /// durable index.
     #[inline]
     pub(crate) fn replicate(&mut self, durable: LogIndex, sender: &mut AppendSender<'_>) {
         let last = sender.log.last_index();
         for peer in &mut self.peers {
-            // A witness gets only what is durable here. If this replica lost entries in a crash
-            // that only the witness has, the witness would refuse every candidate, and it cannot
-            // lead itself.
+            // A witness gets only entries that are durable on the leader. Otherwise a crash could
+            // leave entries on the witness alone. The witness would then refuse every candidate,
+            // and it cannot lead itself.
             let last = match peer.witness {
                 true => last.min(durable),
                 false => last,
@@ -58,8 +58,8 @@ impl Replication {
         }
     }
 
-    /// The host read entries back for the peer `id`, or could not. Sends them if they are still
-    /// next.
+    /// Handles the result of a read from the host's log for the peer `id`. Sends the entries if
+    /// they are still the next ones that the peer needs.
     pub(crate) fn fetched(
         &mut self,
         id: NodeId,

@@ -32,7 +32,8 @@ pub(crate) struct Acknowledgement {
 }
 
 impl FollowerState {
-    /// At the start of a term: what is committed is in every later leader's log (Raft §5.4.3).
+    /// The state at the start of a term. Committed entries are in every later leader's log (Raft
+    /// §5.4.3).
     pub(crate) const fn new(commit_index: LogIndex) -> Self {
         Self {
             received_index: commit_index,
@@ -69,8 +70,9 @@ impl FollowerState {
         leader_commit.min(self.received_index)
     }
 
-    /// What to tell the leader. With `all` the acknowledgement covers everything received; without
-    /// it, what is durable now. `intact`: up to here the log has no missing entries.
+    /// Builds the acknowledgement for the leader. If `all` is set, it covers everything received.
+    /// Otherwise it covers the entries that are durable now. The log has no missing entries up to
+    /// `intact`.
     #[inline]
     pub(crate) fn acknowledgement(
         &self,

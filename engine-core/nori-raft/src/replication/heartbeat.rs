@@ -52,8 +52,8 @@ impl Replication {
     }
 }
 
-/// The next multiple of the heartbeat `interval` after `now`: heartbeats of all groups of a node
-/// fall on the same moments, so that one frame a peer carries them all.
+/// The next multiple of the heartbeat `interval` after `now`. This aligns the heartbeats of all
+/// groups on a node, so that one frame per peer carries them all.
 #[must_use]
 pub fn next_beat(interval: Duration, now: Mono) -> Mono {
     let interval = u64::try_from(interval.as_nanos()).unwrap_or(u64::MAX);

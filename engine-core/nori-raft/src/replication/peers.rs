@@ -18,7 +18,8 @@ impl Replication {
     ) {
         let leaves_at = now + REMOVAL_GRACE_TIMEOUTS * config.election_timeout_max;
         let members = configuration.members();
-        // A removed witness gets nothing: it would no longer count as a witness and get commands.
+        // Drop a removed witness at once. It would no longer be marked as a witness, so it would be
+        // sent commands.
         let before = self.peers.len();
         self.peers
             .retain(|peer| !peer.witness || members.contains(&peer.id));
@@ -50,7 +51,7 @@ impl Replication {
         }
     }
 
-    /// Drops removed members that had time to learn of it.
+    /// Drops removed members that have had time to learn of their removal.
     pub(super) fn forget_removed(&mut self, now: Mono) {
         let before = self.peers.len();
         self.peers

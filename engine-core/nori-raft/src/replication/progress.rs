@@ -21,11 +21,12 @@ pub(super) struct Peer {
     pub(super) id: NodeId,
     /// Up to here its log matches the leader's and is durable.
     pub(super) match_index: LogIndex,
-    /// Up to here its log matches, durable or not, by its last answer.
+    /// Up to here its log matches, durable or not, according to its last answer.
     received_index: LogIndex,
-    /// The last index of the snapshot that it is installing, by its last answer.
+    /// The last index of the snapshot that it is installing, according to its last answer.
     installing: Option<LogIndex>,
-    /// Ignore answers to earlier rounds: a previous replica sent them, which was lost or removed.
+    /// Answers to rounds before this one are ignored. They come from a previous replica on that
+    /// node, which was lost or removed.
     pub(super) since_round: u64,
     /// Newest round it answered.
     pub(super) acked_round: u64,
@@ -34,7 +35,8 @@ pub(super) struct Peer {
     pub(super) progress: Progress,
     /// It gets entries without their commands.
     pub(super) witness: bool,
-    /// Set if it was removed: until then it gets entries, so that it learns of its removal.
+    /// Set if the peer was removed. It gets entries until this time, so that it learns of its
+    /// removal.
     pub(super) leaves_at: Option<Mono>,
     /// The first of the entries that are being read back for it.
     pub(super) fetching: Option<LogIndex>,
@@ -42,7 +44,7 @@ pub(super) struct Peer {
     pub(super) unreadable: LogIndex,
 }
 
-/// How a peer is treated.
+/// A peer's replication state.
 #[derive(Debug)]
 pub(super) enum Progress {
     Probe {
@@ -58,7 +60,7 @@ pub(super) enum Progress {
     Snapshot(SnapshotTransfer),
 }
 
-/// How far a snapshot is on its way.
+/// The stage of a snapshot transfer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum SnapshotTransfer {
     /// The host exports it.
@@ -147,7 +149,7 @@ impl Peer {
         }
     }
 
-    /// It answered something of this term.
+    /// Records the peer's answer to a message of this term.
     pub(super) fn answered(&mut self, round: u64, now: Mono) {
         self.last_contact = now;
         self.acked_round = self.acked_round.max(round);
@@ -165,7 +167,7 @@ impl Peer {
     ) {
         self.match_index = self.match_index.max(matched);
         if round > self.acked_round {
-            // What it received by an older round may have been lost in a crash since.
+            // This may decrease: a crash can lose entries that the peer had received earlier.
             self.received_index = received;
             self.installing = installing;
         } else if round == self.acked_round {
@@ -176,7 +178,8 @@ impl Peer {
         let start = start.max(self.unreadable);
         match &mut self.progress {
             Progress::Probe { next_index, .. } => {
-                // A guess that was compacted here cannot be probed any more: believe the peer.
+                // If the guessed index was compacted here, it cannot be probed. Trust the peer's
+                // report.
                 if received.next() >= *next_index || next_index.prev() < start {
                     self.replicate_from(received.next());
                 }
@@ -221,8 +224,8 @@ impl Peer {
         }
     }
 
-    /// It lacks the entry at `prev_index`; the logs may agree up to `agreed`. Stale if nothing
-    /// under way has that `prev_index`.
+    /// Handles a rejection: the peer lacks the entry at `prev_index`, and the logs may agree up to
+    /// `agreed`. The rejection is stale if no message in flight has that `prev_index`.
     pub(super) fn rejected(&mut self, prev_index: LogIndex, agreed: LogIndex) {
         let stale = match &self.progress {
             Progress::Probe { next_index, .. } => prev_index != next_index.prev(),

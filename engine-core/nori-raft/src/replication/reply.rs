@@ -16,7 +16,7 @@ pub(crate) struct Advance {
 }
 
 impl Replication {
-    /// Updates a peer's progress by an answer of this term, checked.
+    /// Updates a peer's progress from a validated reply of this term.
     #[inline]
     pub(crate) fn receive_reply(
         &mut self,
@@ -44,7 +44,7 @@ impl Replication {
             } => peer.accepted(reply.round, match_index, received_index, installing, start),
             AppendOutcome::Rejected { prev_index, hint } => {
                 let agreed = match hint.index < start {
-                    // This log begins after the hint: believe the peer.
+                    // The leader's log begins after the hint, so trust the peer's hint.
                     true => hint.index,
                     false => log.agreement_before(hint).index,
                 };

@@ -7,8 +7,8 @@ use super::progress::{Peer, Progress, SnapshotTransfer};
 use crate::protocol::{Event, Outbox, Output, PeerState, SnapshotMeta};
 
 impl Replication {
-    /// The host exported a snapshot for a peer, or failed to: then it is asked again after the
-    /// peer's next answer.
+    /// Handles the result of a snapshot export for a peer. A failed export is requested again after
+    /// the peer's next answer.
     pub(crate) fn snapshot_exported(&mut self, to: NodeId, snapshot: Option<SnapshotMeta>) {
         if let Some(peer) = self.peer_mut(to)
             && matches!(
