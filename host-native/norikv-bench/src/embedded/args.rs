@@ -92,7 +92,8 @@ impl EmbeddedArgs {
                 fs::write(&path, text).with_context(|| format!("writing {}", path.display()))
             };
             write("embedded.json", &json)?;
-            write("embedded.md", &report.text())?;
+            let page = format!("# Figures of the embedded store\n\n{}", report.text());
+            write("embedded.md", &page)?;
             write("embedded.svg", &report.svg()?)?;
         }
         let failed = report.failures.len();

@@ -50,7 +50,8 @@ pub(crate) fn run(args: &ClusterArgs, out: &mut dyn Write) -> Result<()> {
     let (json, text) = (report.json()?, tables::markdown(&report, args.threads));
     write!(out, "{}", if args.json { &json } else { &text })?;
     if let Some(folder) = &args.out {
-        for (name, content) in [("cluster.json", json), ("cluster.md", text)] {
+        let page = format!("# Figures of the cluster\n\n{text}");
+        for (name, content) in [("cluster.json", json), ("cluster.md", page)] {
             let path = folder.join(name);
             fs::write(&path, content).with_context(|| format!("writing {}", path.display()))?;
         }
