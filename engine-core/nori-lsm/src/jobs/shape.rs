@@ -1,8 +1,8 @@
 //! How large levels may be, and how many lanes they may have.
 //!
-//! The last level holds nearly everything; each level above may hold a `level_ratio`th of the one
-//! below, times its lanes. Levels that would be smaller than `level_base_bytes` stay empty: level 0
-//! is compacted straight into the first level that is not, the *base*.
+//! The last level holds nearly all data. The target size of each level above it is that of the next
+//! level divided by `level_ratio`, and applies to each lane. A level stays empty if its target is
+//! below `level_base_bytes`. The first level in use is the *base*; level 0 is compacted into it.
 //!
 //! **The cost model.** If a slot is merged whenever it has K runs, each incoming byte is rewritten
 //! about F / K times on its way down. F is the fan-out: the bytes below for each byte of a run. On
@@ -40,7 +40,7 @@ impl Shape {
         let mut target = last;
         for level in (1..LEVEL_MAX).rev() {
             target /= ratio;
-            // A level that is in use stays in use down to half that size.
+            // A level in use is given up only below half of `level_base_bytes`.
             let least = match levels.lanes(level).is_empty() {
                 true => options.level_base_bytes,
                 false => options.level_base_bytes / 2,

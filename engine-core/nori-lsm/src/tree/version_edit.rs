@@ -39,7 +39,7 @@ pub(crate) struct VersionEdit {
     /// New keyspaces with their names.
     pub(crate) keyspaces: Vec<(u16, Arc<str>)>,
     pub(crate) dropped_keyspaces: Vec<u16>,
-    /// Value files that tables of this edit are the first to point into.
+    /// New value files: only tables of this edit point into them.
     pub(crate) values: Vec<(u64, ValueFileMeta)>,
 }
 
@@ -47,15 +47,15 @@ pub(crate) struct VersionEdit {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LiveTable {
     pub(crate) level: u8,
-    /// In level 0 its run; a higher run is newer. In other levels its lane; the newer of two
-    /// versions of a key is in the higher lane.
+    /// The table's run in level 0, or its lane in other levels. A higher run or lane holds the
+    /// newer version of a key.
     pub(crate) run: u64,
     pub(crate) number: u64,
     pub(crate) meta: TableMeta,
     /// When its newest entry was written. Recorded only if tables are dropped by age.
     pub(crate) born: Option<WallMs>,
-    /// Numbers of the value files that it points into, ascending, each with the bytes of the values
-    /// that it points to.
+    /// The value files that the table points into, as (file number, referenced bytes), in
+    /// ascending order of the numbers.
     pub(crate) refs: Vec<(u64, u64)>,
 }
 
@@ -79,7 +79,7 @@ pub(crate) struct LiveSet {
     pub(crate) tables: BTreeMap<(u8, u64), LiveTable>,
     /// By number.
     pub(crate) values: BTreeMap<u64, LiveValues>,
-    /// Each guard with the uppermost level that it cuts; it cuts all levels below too.
+    /// Maps each guard key to a level. The guard divides that level and all levels below it.
     pub(crate) guards: BTreeMap<Bytes, u8>,
     /// The log has to hold everything from this LSN on; 0: there may be no log.
     pub(crate) log_from: Lsn,
@@ -186,7 +186,7 @@ impl VersionEdit {
         let mut reader = Reader::new(bytes);
         let mut edit = Self::default();
         let mut last = 0;
-        // How many added tables the fields REFS and BORN have passed.
+        // Positions in the list of added tables, for the next REFS field and the next BORN field.
         let mut referring = 0;
         let mut noted = 0;
         while !reader.is_empty() {
@@ -341,7 +341,7 @@ impl LiveSet {
             }
         }
         for id in &edit.dropped_keyspaces {
-            // A base lists dropped keyspaces without having added them.
+            // The first edit of a manifest lists dropped keyspaces that no edit has added.
             if let Some(name) = self.keyspaces.remove(id) {
                 self.numbers.remove(&name);
             }
@@ -399,7 +399,7 @@ impl LiveSet {
         }
     }
 
-    /// Whether `id` is a table or value file of it.
+    /// Whether `id` is a live table or value file.
     pub(crate) fn names(&self, id: ObjectId) -> bool {
         match id.kind {
             ObjectKind::Table => {
@@ -480,7 +480,7 @@ fn values(reader: &mut Reader<'_>) -> Option<ValueFileMeta> {
     })
 }
 
-/// Numbers of value files and bytes: ascending, one pair at least.
+/// Reads one or more pairs of (value file number, bytes), in ascending order of the numbers.
 fn refs(reader: &mut Reader<'_>) -> Option<Vec<(u64, u64)>> {
     let mut refs: Vec<(u64, u64)> = Vec::new();
     while refs.is_empty() || !reader.is_empty() {
