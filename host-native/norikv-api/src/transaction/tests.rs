@@ -71,7 +71,7 @@ fn a_transaction_reads_as_documented() {
 #[test]
 fn what_is_wrong_is_named() {
     for (json, what) in [
-        (r#"{"compare":[{"key":"a"}]}"#, "compare[0]: of exists"),
+        (r#"{"compare":[{"key":"a"}]}"#, "compare[0]: exactly one"),
         (r#"{"compare":[{"exists":true}]}"#, "compare[0]: key"),
         (
             r#"{"compare":[{"key":"a","exists":true,"value":"1"}]}"#,
