@@ -21,7 +21,7 @@ fn an_answer_of_s3_becomes_a_sentence() {
         "listing the objects in s3://b/f failed: It does not exist; make the bucket first"
     );
     let wrong = answer("403 Forbidden", "SignatureDoesNotMatch", "Check your key");
-    assert!(wrong.contains("Check your key; may these keys"), "{wrong}");
+    assert!(wrong.contains("Check your key; check that"), "{wrong}");
 }
 
 #[test]

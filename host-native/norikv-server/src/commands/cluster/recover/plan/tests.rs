@@ -80,7 +80,7 @@ fn the_survivor_with_the_newest_log_goes_on() {
     let said = plan.to_string();
     assert!(said.starts_with("3 of 5 groups lost"), "{said}");
     assert!(said.contains("Lost entirely"), "{said}");
-    assert!(said.contains(": group 2. It begins anew"), "{said}");
+    assert!(said.contains(": group 2. Each restarts empty"), "{said}");
 }
 
 #[test]
