@@ -66,12 +66,14 @@ impl Workspace {
         if words.first().is_none_or(|program| program != "cargo") {
             return Ok(Some(command.to_owned()));
         }
-        self.check(terminal, command)?;
+        // The program checks its own arguments when it runs, after the shell has expanded them.
+        let (cargo, arguments) = command.split_once(" -- ").unwrap_or((command, ""));
+        self.check(terminal, cargo)?;
         let own = words
             .iter()
             .map(String::as_str)
             .take_while(|it| *it != "--");
-        let arguments = command.split_once(" -- ").map_or("", |(_, it)| it.trim());
+        let arguments = arguments.trim();
         let program = self.check_names(&own.collect::<Vec<_>>())?;
         Ok(program.map(|program| match program.is_bin() {
             true => format!("{} {arguments}", program.name),
