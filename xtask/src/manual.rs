@@ -21,7 +21,7 @@ use std::sync::Mutex;
 use std::thread;
 
 use anyhow::{Result, ensure};
-use xshell::{Shell, cmd};
+use xshell::Shell;
 
 use crate::tools;
 use cargo::Workspace;
@@ -74,7 +74,7 @@ fn check_prose(shell: &Shell) -> Result<()> {
     let terminal = Terminal::open(&workspace, 0)?;
     let mut checked = BTreeSet::new();
     let mut faults = Vec::new();
-    for page in every_page(shell)? {
+    for page in tools::every_page(shell)? {
         for span in markdown::spans(&shell.read_file(&page)?) {
             for command in span.text.split(" && ") {
                 if workspace.knows(command)
@@ -89,15 +89,6 @@ fn check_prose(shell: &Shell) -> Result<()> {
     println!("{:>4} command lines in prose parsed", checked.len());
     ensure!(faults.is_empty(), "{}", faults.join("\n"));
     Ok(())
-}
-
-/// The paths of all Markdown files of the repository.
-fn every_page(shell: &Shell) -> Result<Vec<String>> {
-    let listed = cmd!(
-        shell,
-        "git ls-files --cached --others --exclude-standard *.md"
-    );
-    Ok(listed.quiet().read()?.lines().map(String::from).collect())
 }
 
 /// Pages that are followed at once. Most of their time is spent waiting for elections and disks.

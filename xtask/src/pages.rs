@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use xshell::{Shell, cmd};
+use xshell::Shell;
 
 use crate::site::Outline;
 use crate::tools;
@@ -20,12 +20,7 @@ fn links(page: &str) -> impl Iterator<Item = &str> {
 
 /// Every page of the repository, by its path.
 fn pages(shell: &Shell) -> Vec<String> {
-    let listed = cmd!(
-        shell,
-        "git ls-files --cached --others --exclude-standard *.md"
-    );
-    let listed = listed.quiet().read().expect("git lists the pages");
-    let pages: Vec<String> = listed.lines().map(str::to_owned).collect();
+    let pages = tools::every_page(shell).expect("git lists the pages");
     assert!(pages.len() > 20, "{pages:?}");
     pages
 }

@@ -35,7 +35,7 @@ pub(crate) fn run(shell: &Shell, only: Option<&str>, list: bool) -> Result<()> {
         let components = tools::target_dir(shell).join("components");
         let _env = shell.push_env("NORIKV_COMPONENTS", components);
         // Cargo builds the whole workspace before it runs the tests, including this binary.
-        let binary = tools::target_dir(shell).join("ci/norikv");
+        let binary = tools::tested_binary(shell);
         let _binary = shell.push_env("NORIKV_BIN", binary);
         Ok(cmd!(
             shell,
@@ -47,7 +47,7 @@ pub(crate) fn run(shell: &Shell, only: Option<&str>, list: bool) -> Result<()> {
     steps.add("clients in other languages", || clients::run(shell));
     steps.add("commands of the manual", || manual::run(shell));
     steps.add("references", || {
-        let binary = tools::target_dir(shell).join("ci/norikv");
+        let binary = tools::tested_binary(shell);
         reference::run(shell, Some(binary), false)
     });
     steps.add("site", || {
@@ -138,7 +138,7 @@ fn released(shell: &Shell) -> Result<()> {
         return Ok(());
     }
     // Built by the step that runs the tests.
-    let binary = tools::target_dir(shell).join("ci/norikv");
+    let binary = tools::tested_binary(shell);
     Ok(cmd!(shell, "{check} all").env("NORIKV", binary).run()?)
 }
 
@@ -146,7 +146,7 @@ fn released(shell: &Shell) -> Result<()> {
 fn in_chromium(shell: &Shell) -> Result<()> {
     let chromium = tools::chromium(shell)?;
     let components = tools::target_dir(shell).join("components");
-    let binary = tools::target_dir(shell).join("ci/norikv");
+    let binary = tools::tested_binary(shell);
     let edge = tools::target_dir(shell).join("ci/norikv-edge");
     let _dir = shell.push_dir("web-demo");
     let _chromium = shell.push_env("CHROMIUM", chromium);

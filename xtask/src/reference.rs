@@ -21,7 +21,7 @@ pub(crate) fn run(shell: &Shell, binary: Option<PathBuf>, write: bool) -> Result
         Some(binary) => std::path::absolute(binary)?,
         None => {
             cmd!(shell, "cargo build --profile ci -p norikv-server").run()?;
-            tools::target_dir(shell).join("ci/norikv")
+            tools::tested_binary(shell)
         }
     };
     let pages = [

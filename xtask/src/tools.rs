@@ -51,6 +51,20 @@ pub(crate) fn files_under(folder: &Path) -> Result<Vec<String>> {
     Ok(files)
 }
 
+/// The paths of all Markdown files of the repository.
+pub(crate) fn every_page(shell: &Shell) -> Result<Vec<String>> {
+    let listed = cmd!(
+        shell,
+        "git ls-files --cached --others --exclude-standard *.md"
+    );
+    Ok(listed.quiet().read()?.lines().map(String::from).collect())
+}
+
+/// The `norikv` binary that the step of the tests builds.
+pub(crate) fn tested_binary(shell: &Shell) -> PathBuf {
+    target_dir(shell).join("ci/norikv")
+}
+
 /// Builds the server and the harness that drives its processes; returns where they are.
 pub(crate) fn build_chaos(shell: &Shell) -> Result<[PathBuf; 2]> {
     cmd!(

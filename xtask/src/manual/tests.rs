@@ -3,6 +3,8 @@ use std::path::{Path, PathBuf};
 
 use super::markdown::{self, Code};
 use super::notes::{Note, Page};
+use xshell::cmd;
+
 use super::*;
 use crate::clients;
 
@@ -35,7 +37,7 @@ fn something_runs_every_block() {
     let shell = tools::at_root().unwrap();
     let doctested = doctested(&shell);
     let (mut blocks, mut not_run) = (0, Vec::new());
-    for path in every_page(&shell).unwrap() {
+    for path in tools::every_page(&shell).unwrap() {
         let file = fs::canonicalize(shell.current_dir().join(&path)).unwrap();
         let page = followed().find(|page| page.path == path);
         for block in markdown::blocks(&fs::read_to_string(&file).unwrap()) {
