@@ -39,6 +39,19 @@ fn every_operation_of_a_command_has_a_row_with_its_first_byte() {
     assert_eq!(documented, encoded);
 }
 
+/// The bytes of the `nth` example of `peer-frames.md`, from 0. Each line begins with bytes in hex.
+pub(crate) fn example_of_peer_frames(nth: usize) -> Vec<u8> {
+    let byte = |word: &str| {
+        u8::from_str_radix(word, 16)
+            .ok()
+            .filter(|_| word.len() == 2)
+    };
+    let lines = PEER_FRAMES.split("```").nth(2 * nth + 1).unwrap().lines();
+    lines
+        .flat_map(|line| line.split_whitespace().map_while(byte))
+        .collect()
+}
+
 /// The first two cells of each row of the table whose first column is headed `heading`.
 pub(crate) fn rows<'a>(page: &'a str, heading: &str) -> impl Iterator<Item = (&'a str, &'a str)> {
     let (_, table) = page.split_once(&format!("\n| {heading} |")).unwrap();

@@ -132,4 +132,5 @@ fn the_layout_of_protocol_1_is_as_written_in_docs() {
             0x14
         ]
     );
+    assert_eq!(frames[0].2[..], crate::tests::example_of_peer_frames(1));
 }

@@ -50,6 +50,20 @@ fn ran(config: SimConfig, millis: u64) -> Simulation {
 }
 
 #[test]
+fn the_page_shows_the_bytes_of_the_golden_file() {
+    let page = include_str!("../../../../docs/formats/trace.md");
+    let example = page.rsplit("```").nth(1).expect("an example");
+    // Each line has an offset, bytes in hex, two spaces and a comment.
+    let after_offsets = example
+        .lines()
+        .filter_map(|line| line.trim_start().split_once(' '));
+    let columns = after_offsets.filter_map(|(_, rest)| rest.trim_start().split("  ").next());
+    let bytes = columns.flat_map(|bytes| bytes.split(' '));
+    let bytes = bytes.map(|byte| u8::from_str_radix(byte, 16).expect("hex"));
+    assert_eq!(bytes.collect::<Vec<_>>(), GOLDEN);
+}
+
+#[test]
 fn the_worked_example_is_written_and_read_as_it_is_described() {
     let written = example();
     assert_eq!(

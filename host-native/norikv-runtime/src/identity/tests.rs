@@ -51,8 +51,19 @@ fn claim(folder: &Path, config: &NodeConfig) -> Result<Directory, Error> {
     Identity::claim(folder, config, DirectoryId(0x99))
 }
 
+/// The bytes in the page's example: each line has an offset, bytes in hex, two spaces and a comment.
+fn documented() -> Vec<u8> {
+    let page = include_str!("../../../../docs/formats/identity.md");
+    let lines = page.split("```").nth(1).expect("an example").lines();
+    let columns = lines.filter_map(|line| line.trim_start().split("  ").nth(1));
+    let bytes = columns.flat_map(|bytes| bytes.split(' '));
+    let bytes = bytes.map(|byte| u8::from_str_radix(byte, 16).expect("hex"));
+    bytes.collect()
+}
+
 #[test]
 fn an_identity_is_written_as_the_documented_bytes() {
+    assert_eq!(documented(), GOLDEN);
     assert_eq!(identity(founder()).encode(), GOLDEN);
     assert_eq!(Identity::decode(&GOLDEN), Some(identity(founder())));
 }

@@ -37,6 +37,7 @@ const BEGINNING: Beginning = Beginning {
 #[test]
 fn an_introduction_is_written_as_the_documented_bytes() {
     let golden = [&FOUNDING[..], &MAP].concat();
+    assert_eq!(crate::tests::example_of_peer_frames(0), golden);
     assert_eq!(introduction().encode()[..], golden);
     assert_eq!(Introduction::decode(&golden), Some(introduction()));
 }
