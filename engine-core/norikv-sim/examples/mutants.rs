@@ -235,7 +235,8 @@ fn table(hunts: &[Hunt]) -> String {
         "\n{} mutants, {survivors} survive; seeds: median {median}, worst {worst}.\n",
         hunts.len()
     );
-    text += "\nNo run meets these within its seeds, or a run bears them; tests of their own crates show them:\n\n\
+    text += "\nSimulated runs trigger these mutants too rarely, or tolerate them. \
+             Tests in their own crates catch them:\n\n\
              | mutant | what it does | crate |\n|---|---|---|\n";
     for mutant in Mutant::ALL
         .iter()

@@ -139,23 +139,23 @@ mutants! {
     VotesTwice: "nori-raft", Cluster, "grants a second vote in a term";
     /// Against Raft §5.1, figure 2: "updated on stable storage before responding to RPCs". The most
     /// common bug of young implementations.
-    VoteNotDurable: "nori-raft", Cluster, "says a vote before it is durable";
+    VoteNotDurable: "nori-raft", Cluster, "sends a vote before it is durable";
     /// Against Raft §5.4.2, figure 8.
     CommitsOldTerm: "nori-raft", Cluster,
         "commits an entry of an earlier term by counting replicas";
     /// Against dissertation §6.4.1: the follower may have answered late, or its answer may have
     /// been delayed.
     LeaseFromReceive: "nori-raft", Cluster,
-        "counts the lease from the receipt of answers, not from the sending of the round";
+        "starts the lease when the replies arrive, not when the heartbeat round was sent";
     /// Against dissertation §6.4.1: a leader that was paused or cut off keeps its old lease.
-    LeaseNeverEnds: "nori-raft", Cluster, "serves reads by a lease that has run out";
+    LeaseNeverEnds: "nori-raft", Cluster, "serves reads under an expired lease";
     /// Against Raft §5.3, figure 2.
     AckBeforeDurable: "nori-raft", Cluster, "acknowledges entries before they are durable";
     /// A leader must keep sending until it knows that every follower has all entries.
     SleepsWhileBehind: "nori-raft", Cluster,
         "puts a group to sleep while a follower lacks entries";
     /// Against dissertation §6.4.1: a leader that sleeps does not renew its lease.
-    LeaseWhileAsleep: "nori-raft", Cluster, "a leader that wakes takes its lease for valid";
+    LeaseWhileAsleep: "nori-raft", Cluster, "treats its lease as valid when it wakes as leader";
     /// Against Raft §5.4.1.
     NoLogCheck: "nori-raft", Cluster, "grants a vote to a candidate whose log is behind";
     /// After a restart the node can vote again in the same term. Upstream's servers stored neither
@@ -165,253 +165,268 @@ mutants! {
     CountsOldVotes: "nori-raft", Unit, "counts votes of an earlier term";
     /// Against dissertation §4.2.3 and §6.4.1: a lease is safe only if voters ignore candidates
     /// while they hear from their leader.
-    VotesDuringALease: "nori-raft", Cluster, "grants votes while it hears its leader";
+    VotesDuringALease: "nori-raft", Cluster,
+        "grants votes although it recently heard from its leader";
     /// A restarted voter has forgotten that it recently heard from a leader.
     RestartForgetsTheLease: "nori-raft", Cluster,
-        "votes right after a restart, though it may just have renewed a lease";
+        "votes right after a restart, although it may just have renewed the leader's lease";
     /// Raft §5.3: upstream's servers accepted acknowledgements of any term.
-    AckWithoutTermCheck: "nori-raft", Unit, "takes acknowledgements of earlier terms for its own";
+    AckWithoutTermCheck: "nori-raft", Unit, "accepts acknowledgements from earlier terms";
     /// The ABA problem of asynchronous storage: a late completion for entries that were truncated
     /// and appended again.
     CutWritesCount: "nori-raft", Unit,
-        "counts a finished write for entries that a later write replaces";
+        "treats entries as durable although a later write replaces them";
     /// Dissertation §6.4: a new leader does not know yet what is committed.
     ReadBeforeFirstCommit: "nori-raft", Cluster,
         "answers reads before an entry of its term is committed";
     /// A heartbeat round that was sent before the read arrived proves nothing about later moments.
     /// A single round counter for all reads has this bug.
     ReadJoinsRoundUnderWay: "nori-raft", Unit,
-        "confirms a read by a round that was sent before the read came";
+        "confirms a read with a heartbeat round that was sent before the read arrived";
     /// Raft §8.
-    ReadWithoutARound: "nori-raft", Cluster, "answers reads without asking whether it still leads";
+    ReadWithoutARound: "nori-raft", Cluster,
+        "answers reads without confirming that it is still the leader";
     /// Dissertation §6.4: a follower asks the leader, since its own commit index may be behind.
     FollowerDoesNotAsk: "nori-raft", Cluster,
-        "serves reads at a follower by its own commit index, without asking the leader";
+        "serves follower reads at its own commit index, without asking the leader";
     /// The leader's answer to an earlier read may lack writes that were committed since.
     FollowerJoinsQuestion: "nori-raft", Unit,
-        "serves a read at a follower by a question that was asked before the read came";
+        "serves a follower read with a read index that was requested before the read arrived";
     /// Raft §5.3: a majority of all voters, in which the leader counts once.
-    LeaderCountsTwice: "nori-raft", Cluster, "counts itself twice when it looks for a majority";
+    LeaderCountsTwice: "nori-raft", Cluster,
+        "counts itself twice when it computes the commit index";
     /// Dissertation §4.1: a server uses the latest configuration in its log, committed or not.
-    ConfigurationAtCommit: "nori-raft", Unit,
-        "goes by a new configuration only once it is committed";
+    ConfigurationAtCommit: "nori-raft", Unit, "uses a new configuration only once it is committed";
     /// Raft §6: agreement needs majorities of both configurations.
     JointByOneHalf: "nori-raft", Unit,
-        "takes a majority of the new voters for one of both halves";
+        "requires only a majority of the incoming voters in a joint configuration";
     /// Dissertation §4.2.1: new servers join as non-voting members.
     LearnerCounts: "nori-raft", Unit, "counts learners towards the commit index";
     /// The bug in single-server changes (raft-dev, 2015): the majorities of two uncommitted
     /// configurations need not overlap.
     ChangesBeforeFirstCommit: "nori-raft", Unit,
-        "changes the members before an entry of its term, or the change before, is committed";
+        "changes the membership before an entry of its term, or the previous change, is committed";
     /// Raft figure 13: a snapshot includes the latest configuration.
-    SnapshotForgetsMembers: "nori-raft", Unit, "keeps its old configuration over a snapshot";
+    SnapshotForgetsMembers: "nori-raft", Unit,
+        "keeps its old configuration when it installs a snapshot";
     /// Raft §6: a leader that manages a cluster without itself does not count itself.
     RemovedLeaderCounts: "nori-raft", Unit,
-        "counts itself, and leads on, in a configuration without it";
+        "stays leader and counts itself after it is removed from the configuration";
     /// A witness votes and acknowledges, and holds no data.
     WitnessGetsCommands: "nori-raft", Unit, "sends commands to witnesses";
     /// Dissertation §6.4.1 assumes bounded clock drift; a jump of the clock exceeds every bound.
-    LeaseOutlivesPause: "nori-raft", Unit,
-        "goes by its lease after a pause or a jump of its clock";
+    LeaseOutlivesPause: "nori-raft", Unit, "keeps its lease after a pause or a clock jump";
     /// Dissertation §3.10: once a transfer is given up, its delayed messages must have no effect.
     StaleTransferHeeded: "nori-raft", Unit,
-        "campaigns and votes for a transfer that the leader gave up";
+        "campaigns and votes for a leadership transfer that the leader aborted";
     /// Raft §5.3 compares index and term.
     PrevTermNotCompared: "nori-raft", Cluster,
-        "accepts entries without comparing the term of the entry before them";
+        "accepts entries without comparing the term of the preceding entry";
     /// Raft figure 2, receiver step 3: only a conflict truncates the log. Otherwise repeated and
     /// delayed messages remove acknowledged entries.
-    DelayedAppendCuts: "nori-raft", Cluster, "cuts its log behind the last entry of a delayed append";
+    DelayedAppendCuts: "nori-raft", Cluster,
+        "truncates its log after the last entry of a delayed append";
     /// Raft figure 2, receiver step 5: "index of last new entry".
     CommitsUnverified: "nori-raft", Cluster,
-        "commits up to the end of its log, not of what the leader verified";
+        "limits the commit index by the end of its log, not by the last matching entry";
     /// A follower acknowledges only the entries that match the leader's log, not its whole log.
-    AcksWholeLog: "nori-raft", Cluster, "acknowledges entries that are not the leader's";
+    AcksWholeLog: "nori-raft", Cluster,
+        "acknowledges its whole log, even entries that do not match the leader's";
     /// Raft figure 13, step 6: "retain log entries following it". Upstream's compaction dropped them.
-    SnapshotDropsTail: "nori-raft", Unit, "drops the entries behind a snapshot with those below";
+    SnapshotDropsTail: "nori-raft", Unit, "also drops the entries after a snapshot";
     /// Alagappan et al., FAST '18: an acknowledged entry may be committed.
-    VotesWhileDamaged: "nori-raft", Cluster, "votes though it lost entries that it acknowledged";
+    VotesWhileDamaged: "nori-raft", Cluster, "votes although it lost entries that it acknowledged";
     /// The same paper: an acknowledgement covers every earlier entry.
-    AcksWhatItLost: "nori-raft", Unit, "acknowledges entries behind one that it lost";
+    AcksWhatItLost: "nori-raft", Unit, "acknowledges entries that follow a lost entry";
     /// A peer's entry at that index may come from another leader and never have been committed.
     RepairTakesAnyTerm: "nori-raft", Unit, "repairs its log with entries of any term";
     /// The entries after a lost one were acknowledged, too.
-    RepairCuts: "nori-raft", Cluster, "stores what it repaired as if it cut what follows";
+    RepairCuts: "nori-raft", Cluster,
+        "stores repaired entries as an append, which truncates the entries after them";
     /// The log may have been replaced while it was read.
-    FetchedOfAnyTerm: "nori-raft", Unit, "uses entries that it read back whatever their term";
+    FetchedOfAnyTerm: "nori-raft", Unit,
+        "uses entries read back from the log without checking their term";
     /// A log's writes may finish in any order.
     LaterWriteCompletesEarlier: "nori-raft", Unit,
-        "takes a write that finished for all that were issued before it";
+        "marks all earlier writes as complete when a later write completes";
     /// The commit index may lie above entries that were lost.
-    AppliesWhatItLost: "nori-raft", Unit, "hands out what is committed though it lost entries of it";
+    AppliesWhatItLost: "nori-raft", Unit,
+        "applies up to the commit index although entries below it are lost";
     /// Entries that wait for a slow state machine would fill the memory.
-    ApplierFlooded: "nori-raft", Unit, "hands out entries however many are not applied";
+    ApplierFlooded: "nori-raft", Unit, "ignores the limit on entries that wait to be applied";
     /// Raft §5.3: "decrements nextIndex and retries".
-    NeverStepsBack: "nori-raft", Cluster, "asks again at the place that the follower refused";
+    NeverStepsBack: "nori-raft", Cluster, "probes again at the index that the follower rejected";
 
     /// An empty directory may replace that of a node that has voted. The node's second vote can
     /// then elect a leader that lacks acknowledged writes.
     FoundsUnasked: "norikv-node", Cluster,
-        "takes an empty directory for that of a new cluster, without asking the other nodes";
+        "founds a new cluster on an empty directory without asking the other nodes";
     /// One power cut can leave two of three replicas unsure of their state, and they may hold the
     /// only copies.
     ErasesVoterInDoubt: "norikv-node", Cluster,
-        "erases a replica whose vote is in doubt before a confirmed leader has it as a learner";
+        "erases a replica whose vote is in doubt before a confirmed leader makes it a learner";
     /// Nodes with different settings place keys and count majorities differently.
-    HearsOtherClusters: "norikv-node", Cluster, "hears nodes that were made with other settings";
+    HearsOtherClusters: "norikv-node", Cluster,
+        "accepts peers that have different cluster settings";
     /// Upstream decided compare-and-set at the proposal: 16 of 16 concurrent ones succeeded.
-    CasNotDecidedAtApply: "norikv-node", Cluster, "writes without looking at what was expected";
+    CasNotDecidedAtApply: "norikv-node", Cluster, "applies a compare-and-set without comparing";
     /// If a leader restarts quickly, its followers notice no silence, but it has forgotten that it
     /// was the leader. No simulated run catches this: the lost connection also wakes the groups,
     /// and the new replica campaigns.
     NewStartUnnoticed: "norikv-node", Unit,
-        "leaves groups asleep under a leader that came back as another start";
+        "leaves groups asleep after their leader's node has restarted";
     /// The votes were granted to an earlier replica that had a longer log than the replica that
     /// counts them. Simulated runs catch this mutant, and the next two, only once in hundreds.
     LateVoteCounts: "norikv-node", Unit,
-        "counts votes that were given to an earlier replica of its node";
+        "counts votes that were granted to an earlier replica on the same node";
     /// A node that lags may still rely on the earlier replica of the same node.
     EmptyReplicaVotes: "norikv-node", Unit,
-        "lets an empty replica vote before it has what its leader had when it began";
+        "lets a replica that started empty vote before it has the log that its leader had then";
     /// The leader that added the node again relies on the replica's data.
     OldRemovalCounts: "norikv-node", Unit,
-        "gives a replica up by a configuration though a later one in its log has it again";
+        "removes a replica although a later configuration in its log adds it again";
     /// A repeated request then writes a second time.
-    SessionsIgnored: "norikv-node", Cluster, "executes a named write again when it is repeated";
+    SessionsIgnored: "norikv-node", Cluster,
+        "executes a retried write again despite its idempotency key";
     /// The repetition wrote nothing, so no value has its version.
     RepeatAnsweredAnew: "norikv-node", Cluster,
-        "answers a repeated write with the version of the repetition";
+        "answers a retried write with the version of the retry";
     /// Upstream did not store which request an idempotency key was used for.
     NameBoundToNoRequest: "norikv-node", Unit,
-        "answers another request of the same name with the first one's answer";
+        "treats a different request with the same idempotency key as a retry";
     /// A group remembers a limited number of idempotency keys. An unknown key may have been used
     /// and forgotten.
     NameAgeIgnored: "norikv-node", Unit,
-        "executes a repeated write though its name may have been forgotten";
+        "executes a retried write although its idempotency key may have been forgotten";
     /// Each replica has its own clock, so replicas would disagree on which values have expired.
-    ExpiryByLocalClock: "norikv-node", Cluster, "judges what has ended by its own clock";
+    ExpiryByLocalClock: "norikv-node", Cluster,
+        "expires values by its local clock, not by the replicated time";
     /// The page's cursor then covers an event that the page lacks.
-    WatchSkipsAVersion: "norikv-node", Cluster, "leaves the last event of a page of a watch out";
+    WatchSkipsAVersion: "norikv-node", Cluster, "omits the last event of a watch's page";
     /// The group's time is the highest stamp so far. If the newest stamp counted, a leader whose
     /// clock is behind would bring expired values back. Leaders stamp no earlier than their log,
     /// but those of older versions could.
-    StampGoesBack: "norikv-node", Unit, "takes the stamp of each command for the time";
+    StampGoesBack: "norikv-node", Unit,
+        "sets the replicated time to each command's stamp, even to an older one";
     /// With a leader's clock set back, the group's time would stand still and nothing would expire.
-    StampsByWallClock: "norikv-node", Cluster, "stamps commands with its wall clock alone";
+    StampsByWallClock: "norikv-node", Cluster,
+        "stamps commands with its wall clock, even if the replicated time is ahead";
     /// A watch that was woken for a group has not seen the group's events until it reads them.
     WatchSkipsUnread: "norikv-node", Cluster,
-        "takes a group that a watch is still to read for seen";
+        "moves a watch's cursor past events that the watch has not read";
     /// A cursor is the position after the last event that was delivered.
-    WatchRepeats: "norikv-node", Cluster, "tells the events at the cursor again";
+    WatchRepeats: "norikv-node", Cluster, "delivers the events at a watch's cursor again";
     /// No watch here has seen the events that a snapshot skips.
     WatchOverSnapshot: "norikv-node", Cluster,
-        "goes on with a watch over a snapshot, without what lies under it";
+        "continues a watch across a snapshot and misses the events that it covers";
     /// A watch that begins at the scan's cursor then misses that entry.
-    ScanCursorAhead: "norikv-node", Cluster, "says that a scan read an entry more than it did";
+    ScanCursorAhead: "norikv-node", Cluster,
+        "returns a scan cursor one log entry ahead of the state that the scan read";
     /// Each step of a transaction sees the effects of the steps before it.
     StepsMissEachOther: "norikv-node", Cluster,
-        "has steps read what was there before the transaction";
+        "hides a transaction's earlier steps from its later steps";
     /// The session table is part of the state machine.
     SnapshotWithoutSessions: "norikv-node", Cluster, "leaves the sessions out of snapshots";
     /// Dissertation §6.4, step 4: wait until the read index is applied.
-    ReadsBeforeApplied: "norikv-node", Cluster,
-        "reads before everything up to the read index is applied";
+    ReadsBeforeApplied: "norikv-node", Cluster, "serves a read before its read index is applied";
     /// Upstream: concurrent proposals shared an index and all were acknowledged.
     OutcomeByIndexAlone: "norikv-node", Cluster,
-        "takes the outcome of another term's entry at the same index for its own";
+        "answers a proposal with the outcome of another term's entry at the same index";
     /// A write without an idempotency key must not be proposed twice.
     LostWriteProposedAgain: "norikv-node", Cluster,
-        "proposes a write anew though the first one may yet be applied";
+        "proposes a write again although the first proposal may still be applied";
     /// Upstream's compaction dropped entries that were still needed.
     LogReleasedUnflushed: "norikv-node", Cluster,
-        "releases log that is applied but not flushed";
+        "releases log entries that are applied but not flushed";
     /// An off-by-one error in the applied index.
     RestartAppliesLastAgain: "norikv-node", Cluster,
         "executes the last applied entry again after a restart";
     /// The table at the start of a segment replaces the segments before it.
     TableForgetsVote: "norikv-node", Cluster,
-        "restates a group's term without its vote when the log rotates";
+        "writes a group's term without its vote when the log rotates";
     /// A rewritten entry is not a new one.
     RewriteCuts: "norikv-node", Cluster,
-        "takes a relocated entry for an append that cuts what follows";
+        "replays a relocated entry as an append, which truncates the entries after it";
 
     /// Data in the device's cache does not survive a power cut.
-    CommitUnsynced: "nori-wal", Cluster, "calls a group durable without a sync";
+    CommitUnsynced: "nori-wal", Cluster, "reports a group commit as durable without a sync";
     /// A failed sync may lose data, and a later sync that succeeds does not bring it back.
-    SyncErrorSwallowed: "nori-wal", Cluster, "calls a group durable although its sync failed";
+    SyncErrorSwallowed: "nori-wal", Cluster,
+        "reports a group commit as durable although its sync failed";
     /// The end of a segment names the next segment.
     RotationUnsynced: "nori-wal", Storage, "does not sync the end of a segment at rotation";
     /// Creates and deletes reach the disk in any order.
     ReleaseWithoutBarrier: "nori-wal", Storage,
         "releases segments without a barrier between them";
     /// Bytes that can be read after a crash are not necessarily durable.
-    BridgeUnsynced: "nori-wal", Cluster, "does not sync what opening rewrites";
+    BridgeUnsynced: "nori-wal", Cluster, "does not sync the data that it rewrites during recovery";
     /// Found in other logs: a silent hole.
-    BadRecordSkipped: "nori-wal", Storage, "skips bad records and replays what follows";
+    BadRecordSkipped: "nori-wal", Storage,
+        "skips corrupt records and replays the records after them";
     /// Found in other logs.
     OneSegmentReplayed: "nori-wal", Cluster, "replays only the first segment";
     /// Corruption of acknowledged bytes then looks like a torn tail.
-    WatermarkNotCarried: "nori-wal", Storage, "does not say in its frames how far it had synced";
+    WatermarkNotCarried: "nori-wal", Storage, "writes a stale sync watermark into its frames";
 
     /// The runs of level 0 overlap. If a newer run moves down alone, reads find older versions.
     NewestRunCompactedAlone: "nori-lsm", Storage,
         "compacts the newest run of level 0 below the older ones";
     /// The older of two versions wins.
-    OldestRunFirst: "nori-lsm", Storage, "searches level 0 from its oldest run on";
+    OldestRunFirst: "nori-lsm", Storage, "searches the oldest run of level 0 first";
     /// A deleted key reappears.
     TombstoneDroppedEarly: "nori-lsm", Storage,
-        "drops tombstones though older versions lie further down";
+        "drops tombstones although deeper levels hold older versions";
     /// Found in other engines: during a flush an acknowledged key is not found.
     WaitingMemtablesNotSearched: "nori-lsm", Storage,
         "does not search memtables that wait for their flush";
     /// Found in other engines: the last level is not searched.
     LowerLevelsNotSearched: "nori-lsm", Storage, "searches no level below the first";
     /// A snapshot sees every write up to its sequence number, and none after it.
-    SnapshotSeesLater: "nori-lsm", Storage, "shows a snapshot what was written after it";
+    SnapshotSeesLater: "nori-lsm", Storage, "lets a snapshot see later writes";
     /// Found in other engines.
-    IterGivesDeleted: "nori-lsm", Storage, "gives deleted keys in scans";
+    IterGivesDeleted: "nori-lsm", Storage, "returns deleted keys in scans";
     /// A manifest edit is durable only once it is synced.
     EditUnsynced: "nori-lsm", Storage, "does not sync the manifest";
     /// Found in other engines.
     TablesDeletedBeforeEdit: "nori-lsm", Storage,
-        "deletes the inputs of a compaction before the manifest names the outputs";
+        "deletes the inputs of a compaction before the manifest records the outputs";
     /// The log is the only durable copy of the active memtable.
     UnflushedLogReleased: "nori-lsm", Storage,
-        "releases the log of the active memtable with that of the flushed one";
+        "also releases the log of the active memtable after a flush";
     /// Found in other engines: after a crash a new file overwrites a live one.
-    TableNumberReused: "nori-lsm", Storage, "gives a table the number of another after a restart";
+    TableNumberReused: "nori-lsm", Storage, "reuses table numbers after a restart";
     /// Found in other engines.
-    DamagedReadAsAbsent: "nori-lsm", Storage, "takes a table that cannot be read for an empty one";
+    DamagedReadAsAbsent: "nori-lsm", Storage, "treats an unreadable table as empty";
     /// Found in other engines.
     ObsoleteTablesKept: "nori-lsm", Storage, "never deletes the inputs of a compaction";
     /// A snapshot of a group replaces all of it.
     ReplacedRangeKeepsKeys: "nori-lsm", Cluster,
-        "keeps keys of a range that is replaced by a snapshot without them";
+        "keeps the old keys of a range when a snapshot replaces it";
 
     /// Found in other engines: one flipped byte is a wrong value.
-    BlockNotVerified: "nori-sstable", Storage, "reads blocks without looking at their checksums";
+    BlockNotVerified: "nori-sstable", Storage, "reads blocks without verifying their checksums";
     /// An index search with "greater than" in place of "not less than".
-    BoundaryKeyMissed: "nori-sstable", Storage, "looks for the last key of a block in the next";
+    BoundaryKeyMissed: "nori-sstable", Storage,
+        "looks for the last key of a block in the next block";
     /// A key must be hashed the same way when it is added and when it is looked up.
     FilterHashesPrefix: "nori-sstable", Storage,
         "hashes the first 8 bytes of a key into the filter";
 
     /// SWIM §4.2: a suspect that does not refute is faulty.
-    SuspicionNeverExpires: "nori-swim", Gossip, "waits for ever for a suspect to refute";
+    SuspicionNeverExpires: "nori-swim", Gossip, "never declares a suspect faulty";
     /// SWIM §4.2: only a higher incarnation overrides a suspicion.
     RefutationNotRaised: "nori-swim", Gossip, "refutes without raising its incarnation";
     /// Upstream never passed on the results of indirect probes.
-    IndirectAckDropped: "nori-swim", Unit, "does not pass on what an indirect probe found";
+    IndirectAckDropped: "nori-swim", Unit, "does not forward the ack of an indirect probe";
     /// Upstream sent every gossip message once.
     RumourSentOnce: "nori-swim", Unit, "sends each rumour once";
     /// SWIM §4.2: a member knows its own state, and refutes wrong statements about itself.
     BelievesOthersOfItself: "nori-swim", Gossip,
-        "believes what other members say about it";
+        "accepts gossip about itself instead of refuting it";
     /// After a partition, two halves that consider each other faulty would never merge again.
-    FaultyNeverTriedAgain: "nori-swim", Gossip, "never asks a faulty member whether it is back";
+    FaultyNeverTriedAgain: "nori-swim", Gossip, "never contacts a faulty member again";
     /// SWIM §4.2: an alive message from before the verdict does not override it.
-    OldAliveRevives: "nori-swim", Gossip, "believes old news that a faulty member is alive";
+    OldAliveRevives: "nori-swim", Gossip, "revives a faulty member on a stale alive message";
 }
 
 #[cfg(all(test, feature = "mutants"))]
