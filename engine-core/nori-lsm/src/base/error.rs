@@ -82,7 +82,7 @@ pub enum Error {
         code: u32,
     },
     /// The store was opened to be read only. Nothing was done.
-    #[error("the store is open only to be read")]
+    #[error("the store is read-only")]
     ReadOnly,
     /// The target of a checkpoint, a backup or a restore holds objects already. Nothing was done.
     #[error("the target is not empty")]
@@ -95,14 +95,14 @@ pub enum Error {
     },
     /// Other writes to the keys of an ingestion overtook every attempt to install it. Nothing was
     /// ingested.
-    #[error("others wrote to the same keys meanwhile; nothing was ingested")]
+    #[error("concurrent writes changed the same keys; nothing was ingested")]
     Overtaken,
     /// The location holds no store to read.
     #[error("there is no store")]
     NoStore,
     /// Something that the write depends on has changed since it was read. Nothing was written: read
     /// again and try again.
-    #[error("what was read has changed; nothing was written")]
+    #[error("the data changed after it was read; nothing was written")]
     Conflict,
     /// A batch writes to a keyspace that was dropped. Nothing of it was written.
     #[error("keyspace {keyspace} was dropped")]
@@ -111,7 +111,7 @@ pub enum Error {
         keyspace: u16,
     },
     /// A keyspace cannot have this name, or the default keyspace cannot be dropped.
-    #[error("a name of {bytes} bytes is not one that a keyspace may have here")]
+    #[error("the keyspace name ({bytes} bytes) is not allowed for this operation")]
     KeyspaceName {
         /// Its length.
         bytes: u64,
@@ -123,7 +123,7 @@ pub enum Error {
     KeyspacesFull,
     /// An entry is out of order or out of range. An ingestion rejects only the entry that is out of
     /// order. `replace_ranges` replaces nothing if an entry is out of order or outside the ranges.
-    #[error("entry {index} does not ascend or lies outside the ranges")]
+    #[error("entry {index} is out of order or outside the ranges")]
     BadEntry {
         /// Its number, from 0.
         index: u64,

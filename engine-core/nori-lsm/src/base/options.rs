@@ -152,7 +152,7 @@ impl Options {
     pub fn with_memory(self, bytes: u64) -> Self {
         assert!(
             bytes >= Self::MEMORY_BYTES_MIN,
-            "a store takes MEMORY_BYTES_MIN of memory at least"
+            "the memory budget must be at least MEMORY_BYTES_MIN"
         );
         Self {
             memtable_bytes: bytes / 8,
@@ -178,24 +178,30 @@ impl Options {
     pub(crate) fn check(&self) {
         assert!(
             self.memtables_waiting_max >= 1,
-            "memtables_waiting_max is at least 1"
+            "memtables_waiting_max must be at least 1"
         );
-        assert!(self.fresh_runs_min >= 1, "fresh_runs_min is at least 1");
+        assert!(
+            self.fresh_runs_min >= 1,
+            "fresh_runs_min must be at least 1"
+        );
         assert!(
             self.fresh_runs_max > self.fresh_runs_min,
-            "fresh_runs_max is above fresh_runs_min"
+            "fresh_runs_max must be above fresh_runs_min"
         );
         // If everything were merged into a single run, nothing could be dropped by age.
         let is_fifo = matches!(self.compaction, Compaction::Fifo { .. });
         assert!(
             !is_fifo || self.fresh_runs_min >= 2,
-            "with Fifo fresh_runs_min is at least 2"
+            "with Fifo, fresh_runs_min must be at least 2"
         );
-        assert!(self.level_ratio >= 2, "level_ratio is at least 2");
-        assert!(self.level_base_bytes >= 1, "level_base_bytes is at least 1");
+        assert!(self.level_ratio >= 2, "level_ratio must be at least 2");
+        assert!(
+            self.level_base_bytes >= 1,
+            "level_base_bytes must be at least 1"
+        );
         assert!(
             self.batch_bytes_max <= BATCH_BYTES_MAX,
-            "batch_bytes_max is at most BATCH_BYTES_MAX"
+            "batch_bytes_max must be at most BATCH_BYTES_MAX"
         );
     }
 }

@@ -227,7 +227,7 @@ impl Cursor {
                 let stored = merge.current().map_or(&[][..], |source| source.value_ref());
                 stored.get(*from..).unwrap_or(&[])
             }
-            _ => panic!("the cursor stands nowhere"),
+            _ => panic!("the cursor is not positioned on an entry"),
         };
         Ok((self.key(), value))
     }
@@ -252,7 +252,7 @@ impl Cursor {
                     from => stored.slice((*from).min(stored.len())..),
                 })
             }
-            _ => panic!("the cursor stands nowhere"),
+            _ => panic!("the cursor is not positioned on an entry"),
         }
     }
 
@@ -283,13 +283,13 @@ impl Cursor {
     /// When the cursor is invalid.
     #[must_use]
     pub fn version(&self) -> SeqNo {
-        assert!(self.is_valid(), "the cursor stands nowhere");
+        assert!(self.is_valid(), "the cursor is not positioned on an entry");
         self.version
     }
 
     /// The current key as a tree key.
     pub(crate) fn tree_key(&self) -> &[u8] {
-        assert!(self.is_valid(), "the cursor stands nowhere");
+        assert!(self.is_valid(), "the cursor is not positioned on an entry");
         &self.key
     }
 

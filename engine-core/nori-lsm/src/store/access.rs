@@ -121,7 +121,7 @@ impl Lsm {
         assert_eq!(
             engine.context.options.expiry,
             Expiry::Stamp,
-            "the time is the host's"
+            "advance_expiry requires Expiry::Stamp"
         );
         engine.current.advance_expiry(now);
     }

@@ -29,11 +29,11 @@ impl Engine {
     ) -> Result<SeqNo, Error> {
         assert!(
             ranges.iter().all(|range| range.start < range.end),
-            "a range to replace is not empty"
+            "a range to replace must not be empty"
         );
         assert!(
             ranges.windows(2).all(|pair| pair[0].end <= pair[1].start),
-            "ranges to replace ascend and share no key"
+            "ranges to replace must be sorted and must not overlap"
         );
         self.scheduler.flush_all()?;
         let seqno = self.writer.reserve_seqno()?;
