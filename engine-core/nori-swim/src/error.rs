@@ -12,10 +12,10 @@ use crate::Incarnation;
 #[non_exhaustive]
 pub enum Error {
     /// 0 is never a node.
-    #[error("0 is not a node")]
+    #[error("0 is not a valid node id")]
     NodeZero,
     /// Beyond [`Incarnation::MAX`].
-    #[error("incarnation {0} is beyond the highest there is")]
+    #[error("incarnation {0} exceeds the maximum")]
     Incarnation(Incarnation),
     /// Metadata longer than 128 bytes.
     #[error("metadata of {got} bytes, at most 128 are allowed")]
@@ -38,7 +38,7 @@ pub enum Error {
         interval: Duration,
     },
     /// A count or multiplier out of its range.
-    #[error("a count of {got} is outside of its range, which ends at {max}")]
+    #[error("a count of {got} is out of range; the maximum is {max}")]
     Count {
         /// The count given.
         got: u32,
@@ -46,7 +46,7 @@ pub enum Error {
         max: u32,
     },
     /// A packet size outside of 400 to 65,507 bytes.
-    #[error("packets of {got} bytes are outside of 400 to 65507")]
+    #[error("a packet size of {got} bytes is outside of 400 to 65507")]
     PacketSize {
         /// Bytes given.
         got: u32,
@@ -72,7 +72,7 @@ pub enum Error {
 #[non_exhaustive]
 pub enum PacketError {
     /// It is shorter than its fields say.
-    #[error("the packet ends at byte {at} of what it announces")]
+    #[error("the packet is truncated at byte {at}")]
     Truncated {
         /// Its length, bytes.
         at: u64,
@@ -81,7 +81,7 @@ pub enum PacketError {
     #[error("the packet does not begin with the magic number")]
     Magic,
     /// The packet has another protocol version.
-    #[error("the packet speaks protocol version {got}")]
+    #[error("the packet has unsupported protocol version {got}")]
     Version {
         /// The version it names.
         got: u8,
@@ -113,13 +113,13 @@ pub enum PacketError {
         meant: NodeId,
     },
     /// An unknown kind of message.
-    #[error("no message has kind {got}")]
+    #[error("unknown message kind {got}")]
     Kind {
         /// The kind it names.
         got: u8,
     },
     /// An unknown member state.
-    #[error("no member state has number {got}")]
+    #[error("unknown member state {got}")]
     State {
         /// The number it names.
         got: u8,
@@ -128,16 +128,16 @@ pub enum PacketError {
     #[error("the packet names node 0")]
     NodeZero,
     /// It names an incarnation beyond the highest.
-    #[error("the packet names an incarnation beyond the highest")]
+    #[error("an incarnation in the packet exceeds the maximum")]
     Incarnation,
     /// It carries metadata longer than 128 bytes.
-    #[error("metadata of {got} bytes")]
+    #[error("metadata of {got} bytes exceeds the limit of 128")]
     MetadataSize {
         /// Bytes announced.
         got: u8,
     },
     /// A flag that is neither 0 nor 1, or a range that ends before it begins.
-    #[error("a field of the message makes no sense")]
+    #[error("a field of the message is invalid")]
     Field,
     /// Extra bytes follow its last field.
     #[error("{extra} bytes follow the last record")]
