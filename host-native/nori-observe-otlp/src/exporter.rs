@@ -101,9 +101,9 @@ impl Exporter {
             let endpoint = self.collector.endpoint();
             match (self.outage.note(outcome.is_ok(), Instant::now()), outcome) {
                 (Some(News::Began), Err(why)) => {
-                    tracing::warn!(endpoint, "telemetry is not taken: {why}");
+                    tracing::warn!(endpoint, "telemetry export failed: {why}");
                 }
-                (Some(News::Ended), _) => tracing::info!(endpoint, "telemetry is taken again"),
+                (Some(News::Ended), _) => tracing::info!(endpoint, "telemetry export resumed"),
                 _ => {}
             }
             if is_last {

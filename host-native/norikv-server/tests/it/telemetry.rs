@@ -240,10 +240,10 @@ fn a_collector_that_is_away_is_one_line_in_the_log() {
     let log = cluster.nodes[0].folder.join("log/norikv.log");
     let count = || {
         let log = fs::read_to_string(&log).unwrap();
-        log.matches("telemetry is not taken").count()
+        log.matches("telemetry export failed").count()
     };
     wait_for("a warning", || (count() > 0).then_some(()));
     let folder = cluster.stop();
     let log = fs::read_to_string(folder.path().join("node-1/log/norikv.log")).unwrap();
-    assert_eq!(log.matches("telemetry is not taken").count(), 1, "{log}");
+    assert_eq!(log.matches("telemetry export failed").count(), 1, "{log}");
 }
