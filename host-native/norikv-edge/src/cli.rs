@@ -117,7 +117,7 @@ fn seeds(text: &str) -> Result<Range<u64>, String> {
     let (first, last) = text.split_once("..").ok_or("seeds are written A..B")?;
     let number = |part: &str| {
         part.parse::<u64>()
-            .map_err(|_bad| format!("{part:?} is no seed"))
+            .map_err(|_bad| format!("{part:?} is not a valid seed"))
     };
     Ok(number(first)?..number(last)?.saturating_add(1))
 }

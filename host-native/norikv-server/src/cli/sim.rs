@@ -76,7 +76,7 @@ pub(crate) enum SimWorld {
 fn seeds(text: &str) -> Result<(u64, u64), String> {
     let number = |part: &str| {
         part.parse::<u64>()
-            .map_err(|_bad| format!("{part:?} is no seed"))
+            .map_err(|_bad| format!("{part:?} is not a valid seed"))
     };
     let (first, last) = text.split_once("..").ok_or("seeds are written A..B")?;
     let (first, last) = (number(first)?, number(last)?);
