@@ -185,7 +185,7 @@ async fn victim(cluster: &Cluster, prng: &mut Prng) -> Result<(u64, Vec<u32>)> {
     ensure!(!led.is_empty(), "no group has a leader");
     let nth = prng.below(led.len() as u64);
     let drawn = led.into_iter().nth(usize::try_from(nth)?);
-    drawn.context("as many as were counted")
+    drawn.context("the drawn index is out of range")
 }
 
 /// An acknowledged write.

@@ -136,7 +136,7 @@ pub enum Kind {
     Clog,
     /// Links that come and go.
     Flap,
-    /// A leader moved by hand.
+    /// A leader moved by an operator.
     TransferLeader,
     /// A replica taken away and given back.
     MoveReplica,
@@ -250,8 +250,8 @@ impl Kind {
             Self::Duplicate => "duplicating links",
             Self::Clog => "clogged links",
             Self::Flap => "flapping links",
-            Self::TransferLeader => "leader moved by hand",
-            Self::MoveReplica => "replica moved away and back by hand",
+            Self::TransferLeader => "leader moved by an operator",
+            Self::MoveReplica => "replica moved away and back by an operator",
         }
     }
 }

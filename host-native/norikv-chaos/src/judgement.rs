@@ -146,7 +146,7 @@ impl Judgement {
         writeln!(page, "## Operations\n")?;
         writeln!(
             page,
-            "| operation | answered | condition did not hold | surely without effect | unknown |"
+            "| operation | answered | condition failed | failed without effect | unknown |"
         )?;
         writeln!(page, "|---|--:|--:|--:|--:|")?;
         let mut sum = OpCounters::default();
@@ -171,10 +171,10 @@ impl Judgement {
         )?;
         writeln!(
             page,
-            "| judged | epochs yes | no | unknown | operations | in the longest epoch | seconds |\n|---|--:|--:|--:|--:|--:|--:|"
+            "| checked | linearizable epochs | not linearizable | unknown | operations | in the longest epoch | seconds |\n|---|--:|--:|--:|--:|--:|--:|"
         )?;
         for (name, own) in [
-            ("as they ended", &self.judged),
+            ("after each epoch", &self.judged),
             ("at the end", &self.judged_at_last),
         ] {
             writeln!(

@@ -55,7 +55,7 @@ impl Report {
 
     fn write_faults(&self, page: &mut String) -> fmt::Result {
         writeln!(page, "## Faults\n")?;
-        writeln!(page, "| fault | carried out | met nobody |\n|---|--:|--:|")?;
+        writeln!(page, "| fault | injected | skipped |\n|---|--:|--:|")?;
         for kind in Kind::ALL {
             let own = self.faults.get(&kind).copied().unwrap_or_default();
             match (&self.disks, kind) {
@@ -108,10 +108,10 @@ impl Report {
         )?;
         writeln!(
             page,
-            "| fault | | measured | p50 | p99 | longest | longer than watched |\n|---|---|--:|--:|--:|--:|--:|"
+            "| fault | | measured | p50 | p99 | longest | outlasted the measurement |\n|---|---|--:|--:|--:|--:|--:|"
         )?;
         for kind in [Kind::KillLeader, Kind::PauseLeader, Kind::IsolateLeader] {
-            for (label, undisturbed) in [("alone", true), ("among others", false)] {
+            for (label, undisturbed) in [("alone", true), ("with other faults", false)] {
                 let (times, unended) = self.outages_of(kind, undisturbed);
                 let show = |time: Option<u64>| {
                     time.map_or_else(|| "–".to_owned(), |time| time.to_string())

@@ -118,7 +118,9 @@ impl fmt::Display for Violation {
             Self::NotLinearizable { epoch, window, .. } => {
                 write!(f, "not linearizable, epoch {epoch}: {window}")
             }
-            Self::UnknownValue { key } => write!(f, "{key} holds a value that nobody wrote there"),
+            Self::UnknownValue { key } => {
+                write!(f, "{key} holds a value that no client wrote to it")
+            }
             Self::Twice { write, versions } => write!(
                 f,
                 "write {write} was applied twice: as {} and as {}",
@@ -138,7 +140,7 @@ impl fmt::Display for Violation {
             ),
             Self::Failure { message } => write!(f, "a call failed unexpectedly: {message}"),
             Self::Ended { node, how } => write!(f, "node {node} {how}"),
-            Self::NotConverged { seen } => write!(f, "the cluster did not come to rest: {seen}"),
+            Self::NotConverged { seen } => write!(f, "the cluster did not converge: {seen}"),
             Self::ReplicasDiffer { difference } => write!(f, "replicas differ: {difference}"),
         }
     }

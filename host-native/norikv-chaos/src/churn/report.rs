@@ -60,5 +60,5 @@ impl Outcome for ChurnReport {
     }
 }
 
-const COLUMNS: &str = "| at, s | node | what happened to it | all replicas restored after, ms | longest call, ms | which |\n\
+const COLUMNS: &str = "| at, s | node | what happened to it | all replicas restored after, ms | longest call, ms | its operation |\n\
                        |--:|--:|---|--:|--:|---|";

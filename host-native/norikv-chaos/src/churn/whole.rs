@@ -56,7 +56,7 @@ fn check(map: &MapBody, views: &[ClusterBody], holders: &[u64]) -> Result<(), St
             return Err(format!("node {node} is not ready"));
         }
         if !map.groups.iter().any(|plan| plan.replicas.contains(node)) {
-            return Err(format!("node {node} is to hold nothing"));
+            return Err(format!("node {node} has no replicas in the map"));
         }
     }
     for plan in &map.groups {
@@ -96,7 +96,7 @@ fn check_group(plan: &GroupPlanBody, views: &[ClusterBody]) -> Result<(), String
         leaders += u32::from(replica.is_some_and(|replica| replica.role == "leader"));
     }
     match leaders {
-        0 => Err(format!("nobody leads group {}", plan.group)),
+        0 => Err(format!("no leader in group {}", plan.group)),
         _ => Ok(()),
     }
 }

@@ -92,7 +92,7 @@ impl Machines {
         succeed(&mut invite).await?;
         let map = self.cluster.map().await?;
         let newest = map.members.last().filter(|member| member.role == "invited");
-        let number = newest.context("nobody is invited")?.node;
+        let number = newest.context("no node is invited")?.node;
         let own = self.folder.join(format!("invitation-{number}"));
         fs::rename(&invitation, &own)?;
         let folder = folder_of(&self.folder, number);

@@ -129,14 +129,14 @@ impl fmt::Display for Restart {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{} node {}, away for {:.1} s, back as {}, then calm for {:.1} s",
+            "{} node {}, down for {:.1} s, restarted with {}, then no restart for {:.1} s",
             self.ending.name(),
             self.node,
             self.away.as_secs_f64(),
             if self.upgraded {
                 "the newer release"
             } else {
-                "it was"
+                "the same release"
             },
             self.calm.as_secs_f64(),
         )

@@ -53,7 +53,7 @@ impl Outcome for UpgradeReport {
         let rows = self.restarts.iter().map(|own| {
             let release = match own.upgraded {
                 true => "the newer release",
-                false => "it was",
+                false => "the same release",
             };
             format!(
                 "| {} | {} | {} | {release} | {} | {} | {} |",
@@ -69,5 +69,5 @@ impl Outcome for UpgradeReport {
     }
 }
 
-const COLUMNS: &str = "| at, s | node | ended by | came back as | away, ms | all ready after, ms | longest call, ms | which |\n\
+const COLUMNS: &str = "| at, s | node | stopped by | restarted with | downtime, ms | all ready after, ms | longest call, ms | its operation |\n\
                        |--:|--:|---|---|--:|--:|--:|---|";

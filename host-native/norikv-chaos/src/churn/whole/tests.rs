@@ -86,7 +86,7 @@ fn whatever_is_missing_is_told() {
         ("node 3 is not ready", |_, views| views[2].ready = false),
         ("node 3 is not ready", |_, views| drop(views.pop())),
         ("[2, 1, 3, 4]", |map, _| map.groups[0].replicas.push(4)),
-        ("node 3 is to hold nothing", |map, _| {
+        ("node 3 has no replicas in the map", |map, _| {
             map.groups[0].replicas = vec![2, 1];
         }),
         // As on a node whose data were lost.
@@ -99,7 +99,7 @@ fn whatever_is_missing_is_told() {
             let now = replica(views, 0).as_mut().unwrap().configuration.as_mut();
             now.unwrap().outgoing = vec![1, 2, 4];
         }),
-        ("nobody leads group 0", |_, views| {
+        ("no leader in group 0", |_, views| {
             replica(views, 1).as_mut().unwrap().role = "follower".to_owned();
         }),
         ("the map itself", |_, views| {
@@ -119,5 +119,5 @@ fn a_node_that_is_to_hold_something_and_does_not_yet_is_waited_for() {
     let mut views = views();
     views.push(view(4));
     let why = check(&map(), &views, &[1, 2, 3, 4]).unwrap_err();
-    assert_eq!(why, "node 4 is to hold nothing");
+    assert_eq!(why, "node 4 has no replicas in the map");
 }
