@@ -91,6 +91,7 @@ pub(crate) struct NodeFile {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PeerEntry {
+    /// Its node id.
     pub(crate) node: u64,
     /// Its address for peers (UDP).
     pub(crate) quic: HostPort,

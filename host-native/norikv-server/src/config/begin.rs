@@ -10,7 +10,11 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Begin {
+    /// An upper bound of the earlier cluster's terms. Each group's first entry has at least this
+    /// term. Must be the same on every node.
     pub(crate) term: u64,
+    /// An upper bound of the earlier cluster's log indexes. Each group's first entry follows this
+    /// index. Must be the same on every node.
     pub(crate) index: u64,
     /// In milliseconds since 1970.
     pub(crate) time_ms: u64,
