@@ -14,7 +14,7 @@ impl Report {
     /// Draws the throughput and processor time ratios as SVG.
     ///
     /// # Errors
-    /// When there is nothing to compare, or nothing to compare with.
+    /// When drawing fails, or the number of rows does not fit into a `u32`.
     pub fn svg(&self) -> Result<String> {
         let others: Vec<&str> = self.others().collect();
         let workloads = self.workloads().into_iter();
