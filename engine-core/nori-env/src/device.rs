@@ -31,7 +31,7 @@ pub trait BlockDevice: Send + Sync + fmt::Debug {
     /// Writes `src`, a whole number of blocks, from block `lba` on.
     ///
     /// # Errors
-    /// Whatever the host reports: each block of the range is old, new or torn.
+    /// Any error of the host. Each block of the range is then old, new or torn.
     fn write(&self, lba: u64, src: &[u8]) -> Result<(), IoError>;
 
     /// Makes every block written before the call durable.

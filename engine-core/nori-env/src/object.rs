@@ -19,7 +19,7 @@ pub trait BlockObject: Send + Sync + fmt::Debug {
     /// this is the whole readable extent, and the bytes after the last append are zero or stale.
     ///
     /// # Errors
-    /// Whatever the host reports; the object is unchanged.
+    /// Any error of the host. The object is unchanged.
     fn len(&self) -> Result<u64, IoError>;
 
     /// Whether nothing can be read.

@@ -24,7 +24,7 @@ pub trait BlockStore: Send + Sync + fmt::Debug {
     /// Every object, sorted.
     ///
     /// # Errors
-    /// Whatever the host reports; the store is unchanged.
+    /// Any error of the host. The store is unchanged.
     fn list(&self) -> Result<Vec<ObjectId>, IoError>;
 
     /// A new, empty object. With `reserve`, that many bytes are set aside and readable (zero), so

@@ -204,7 +204,7 @@ impl Wal {
         Ok(end)
     }
 
-    /// Commits, and makes everything durable whatever the policy. Returns the durable position.
+    /// Commits, and makes everything durable under any policy. Returns the durable position.
     ///
     /// # Errors
     /// As [`commit`](Self::commit).

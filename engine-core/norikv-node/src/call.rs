@@ -205,7 +205,7 @@ pub enum Consistency {
     /// Contacts no other node. [`RaftOptions::lease_reads`](crate::RaftOptions::lease_reads) turns
     /// it off.
     Lease,
-    /// Sees whatever the nearest replica has applied.
+    /// Reads the applied state of the nearest replica, which may be stale.
     StaleOk,
     /// Linearizable, served by the nearest replica: it asks the leader for the read index and
     /// answers once it has applied up to that index. The leader reads no data.

@@ -13,7 +13,7 @@ use crate::op::{Op, OpKind};
 use crate::record::OpCounters;
 use crate::violation::Violation;
 
-/// The report of a run, whatever its plan.
+/// The report of any kind of run.
 pub trait Outcome: Serialize {
     /// The clients' operations and the verdicts.
     fn judgement(&self) -> &Judgement;

@@ -86,7 +86,7 @@ impl ExtentStore {
     /// Formats `device` as an empty store. Its previous content is lost.
     ///
     /// # Errors
-    /// `NoSpace` when the device is too small for a table; whatever the device reports.
+    /// `NoSpace` when the device is too small for a table; any error of the device.
     pub fn format(device: Arc<dyn BlockDevice>) -> Result<Self, IoError> {
         let layout = Layout::new(device.geometry().unit, device.blocks());
         let Some(data) = layout.data() else {

@@ -78,7 +78,7 @@ impl Lsm {
     ///
     /// # Errors
     /// `Io` with `Fenced` when another owner writes to `backups`; `Table` when a table of this
-    /// store or its copy is damaged; whatever else failed. Earlier generations stay as they are.
+    /// store or its copy is damaged; or any other error. Earlier generations stay as they are.
     pub fn backup(
         &self,
         backups: &Backups,

@@ -88,7 +88,7 @@ impl Ingestion {
     ///
     /// # Errors
     /// `Overtaken` when other writes to the same keys overtook every attempt; `KeyspaceDropped`;
-    /// whatever failed. Nothing is ingested, unless the kind is `SyncFailed`; then the next open
+    /// or any other error. Nothing is ingested, unless the kind is `SyncFailed`; then the next open
     /// shows whether it was.
     pub fn finish(mut self) -> Result<SeqNo, Error> {
         let engine = Arc::clone(&self.lsm.engine);

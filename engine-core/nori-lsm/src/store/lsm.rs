@@ -130,8 +130,9 @@ impl Lsm {
         self.engine.scheduler.write_throttled(batch.0)
     }
 
-    /// As [`write`](Self::write), and durable when it returns, with all writes before it, whatever
-    /// [`Options::sync`] says. To choose for each write, open the store with `Interval` or `Never`.
+    /// As [`write`](Self::write), but this write and all earlier ones are durable when it returns,
+    /// regardless of [`Options::sync`]. To choose for each write, open the store with `Interval` or
+    /// `Never`.
     /// Without a log of the store's own this flushes.
     ///
     /// # Errors
@@ -208,7 +209,7 @@ impl Lsm {
         self.engine.writer.durable_seqno()
     }
 
-    /// Syncs the log, so that every visible write is durable, whatever [`Options::sync`] says;
+    /// Syncs the log, so that every visible write is durable, regardless of [`Options::sync`];
     /// returns [`durable_seqno`](Self::durable_seqno). Without a log of the store's own this does
     /// nothing: [`flush`](Self::flush) makes writes durable.
     ///
@@ -234,7 +235,7 @@ impl Lsm {
     /// written.
     ///
     /// # Errors
-    /// `BadEntry`, an error of `entries`, or whatever failed: nothing was replaced, unless the kind
+    /// `BadEntry`, an error of `entries`, or any other error. Nothing was replaced, unless the kind
     /// is `SyncFailed`; then the next open shows whether it was.
     ///
     /// # Panics

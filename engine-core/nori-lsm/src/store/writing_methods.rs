@@ -63,8 +63,8 @@ macro_rules! writing_methods {
                 .hold(keyspace)
         }
 
-        /// Removes the keys at or after `start` and before `end`, as one write whatever their
-        /// number. An empty range is no write.
+        /// Removes the keys at or after `start` and before `end`. This is one write for any
+        /// number of keys. An empty range writes nothing.
         pub fn delete_range(&mut self, start: &[u8], end: &[u8]) -> &mut Self {
             self.clear(start..end)
         }

@@ -71,8 +71,8 @@ impl Stored {
 /// goes back.
 ///
 /// # Errors
-/// `Corrupt` when the log was released beyond what the storage holds; else whatever the ports
-/// report. A reset of another group may have been written.
+/// `Corrupt` when the log was released beyond what the storage holds; else any error of the
+/// ports. A reset of another group may have been written.
 pub fn restore(
     log: &dyn ReplicatedLog,
     storage: &dyn Storage,
