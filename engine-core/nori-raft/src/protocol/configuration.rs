@@ -84,7 +84,7 @@ pub enum ConfigurationFault {
     #[error("no voter is left that holds data")]
     OnlyWitnesses,
     /// Node 0 never exists.
-    #[error("node 0 never exists")]
+    #[error("0 is not a valid node id")]
     NodeZero,
     /// One node in two roles, or a role in the wrong place. No change leads to this.
     #[error("a node has two roles")]
@@ -103,7 +103,7 @@ pub enum ConfigurationFault {
     NotJoint,
     /// A member that has commands cannot become a witness, and a witness, which has none, cannot
     /// take another role. Remove the node first, then add it again without its data.
-    #[error("a member cannot become a witness, nor a witness another member")]
+    #[error("a member cannot change its role to or from witness")]
     WitnessStays,
 }
 

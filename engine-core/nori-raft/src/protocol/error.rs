@@ -12,7 +12,7 @@ use super::recovery::RecoveryFault;
 #[non_exhaustive]
 pub enum Error {
     /// The settings contradict each other; no machine was built.
-    #[error("settings of the raft group are wrong: {fault:?}")]
+    #[error("invalid settings for the raft group: {fault:?}")]
     Config {
         /// What is wrong.
         fault: ConfigFault,

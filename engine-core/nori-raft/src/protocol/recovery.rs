@@ -28,7 +28,7 @@ pub enum RecoveryFault {
     #[error("the group still has a majority without the nodes that are gone")]
     HasMajority,
     /// The replica's own node is listed as gone.
-    #[error("the replica itself is on a node that is called gone")]
+    #[error("the replica's own node is listed as gone")]
     Gone,
     /// The replica is no member, or a witness, which has no commands.
     #[error("the replica holds no data of the group")]
@@ -43,6 +43,6 @@ pub enum RecoveryFault {
     #[error("the replica lacks committed entries that another survivor has")]
     Behind,
     /// The next term would exceed the largest term that a message may carry.
-    #[error("no term is left")]
+    #[error("the term has reached its maximum")]
     NoTerm,
 }
