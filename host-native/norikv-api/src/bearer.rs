@@ -44,8 +44,7 @@ impl BearerToken {
             let id = parse_id(id).ok()?;
             (length == bytes.len()).then_some(Self::new(id, bytes))
         };
-        let why =
-            "this is no token, or not all of it; one begins with norikv_ and has 59 characters";
+        let why = "this is not a complete token; a token begins with norikv_ and has 59 characters";
         parts.and_then(parse).ok_or_else(|| why.to_owned())
     }
 

@@ -37,7 +37,7 @@ pub fn parse(text: &str) -> Result<Vec<(GroupId, LogIndex)>, String> {
     bytes.ok().and_then(|bytes| read(&bytes)).ok_or_else(|| {
         let shown: String = text.chars().take(SHOWN).collect();
         let rest = if shown.len() < text.len() { "…" } else { "" };
-        format!("{shown}{rest} is no cursor of a watch or a scan")
+        format!("{shown}{rest} is not a cursor of a watch or a scan")
     })
 }
 

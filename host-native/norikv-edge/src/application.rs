@@ -32,7 +32,7 @@ pub(crate) fn load(path: &Path, engine: &Engine) -> Result<InstancePre<Guest>> {
             bail!("{file} is a core module; `wasm-tools component new` makes a component of it")
         }
         Some([0, b'a', b's', b'm', ..]) => {}
-        _ => bail!("{file} is no WebAssembly component"),
+        _ => bail!("{file} is not a WebAssembly component"),
     }
     let component = Component::new(engine, &bytes).map_err(anyhow::Error::from);
     let component = component.with_context(|| format!("compiling {file}"))?;

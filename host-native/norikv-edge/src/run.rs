@@ -20,7 +20,9 @@ pub(crate) async fn run(args: Run) -> Result<ExitCode> {
     let file = args.component.display();
     let command = CommandPre::new(pre)
         .map_err(anyhow::Error::from)
-        .with_context(|| format!("{file} is no command; `norikv-edge serve` runs applications"))?;
+        .with_context(|| {
+            format!("{file} is not a command; `norikv-edge serve` runs applications")
+        })?;
     let (buckets, _place) = args.buckets.open()?;
     let limits = args.limits.or(u64::MAX, Duration::MAX);
     let mut wasi = WasiCtx::builder();

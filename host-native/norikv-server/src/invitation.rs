@@ -61,7 +61,7 @@ impl Invitation {
     pub(crate) fn decode(text: &str) -> Result<Self> {
         let text = text.trim();
         let Some(body) = text.strip_prefix(PREFIX) else {
-            bail!("this is no invitation of this release; `norikv cluster invite` prints one");
+            bail!("this is not an invitation of this release; `norikv cluster invite` prints one");
         };
         let json = URL_SAFE_NO_PAD.decode(body);
         let json = json.context("the invitation is incomplete; copy the whole line")?;

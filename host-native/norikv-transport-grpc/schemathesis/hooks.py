@@ -11,7 +11,7 @@ from schemathesis.openapi.checks import RejectedPositiveData
 
 REFUSALS = [
     # Rules about several parameters at once.
-    (400, r"^ttl and expires_at_ms both say"),
+    (400, r"^ttl and expires_at_ms both set the expiry"),
     (400, r"^with an Idempotency-Key, a write takes one entity tag"),
     (413, r"^a transaction of \d+ parts is over the limit"),
     (400, r"^node \d+ is (both added and removed|named twice)"),
@@ -20,7 +20,7 @@ REFUSALS = [
     (400, r"^the name of a token has 1 to 64 bytes"),
     (400, r"^a token has at most \d+ prefixes with \d+ bytes"),
     # A cursor is opaque: only a node can make one.
-    (400, r" is no cursor of a watch or a scan$"),
+    (400, r" is not a cursor of a watch or a scan$"),
     # Rules about the state of the cluster.
     (400, r"^the keys are in several groups"),
     (400, r"^there is no group \d+"),

@@ -100,7 +100,7 @@ fn what_cannot_run_is_told_why() {
     for (args, why) in [
         (&["serve", &path("none")][..], "No such file"),
         (&["serve", &path("core.wasm")], "is a core module"),
-        (&["serve", &path("text")], "is no WebAssembly component"),
+        (&["serve", &path("text")], "is not a WebAssembly component"),
         (
             &["run", &path("mail.wasm")],
             "it imports acme:mail/post. norikv-edge offers wasi:keyvalue",

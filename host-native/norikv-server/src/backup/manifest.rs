@@ -96,7 +96,7 @@ impl Manifest {
     pub(super) fn decode(bytes: &[u8]) -> Result<Self> {
         let mut lines = bytes.split(|byte| *byte == b'\n');
         let (Some(text), Some(told)) = (lines.next(), lines.next()) else {
-            bail!("it is no manifest of a backup");
+            bail!("it is not a backup manifest");
         };
         ensure!(hash(text).as_bytes() == told, "its checksum does not match");
         #[derive(Deserialize)]
@@ -104,12 +104,12 @@ impl Manifest {
             format: u32,
         }
         let Versioned { format } =
-            serde_json::from_slice(text).context("it is no manifest of a backup")?;
+            serde_json::from_slice(text).context("it is not a backup manifest")?;
         ensure!(
             format == FORMAT,
             "it has format {format} and this release reads {FORMAT}; use the release that made it, or a later one"
         );
-        serde_json::from_slice(text).context("it is no manifest of a backup")
+        serde_json::from_slice(text).context("it is not a backup manifest")
     }
 }
 

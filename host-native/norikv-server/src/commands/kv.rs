@@ -88,7 +88,7 @@ pub(super) async fn cas(
     } else {
         let tag = format!("\"{expect}\"");
         let version = etag::parse(&tag)
-            .map_err(|_bad| anyhow!("{expect:?} is no version; write one such as 3-41, which `put` and `scan` print, or `absent`"))?;
+            .map_err(|_bad| anyhow!("{expect:?} is not a version; write one such as 3-41, which `put` and `scan` print, or `absent`"))?;
         Expect::Version(version)
     };
     written(

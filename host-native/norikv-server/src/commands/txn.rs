@@ -45,7 +45,7 @@ pub(super) async fn txn(client: &Client, args: Txn, output: Output) -> Result<Ex
                     .with_context(|| format!("reading {}", path.display()))?;
             }
             let body: TransactionBody =
-                serde_json::from_str(&text).context("this is no transaction")?;
+                serde_json::from_str(&text).context("this is not a transaction")?;
             body.into_transaction().map_err(|why| anyhow!(why))?
         }
         None => Transaction {
@@ -132,7 +132,7 @@ fn compare(text: &str) -> Result<Compare> {
             let tag = format!("\"{version}\"");
             Check::Version(
                 etag::parse(&tag)
-                    .map_err(|_bad| anyhow!("{version} is no version such as 3-41"))?,
+                    .map_err(|_bad| anyhow!("{version} is not a version such as 3-41"))?,
             )
         }
         ("is", value) => Check::Value(Bytes::copy_from_slice(value.as_bytes())),

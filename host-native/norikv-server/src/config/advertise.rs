@@ -47,7 +47,7 @@ impl Advertise {
         for name in &self.names {
             ensure!(
                 format!("{name}:1").parse::<HostPort>().is_ok(),
-                "{name:?} in `names` under [advertise] is no name of a host, such as db.example; leave out the port"
+                "{name:?} in `names` under [advertise] is not a host name, such as db.example; leave out the port"
             );
         }
         Ok(())

@@ -40,7 +40,7 @@ pub(super) fn unescape(text: &[u8]) -> Result<Vec<u8>, String> {
             },
             Some(other) => {
                 return Err(format!(
-                    "\\{} is no escape",
+                    "\\{} is not an escape sequence",
                     char::from(*other).escape_default()
                 ));
             }

@@ -126,7 +126,7 @@ fn a_line_that_holds_no_record_says_why() {
     for (reading, line, why) in [
         (TSV, &b"no tab"[..], "no tab"),
         (TSV, b"a\tb\tc", "more than one tab"),
-        (TSV, b"a\\q\tb", "no escape"),
+        (TSV, b"a\\q\tb", "not an escape"),
         (TSV, b"a\\x4\tb", "hexadecimal"),
         (TSV, b"a\tb\\", "backslash"),
         (Reading::Ndjson, b"{\"key\":\"a\"}", "value"),

@@ -233,7 +233,7 @@ async fn a_page_is_asked_for_with_the_cursors_of_the_page_before() {
     assert_eq!(response.status(), StatusCode::BAD_REQUEST);
     let message = error_of(response).await.message;
     assert!(
-        message.contains("watch_cursor: AQIABQ is no cursor"),
+        message.contains("watch_cursor: AQIABQ is not a cursor"),
         "{message}"
     );
     assert!(service.asked.lock().unwrap().is_empty());

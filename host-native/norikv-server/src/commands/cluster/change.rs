@@ -58,7 +58,9 @@ fn next(change: &MapChangeBody, map: &MapBody) -> String {
             format!("node {node} gets its share of the replicas again")
         }
         MapChangeBody::Remove(node) if map.member(*node).is_none() => {
-            return format!("node {node} is no member; any invitation for it is no longer valid");
+            return format!(
+                "node {node} is not a member; any invitation for it is no longer valid"
+            );
         }
         MapChangeBody::Remove(node) => format!(
             "node {node} leaves: other nodes take over its replicas ({} groups). Once `cluster status` does not show it any more, stop it and delete its folder",
@@ -72,7 +74,7 @@ fn next(change: &MapChangeBody, map: &MapBody) -> String {
         }
         MapChangeBody::Pause(false) => "replicas move to where they belong again".to_owned(),
         MapChangeBody::GiveUp(node) => {
-            return format!("node {node} is no member any more, and refused if it comes back");
+            return format!("node {node} is no longer a member, and is refused if it comes back");
         }
         MapChangeBody::Rebalance {} => "all groups are redistributed over the nodes".to_owned(),
     };
