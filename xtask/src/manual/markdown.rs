@@ -1,5 +1,7 @@
 //! Finds the code in a page: fenced blocks, the commands in them, and spans in backticks.
 
+use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
+
 /// A fenced block, or a span in backticks.
 #[derive(Debug, PartialEq)]
 pub(super) struct Code {
@@ -45,46 +47,46 @@ impl Code {
 
 /// The fenced blocks of `page`.
 pub(super) fn blocks(page: &str) -> Vec<Code> {
-    split(page).0
+    let mut blocks = Vec::new();
+    let mut open = None;
+    for (event, line) in events(page) {
+        match (event, &mut open) {
+            (Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(language))), _) => {
+                open = Some(Code {
+                    line,
+                    language: language.into_string(),
+                    text: String::new(),
+                });
+            }
+            (Event::Text(text), Some(block)) => block.text += &text,
+            (Event::End(TagEnd::CodeBlock), _) => blocks.extend(open.take()),
+            _ => {}
+        }
+    }
+    blocks
 }
 
 /// The spans in backticks outside the blocks of `page`.
 pub(super) fn spans(page: &str) -> Vec<Code> {
-    let mut spans = Vec::new();
-    let mut line = 1;
-    for (nth, part) in split(page).1.split('`').enumerate() {
-        if nth % 2 == 1 {
-            spans.push(Code {
-                line,
-                language: "sh".to_owned(),
-                text: part.replace('\n', " "),
-            });
-        }
-        line += part.matches('\n').count();
-    }
-    spans
+    let spans = events(page).filter_map(|(event, line)| match event {
+        Event::Code(text) => Some(Code {
+            line,
+            language: "sh".to_owned(),
+            text: text.into_string(),
+        }),
+        _ => None,
+    });
+    spans.collect()
 }
 
-/// Separates the blocks from the prose. The prose keeps its line numbers.
-fn split(page: &str) -> (Vec<Code>, String) {
-    let (mut blocks, mut prose) = (Vec::new(), String::new());
-    let mut open: Option<Code> = None;
-    for (text, line) in page.lines().zip(1..) {
-        match (text.trim_start().strip_prefix("```"), &mut open) {
-            (Some(""), Some(_)) => blocks.extend(open.take()),
-            (_, Some(block)) => block.text += &format!("{text}\n"),
-            (Some(language), None) => {
-                open = Some(Code {
-                    line,
-                    language: language.to_owned(),
-                    text: String::new(),
-                });
-            }
-            (None, None) => prose += text,
-        }
-        prose.push('\n');
-    }
-    (blocks, prose)
+/// The parser's events, each with the number of the line on which it begins.
+fn events(page: &str) -> impl Iterator<Item = (Event<'_>, usize)> {
+    let line_ends: Vec<usize> = page.match_indices('\n').map(|(at, _)| at).collect();
+    let events = Parser::new_ext(page, Options::ENABLE_TABLES).into_offset_iter();
+    events.map(move |(event, bytes)| {
+        let line = 1 + line_ends.partition_point(|end| *end < bytes.start);
+        (event, line)
+    })
 }
 
 /// Whether every quote in `command` is closed.
