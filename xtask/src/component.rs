@@ -33,14 +33,22 @@ const APPLICATIONS: &str = "norikv-edge-guests";
 
 /// Builds every component; returns their paths.
 pub(crate) fn build(shell: &Shell) -> Result<Vec<PathBuf>> {
-    tools::ensure_targets(shell)?;
     let mut built = Vec::new();
-    for (name, package, features) in COMPONENTS {
-        let component = encode(shell, package, features)?;
-        built.push(write(shell, name, &component)?);
+    for (name, ..) in COMPONENTS {
+        built.push(build_one(shell, name)?);
     }
     built.push(write(shell, "norikv_load_store", &compose(shell)?)?);
     Ok(built)
+}
+
+/// Builds the component called `name`; returns its path.
+pub(crate) fn build_one(shell: &Shell, name: &str) -> Result<PathBuf> {
+    let names = COMPONENTS.map(|(name, ..)| name).join(", ");
+    let found = COMPONENTS.into_iter().find(|(it, ..)| *it == name);
+    let (_, package, features) =
+        found.with_context(|| format!("there is no component {name}; choose one of {names}"))?;
+    tools::ensure_targets(shell)?;
+    write(shell, name, &encode(shell, package, features)?)
 }
 
 fn write(shell: &Shell, name: &str, component: &[u8]) -> Result<PathBuf> {

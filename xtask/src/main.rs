@@ -83,7 +83,10 @@ enum Command {
     },
     /// Build the WebAssembly components into target/components, and the guests of
     /// keyvalue-conformance if their sources changed.
-    Component,
+    Component {
+        /// Only this component, such as `visits`.
+        name: Option<String>,
+    },
     /// Miri, loom, cargo-fuzz, long seeds, rolling upgrades and members that come and go: what takes
     /// too long for every change.
     Nightly(nightly::Options),
@@ -94,9 +97,12 @@ enum Command {
         /// Seeds after which a mutant has survived.
         #[arg(long, default_value_t = 2_000)]
         max: u64,
-        /// Put the table into docs/mutants.md.
+        /// Put the table into the page.
         #[arg(long)]
         write: bool,
+        /// The page for `--write`, from the repository's root.
+        #[arg(long, value_name = "FILE", default_value = "docs/mutants.md")]
+        page: String,
     },
 }
 
@@ -128,9 +134,18 @@ fn main() -> anyhow::Result<()> {
             }
         }
         Command::Reference { write, binary } => reference::run(&shell, binary, write),
-        Command::Mutants { names, max, write } => mutants::run(&shell, &names, max, write),
+        Command::Mutants {
+            names,
+            max,
+            write,
+            page,
+        } => mutants::run(&shell, &names, max, write.then_some(&page)),
         Command::Nightly(options) => nightly::run(&shell, &options),
-        Command::Component => {
+        Command::Component { name: Some(name) } => {
+            println!("{}", component::build_one(&shell, &name)?.display());
+            Ok(())
+        }
+        Command::Component { name: None } => {
             guests::build(&shell)?;
             for path in component::build(&shell)? {
                 println!("{}", path.display());

@@ -6,10 +6,11 @@
 use anyhow::Result;
 use xshell::{Shell, cmd};
 
-/// Hunts the mutants called `names`, or all if there are none, and prints the table.
-pub(crate) fn run(shell: &Shell, names: &[String], max: u64, write: bool) -> Result<()> {
+/// Hunts the mutants called `names`, or all if there are none, and prints the table. Also puts
+/// the table into `page`.
+pub(crate) fn run(shell: &Shell, names: &[String], max: u64, page: Option<&str>) -> Result<()> {
     let max = max.to_string();
-    let write: &[&str] = if write { &["--write", PAGE] } else { &[] };
+    let write = page.into_iter().flat_map(|page| ["--write", page]);
     Ok(cmd!(
         shell,
         "cargo run --profile ci -p norikv-sim --features mutants --example mutants -- {names...} --max {max} {write...}"
@@ -31,8 +32,6 @@ pub(crate) fn check(shell: &Shell) -> Result<()> {
     )
     .run()?)
 }
-
-const PAGE: &str = "docs/mutants.md";
 
 #[test]
 fn planted_bugs_are_only_in_files_of_their_own() {

@@ -3,6 +3,7 @@
 //!
 //! **Invariant: a run fails unless every step has passed.** It reports how long each step took.
 
+use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, bail};
@@ -29,10 +30,16 @@ pub(crate) struct Options {
     /// Minutes in which members of a cluster come and go.
     #[arg(long, default_value_t = 30)]
     cluster_minutes: u32,
-    /// The first seed; else one that nobody ran before.
+    /// Random requests of schemathesis for each operation.
+    #[arg(long, default_value_t = 300)]
+    examples: u32,
+    /// Let schemathesis test this `norikv` instead of building one.
+    #[arg(long, value_name = "FILE")]
+    binary: Option<PathBuf>,
+    /// The first seed [default: a new one each minute]
     #[arg(long)]
     from: Option<u64>,
-    /// Only the steps whose name contains this.
+    /// Only the steps whose name contains this. To choose fuzz bodies, begin with `fuzz`.
     #[arg(long)]
     only: Option<String>,
     /// Print the steps and stop.
@@ -53,9 +60,12 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<()> {
         steps.add(name, move || miri(shell, &[package, "--lib"], filter));
     }
     steps.add("loom: the skiplist", || loom(shell));
-    for body in bodies(shell)? {
-        let name = format!("fuzz: {body}");
-        steps.add(name, move || fuzz(shell, &body, options.seconds));
+    // Listing the bodies compiles them.
+    if (options.only.as_ref()).is_none_or(|part| part.starts_with("fuzz")) {
+        for body in bodies(shell)? {
+            let name = format!("fuzz: {body}");
+            steps.add(name, move || fuzz(shell, &body, options.seconds));
+        }
     }
     let from = options.from.unwrap_or_else(seed_of_now);
     for (world, seeds) in [
@@ -80,7 +90,8 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<()> {
     steps.add("membership: figures of 10,000 members", || figures(shell));
     let name = format!("storage models: {} cases", options.cases);
     steps.add(name, || models(shell, options.cases));
-    steps.add("schemathesis: the HTTP routes", || schemathesis(shell));
+    let name = format!("schemathesis: the HTTP routes, seed {from}");
+    steps.add(name, move || schemathesis(shell, options, from));
     steps.add("the component ended anywhere", || ended_anywhere(shell));
     if let Some(part) = &options.only {
         steps.keep(part);
@@ -203,11 +214,18 @@ fn models(shell: &Shell, cases: u64) -> Result<()> {
 }
 
 /// Requests that are generated from the OpenAPI document, against real clusters.
-fn schemathesis(shell: &Shell) -> Result<()> {
-    cmd!(shell, "cargo build --profile ci -p norikv-server").run()?;
-    let target = tools::target_dir(shell);
-    let (norikv, venv) = (target.join("ci/norikv"), target.join("schemathesis"));
-    Ok(cmd!(shell, "bash {SCHEMATHESIS} {norikv} {venv}").run()?)
+fn schemathesis(shell: &Shell, options: &Options, seed: u64) -> Result<()> {
+    if options.binary.is_none() {
+        cmd!(shell, "cargo build --profile ci -p norikv-server").run()?;
+    }
+    let norikv = (options.binary.clone()).unwrap_or_else(|| tools::tested_binary(shell));
+    let venv = tools::target_dir(shell).join("schemathesis");
+    let (seed, examples) = (seed.to_string(), options.examples.to_string());
+    Ok(cmd!(
+        shell,
+        "bash {SCHEMATHESIS} {norikv} {venv} {seed} {examples}"
+    )
+    .run()?)
 }
 
 /// The component's crash tests, at every point. The tests for a change cover only some of them.

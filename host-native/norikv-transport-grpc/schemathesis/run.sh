@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Runs schemathesis against /openapi.json of real clusters on loopback. Fails on a finding, and if there
-# were fewer than 5,000 cases. Installs schemathesis into the Python environment VENV.
-#   run.sh NORIKV VENV
+# were fewer than 5,000 cases for each 300 EXAMPLES. Installs schemathesis into the Python environment VENV.
+#   run.sh NORIKV VENV SEED EXAMPLES
 set -euo pipefail
-norikv=$(realpath "$1") venv=$(realpath -m "$2") here=$(dirname "$(realpath "$0")")
+norikv=$(realpath "$1") venv=$(realpath -m "$2") seed=$3 examples=$4 here=$(dirname "$(realpath "$0")")
 [ -x "$venv/bin/pip" ] || python3 -m venv --clear "$venv"
 "$venv/bin/pip" install --quiet --disable-pip-version-check schemathesis==4.32.5
 folder=$(mktemp -d) dev= cases=0
@@ -28,16 +28,16 @@ run() {
     SCHEMATHESIS_HOOKS=$here/hooks.py PYTHONDONTWRITEBYTECODE=1 \
         "$venv/bin/schemathesis" --config-file "$here/schemathesis.toml" run "https://$address/openapi.json" \
         --tls-verify data/authority/ca.crt --header "Authorization: Bearer $token" \
-        --include-path-regex "$1" --max-examples "$2" | tee report
+        --include-path-regex "$1" --max-examples "$2" --seed "$seed" | tee report
     cases=$((cases + $(sed -n 's/^ *\([0-9]*\) generated,.*/\1/p' report)))
     # `dev` reports a node that has ended; schemathesis asks only the first one.
     if sed '1,/"ready":true/d' out | grep .; then exit 1; fi
     stop
 }
 
-run '^/(?!admin/)' 300
+run '^/(?!admin/)' "$examples"
 # These move replicas and remove nodes, so each has a cluster of its own.
-run '^/admin/groups/' 200
-run '^/admin/map' 300
+run '^/admin/groups/' $(((examples * 2 + 2) / 3))
+run '^/admin/map' "$examples"
 echo "$cases cases, no finding"
-[ "$cases" -ge 5000 ]
+[ "$cases" -ge $((examples * 5000 / 300)) ]
