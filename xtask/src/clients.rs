@@ -1,7 +1,7 @@
 //! Runs the clients in other languages from `docs/grpc.md` and `docs/redis.md` against real nodes.
 //!
-//! These pages install packages with pip and npm, so they are a step apart from [`crate::manual`],
-//! which needs no network.
+//! These pages need Python environments and `redis-cli`, so they are a step apart from
+//! [`crate::manual`].
 
 use anyhow::{Context, Result};
 use xshell::{Shell, cmd};

@@ -1,11 +1,13 @@
 //! Runs the commands and programs of the documentation from the pages' own text, as a reader would.
 //!
 //! **Invariant: something runs each block of code or commands**: a doctest, a test that
-//! [`pages::ELSEWHERE`] names, or this step. The tests of this module fail on any other block.
+//! [`pages::ELSEWHERE`] names, [`builds`], or this step. The tests of this module fail on any other
+//! block.
 //!
 //! To add a block, write it into its page. If the page is not in [`pages::PAGES`] yet, add it. If a
 //! command needs files or a cluster, or does not end by itself, add a note on it there.
 
+pub(crate) mod builds;
 mod cargo;
 mod markdown;
 pub(crate) mod notes;
@@ -32,6 +34,8 @@ use terminal::Terminal;
 /// Follows the pages, and checks the command lines in the prose of all pages.
 pub(crate) fn run(shell: &Shell) -> Result<()> {
     let followed = follow(shell, pages::PAGES);
+    let alone = pages::ALONE.chunks(1).map(|page| follow(shell, page));
+    let followed = alone.fold(followed, Result::and);
     check_prose(shell).and(followed)
 }
 

@@ -40,7 +40,7 @@ pub(crate) fn examples(shell: &Shell) -> Result<()> {
     let _incremental = shell.push_env("CARGO_INCREMENTAL", "0");
     for package in MetadataCommand::new().no_deps().exec()?.packages {
         let name = package.name.as_str();
-        if !name.starts_with("nori-") || name == NEEDS_A_COLLECTOR {
+        if !has_first_program(name) {
             continue;
         }
         let readme = shell.read_file(package.manifest_path.with_file_name("README.md"))?;
@@ -66,6 +66,11 @@ pub(crate) fn examples(shell: &Shell) -> Result<()> {
         }
     }
     Ok(shell.remove_path(folder)?)
+}
+
+/// Whether [`examples`] runs the first program in the README of this package.
+pub(crate) fn has_first_program(package: &str) -> bool {
+    package.starts_with("nori-") && package != NEEDS_A_COLLECTOR
 }
 
 /// Packages all crates and unpacks them in `folder`. Returns the part of a manifest that takes them
@@ -116,7 +121,7 @@ pub(crate) fn git(shell: &Shell) -> Result<()> {
 
 /// A folder outside the checkout. Its path is the same every time, so that the target directory does not
 /// grow with each run; after a failure it remains for inspection.
-fn empty_folder(shell: &Shell, name: &str) -> Result<PathBuf> {
+pub(crate) fn empty_folder(shell: &Shell, name: &str) -> Result<PathBuf> {
     let root = shell.current_dir().display().to_string();
     let folder = env::temp_dir().join(format!(
         "{}-{name}",
@@ -128,7 +133,7 @@ fn empty_folder(shell: &Shell, name: &str) -> Result<PathBuf> {
 
 /// Makes a repository of the checkout, including changes that are not committed, and returns its URL. The
 /// same files give the same commit, which cargo does not build again.
-fn committed(shell: &Shell, repository: &Path) -> Result<String> {
+pub(crate) fn committed(shell: &Shell, repository: &Path) -> Result<String> {
     cmd!(
         shell,
         "git init --quiet --bare --initial-branch=main {repository}"
@@ -184,7 +189,7 @@ fn first_program(readme: &str) -> Option<(&str, &str)> {
     Some((crates, block.split_once("```")?.0))
 }
 
-/// Its program sends to an OpenTelemetry collector until it is interrupted. Its doctest compiles it.
+/// Its program sends to an OpenTelemetry collector until it is interrupted. [`crate::manual`] runs it.
 const NEEDS_A_COLLECTOR: &str = "nori-observe-otlp";
 
 /// The manifest of a workspace in which the packages find each other. Its profile is that of the project,

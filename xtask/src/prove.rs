@@ -6,11 +6,12 @@
 use anyhow::{Result, ensure};
 use xshell::{Shell, cmd};
 
-use crate::steps::Steps;
+use crate::steps::{Background, Steps};
 use crate::{clients, component, guests, manual, mutants, outside, page, reference, site, tools};
 
 /// Runs the steps, or those whose name contains `only`.
 pub(crate) fn run(shell: &Shell, only: Option<&str>, list: bool) -> Result<()> {
+    let builds = Background::new(|| manual::builds::run(&tools::at_root()?));
     let mut steps = Steps::default();
     steps.add("tools", || {
         tools::ensure_targets(shell)?;
@@ -32,6 +33,10 @@ pub(crate) fn run(shell: &Shell, only: Option<&str>, list: bool) -> Result<()> {
     steps.add("git URL", || outside::git(shell));
     steps.add("README examples", || outside::examples(shell));
     steps.add("unit, model, crash and simulation tests", || {
+        // Tests of real processes often wait, which leaves processor time for the builds.
+        if only.is_none() {
+            builds.start();
+        }
         let components = tools::target_dir(shell).join("components");
         let _env = shell.push_env("NORIKV_COMPONENTS", components);
         // Cargo builds the whole workspace before it runs the tests, including this binary.
@@ -43,8 +48,11 @@ pub(crate) fn run(shell: &Shell, only: Option<&str>, list: bool) -> Result<()> {
         )
         .run()?)
     });
-    steps.add("released", || released(shell));
     steps.add("clients in other languages", || clients::run(shell));
+    steps.add("page in Chromium", || in_chromium(shell));
+    steps.add("builds of the manual", || builds.finish());
+    steps.add("released", || released(shell));
+    steps.add("mutants", || mutants::check(shell));
     steps.add("commands of the manual", || manual::run(shell));
     steps.add("references", || {
         let binary = tools::tested_binary(shell);
@@ -53,8 +61,6 @@ pub(crate) fn run(shell: &Shell, only: Option<&str>, list: bool) -> Result<()> {
     steps.add("site", || {
         site::build(shell, Some(site::DEMO.as_ref())).map(drop)
     });
-    steps.add("mutants", || mutants::check(shell));
-    steps.add("page in Chromium", || in_chromium(shell));
     if let Some(part) = only {
         steps.keep(part);
     }

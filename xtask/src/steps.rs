@@ -2,6 +2,8 @@
 //!
 //! **Invariant: a step that fails makes the run fail, and no step is left out silently.**
 
+use std::cell::Cell;
+use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
@@ -79,6 +81,40 @@ impl<'a> Steps<'a> {
     }
 }
 
+/// The work of a later step, which may begin early on a thread of its own.
+pub(crate) struct Background {
+    work: fn() -> Result<()>,
+    started: Cell<Option<JoinHandle<Result<()>>>>,
+}
+
+impl Background {
+    pub(crate) fn new(work: fn() -> Result<()>) -> Self {
+        let started = Cell::new(None);
+        Self { work, started }
+    }
+
+    pub(crate) fn start(&self) {
+        self.started.set(Some(thread::spawn(self.work)));
+    }
+
+    /// Waits for the work, or does it now if it was not started.
+    pub(crate) fn finish(&self) -> Result<()> {
+        match self.started.take().map(JoinHandle::join) {
+            Some(Ok(result)) => result,
+            Some(Err(_panic)) => bail!("the work panicked"),
+            None => (self.work)(),
+        }
+    }
+}
+
 fn seconds(took: Duration) -> String {
     format!("{:>7.1} s", took.as_secs_f64())
+}
+
+#[test]
+fn a_failure_in_the_background_is_reported_whether_or_not_it_started_early() {
+    let background = Background::new(|| bail!("broken"));
+    assert!(background.finish().is_err());
+    background.start();
+    assert!(background.finish().is_err());
 }

@@ -1,4 +1,4 @@
-//! Checks command lines without running them, and replaces `cargo` with the programs that are built.
+//! Checks command lines without running them, and replaces `cargo` with programs that are built.
 
 use std::path::PathBuf;
 use std::{env, fs};
@@ -6,6 +6,7 @@ use std::{env, fs};
 use anyhow::{Context, Result, bail, ensure};
 use cargo_metadata::{MetadataCommand, Package, Target};
 
+use super::builds;
 use super::terminal::{Ended, Terminal, foreign_host};
 
 /// The checkout, its packages, and its target directory.
@@ -55,8 +56,8 @@ impl Workspace {
         .with_context(|| format!("`{command}`"))
     }
 
-    /// `command` with the built program in place of `cargo run`. Any other use of cargo is only
-    /// checked, and gives `None`.
+    /// `command` with the built program in place of `cargo run` or `cargo xtask`. A line that
+    /// [`builds`] runs gives `None`.
     pub(super) fn without_cargo(
         &self,
         terminal: &Terminal,
@@ -66,19 +67,31 @@ impl Workspace {
         if words.first().is_none_or(|program| program != "cargo") {
             return Ok(Some(command.to_owned()));
         }
+        if builds::is_build(&words) {
+            return Ok(None);
+        }
+        if let Some(arguments) = command.strip_prefix("cargo xtask ") {
+            let xtask = env::current_exe()?.display().to_string();
+            return Ok(Some(format!("{} {arguments}", shlex::try_quote(&xtask)?)));
+        }
         // The program checks its own arguments when it runs, after the shell has expanded them.
         let (cargo, arguments) = command.split_once(" -- ").unwrap_or((command, ""));
         self.check(terminal, cargo)?;
-        let own = words
-            .iter()
-            .map(String::as_str)
-            .take_while(|it| *it != "--");
-        let arguments = arguments.trim();
-        let program = self.check_names(&own.collect::<Vec<_>>())?;
-        Ok(program.map(|program| match program.is_bin() {
-            true => format!("{} {arguments}", program.name),
-            false => format!("target/release/examples/{} {arguments}", program.name),
-        }))
+        let own = words.iter().map(String::as_str);
+        let own: Vec<&str> = own.take_while(|it| *it != "--").collect();
+        let program = self.check_names(&own)?;
+        let program = program.with_context(|| format!("nothing runs `{command}`"))?;
+        let folder = match value(&own, "--features") {
+            Some(_) if program.name == builds::HARNESS => "$TARGET/debug/",
+            Some(features) => bail!("no step builds {} with {features}", program.name),
+            None if program.is_bin() => "",
+            None => "target/release/examples/",
+        };
+        Ok(Some(format!(
+            "{folder}{} {}",
+            program.name,
+            arguments.trim()
+        )))
     }
 
     /// Checks the names in cargo's arguments. Returns the program that `cargo run` would run.
@@ -117,13 +130,11 @@ impl Workspace {
         let command = [&[&*xtask], arguments].concat();
         parse(terminal, &command)?;
         match (arguments, value(arguments, "--only")) {
-            (["test", ..], Some(step)) => {
-                let list = shlex::try_join([&*xtask, "test", "--list", "--only", step])?;
+            ([verb @ ("test" | "nightly"), ..], Some(step)) => {
+                let list = shlex::try_join([&*xtask, verb, "--list", "--only", step])?;
                 ensure!(!terminal.run(&list)?.said.is_empty(), "no step {step}");
                 Ok(())
             }
-            // Listing the nightly steps would build the fuzz targets.
-            (["nightly", ..], Some(step)) => self.ensure_mentions("xtask/src/nightly.rs", step),
             (["mutants", name, ..], _) if !name.starts_with('-') && !is_placeholder(name) => {
                 self.ensure_mentions("docs/mutants.md", &format!("| {name} |"))
             }
@@ -173,15 +184,16 @@ fn is_placeholder(word: &str) -> bool {
 }
 
 /// The program and the arguments of `command`, without `time` and variables before them.
-fn words(command: &str) -> Vec<String> {
+pub(super) fn words(command: &str) -> Vec<String> {
     let words = shlex::split(command).unwrap_or_default().into_iter();
     let words = words.skip_while(|word| word == "time" || word.contains('='));
     words.collect()
 }
 
 /// The word after `flag`.
-fn value<'a>(words: &[&'a str], flag: &str) -> Option<&'a str> {
-    words.iter().copied().skip_while(|it| *it != flag).nth(1)
+pub(super) fn value<'a>(words: &'a [impl AsRef<str>], flag: &str) -> Option<&'a str> {
+    let words = words.iter().map(AsRef::as_ref);
+    words.skip_while(|it| *it != flag).nth(1)
 }
 
 /// The subcommands of cargo that are checked.

@@ -46,10 +46,6 @@ pub(crate) enum Note {
     Saved(&'static str),
     /// It runs only if this program is installed. The summary says if it is not.
     Needs(&'static str),
-    /// Its program only parses it, for this reason.
-    Parsed(&'static str),
-    /// It does not run, for this reason.
-    Skipped(&'static str),
 }
 
 impl Page {
@@ -70,3 +66,11 @@ impl Page {
 
 /// Starts a cluster of one node in `norikv-data`; `$HTTP` is its address.
 pub(crate) const ONE_NODE: &[&str] = &["norikv dev --nodes 1 --output json >dev.json &", "ready"];
+
+/// The notes on `cargo xtask web`.
+pub(crate) const SERVES_THE_PAGE: &[Note] = &[
+    Note::Given("PORT=$(free_port)"),
+    Note::With("web", "web --port $PORT"),
+    Note::Stays("NoriKV in the page"),
+    Note::Then("eventually curl --fail --silent http://127.0.0.1:$PORT/ | grep NoriKV"),
+];

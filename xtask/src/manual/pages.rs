@@ -1,6 +1,7 @@
 //! The pages that have commands or programs, and what runs them.
 
 mod clusters;
+mod crates;
 mod tools;
 
 use super::markdown::Code;
@@ -8,30 +9,36 @@ use super::notes::Page;
 
 /// The pages that this step follows, the slowest first.
 pub(super) const PAGES: &[Page] = &[
-    tools::MEMBERSHIP,
     tools::CHAOS,
     tools::REAL_PROCESSES,
+    tools::MEMBERSHIP,
     tools::BENCH,
-    clusters::README,
     clusters::OPERATIONS,
     tools::SIMULATION,
     tools::SCENARIO,
     tools::PERFORMANCE,
     tools::RAFT_PERFORMANCE,
     tools::CONTRIBUTING,
-    tools::MUTANTS,
-    tools::WEB_DEMO,
     tools::WEB,
-    tools::EDGE,
-    tools::EDGE_README,
     tools::CONFORMANCE,
     tools::CONFORMANCE_README,
     clusters::BACKUP,
-    clusters::HTTP,
     clusters::IMPORT_EXPORT,
     clusters::KEYS_AND_VALUES,
     clusters::MONITORING,
     clusters::SECURITY,
+    crates::CLIENT,
+    crates::OTLP,
+];
+
+/// The pages that run `cargo xtask`. It rewrites files that other pages read, so each is followed alone.
+pub(super) const ALONE: &[Page] = &[
+    clusters::README,
+    clusters::HTTP,
+    tools::EDGE,
+    tools::EDGE_README,
+    tools::MUTANTS,
+    tools::WEB_DEMO,
 ];
 
 /// The `console` blocks that a crate's tests run: the page, a part of the block, and the test's file.

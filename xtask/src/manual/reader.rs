@@ -41,8 +41,7 @@ pub(super) struct Line {
 pub(super) enum Treatment {
     Run,
     ScaledDown,
-    Parsed(&'static str),
-    Skipped(&'static str),
+    Built,
     Lacks(&'static str),
 }
 
@@ -91,11 +90,6 @@ impl<'a> Reader<'a> {
         let mut file = None;
         for note in notes {
             match *note {
-                Note::Skipped(why) => return Ok(Treatment::Skipped(why)),
-                Note::Parsed(why) => {
-                    self.workspace.check(&self.terminal, &command.text)?;
-                    return Ok(Treatment::Parsed(why));
-                }
                 Note::Needs(tool) if self.terminal.run(&format!("hash {tool}"))?.status != 0 => {
                     return Ok(Treatment::Lacks(tool));
                 }
@@ -139,7 +133,7 @@ impl<'a> Reader<'a> {
             parts.push(smaller.unwrap_or(part));
         }
         if parts.is_empty() {
-            return Ok(Treatment::Parsed("it builds; other steps do the same"));
+            return Ok(Treatment::Built);
         }
         command.text = parts.join(" && ");
         let stays = notes.iter().find_map(|note| match note {
@@ -286,8 +280,7 @@ impl fmt::Display for Treatment {
         match self {
             Self::Run => write!(f, "run"),
             Self::ScaledDown => write!(f, "run, scaled down"),
-            Self::Parsed(why) => write!(f, "parsed: {why}"),
-            Self::Skipped(why) => write!(f, "not run: {why}"),
+            Self::Built => write!(f, "run by the step `builds of the manual`"),
             Self::Lacks(tool) => write!(f, "not run: {tool} is not installed"),
         }
     }

@@ -8,6 +8,7 @@ const SIZES: &[(&str, &str)] = &[
         "norikv-chaos --binary",
         "--minutes 0.05 --clients 2 --disks never",
     ),
+    ("norikv-chaos cluster", "--minutes 0.05 --clients 2"),
     ("norikv-chaos failover", "--kills 1"),
     ("norikv-chaos upgrade", "--minutes 0.05 --clients 2"),
     (

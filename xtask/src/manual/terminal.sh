@@ -63,3 +63,13 @@ accepts_part() {
 serves() {
     eventually curl --fail --silent "http://$1/readyz"
 }
+
+# Succeeds if the program $1 is the example $2 without its header.
+is_example() {
+    sed '1,/^$/d' "$2" | diff - "$1"
+}
+
+# Prints a port that is free on 127.0.0.1.
+free_port() {
+    node -e 'const it = net.createServer().listen(0, "127.0.0.1", () => { console.log(`${it.address().port}`); it.close() })'
+}

@@ -1,15 +1,17 @@
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, mem};
 
 use super::markdown::{self, Code};
 use super::notes::{Note, Page};
 use xshell::cmd;
 
 use super::*;
-use crate::clients;
+use crate::{clients, outside};
 
 fn followed() -> impl Iterator<Item = &'static Page> {
-    pages::PAGES.iter().chain(clients::PAGES)
+    [pages::PAGES, pages::ALONE, clients::PAGES]
+        .into_iter()
+        .flatten()
 }
 
 /// The pages that a crate includes as documentation, so that their Rust blocks are doctests.
@@ -40,9 +42,15 @@ fn something_runs_every_block() {
     for path in tools::every_page(&shell).unwrap() {
         let file = fs::canonicalize(shell.current_dir().join(&path)).unwrap();
         let page = followed().find(|page| page.path == path);
+        let package = path
+            .strip_suffix("/README.md")
+            .and_then(|it| it.rsplit('/').next());
+        let mut awaits_first_program = package.is_some_and(outside::has_first_program);
         for block in markdown::blocks(&fs::read_to_string(&file).unwrap()) {
-            let is_rust = block.language.starts_with("rust") && !block.language.contains("ignore");
-            let runs = (is_rust && doctested.contains(&file))
+            let is_first_program =
+                block.language.starts_with("rust") && mem::take(&mut awaits_first_program);
+            let runs = (block.language == "rust" && doctested.contains(&file))
+                || is_first_program
                 || pages::test_of(&path, &block).is_some()
                 || page.is_some_and(|page| block.is_commands() || reader::is_saved(page, &block));
             blocks += 1;
@@ -126,6 +134,14 @@ fn sizes_replace_flags_of_the_same_name() {
     let smaller = sizes::scale_down("norikv sim --seeds 1..1000 --jobs 8");
     assert_eq!(smaller.as_deref(), Some("norikv sim --jobs 8 --seeds 1..2"));
     assert_eq!(sizes::scale_down("norikv sim --seed 42"), None);
+}
+
+#[test]
+fn an_installation_uses_the_checkout_and_a_folder_of_its_own() {
+    let line = cargo::words("cargo install --git https://github.com/norikv/norikv norikv-edge");
+    let arguments = builds::unoptimised(&line, "file:///copy", Path::new("/own"));
+    let expected = "install --git file:///copy norikv-edge --debug --locked --root /own";
+    assert_eq!(arguments.join(" "), expected);
 }
 
 #[test]

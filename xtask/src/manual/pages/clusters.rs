@@ -1,10 +1,10 @@
 //! Notes on the pages about clusters and their clients.
 
 use crate::manual::notes::Note::{
-    Alone, Eventually, Except, Exits, Given, Meanwhile, Needs, OtherNumbers, Parsed, Saved,
-    Smaller, Stays, Then, With,
+    Alone, Eventually, Except, Exits, Given, Meanwhile, Needs, OtherNumbers, Saved, Smaller, Stays,
+    Then, With,
 };
-use crate::manual::notes::{ONE_NODE, Page};
+use crate::manual::notes::{ONE_NODE, Page, SERVES_THE_PAGE};
 
 pub(super) const README: Page = Page {
     path: "README.md",
@@ -31,11 +31,9 @@ pub(super) const README: Page = Page {
         ("kv?prefix=h", &[Then("said hello")]),
         ("/incr/", &[Then("holds visits 3")]),
         ("/metrics", &[Then("said norikv_requests_total")]),
-        ("xtask test", &[Parsed("it runs this step")]),
-        (
-            "xtask web",
-            &[Parsed("the page's steps build and serve it")],
-        ),
+        // The whole command runs this step.
+        ("xtask test", &[Smaller("test", "test --only format")]),
+        ("xtask web", SERVES_THE_PAGE),
         (
             "app.wasm",
             &[
@@ -112,7 +110,17 @@ pub(super) const HTTP: Page = Page {
                 ),
             ],
         ),
-        ("xtask nightly", &[Parsed("it is a nightly step")]),
+        (
+            "xtask nightly",
+            &[
+                Alone,
+                Smaller(
+                    "schemathesis",
+                    "schemathesis --from 1 --examples 3 --binary $TARGET/ci/norikv",
+                ),
+                Then("said 'no finding'"),
+            ],
+        ),
     ],
     prose: &[],
 };

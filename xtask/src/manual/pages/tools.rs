@@ -1,9 +1,7 @@
 //! Notes on the pages about the simulator, the harnesses, the benchmarks and WebAssembly.
 
-use crate::manual::notes::Note::{
-    Exits, Given, Parsed, Saved, Skipped, Smaller, Stays, Then, With,
-};
-use crate::manual::notes::Page;
+use crate::manual::notes::Note::{Exits, Given, Needs, Saved, Smaller, Stays, Then, With};
+use crate::manual::notes::{Note, Page, SERVES_THE_PAGE};
 
 pub(super) const CONTRIBUTING: Page = Page {
     path: "CONTRIBUTING.md",
@@ -72,14 +70,30 @@ pub(super) const SCENARIO: Page = Page {
 
 pub(super) const MUTANTS: Page = Page {
     path: "docs/mutants.md",
-    notes: &[("xtask mutants", &[Parsed("the step `mutants` hunts them")])],
+    notes: &[
+        (
+            "xtask mutants",
+            &[
+                Smaller("mutants", "mutants EditUnsynced"),
+                Then("said ' 0 survive'"),
+            ],
+        ),
+        (
+            "--write",
+            &[
+                Given("cp $ROOT/docs/mutants.md ."),
+                With("--write", "--write --page $PWD/mutants.md"),
+                Then("grep '^1 mutants' mutants.md"),
+            ],
+        ),
+    ],
     ..Page::PLAIN
 };
 
 pub(super) const MEMBERSHIP: Page = Page {
     path: "docs/membership.md",
     notes: &[
-        ("10000", &[Parsed("it is a nightly step")]),
+        ("10000", &[Smaller(" -- 10000", "")]),
         (
             "gossip_figures",
             &[
@@ -93,15 +107,7 @@ pub(super) const MEMBERSHIP: Page = Page {
 
 pub(super) const CHAOS: Page = Page {
     path: "host-native/norikv-chaos/README.md",
-    notes: &[
-        ("older", &[With("path/to/older", "target/release")]),
-        (
-            "chaos cluster",
-            &[Parsed(
-                "it takes a minute at any size; the crate's tests run it",
-            )],
-        ),
-    ],
+    notes: &[("older", &[With("path/to/older", "target/release")])],
     ..Page::PLAIN
 };
 
@@ -114,8 +120,6 @@ pub(super) const BENCH: Page = Page {
     path: "host-native/norikv-bench/README.md",
     notes: &[
         ("/mnt/fast", &[With("/mnt/fast", ".")]),
-        // The tests' build has no other engines.
-        ("nori,fjall", &[Smaller("nori,fjall", "nori")]),
         ("--also", &[With("old/norikv", "target/release/norikv")]),
     ],
     ..Page::PLAIN
@@ -123,7 +127,10 @@ pub(super) const BENCH: Page = Page {
 
 pub(super) const PERFORMANCE: Page = Page {
     path: "docs/performance.md",
-    notes: &[("apt-get", &[Skipped("it installs packages as root")])],
+    notes: &[(
+        "apt-get",
+        &[Needs("apt-get"), Smaller("install", "install --simulate")],
+    )],
     ..Page::PLAIN
 };
 
@@ -134,7 +141,17 @@ pub(super) const RAFT_PERFORMANCE: Page = Page {
 
 pub(super) const WEB_DEMO: Page = Page {
     path: "web-demo/README.md",
-    notes: &[("xtask", &[Parsed("the page's steps build and serve it")])],
+    notes: &[
+        ("xtask web", SERVES_THE_PAGE),
+        // `cargo xtask test` runs the step itself.
+        (
+            "page in",
+            &[
+                Smaller("test", "test --list"),
+                Then("said 'page in Chromium'"),
+            ],
+        ),
+    ],
     ..Page::PLAIN
 };
 
@@ -158,9 +175,16 @@ pub(super) const WEB: Page = Page {
     prose: &[],
 };
 
+/// The step `components` has built them all.
+const ONE_COMPONENT: (&str, &[Note]) = (
+    "xtask component",
+    &[Smaller("component", "component visits")],
+);
+
 pub(super) const EDGE: Page = Page {
     path: "docs/edge.md",
     notes: &[
+        ONE_COMPONENT,
         (
             "store::open",
             &[
@@ -193,6 +217,7 @@ pub(super) const EDGE: Page = Page {
 pub(super) const EDGE_README: Page = Page {
     path: "host-native/norikv-edge/README.md",
     notes: &[
+        ONE_COMPONENT,
         (
             "-- serve",
             &[With("./data", "./data --http $OWN:8080"), Stays("serves")],

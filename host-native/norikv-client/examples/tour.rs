@@ -1,0 +1,43 @@
+//! The program of the README. Its arguments are the addresses of a cluster's nodes.
+#![expect(clippy::print_stdout, reason = "a program for a terminal")]
+
+use std::time::Duration;
+
+use norikv_client::{Client, Config, Consistency, Expect, Write};
+
+#[tokio::main]
+async fn main() -> Result<(), norikv_client::Error> {
+    let endpoints = std::env::args().skip(1); // such as 127.0.0.1:8001 127.0.0.1:8002
+    let client = Client::new(Config::new(endpoints));
+
+    let version = client.put(b"hello", "world", Expect::Any).await?;
+    let found = client.get(b"hello", Consistency::Linearizable).await?;
+    assert_eq!(found, Some(("world".into(), version)));
+
+    let (visits, _) = client.increment(b"visits", 1).await?;
+    println!("{visits} visits");
+
+    // Keys of any groups; the writes of a group share log entries. Each write has its own answer.
+    let writes = vec![Write::put("user:1", "ada"), Write::delete("user:2")];
+    for answer in client.batch(writes).await? {
+        println!("version {}", answer?);
+    }
+
+    // A scan, then a watch from the scan's position. The watch reports each later change once.
+    let mut scan = client.scan_all(b"user:", Consistency::Follower);
+    while let Some(items) = scan.next(1_000).await? {
+        println!("{} users", items.len());
+    }
+    client.put(b"user:3", "eve", Expect::Any).await?;
+    // The watch moves to another node if its node fails. `client.watch(b"user:", &cursor)` resumes it.
+    let mut watch = scan.watch();
+    let watched = watch.next().await?;
+    println!("{} events, then {}", watched.events.len(), watched.cursor);
+
+    // A lock has one holder at a time. Its value names the holder, so it also elects a leader.
+    let lease = Duration::from_secs(10);
+    let lock = client.lock(b"leader", "worker-1", lease).await?;
+    println!("elected; fencing token {:?}", lock.version());
+    lock.release().await?;
+    Ok(())
+}

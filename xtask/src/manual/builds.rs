@@ -1,0 +1,89 @@
+//! Runs the `cargo build` and `cargo install` lines of the pages, without optimisation.
+//!
+//! A line builds its packages alone, so it lacks features that the rest of the workspace enables.
+//! Optimised builds would take most of an hour.
+
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+use std::path::Path;
+
+use anyhow::{Result, ensure};
+use xshell::{Shell, cmd};
+
+use super::cargo::{value, words};
+use super::markdown;
+use crate::{outside, tools};
+
+/// Runs each distinct line once. Then builds the harness with the features that the pages name.
+pub(crate) fn run(shell: &Shell) -> Result<()> {
+    let folder = outside::empty_folder(shell, "git")?;
+    let url = outside::committed(shell, &folder.join("repository"))?;
+    let lines = cargo_lines(shell)?;
+    for line in lines.iter().filter(|line| is_build(line)) {
+        cargo(shell, &unoptimised(line, &url, &folder))?;
+    }
+    shell.remove_path(folder)?;
+    harness(shell, &lines)
+}
+
+/// Whether this step runs the command with these words.
+pub(super) fn is_build(words: &[String]) -> bool {
+    matches!(words, [cargo, verb, ..] if cargo == "cargo" && ["build", "install"].contains(&&**verb))
+}
+
+/// The words of each command in the pages' blocks that calls cargo.
+fn cargo_lines(shell: &Shell) -> Result<BTreeSet<Vec<String>>> {
+    let mut lines = BTreeSet::new();
+    for page in tools::every_page(shell)? {
+        let blocks = markdown::blocks(&shell.read_file(page)?);
+        let blocks = blocks.iter().filter(|block| block.is_commands());
+        for command in blocks.flat_map(markdown::Code::commands) {
+            lines.extend(command.text.split(" && ").map(words));
+        }
+    }
+    lines.retain(|line| line.first().is_some_and(|program| program == "cargo"));
+    Ok(lines)
+}
+
+/// Cargo's arguments for a debug build. An installation goes from the repository at `url` to `root`.
+pub(super) fn unoptimised(line: &[String], url: &str, root: &Path) -> Vec<String> {
+    let mut arguments = line[1..].to_vec();
+    arguments.retain(|word| word != "--release");
+    if let Some(flag) = arguments.iter().position(|word| word == "--git") {
+        arguments[flag + 1] = url.to_owned();
+        let root = root.display().to_string();
+        arguments.extend(["--debug", "--locked", "--root", &root].map(String::from));
+    }
+    arguments
+}
+
+/// Builds one harness for all `cargo run --features` lines, since the tests' build has no peers.
+fn harness(shell: &Shell, lines: &BTreeSet<Vec<String>>) -> Result<()> {
+    let lines = lines.iter().filter(|it| value(it, "-p") == Some(HARNESS));
+    let lists = lines.filter_map(|line| value(line, "--features"));
+    let mut features: BTreeSet<&str> = lists.flat_map(|list| list.split(',')).collect();
+    // Without the system's library the feature compiles RocksDB, which takes a quarter of an hour.
+    if !Path::new(ROCKSDB_LIB_DIR).join("librocksdb.so").exists() {
+        println!("without RocksDB: {ROCKSDB_LIB_DIR} has no librocksdb.so");
+        features.remove("rocksdb");
+    }
+    let features = Vec::from_iter(features).join(",");
+    let _library = shell.push_env("ROCKSDB_LIB_DIR", ROCKSDB_LIB_DIR);
+    cargo(shell, &["build", "-p", HARNESS, "--features", &features])
+}
+
+/// Runs cargo at the lowest priority, since tests may run meanwhile. Its output becomes the error.
+fn cargo(shell: &Shell, arguments: &[impl AsRef<OsStr>]) -> Result<()> {
+    let command = cmd!(shell, "nice -n 19 cargo {arguments...} --quiet");
+    let command = command.env("CARGO_TARGET_DIR", tools::target_dir(shell));
+    let shown = command.to_string();
+    let output = command.ignore_status().output()?;
+    let said = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "`{shown}` failed:\n{said}");
+    Ok(())
+}
+
+/// The only package that the pages run with features.
+pub(super) const HARNESS: &str = "norikv-bench";
+/// The folder that the pages name for Debian's library.
+const ROCKSDB_LIB_DIR: &str = "/usr/lib/x86_64-linux-gnu";
