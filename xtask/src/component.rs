@@ -33,9 +33,11 @@ const APPLICATIONS: &str = "norikv-edge-guests";
 
 /// Builds every component; returns their paths.
 pub(crate) fn build(shell: &Shell) -> Result<Vec<PathBuf>> {
+    tools::ensure_targets(shell)?;
     let mut built = Vec::new();
-    for (name, ..) in COMPONENTS {
-        built.push(build_one(shell, name)?);
+    for (name, package, features) in COMPONENTS {
+        let component = encode(shell, package, features)?;
+        built.push(write(shell, name, &component)?);
     }
     built.push(write(shell, "norikv_load_store", &compose(shell)?)?);
     Ok(built)
