@@ -1,13 +1,11 @@
-//! Prints the figures of `docs/membership.md` next to those of memberlist: `cargo run --release -p
-//! norikv-sim --example gossip_figures -- [10] [100] [1000] [10000] [stalls]`. Without an argument,
-//! it prints all but those of 10,000 members.
+//! Prints the figures of `docs/membership.md`: `cargo run --release -p norikv-sim --example
+//! gossip_figures -- [10] [100] [1000] [10000] [stalls]`. Without an argument, it prints all but
+//! those of 10,000 members.
 //!
 //! The runs use virtual time and fixed seeds, so every machine prints the same table.
 #![expect(clippy::print_stdout, reason = "the figures are what it is for")]
 
-use std::time::Duration;
-
-use norikv_sim::gossip::benchmark::{self, MEMBERLIST, Memberlist, Pace};
+use norikv_sim::gossip::benchmark::{self, Pace};
 
 fn main() {
     let mut parts: Vec<String> = std::env::args().skip(1).collect();
@@ -18,26 +16,25 @@ fn main() {
     if wanted("stalls") {
         false_verdicts();
     }
-    let rows = MEMBERLIST
-        .iter()
-        .filter(|row| wanted(&row.members.to_string()));
-    if rows.clone().count() == 0 {
+    let mut sizes = vec![10_u32, 100, 1_000, 10_000];
+    sizes.retain(|members| wanted(&members.to_string()));
+    if sizes.is_empty() {
         return;
     }
-    println!("Seconds, means; each pair is NoriKV's figure and memberlist's.\n");
+    println!("Seconds, means.\n");
     println!(
         "| N | first suspect | first faulty | all know | broadcast 99 % | broadcast all | 99 %, busy | all, busy |"
     );
     println!("|--:|--:|--:|--:|--:|--:|--:|--:|");
-    for row in rows.clone() {
-        times(row);
+    for members in &sizes {
+        times(*members);
     }
     println!(
         "\n| N | members that know, 0 % / 25 % loss | that gossip told first | broadcasts that gossip told all | at rest, a member and second |"
     );
     println!("|--:|--:|--:|--:|--:|");
-    for row in rows {
-        coverage(row.members);
+    for members in sizes {
+        coverage(members);
     }
 }
 
@@ -69,25 +66,22 @@ const fn runs(members: u32) -> (u32, u32) {
     }
 }
 
-fn times(row: &Memberlist) {
-    let (clusters, each) = runs(row.members);
-    let deaths = benchmark::deaths(row.members, clusters, each);
+fn times(members: u32) {
+    let (clusters, each) = runs(members);
+    let deaths = benchmark::deaths(members, clusters, each);
     let [idle, busy] = [Pace::Idle, Pace::Busy]
-        .map(|pace| benchmark::broadcasts(row.members, clusters, each.max(5), pace, 0));
-    let pair = |ours: Duration, theirs: u32| {
-        format!("{:.2} / {:.2}", ours.as_secs_f64(), f64::from(theirs) / 1e3)
-    };
-    println!(
-        "| {} | {} | {} | {} | {} | {} | {} | {} |",
-        row.members,
-        pair(deaths.first_suspect.mean(), row.first_suspect_ms),
-        pair(deaths.first_faulty.mean(), row.first_faulty_ms),
-        pair(deaths.last_knows.mean(), row.all_know_ms),
-        pair(idle.broadcast_most.mean(), row.broadcast_most_ms),
-        pair(idle.broadcast_all.mean(), row.broadcast_all_ms),
-        pair(busy.broadcast_most.mean(), row.broadcast_most_ms),
-        pair(busy.broadcast_all.mean(), row.broadcast_all_ms),
-    );
+        .map(|pace| benchmark::broadcasts(members, clusters, each.max(5), pace, 0));
+    let means = [
+        deaths.first_suspect.mean(),
+        deaths.first_faulty.mean(),
+        deaths.last_knows.mean(),
+        idle.broadcast_most.mean(),
+        idle.broadcast_all.mean(),
+        busy.broadcast_most.mean(),
+        busy.broadcast_all.mean(),
+    ];
+    let cells = means.map(|mean| format!("{:.2}", mean.as_secs_f64()));
+    println!("| {members} | {} |", cells.join(" | "));
 }
 
 fn coverage(members: u32) {

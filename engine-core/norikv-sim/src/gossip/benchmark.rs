@@ -1,4 +1,4 @@
-//! The runs whose figures are compared with those of other implementations (`docs/membership.md`).
+//! The runs that measure the figures of `docs/membership.md`.
 //!
 //! **Invariant: every run starts with members that already know each other**, so cluster formation
 //! is not measured. Runs of one benchmark differ only in their seed.
@@ -10,8 +10,8 @@ use super::{
     GossipTimings, run,
 };
 
-/// Reference figures for memberlist, simulated with its rules and LAN settings on a network without
-/// loss or slow members. Times are means in milliseconds.
+/// A row of [`MEMBERLIST`]. Times are means in milliseconds.
+#[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Memberlist {
     /// Members of the cluster.
@@ -171,7 +171,8 @@ const DEATHS_EVERY_MS: u32 = 30_000;
 /// Every member has started probing by this time.
 const WARM_UP_MS: u32 = 3_000;
 
-/// The reference figures for each cluster size.
+/// Estimates that nothing in this project measures. They remain only for existing callers.
+#[doc(hidden)]
 pub const MEMBERLIST: [Memberlist; 4] = [
     row(10, [1_900, 5_930, 6_100, 330, 330]),
     row(100, [1_970, 9_970, 10_350, 550, 610]),
