@@ -1,7 +1,7 @@
 //! Histories that other projects recorded: the checker must reach the same verdicts.
 //!
 //! The files are `jepsen/etcd_NNN.log`, `kv/NAME-ok.txt` and `kv/NAME-bad.txt` in
-//! `$NORIKV_TESTDATA/porcupine`. The tests skip missing files and say so.
+//! `$NORIKV_TESTDATA/porcupine`. The tests run with `--ignored`, and fail without the files.
 
 use std::fs;
 use std::io::{self, Write};
@@ -15,6 +15,7 @@ use norikv_testkit::{
 };
 
 #[test]
+#[ignore = "needs NORIKV_TESTDATA"]
 fn the_registers_of_etcd_are_judged_right() {
     let files = files_of("jepsen", "log");
     let mut set = Set::new("etcd register");
@@ -33,6 +34,7 @@ fn the_registers_of_etcd_are_judged_right() {
 }
 
 #[test]
+#[ignore = "needs NORIKV_TESTDATA"]
 fn keys_with_text_are_judged_right_key_by_key() {
     let mut set = Set::new("text, key by key");
     for (name, good, text) in text_histories() {
@@ -44,6 +46,7 @@ fn keys_with_text_are_judged_right_key_by_key() {
 }
 
 #[test]
+#[ignore = "needs NORIKV_TESTDATA"]
 fn keys_with_text_are_judged_right_all_at_once() {
     let mut set = Set::new("text, all keys at once, up to 10 clients");
     for (name, good, text) in text_histories() {
@@ -95,10 +98,7 @@ impl Set {
     }
 
     fn finish(self) {
-        let Some((most, slowest)) = &self.slowest else {
-            say(&format!("{}: external data: not run", self.name));
-            return;
-        };
+        let (most, slowest) = self.slowest.as_ref().expect("a history was judged");
         say(&format!(
             "{}: {} of {} judged right in {:.3} s, the longest {slowest} in {:.3} s",
             self.name,
@@ -148,15 +148,13 @@ fn text_histories() -> Vec<(String, bool, String)> {
         .collect()
 }
 
-/// The files of a folder, sorted by name; none if the data is missing.
+/// The files of a folder, sorted by name.
 fn files_of(folder: &str, extension: &str) -> Vec<PathBuf> {
-    let Some(root) = std::env::var_os("NORIKV_TESTDATA") else {
-        return Vec::new();
-    };
-    let Ok(entries) = fs::read_dir(Path::new(&root).join("porcupine").join(folder)) else {
-        return Vec::new();
-    };
-    let mut files: Vec<PathBuf> = entries
+    let root = std::env::var_os("NORIKV_TESTDATA");
+    let root = root.expect("set NORIKV_TESTDATA as the README of norikv-testkit says");
+    let folder = Path::new(&root).join("porcupine").join(folder);
+    let mut files: Vec<PathBuf> = fs::read_dir(&folder)
+        .unwrap_or_else(|error| panic!("{}: {error}", folder.display()))
         .map(|entry| entry.expect("a readable folder").path())
         .filter(|path| path.extension().is_some_and(|own| own == extension))
         .collect();

@@ -11,13 +11,12 @@ use std::fmt::Write;
 use nori_raft::{Change, Configuration, ConfigurationFault, MembershipChange};
 use norikv_types::NodeId;
 
-use super::datadriven::{Case, Tally, Verdict, files};
+use super::datadriven::{Case, Tally, files};
 
 #[test]
+#[ignore = "needs NORIKV_TESTDATA"]
 fn etcds_configuration_changes_give_the_same_output() {
-    let Some(files) = files("etcd-raft/confchange") else {
-        return;
-    };
+    let files = files("etcd-raft/confchange");
     let mut tally = Tally::default();
     let mut refused = 0;
     for (_, cases) in &files {
@@ -29,7 +28,7 @@ fn etcds_configuration_changes_give_the_same_output() {
                 Ok(()) => group.to_string(),
                 Err(error) => format!("{error}\n"),
             };
-            tally.count(case, Verdict::Output(output));
+            tally.count(case, &output);
         }
     }
     println!(

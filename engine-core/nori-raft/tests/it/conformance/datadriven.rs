@@ -1,6 +1,5 @@
 //! Reads the files of cockroachdb/datadriven: directives, their input, and the output expected.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -32,44 +31,26 @@ impl Case {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Tally {
     pub(crate) passed: usize,
-    /// By reason.
-    pub(crate) skipped: BTreeMap<String, usize>,
     /// Where, and how.
     pub(crate) differs: Vec<String>,
 }
 
-/// A runner's result for a case.
-#[derive(Debug)]
-pub(crate) enum Verdict {
-    Output(String),
-    Skip(&'static str),
-}
-
 impl Tally {
-    pub(crate) fn count(&mut self, case: &Case, verdict: Verdict) {
-        match verdict {
-            Verdict::Output(output) if output == case.expected => self.passed += 1,
-            Verdict::Output(output) => self.differs.push(format!(
+    pub(crate) fn count(&mut self, case: &Case, output: &str) {
+        if output == case.expected {
+            self.passed += 1;
+        } else {
+            self.differs.push(format!(
                 "{}: {}\nexpected:\n{}got:\n{output}",
                 case.at, case.command, case.expected
-            )),
-            Verdict::Skip(reason) => *self.skipped.entry(reason.into()).or_default() += 1,
+            ));
         }
     }
 }
 
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let skipped: usize = self.skipped.values().sum();
-        write!(
-            f,
-            "pass {}, skip {skipped}, differs {}",
-            self.passed,
-            self.differs.len()
-        )?;
-        for (reason, count) in &self.skipped {
-            write!(f, "\n  skip {count}: {reason}")?;
-        }
+        write!(f, "pass {}, differs {}", self.passed, self.differs.len())?;
         for case in &self.differs {
             write!(f, "\n  {case}")?;
         }
@@ -77,12 +58,10 @@ impl fmt::Display for Tally {
     }
 }
 
-/// The files in a folder of the test data, by name, each with its cases; `None` without test data.
-pub(crate) fn files(folder: &str) -> Option<Vec<(PathBuf, Vec<Case>)>> {
-    let Some(root) = std::env::var_os("NORIKV_TESTDATA") else {
-        println!("external data: not run ({folder})");
-        return None;
-    };
+/// The files in a folder of the test data, by name, each with its cases.
+pub(crate) fn files(folder: &str) -> Vec<(PathBuf, Vec<Case>)> {
+    let root = std::env::var_os("NORIKV_TESTDATA");
+    let root = root.expect("set NORIKV_TESTDATA as docs/raft-conformance.md says");
     let folder = Path::new(&root).join(folder);
     let mut paths: Vec<PathBuf> = std::fs::read_dir(&folder)
         .unwrap_or_else(|error| panic!("{}: {error}", folder.display()))
@@ -94,7 +73,7 @@ pub(crate) fn files(folder: &str) -> Option<Vec<(PathBuf, Vec<Case>)>> {
         let cases = cases(&path);
         (path, cases)
     };
-    Some(paths.into_iter().map(read).collect())
+    paths.into_iter().map(read).collect()
 }
 
 fn cases(path: &Path) -> Vec<Case> {

@@ -26,10 +26,9 @@ struct Counts {
 }
 
 #[test]
+#[ignore = "needs NORIKV_TESTDATA"]
 fn etcds_transcripts_lead_to_the_same_logs_states_and_statuses_but_for_known_reasons() {
-    let Some(files) = files("etcd-raft/interaction") else {
-        return;
-    };
+    let files = files("etcd-raft/interaction");
     let mut counts = Counts::default();
     for (_, cases) in &files {
         let mut group = Group::default();

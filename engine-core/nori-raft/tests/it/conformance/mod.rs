@@ -1,10 +1,8 @@
-//! Public test data of other implementations, run against this one.
+//! The public test data of etcd-io/raft, run against this implementation.
 //!
-//! The data is in `$NORIKV_TESTDATA`; without it each runner prints `external data: not run`.
-#![expect(clippy::print_stdout, reason = "runners say what they ran")]
+//! The data is in `$NORIKV_TESTDATA`. The tests run with `--ignored`, and fail without the data.
 
 mod confchange;
 pub(crate) mod datadriven;
-mod group_commit;
 mod interaction;
 mod quorum;

@@ -6,17 +6,16 @@ use std::fmt::Write;
 use nori_raft::{JointQuorum, MajorityQuorum, VoteResult};
 use norikv_types::{LogIndex, NodeId};
 
-use super::datadriven::{Case, Tally, Verdict, files};
+use super::datadriven::{Case, Tally, files};
 
 #[test]
+#[ignore = "needs NORIKV_TESTDATA"]
 fn etcds_quorum_cases_give_the_same_output() {
-    let Some(files) = files("etcd-raft/quorum") else {
-        return;
-    };
+    let files = files("etcd-raft/quorum");
     let mut tally = Tally::default();
     for (_, cases) in &files {
         for case in cases {
-            tally.count(case, Verdict::Output(run(case)));
+            tally.count(case, &run(case));
         }
     }
     println!("etcd-raft quorum: {} files, {tally}", files.len());
