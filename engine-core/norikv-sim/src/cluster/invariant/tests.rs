@@ -1,5 +1,7 @@
 //! Each rule about replicas that come and go detects its violation.
 
+mod kinds;
+
 use alloc::collections::BTreeSet;
 use alloc::vec;
 use alloc::vec::Vec;
