@@ -22,6 +22,7 @@ pub(super) const PAGES: &[Page] = &[
     tools::WEB,
     tools::CONFORMANCE,
     tools::CONFORMANCE_README,
+    clusters::GETTING_STARTED,
     clusters::BACKUP,
     clusters::IMPORT_EXPORT,
     clusters::KEYS_AND_VALUES,

@@ -4,10 +4,20 @@ use crate::manual::notes::Note::{
     Alone, Eventually, Except, Exits, Given, Meanwhile, Needs, OtherNumbers, Saved, Smaller, Stays,
     Then, With,
 };
-use crate::manual::notes::{ONE_NODE, Page, SERVES_THE_PAGE};
+use crate::manual::notes::{ONE_NODE, Page};
 
 pub(super) const README: Page = Page {
     path: "README.md",
+    notes: &[
+        ("-- dev", &[Stays("ready; Ctrl-C")]),
+        // The whole command runs this step.
+        ("xtask test", &[Smaller("test", "test --only format")]),
+    ],
+    ..Page::PLAIN
+};
+
+pub(super) const GETTING_STARTED: Page = Page {
+    path: "docs/getting-started.md",
     scene: &[],
     notes: &[
         ("-- dev", &[Stays("ready; Ctrl-C")]),
@@ -31,36 +41,6 @@ pub(super) const README: Page = Page {
         ("kv?prefix=h", &[Then("said hello")]),
         ("/incr/", &[Then("holds visits 3")]),
         ("/metrics", &[Then("said norikv_requests_total")]),
-        // The whole command runs this step.
-        ("xtask test", &[Smaller("test", "test --only format")]),
-        ("xtask web", SERVES_THE_PAGE),
-        (
-            "app.wasm",
-            &[
-                Given("cp target/components/visits.wasm app.wasm"),
-                With("./data", "./data --http $OWN:8080"),
-                Stays("serves"),
-                Then("test $(curl -s http://$OWN:8080/hello) = 1"),
-            ],
-        ),
-        // Two packages stand in for Debian's index, which other systems lack.
-        (
-            "indextargets",
-            &[
-                Given(
-                    "printf 'Package: %s\\nVersion: 1\\nArchitecture: all\\nDescription: x\\n more\\n\\n' a b >index",
-                ),
-                Smaller("apt-get indextargets", "echo index; :"),
-            ],
-        ),
-        (
-            "apt-helper",
-            &[Smaller("/usr/lib/apt/apt-helper cat-file", "cat")],
-        ),
-        (
-            "--prefix deb:",
-            &[Then("said identical && norikv get deb:b_1_all")],
-        ),
     ],
     prose: &[],
 };
@@ -147,6 +127,24 @@ pub(super) const IMPORT_EXPORT: Page = Page {
             &[Then("said $(cat users.ndjson)")],
         ),
         ("customer:", &[Then("holds customer:7 $(cat users.ndjson)")]),
+        // Two packages stand in for Debian's index, which other systems lack.
+        (
+            "indextargets",
+            &[
+                Given(
+                    "printf 'Package: %s\\nVersion: 1\\nArchitecture: all\\nDescription: x\\n more\\n\\n' a b >index",
+                ),
+                Smaller("apt-get indextargets", "echo index; :"),
+            ],
+        ),
+        (
+            "apt-helper",
+            &[Smaller("/usr/lib/apt/apt-helper cat-file", "cat")],
+        ),
+        (
+            "--prefix deb:",
+            &[Then("said identical && norikv get deb:b_1_all")],
+        ),
     ],
     prose: &[],
 };
