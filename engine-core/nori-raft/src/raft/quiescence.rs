@@ -64,6 +64,9 @@ impl Raft {
                 .send(to, term, Body::Quiesce(Quiesce { at, round }));
         }
         self.quiescence.request(round);
+        // A sole voter is its own quorum. Without this, no answer would ever confirm the round, and
+        // later reads would wait for it.
+        self.confirm_rounds();
         true
     }
 

@@ -509,3 +509,18 @@ fn a_leader_wakes_when_a_peer_lost_its_log() {
     assert!(!bench.raft.is_quiescent());
     assert!(!appends_to(&outputs, 3).is_empty(), "it is asked at once");
 }
+
+#[test]
+fn a_sole_voter_answers_reads_after_an_idle_heartbeat() {
+    let mut bench = Bench::build(1, Restored::fresh(), |config| {
+        config.quiesce_after = Some(AFTER);
+    });
+    bench.lead();
+    bench.input(Input::Applied(LogIndex(1)));
+    // The last heartbeat of a group that has just shrunk to one voter.
+    bench.wait(1_000);
+    bench.input(Input::Timeout);
+    let outputs = bench.read(1, ReadMode::Linearizable);
+    let is_answer = |output: &Output| matches!(output, Output::ReadReady { .. });
+    assert!(outputs.iter().any(is_answer), "{outputs:?}");
+}
