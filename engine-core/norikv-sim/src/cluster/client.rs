@@ -5,6 +5,7 @@
 //! attempt may have taken effect. An operation counts as refused only if every attempt was refused.
 
 mod hearing;
+mod probe;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -52,6 +53,8 @@ pub(crate) struct ClientSide {
     /// Set once every value with a TTL must have expired.
     pub(crate) all_ended: bool,
     pub(crate) counters: ClientCounters,
+    /// The groups that have answered the current probe.
+    probed: BTreeSet<GroupId>,
 }
 
 /// Counts the client operations of a run by outcome.
@@ -138,6 +141,8 @@ pub(crate) enum Caller {
     Watcher(usize),
     /// The operator. The fields are the target group and whether the call moves replicas.
     Operator(GroupId, bool),
+    /// The final read or write of a group.
+    Probe(GroupId),
     /// A visitor of the demo page.
     Visitor,
 }
@@ -201,6 +206,7 @@ impl ClientSide {
             first_seen: BTreeMap::new(),
             all_ended: false,
             counters: ClientCounters::default(),
+            probed: BTreeSet::new(),
         }
     }
 

@@ -35,6 +35,8 @@ impl Simulation {
         self.must_serve();
         self.clients.watching = false;
         self.must_have_ended();
+        self.must_serve_after_idling();
+        self.come_to_rest();
         self.compare_replicas();
         self.judge();
     }

@@ -25,6 +25,12 @@ impl Simulation {
             self.operator_hears(group, moves, &heard);
             return;
         }
+        if let Caller::Probe(group) = asked.caller {
+            if matches!(heard, Heard::Answered(Ok(_))) {
+                self.clients.probed.insert(group);
+            }
+            return;
+        }
         let Caller::Client(client) = asked.caller else {
             let node = self.hosts[asked.host].id;
             self.events.push(self.now, || Happened::Visitor {
