@@ -1,8 +1,8 @@
 //! Mutants: bugs that are planted on purpose, to show that the checks find them.
 //!
-//! **Invariant: without the feature `mutants` no planted bug is compiled.** A build with the
-//! feature and without debug assertions, such as a release, fails. A thread has at most one mutant
-//! at a time, while its guard lives.
+//! **Invariant: without the feature `mutants` no planted bug is compiled.** Only
+//! dev-dependencies enable the feature, which a test of xtask checks. A thread has at most one
+//! mutant at a time, while its guard lives.
 //!
 //! This file lists the mutants. The body of each is in a file `mutants.rs` beside the rule that it
 //! breaks; only those files and tests call [`breaks`]. The product code states the correct rule,
@@ -15,9 +15,6 @@
 //! ```
 //!
 //! A crate's bugs need that crate's own feature `mutants`, which also enables the feature here.
-
-#[cfg(all(feature = "mutants", not(debug_assertions)))]
-compile_error!("the feature `mutants` breaks rules on purpose and is no part of a release");
 
 /// The simulated runs that must catch a mutant. Each but `Unit` is a module of `norikv-sim`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

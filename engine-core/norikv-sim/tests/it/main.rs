@@ -2,7 +2,6 @@
 
 mod control;
 mod gossip;
-#[cfg(feature = "mutants")]
 mod minimise;
 mod scenarios;
 mod storage;

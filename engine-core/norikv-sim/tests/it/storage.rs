@@ -10,6 +10,15 @@ fn seeds() -> std::ops::Range<u64> {
 }
 
 #[test]
+fn a_few_seeds_break_no_promise_of_storage() {
+    for seed in 1..=30 {
+        let report = storage::run(&StorageConfig::standard(seed));
+        assert!(report.violation.is_none(), "{report}");
+    }
+}
+
+#[test]
+#[ignore = "hundreds of seeds; `cargo xtask test` runs it"]
 fn no_seed_of_the_standard_swarm_breaks_a_promise_of_storage_and_every_fault_strikes() {
     let mut sum = StorageCounters::default();
     let mut units = [0; 4];

@@ -2,10 +2,17 @@
 
 use norikv_sim::{FaultKind, Report, Summary, run_seed};
 
-/// A build without optimisation takes minutes for them; xtask optimises.
 const SEEDS: u64 = 300;
 
 #[test]
+fn a_few_seeds_keep_every_promise() {
+    for report in run_all(1..=12) {
+        assert!(report.violation.is_none(), "{report}");
+    }
+}
+
+#[test]
+#[ignore = "hundreds of seeds; `cargo xtask test` runs it"]
 fn every_seed_of_the_swarm_keeps_every_promise() {
     let mut summary = Summary::default();
     let mut broken = Vec::new();
