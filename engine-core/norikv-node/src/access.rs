@@ -5,7 +5,7 @@ use norikv_placement::Access;
 /// The clients' access rules, as far as a node knows them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum KnownAccess {
-    /// The cluster has a map, but the node has not received it yet.
+    /// The cluster has a map, or may have one, and the node has not received it yet.
     #[default]
     Unknown,
     /// There may be no map yet: these are the rules that the node was started with. A permission is

@@ -246,6 +246,10 @@ impl EventLoop {
                 self.carry(output).await;
             }
             if self.out.results.is_empty() {
+                // Until there is a map, the rules also depend on the peers' introductions.
+                if self.node.map().is_none() {
+                    self.shared.set_access(self.node.access());
+                }
                 return self.flush();
             }
             let results = core::mem::take(&mut self.out.results);

@@ -170,6 +170,11 @@ impl RuntimeHandle {
         self.0.shared.access()
     }
 
+    /// Waits until the node knows the access rules, and returns them.
+    pub async fn known_access(&self) -> Arc<KnownAccess> {
+        self.0.shared.known_access().await
+    }
+
     /// Refreshes and returns the metrics of the node and this runtime.
     #[must_use]
     pub fn metrics(&self) -> &Meter {

@@ -101,6 +101,14 @@ impl Shared {
         self.access.borrow().clone()
     }
 
+    /// Waits until the access rules are known, and returns them.
+    pub(crate) async fn known_access(&self) -> Arc<KnownAccess> {
+        let mut access = self.access.subscribe();
+        let known = access.wait_for(|access| **access != KnownAccess::Unknown);
+        // `self` holds the sender, so the wait cannot fail.
+        known.await.map(|known| known.clone()).unwrap_or_default()
+    }
+
     pub(crate) fn failed(&self) -> watch::Receiver<bool> {
         self.failed.subscribe()
     }

@@ -57,6 +57,8 @@ pub(crate) struct Founding {
     settling: Option<Directory>,
     /// The nodes whose answers are missing, as last reported.
     awaited: Vec<NodeId>,
+    /// Whether this node has founded the map's group since it started.
+    founded_map: bool,
 }
 
 /// Another node, as it introduced itself on its last connection.
@@ -79,6 +81,7 @@ impl Founding {
             ask_at: undecided.then(|| now + ASK_AGAIN),
             settling: None,
             awaited: Vec::new(),
+            founded_map: false,
         }
     }
 
@@ -98,6 +101,26 @@ impl Founding {
     /// Whether a peer's release supports maps.
     pub(super) fn understands_maps(&self, peer: NodeId) -> bool {
         self.version_of(peer) >= VERSION
+    }
+
+    /// Whether a node without a map has evidence that the cluster has none yet. An empty directory
+    /// is no evidence, and neither is a founder's missing copy of the map.
+    pub(super) fn precedes_map(&self, directory: &Directory) -> bool {
+        if directory.has_map() {
+            return self.founded_map;
+        }
+        let reports_no_map = |peer: &Peer| match peer {
+            Peer::Legacy => true,
+            Peer::Known(Introduction { directory, .. }) => {
+                directory.standing == FoundingRole::Founder && !directory.has_map()
+            }
+            Peer::Refused(_) => false,
+        };
+        match directory.standing {
+            FoundingRole::Undecided => false,
+            FoundingRole::Founder => true,
+            FoundingRole::Joined => self.peers.values().any(reports_no_map),
+        }
     }
 
     /// Whether the peer was refused. Nothing is sent to such a peer.
@@ -382,6 +405,7 @@ impl Node {
             id, map_founders, ..
         } = &self.config.directory;
         if map_founders.contains(&(self.config.id, *id)) {
+            self.founding.founded_map = true;
             self.emit_event(Event::MapFounded);
             self.begin_founding_replicas([GroupId::MAP]);
         }

@@ -98,19 +98,15 @@ impl Node {
         self.map.map.as_deref()
     }
 
-    /// The clients' access rules. Changes only with [`Output::Map`] and
-    /// [`Input::Settled`](crate::Input::Settled).
+    /// The clients' access rules. Once the node has a map, they change only with [`Output::Map`].
     #[must_use]
     pub fn access(&self) -> KnownAccess {
-        let directory = &self.config.directory;
-        let own = (self.config.id, directory.id);
-        let founds_map = directory.map_founders.contains(&own);
         match (self.map(), &self.config.access) {
             (Some(map), _) => KnownAccess::Map(map.access.clone()),
-            // A node that joined must wait for the map: the initial rules may be revoked.
-            (None, Some(told)) if founds_map || !directory.has_map() => {
-                KnownAccess::Founding(told.clone())
+            (None, Some(initial)) if self.founding.precedes_map(&self.config.directory) => {
+                KnownAccess::Founding(initial.clone())
             }
+            // A map may exist, and may have revoked the initial rules.
             (None, _) => KnownAccess::Unknown,
         }
     }

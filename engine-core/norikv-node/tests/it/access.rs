@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use norikv_node::KnownAccess;
+use norikv_node::{InitialCluster, KnownAccess};
 use norikv_placement::{Access, AccessMode, MapChange, Scope, Token, TokenId};
 use norikv_types::{NodeId, WallMs};
 
@@ -60,8 +60,7 @@ fn a_node_with_a_new_disk_does_not_go_by_what_held_at_the_founding() {
     cluster.run_until(SOON, "node 3 to have the map", |cluster| {
         let node = cluster.node(NodeId(3));
         match node.access() {
-            // It answers no call as long as it does not know whether the cluster exists.
-            KnownAccess::Founding(_) => assert!(!node.config().directory.has_map()),
+            KnownAccess::Founding(_) => panic!("the revoked token is valid again"),
             KnownAccess::Unknown => {}
             KnownAccess::Map(access) => assert_eq!(access, newest.access),
         }
@@ -82,5 +81,68 @@ fn every_node_knows_a_new_token_before_it_looks_by_itself() {
                 (1..=3).map(NodeId).all(|node| knows(node).is_some())
             });
         }
+    }
+}
+
+#[test]
+fn a_node_that_lost_its_map_and_reaches_nobody_admits_nobody() {
+    let third = NodeId(3);
+    for (loses_disk, initial_cluster) in [
+        (false, InitialCluster::Unknown),
+        (true, InitialCluster::Unknown),
+        (true, InitialCluster::Existing),
+    ] {
+        let (mut cluster, _) = closed(3);
+        until_known(&mut cluster);
+        cluster.kill(third);
+        if loses_disk {
+            cluster.lose_disk(third);
+        }
+        let config = &mut cluster.servers.get_mut(&third).unwrap().config;
+        (config.map, config.initial_cluster) = (None, initial_cluster);
+        cluster.partition(&[third]);
+        cluster.start(third);
+        cluster.run_for(Duration::from_secs(1));
+        assert_eq!(cluster.node(third).access(), KnownAccess::Unknown);
+        cluster.heal();
+        cluster.run_until(SOON, "rules of the map", |cluster| {
+            matches!(cluster.node(third).access(), KnownAccess::Map(_))
+        });
+    }
+}
+
+#[test]
+fn a_new_disk_uses_the_initial_rules_once_a_founder_reports_no_map() {
+    let (mut cluster, third) = (Cluster::new(3, 4), NodeId(3));
+    cluster.until_ready();
+    cluster.kill(third);
+    cluster.lose_disk(third);
+    cluster.start(third);
+    assert_eq!(cluster.node(third).access(), KnownAccess::Unknown);
+    cluster.run_until(SOON, "initial rules", |cluster| {
+        matches!(cluster.node(third).access(), KnownAccess::Founding(_))
+    });
+}
+
+#[test]
+fn nodes_that_all_lost_their_copies_never_use_an_older_map() {
+    for seed in 0..10 {
+        let (mut cluster, _) = closed(seed);
+        until_known(&mut cluster);
+        let nodes = [1, 2, 3].map(NodeId);
+        // The flushed map is the one that a replica finds first after a restart.
+        nodes.iter().for_each(|node| cluster.flush(*node));
+        let newest = change(&mut cluster, nodes[0], MapChange::CreateToken(token(2))).unwrap();
+        for node in nodes {
+            cluster.kill(node);
+            cluster.servers.get_mut(&node).unwrap().config.map = None;
+        }
+        nodes.iter().for_each(|node| cluster.start(*node));
+        cluster.run_until(SOON, "map on every node", |cluster| {
+            let maps = nodes.iter().filter_map(|node| cluster.node(*node).map());
+            maps.inspect(|map| assert_eq!(map.access, newest.access))
+                .count()
+                == 3
+        });
     }
 }

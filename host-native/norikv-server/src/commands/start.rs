@@ -122,13 +122,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     let certificate = certificates::keep_current(folder.join("tls"), handle.clone())?;
     let connections = connections.with_tls(certificate);
     let connections_max = limits.connections_max();
-    let http = (Some(file.http), "every key, and the cluster itself,");
-    for (address, what) in [http, (file.redis, "every key")] {
-        let warning = address.and_then(|address| open::warning(address, what, &handle.access()));
-        if let Some(warning) = warning {
-            tracing::warn!(node, "{warning}");
-        }
-    }
+    tokio::spawn(open::warn(node, file.http, file.redis, handle.clone()));
     tracing::info!(node, http = %file.http, quic = %file.quic, advertised, open_files, connections_max, "started");
 
     let stop = watch::Sender::new(false);

@@ -134,7 +134,8 @@ impl Node {
         task.proposed = None;
         let deadline = task.deadline;
         let consistency = match task.goal {
-            MapGoal::Look => Consistency::StaleOk,
+            // A replica that replays its log passes through old maps, whose access rules are revoked.
+            MapGoal::Look if self.map.map.is_some() => Consistency::StaleOk,
             _ => Consistency::Linearizable,
         };
         let key = Bytes::from_static(MAP_KEY);

@@ -4,9 +4,25 @@ use std::net::SocketAddr;
 
 use norikv_node::KnownAccess;
 use norikv_placement::AccessMode;
+use norikv_runtime::RuntimeHandle;
+
+/// Logs a warning for each open socket, once the node knows its access rules.
+pub(super) async fn warn(
+    node: u64,
+    http: SocketAddr,
+    redis: Option<SocketAddr>,
+    handle: RuntimeHandle,
+) {
+    let access = handle.known_access().await;
+    let http = warning(http, "every key, and the cluster itself,", &access);
+    let redis = redis.and_then(|redis| warning(redis, "every key", &access));
+    for warning in http.into_iter().chain(redis) {
+        tracing::warn!(node, "{warning}");
+    }
+}
 
 /// Returns a warning if remote clients can change `what` through `address` without a token.
-pub(super) fn warning(address: SocketAddr, what: &str, access: &KnownAccess) -> Option<String> {
+fn warning(address: SocketAddr, what: &str, access: &KnownAccess) -> Option<String> {
     let is_open = match access {
         KnownAccess::Founding(access) | KnownAccess::Map(access) => {
             access.mode != AccessMode::Required
