@@ -26,6 +26,7 @@
 //! | `members` | SWIM and connections |
 //! | `map` | the cluster's map, and the moves of replicas that it causes |
 //! | `scrub` | rereads the log to find damage |
+//! | `readiness` | whether the node can serve, and has regained the votes of a lost disk |
 //! | `report`, `metrics` | status and meters |
 //!
 //! | term | meaning |
@@ -54,6 +55,7 @@ mod metrics;
 mod mutants;
 mod pending;
 mod raft_io;
+mod readiness;
 mod reads;
 mod recovery;
 mod relays;

@@ -41,7 +41,8 @@ pub struct NodeEntry {
     pub node: NodeId,
     /// Its role.
     pub role: NodeRole,
-    /// The id of its data directory; 0 where it is not known.
+    /// The id of its data directory; 0 where it is not known. After the loss of a disk it changes
+    /// only once the node votes in all of its groups again.
     pub directory: u64,
     /// Where the other members reach it, `HOST:PORT`; empty where it is not known.
     pub peer_address: String,

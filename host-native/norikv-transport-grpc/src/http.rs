@@ -16,7 +16,7 @@ use http_body_util::{BodyExt, Collected, LengthLimitError, Limited};
 use norikv_api::{
     ClusterBody, IDEMPOTENCY_KEY, IDEMPOTENCY_KEY_AGE, ProcessBody, idempotency, path,
 };
-use norikv_node::{Call, Expect, NodeStatus};
+use norikv_node::{Call, Expect, KnownAccess, NodeStatus};
 use norikv_types::ErrorKind;
 
 use crate::connections::{Readable, Visitor};
@@ -324,6 +324,16 @@ async fn ready<S: Service>(State(service): State<Arc<S>>) -> Response<Body> {
             "votes of this node may be lost because its log is damaged; it counts again once \
              its replicas are replaced by leaders that a majority of the other replicas follows",
         ),
+        Some(_) if *service.access() == KnownAccess::Unknown => reply::refused(
+            ErrorKind::NoLeader,
+            "this node waits for its peers to found the cluster or to send its map; \
+             start them, and see this node's log for those that it cannot reach",
+        ),
+        Some(status) if lacks_votes(&status) => reply::refused(
+            ErrorKind::NoLeader,
+            "this node does not vote in all of its groups yet; stop no other node until it does, \
+             and see `norikv shard list` for the progress",
+        ),
         Some(_) => reply::refused(
             ErrorKind::NoLeader,
             "a group of this node has no leader, or no majority of its replicas can be reached",
@@ -345,6 +355,18 @@ fn removed(status: &NodeStatus) -> Response<Body> {
 fn any_in_doubt(status: &NodeStatus) -> bool {
     let mut replicas = status.groups.iter().filter_map(|own| own.replica.as_ref());
     replicas.any(|replica| replica.in_doubt)
+}
+
+/// Whether a group lists this node, but has no voting replica here.
+fn lacks_votes(status: &NodeStatus) -> bool {
+    let map = status.map.iter().map(|map| &map.group);
+    let mut groups = status.groups.iter().chain(map);
+    groups.any(|group| {
+        let replica = group.replica.as_ref();
+        let members = replica.and_then(|replica| replica.configuration.as_ref());
+        group.replicas.contains(&status.node)
+            && replica.is_none_or(|_| members.is_some_and(|all| !all.is_voter(status.node)))
+    })
 }
 
 async fn metrics<S: Service>(State(service): State<Arc<S>>) -> Response<Body> {

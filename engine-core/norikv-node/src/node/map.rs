@@ -52,6 +52,8 @@ pub(crate) struct MapCopy {
     seen: LogIndex,
     /// This node was removed from the cluster: it refuses all calls.
     pub(super) dismissed: bool,
+    /// A survey has shown that only groups whose plan has this node list it as a member.
+    pub(super) is_only_where_planned: bool,
     tasks: MapTasks,
     planner: Planner,
     placing: Placing,
@@ -66,6 +68,7 @@ impl MapCopy {
             poll_at: config.directory.has_map().then_some(now),
             seen: LogIndex(0),
             dismissed: false,
+            is_only_where_planned: false,
             tasks: MapTasks::default(),
             planner: Planner::default(),
             placing: Placing::default(),
@@ -83,6 +86,7 @@ impl MapCopy {
             self.nodes = map.members.iter().map(|member| member.node).collect();
         }
         self.map = map;
+        self.is_only_where_planned = false;
         self.planner.cache = PlanCache::default();
     }
 
@@ -158,12 +162,19 @@ impl Node {
             self.map.poll_at = None;
             return;
         }
-        let own = self.replicas.get(&GroupId::MAP);
-        if own.is_some_and(|own| own.leads()) {
+        if self.leads_map() {
             self.broadcast_map();
             self.plan_map();
         }
+        if self.map().is_some() && self.may_be_leaving_groups() && self.is_regaining_votes() {
+            self.start_survey();
+        }
         self.place_all();
+    }
+
+    fn leads_map(&self) -> bool {
+        let own = self.replicas.get(&GroupId::MAP);
+        own.is_some_and(|own| own.leads())
     }
 
     /// Reads the map from the local replica if that has applied new entries.
@@ -190,10 +201,16 @@ impl Node {
             }
             return;
         };
+        // The new id ends the wait of a node that lost its disk: see `readiness`.
+        let directory = if self.is_regaining_votes() {
+            known.directory
+        } else {
+            self.config.directory.id.0
+        };
         let entry = NodeEntry {
             node: own,
             role: known.role,
-            directory: self.config.directory.id.0,
+            directory,
             ..self.config.entry.clone()
         };
         let invited = matches!(known.role, norikv_placement::NodeRole::Invited { .. });

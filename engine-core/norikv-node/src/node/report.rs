@@ -10,17 +10,6 @@ use super::local_replica::LocalReplica;
 use crate::{GroupStatus, Member, MemberState, NodeConfig, NodeStatus, ReplicaStatus};
 
 impl Node {
-    /// Whether this node can serve. It must be running, and have founded or joined the cluster.
-    /// Each of its replicas, except the map's, must have a leader and have applied an entry of that
-    /// leader's term. So a node in a minority is not ready, nor is one with a replica whose vote is
-    /// in doubt.
-    #[must_use]
-    pub fn ready(&self) -> bool {
-        let takes_part = self.halted.is_none() && !self.is_undecided() && !self.map.dismissed;
-        let mut replicas = self.replicas.values();
-        takes_part && replicas.all(|replica| replica.id == GroupId::MAP || replica.ready())
-    }
-
     /// Whether it has a replica of a group.
     #[must_use]
     pub fn holds(&self, group: GroupId) -> bool {

@@ -29,6 +29,7 @@ mod moves;
 mod names;
 mod operations;
 mod reach;
+mod readiness;
 mod recover;
 mod restarts;
 mod scan_then_watch;

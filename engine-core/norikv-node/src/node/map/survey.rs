@@ -49,7 +49,14 @@ impl Node {
         if answers.values().all(Option::is_some) {
             let held = core::mem::take(answers).into_iter();
             let held = held.filter_map(|(group, nodes)| Some((group, nodes?)));
-            self.finish_survey(&held.collect());
+            let held: BTreeMap<GroupId, Vec<NodeId>> = held.collect();
+            let own = self.config.id;
+            let mut listing = held.iter().filter(|(_, nodes)| nodes.contains(&own));
+            self.map.is_only_where_planned =
+                listing.all(|(group, _)| self.plan_of(*group).contains(&own));
+            if self.leads_map() {
+                self.finish_survey(&held);
+            }
         }
     }
 }
