@@ -272,7 +272,10 @@ impl EventLoop {
                 }
                 self.out.results.extend(self.lines.applies.run(task));
             }
-            Task::Read(task) => self.out.results.extend(self.lines.read(task)),
+            Task::Read(task) => {
+                let deadline = |read| self.node.read_deadline(read);
+                self.out.results.extend(self.lines.read(task, deadline));
+            }
             Task::Snapshot(task) => self.lines.snapshot(task),
             Task::Job(task) => self.lines.job(task),
             Task::Settle(directory) => self.settle(directory).await,

@@ -19,6 +19,7 @@ mod inbox;
 mod kept_map;
 mod metrics;
 mod peers;
+mod queued_read;
 mod runtime;
 mod shared;
 mod stores;

@@ -15,11 +15,13 @@ use norikv_node::adapters::WalLog;
 use norikv_node::driver::{
     JobTask, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker, SnapshotTask, SnapshotWorker,
 };
-use norikv_node::{Input, Maintenance};
+use norikv_node::{Input, Maintenance, ReadToken};
+use norikv_types::Mono;
 
 use crate::applier::{Applier, Applies};
 use crate::inbox::{Inbox, Message};
 use crate::metrics::HostMetrics;
+use crate::queued_read::QueuedRead;
 use crate::shared::Shared;
 use crate::stores::Stores;
 use crate::traces::StepKind;
@@ -31,7 +33,7 @@ pub(crate) struct Lines {
     log: mpsc::Sender<Vec<PersistTask>>,
     pub(crate) applies: Applies,
     reader: ReadWorker,
-    read: Sender<ReadTask>,
+    read: Sender<QueuedRead>,
     snapshot: Sender<SnapshotTask>,
     job: Sender<JobTask>,
 }
@@ -48,11 +50,15 @@ impl Lines {
         let _ended = self.log.send(tasks);
     }
 
-    /// Answers `task` from memory, or passes it to a reader thread.
-    pub(crate) fn read(&self, task: ReadTask) -> Option<Input> {
+    /// Answers `task` from memory, or passes it to a reader thread with its `deadline`.
+    pub(crate) fn read(
+        &self,
+        task: ReadTask,
+        deadline: impl FnOnce(ReadToken) -> Option<Mono>,
+    ) -> Option<Input> {
         let answer = self.reader.run_in_memory(&task);
         if answer.is_none() {
-            give(&self.read, task);
+            give(&self.read, QueuedRead::new(task, deadline));
         }
         answer
     }
@@ -134,13 +140,13 @@ pub(crate) fn start(
     };
     spawn("norikv-jobs", Box::new(run))?;
 
-    let (read, tasks) = unbounded();
+    let (read, tasks) = unbounded::<QueuedRead>();
     let reader = ReadWorker::new(Arc::clone(storage), Arc::clone(log));
     for number in 1..=readers {
-        let (worker, tasks) = (reader.clone(), tasks.clone());
+        let (worker, tasks, time) = (reader.clone(), tasks.clone(), Arc::clone(clock));
         let run = move |inbox: &Inbox, _: &_| {
             for task in tasks {
-                inbox.tell(vec![worker.run(&task)]);
+                inbox.tell(task.run(time.now(), |task| worker.run(task)));
             }
         };
         spawn(&format!("norikv-read-{number}"), Box::new(run))?;

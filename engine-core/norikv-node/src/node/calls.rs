@@ -33,7 +33,7 @@ impl Node {
             self.reply_to_host(request, kind, self.now, Err(failure));
             return;
         }
-        let (call, age_ms) = match call {
+        let (call, age_ms) = match self.clamp(call) {
             Call::Aged { write, age_ms } => (*write, Some(age_ms)),
             call => (call, None),
         };
@@ -435,7 +435,7 @@ impl Node {
                 });
                 self.frames.push(node, Lane::Forward, &item);
             }
-            Client::Scan(scan) => self.gather_scan(scan, pending.group, result),
+            Client::Scan(scan) => self.gather_scan(scan, result),
             Client::Tick => self.finish_tick(pending.group, result),
             Client::Watch(watch) => self.handle_remote_watch_answer(watch, pending.group, result),
             Client::Map(task) => self.handle_map_answer(task, result),

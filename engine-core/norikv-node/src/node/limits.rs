@@ -96,6 +96,25 @@ impl Node {
         self.check_load()
     }
 
+    /// Cuts a prefix or a start key that is longer than any key. The call matches the same keys,
+    /// and no longer copies megabytes for every shard.
+    pub(super) fn clamp(&self, mut call: Call) -> Call {
+        let key_max = self.config.limits.key_bytes_max as usize;
+        let (prefix, after) = match &mut call {
+            Call::Scan { prefix, after, .. } | Call::ScanShards { prefix, after, .. } => {
+                (prefix, after.as_mut())
+            }
+            Call::Watch { prefix, .. } => (prefix, None),
+            _ => return call,
+        };
+        // With one byte more than the longest key, the prefix still matches nothing.
+        cut(prefix, key_max.saturating_add(1));
+        if let Some(after) = after {
+            cut(after, key_max);
+        }
+        call
+    }
+
     fn check_cursor(&self, cursor: &[(GroupId, LogIndex)]) -> Result<(), Failure> {
         let groups = self.router.groups();
         if let Some((group, _)) = cursor.iter().find(|(group, _)| group.0 >= groups) {
@@ -198,6 +217,13 @@ impl Node {
         }
         message.push_str(" keys that share a tag in braces, like {user7}.name, are together");
         Err(Failure::refused(ErrorKind::SeveralGroups, message))
+    }
+}
+
+/// Keeps the first `len` bytes. Copies them, so that the rest is freed.
+fn cut(bytes: &mut Bytes, len: usize) {
+    if bytes.len() > len {
+        *bytes = Bytes::copy_from_slice(&bytes[..len]);
     }
 }
 

@@ -5,7 +5,7 @@
 //! read is still pending.
 
 use nori_raft as raft;
-use norikv_types::{ErrorKind, LogIndex};
+use norikv_types::{ErrorKind, LogIndex, Mono};
 
 use super::Node;
 #[cfg(feature = "mutants")]
@@ -17,6 +17,18 @@ use crate::wire::Work;
 use crate::{Answer, Failure, Output, PortError, Query, ReadToken};
 
 impl Node {
+    /// When the request behind an [`Output::Read`] times out; `None` if it has no deadline of its
+    /// own. After that time a host may skip the lookup: it feeds
+    /// [`Input::Timeout`](crate::Input::Timeout), and then reports the read as failed.
+    #[must_use]
+    pub fn read_deadline(&self, read: ReadToken) -> Option<Mono> {
+        if WatchId::of(read).is_some() {
+            return None;
+        }
+        let pending = self.requests.get(PendingId(read.0));
+        Some(pending.map_or(self.now, |pending| pending.deadline))
+    }
+
     pub(super) fn read_ready(&mut self, read: raft::ReadId, index: LogIndex) {
         let id = PendingId(read.0);
         let Some(pending) = self.requests.get(id) else {

@@ -26,7 +26,9 @@ pub(crate) struct ScatterGather {
     missing: u32,
     /// The cursor of the previous page.
     cursor: Vec<(GroupId, LogIndex)>,
-    parts: BTreeMap<GroupId, Page>,
+    parts: Vec<Page>,
+    /// The bytes of the items in `parts`.
+    bytes: u64,
 }
 
 impl Node {
@@ -51,7 +53,8 @@ impl Node {
                 limit,
                 missing: groups,
                 cursor,
-                parts: BTreeMap::new(),
+                parts: Vec::new(),
+                bytes: 0,
             },
         );
         for group in (0..groups).map(GroupId) {
@@ -62,24 +65,25 @@ impl Node {
 
     /// Collects a group's page, and answers the scan after the last one. The first failure fails
     /// the scan.
-    pub(super) fn gather_scan(
-        &mut self,
-        id: ScanId,
-        group: GroupId,
-        result: Result<Answer, Failure>,
-    ) {
+    pub(super) fn gather_scan(&mut self, id: ScanId, result: Result<Answer, Failure>) {
+        let bytes_max = u64::from(self.config.limits.scan_bytes_max) * u64::from(PARTS_PER_PAGE);
         let Some(scan) = self.scans.get_mut(&id) else {
             return;
         };
         let result = match result {
             Ok(Answer::Page(page)) => {
-                scan.parts.insert(group, page);
+                scan.bytes += page.items.iter().map(size).sum::<u64>();
+                scan.parts.push(page);
                 scan.missing -= 1;
-                if scan.missing > 0 {
+                if scan.missing > 0 && scan.bytes <= 2 * bytes_max {
                     return;
                 }
-                let parts = core::mem::take(&mut scan.parts);
-                let mut page = merge(parts.into_values(), scan.limit);
+                let mut page = merge(scan.parts.drain(..), scan.limit, bytes_max);
+                if scan.missing > 0 {
+                    // Merging early frees the items that cannot be in the page.
+                    scan.bytes = page.items.iter().map(size).sum();
+                    return scan.parts.push(page);
+                }
                 lower(&mut page.cursor, &scan.cursor);
                 Ok(Answer::Page(page))
             }
@@ -106,13 +110,13 @@ pub(super) const fn share(limit: u32, groups: u32) -> u32 {
 /// The limit in bytes for the page of each of `groups` groups.
 pub(super) fn share_bytes(bytes_max: u32, groups: u32) -> u32 {
     (bytes_max / groups)
-        .saturating_mul(8)
+        .saturating_mul(PARTS_PER_PAGE)
         .clamp(bytes_max.min(64 << 10), bytes_max)
 }
 
-/// Merges the pages and returns the first `limit` items. Stops at the point beyond which a group's
-/// page may be missing keys.
-fn merge(pages: impl Iterator<Item = Page>, limit: u32) -> Page {
+/// Merges the pages and returns the first `limit` items, up to `bytes_max`; the first item always
+/// fits. Stops at the point beyond which a group's page may be missing keys.
+fn merge(pages: impl Iterator<Item = Page>, limit: u32, bytes_max: u64) -> Page {
     let mut items: Vec<Item> = Vec::new();
     let mut more = false;
     let mut end: Option<Bytes> = None;
@@ -133,7 +137,13 @@ fn merge(pages: impl Iterator<Item = Page>, limit: u32) -> Page {
     if let Some(end) = end {
         items.retain(|item| item.key <= end);
     }
-    let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+    cursor.sort_unstable();
+    let mut bytes = 0;
+    let fitting = items.iter().take_while(|item| {
+        bytes += size(item);
+        bytes <= bytes_max
+    });
+    let limit = fitting.count().max(1).min(limit as usize);
     if items.len() > limit {
         items.truncate(limit);
         more = true;
@@ -145,6 +155,10 @@ fn merge(pages: impl Iterator<Item = Page>, limit: u32) -> Page {
     }
 }
 
+const fn size(item: &Item) -> u64 {
+    (item.key.len() + item.value.len()) as u64
+}
+
 /// Takes the lower position of each group.
 fn lower(cursor: &mut [(GroupId, LogIndex)], before: &[(GroupId, LogIndex)]) {
     let before: BTreeMap<GroupId, LogIndex> = before.iter().copied().collect();
@@ -154,6 +168,9 @@ fn lower(cursor: &mut [(GroupId, LogIndex)], before: &[(GroupId, LogIndex)]) {
         }
     }
 }
+
+/// A merged page holds at most this many times [`Limits::scan_bytes_max`](crate::Limits).
+const PARTS_PER_PAGE: u32 = 8;
 
 #[cfg(test)]
 mod tests;

@@ -308,3 +308,32 @@ fn the_status_names_every_group_and_every_member_with_its_address() {
         .collect();
     assert_eq!(members, expected);
 }
+
+#[test]
+fn a_prefix_or_start_longer_than_any_key_matches_the_same_keys_and_is_not_copied() {
+    let mut cluster = Cluster::new(3, 1);
+    cluster.until_ready();
+    let (at, longest) = (NodeId(1), "p".repeat(1_024));
+    cluster.put(at, &longest, "v");
+    cluster.put(at, "q", "v");
+    cluster.sent_bytes = 0;
+    let mut scan = |prefix: usize, after: usize| {
+        let call = Call::Scan {
+            prefix: "p".repeat(prefix).into(),
+            after: (after > 0).then(|| "p".repeat(after).into()),
+            limit: 10,
+            consistency: Consistency::Linearizable,
+            cursor: Vec::new(),
+        };
+        let Ok(Answer::Page(page)) = cluster.call(at, call) else {
+            panic!("no page");
+        };
+        assert_eq!(page.cursor.len(), 8);
+        page.items.into_iter().map(|it| it.key).collect::<Vec<_>>()
+    };
+    assert_eq!(scan(1_024, 0), [longest.as_str()]);
+    assert_eq!(scan(1_000_000, 0), [""; 0]);
+    assert_eq!(scan(0, 1_023), [longest.as_str(), "q"]);
+    assert_eq!(scan(0, 1_000_000), ["q"]);
+    assert!(cluster.sent_bytes < 1_000_000, "{}", cluster.sent_bytes);
+}

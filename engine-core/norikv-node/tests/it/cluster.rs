@@ -41,6 +41,8 @@ pub(crate) struct Cluster {
     pub(crate) snapshot_tasks: Vec<(NodeId, SnapshotTask)>,
     /// Frames sent, by sender and receiver.
     pub(crate) frames: BTreeMap<(NodeId, NodeId), u64>,
+    /// The bytes of all frames.
+    pub(crate) sent_bytes: usize,
     /// A node whose control frames are recorded, and these frames with their receivers.
     pub(crate) recorded: Option<NodeId>,
     pub(crate) records: Vec<(NodeId, Input)>,
@@ -101,6 +103,7 @@ impl Cluster {
             delay_max: Duration::from_millis(3),
             snapshot_tasks: Vec::new(),
             frames: BTreeMap::new(),
+            sent_bytes: 0,
             recorded: None,
             records: Vec::new(),
             stalled: None,
@@ -420,6 +423,7 @@ impl Cluster {
 
     fn send(&mut self, from: NodeId, to: NodeId, lane: Lane, bytes: Bytes) {
         *self.frames.entry((from, to)).or_default() += 1;
+        self.sent_bytes += bytes.len();
         if self.deaf.contains(&(from, to, lane)) {
             return;
         }

@@ -32,7 +32,7 @@ fn the_cursor_names_every_group_and_over_several_pages_the_lower_position() {
     for (part, position) in parts.iter_mut().zip(&own) {
         part.cursor = vec![*position];
     }
-    let mut merged = merge(parts.into_iter(), 10);
+    let mut merged = merge(parts.into_iter(), 10, u64::MAX);
     assert_eq!(merged.cursor, own);
     lower(&mut merged.cursor, &[]);
     assert_eq!(merged.cursor, own);
@@ -50,6 +50,7 @@ fn parts_come_together_in_byte_order() {
         ]
         .into_iter(),
         10,
+        u64::MAX,
     );
     assert_eq!(merged, page(&["a", "b", "c", "d"], false));
 }
@@ -59,6 +60,7 @@ fn a_limit_cuts_and_says_so() {
     let merged = merge(
         vec![page(&["a", "c"], false), page(&["b"], false)].into_iter(),
         2,
+        u64::MAX,
     );
     assert_eq!(merged, page(&["a", "b"], true));
 }
@@ -73,6 +75,7 @@ fn nothing_behind_the_end_of_a_part_that_goes_on_is_shown() {
         ]
         .into_iter(),
         10,
+        u64::MAX,
     );
     assert_eq!(merged, page(&["a", "a1", "b"], true));
 }
@@ -85,4 +88,15 @@ fn a_group_is_asked_for_its_share_and_never_for_more_than_the_page() {
     assert_eq!(share_bytes(1 << 20, 1_024), 64 << 10);
     assert_eq!(share_bytes(1 << 20, 8), 1 << 20);
     assert_eq!(share_bytes(100, 1_024), 100);
+}
+
+#[test]
+fn a_page_ends_at_its_limit_of_bytes_but_is_never_empty() {
+    let merged = |bytes_max| {
+        let parts = [page(&["aa", "cc"], false), page(&["bb"], false)];
+        merge(parts.into_iter(), 10, bytes_max)
+    };
+    assert_eq!(merged(6), page(&["aa", "bb", "cc"], false));
+    assert_eq!(merged(5), page(&["aa", "bb"], true));
+    assert_eq!(merged(1), page(&["aa"], true));
 }

@@ -1,0 +1,39 @@
+//! A read that waits for a reader thread.
+//!
+//! **Invariant: a read whose deadline has passed does not touch the storage.** Otherwise a backlog
+//! of reads that nobody waits for would make every later read time out, too.
+
+use norikv_node::driver::ReadTask;
+use norikv_node::{Input, PortError, PortErrorKind, ReadToken};
+use norikv_types::Mono;
+
+/// A read, and the time after which its request has timed out.
+pub(crate) struct QueuedRead {
+    task: ReadTask,
+    deadline: Option<Mono>,
+}
+
+impl QueuedRead {
+    pub(crate) fn new(task: ReadTask, deadline: impl FnOnce(ReadToken) -> Option<Mono>) -> Self {
+        let deadline = match &task {
+            ReadTask::Query { read, .. } => deadline(*read),
+            ReadTask::Entries { .. } => None,
+        };
+        Self { task, deadline }
+    }
+
+    /// Runs `look_up`, unless the deadline has passed at `now`. Returns the inputs for the node.
+    pub(crate) fn run(self, now: Mono, look_up: impl FnOnce(&ReadTask) -> Input) -> Vec<Input> {
+        match (&self.task, self.deadline) {
+            (&ReadTask::Query { read, .. }, Some(deadline)) if deadline <= now => {
+                let result = Err(PortError::new(PortErrorKind::Other, "the read timed out"));
+                // The timeout answers the client. The result only completes the node's output.
+                vec![Input::Timeout, Input::ReadDone { read, result }]
+            }
+            (task, _) => vec![look_up(task)],
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,28 @@
+use norikv_node::{Answer, Query};
+use norikv_types::GroupId;
+
+use super::*;
+
+#[test]
+fn a_read_is_skipped_once_its_deadline_has_passed() {
+    let read = ReadToken(7);
+    let run = |deadline: Option<u64>| {
+        let (group, key) = (GroupId(0), "k".into());
+        let query = Query::Get { group, key };
+        let task = ReadTask::Query { read, query };
+        let queued = QueuedRead::new(task, |_| deadline.map(Mono::from_nanos));
+        let result = Ok(Answer::Absent);
+        queued.run(Mono::from_nanos(10), |_| Input::ReadDone { read, result })
+    };
+    for deadline in [None, Some(11)] {
+        let inputs = run(deadline);
+        assert!(matches!(
+            inputs[..],
+            [Input::ReadDone { result: Ok(_), .. }]
+        ));
+    }
+    assert!(matches!(
+        run(Some(10))[..],
+        [Input::Timeout, Input::ReadDone { result: Err(_), .. }]
+    ));
+}
