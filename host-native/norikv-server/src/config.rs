@@ -145,8 +145,14 @@ pub(crate) struct Tuning {
     /// minus one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) client_threads: Option<u8>,
+    /// Memory for the requests and answers of all clients, in bytes. If clients hold half of it,
+    /// the connection that holds most is closed. The other half limits the reads in progress.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) client_memory_bytes: Option<u64>,
 }
 
+/// Half of this holds one connection's budget.
+const CLIENT_MEMORY_MIN: u64 = 256 << 20;
 /// The name of a node's configuration file.
 pub(crate) const FILE_NAME: &str = "norikv.toml";
 
@@ -214,6 +220,11 @@ impl NodeFile {
         if let Some(rate @ 1..SNAPSHOT_RATE_MIN) = self.tuning.snapshot_bytes_per_second {
             bail!(
                 "snapshot_bytes_per_second is {rate}; replicas need at least {SNAPSHOT_RATE_MIN}, or 0 for no limit"
+            );
+        }
+        if let Some(bytes @ ..CLIENT_MEMORY_MIN) = self.tuning.client_memory_bytes {
+            bail!(
+                "client_memory_bytes is {bytes}; the largest answers need at least {CLIENT_MEMORY_MIN} (256 MiB)"
             );
         }
         Ok(())

@@ -5,7 +5,6 @@
 //! many calls, so it ends soon after its token is revoked.
 
 use std::convert::Infallible;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -20,7 +19,7 @@ use norikv_placement::{Access, AccessMode, Scope, Token};
 use norikv_types::{ErrorKind, NodeId, WallMs};
 
 use crate::connections::{Account, Readable};
-use crate::{RateLimit, Service, Visitor, reply};
+use crate::{Budget, RateLimit, Service, Visitor, reply};
 
 /// The client that sent a request, as identified by the request headers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -205,8 +204,8 @@ pub(crate) fn is_open(path: &str) -> bool {
 pub struct Guarded<S> {
     service: Arc<S>,
     caller: Caller,
-    /// The client's address. Only the rate limit uses it.
-    address: Option<IpAddr>,
+    /// The client's connection, for the rate limit and the memory budget.
+    visitor: Option<Arc<Visitor>>,
 }
 
 impl<S: Service> Guarded<S> {
@@ -216,22 +215,26 @@ impl<S: Service> Guarded<S> {
         Self {
             service,
             caller,
-            address: None,
+            visitor: None,
         }
     }
 
-    /// Records the client address of `visitor`'s connection for rate limiting.
+    /// Counts the calls against the rate limit and the memory budget of `visitor`'s connection.
     #[must_use]
     pub fn visited_by(self, visitor: Option<&Arc<Visitor>>) -> Self {
-        let address = visitor.map(|visitor| visitor.address());
-        Self { address, ..self }
+        let visitor = visitor.cloned();
+        Self { visitor, ..self }
+    }
+
+    /// The memory budget of the client's connection, if it came through one.
+    pub(crate) fn budget(&self) -> Option<&Budget> {
+        self.visitor.as_deref().map(Visitor::budget)
     }
 
     /// Wraps `service` for the client whose request has these `extensions`.
     pub(crate) fn for_request(service: Arc<S>, extensions: &Extensions) -> Self {
         let caller = extensions.get::<Caller>().cloned();
-        let visitor = service.rate_limit().and_then(|_| extensions.get());
-        Self::new(service, caller.unwrap_or_default()).visited_by(visitor)
+        Self::new(service, caller.unwrap_or_default()).visited_by(extensions.get())
     }
 
     /// Counts one request against the node's rate limit, if it has one. A request may make several
@@ -246,9 +249,10 @@ impl<S: Service> Guarded<S> {
         // Account by token only after verifying it. Otherwise a client could evade the limit by
         // inventing a new token for each request.
         let access = self.service.access();
+        let address = self.visitor.as_deref().map(Visitor::address);
         let account = match self.caller.token(&access, reply::now())? {
             Some(token) => Account::Token(token.id),
-            None => self.address.map_or(Account::Others, Account::Address),
+            None => address.map_or(Account::Others, Account::Address),
         };
         limit.count(account, Instant::now())
     }
@@ -268,7 +272,10 @@ impl<S: Service> Service for Guarded<S> {
     async fn call(&self, call: Call, patience: Duration) -> Result<Answer, Failure> {
         let access = self.service.access();
         self.caller.check(&access, &call, reply::now())?;
-        self.service.call(call, patience).await
+        match self.budget() {
+            Some(budget) => budget.call(&*self.service, call, patience).await,
+            None => self.service.call(call, patience).await,
+        }
     }
 
     async fn status(&self) -> Option<NodeStatus> {

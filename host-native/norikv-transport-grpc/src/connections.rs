@@ -4,7 +4,8 @@
 //! files.** Excess connections get a 503 response and are closed.
 //!
 //! A connection ends when the client closes it, when it has been idle for too long, or when the
-//! server stops. In-flight requests are answered first.
+//! server stops. In-flight requests are answered first. A connection that holds too much memory is
+//! closed at once.
 //!
 //! HTTP/1.1, HTTP/2 and TLS share one port. The protocol is detected from the first bytes of a
 //! connection.
@@ -42,13 +43,16 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tokio_util::either::Either;
 
+use crate::Budget;
+use crate::budget::{ChargedBody, NodeBudget};
 use crate::watch::Stopping;
 pub use limits::ConnectionLimits;
 use lingering::Unread;
 pub use protocol::{Client, Duplex, Protocol};
 pub(crate) use rate::Account;
 pub use rate::RateLimit;
-use refusal::{Rarely, Refusals};
+pub(crate) use refusal::Rarely;
+use refusal::Refusals;
 use strangers::Strangers;
 pub use strangers::Visitor;
 pub use tls::Certificate;
@@ -65,8 +69,10 @@ pub async fn serve(
     router: Router,
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
+    let limits = ConnectionLimits::of_open_files(u64::MAX);
     let connections = Connections {
-        limits: ConnectionLimits::of_open_files(u64::MAX),
+        limits,
+        budget: NodeBudget::new(limits, Gauge::default(), Counter::default()),
         tls: None,
         open: Gauge::default(),
         refused: Counter::default(),
@@ -74,10 +80,11 @@ pub async fn serve(
     connections.serve(listener, router, stop).await
 }
 
-/// The connections of one server. Clones share the count and the limit.
+/// The connections of one server. Clones share the count, the memory and the limits.
 #[derive(Debug, Clone)]
 pub struct Connections {
     limits: ConnectionLimits,
+    budget: Arc<NodeBudget>,
     tls: Option<Certificate>,
     open: Gauge,
     refused: Counter,
@@ -94,8 +101,19 @@ impl Connections {
     /// # Errors
     /// When `meter` already counts the connections of another server.
     pub fn new(limits: ConnectionLimits, meter: &Meter) -> Result<Self, nori_observe::Error> {
+        let held = meter.gauge(
+            "norikv_client_memory_bytes",
+            "Bytes of requests and unsent answers that the node holds for clients.",
+            &[],
+        )?;
+        let evictions = meter.counter(
+            "norikv_connections_evicted",
+            "Connections of clients that were closed, since they held too much memory.",
+            &[],
+        )?;
         Ok(Self {
             limits,
+            budget: NodeBudget::new(limits, held, evictions),
             tls: None,
             open: meter.gauge(
                 "norikv_connections",
@@ -166,7 +184,7 @@ impl Connections {
                 accepted = accept(&listener, &mut failures) => accepted,
                 () = &mut stop => break,
             };
-            let visitor = strangers.visitor(address.ip());
+            let visitor = strangers.visitor(address.ip(), Budget::new(&self.budget));
             if let Some(met) = self.limits.met_by(self.open.value(), stream.as_raw_fd()) {
                 refusals.refuse(stream, visitor, met);
                 continue;
@@ -191,7 +209,10 @@ impl Connections {
                     let readable = tls.is_some() && matches!(stream, Either::Left(_));
                     let readable = readable.then_some(Readable);
                     let client = (Arc::clone(&visitor), readable);
-                    serve_one(stream, unread, client, router, limits, stopped).await;
+                    tokio::select! {
+                        () = serve_one(stream, unread, client, router, limits, stopped) => {}
+                        () = visitor.budget().evicted() => {}
+                    }
                 }
                 drop((place, ended));
                 visitor.leave().await;
@@ -248,13 +269,16 @@ async fn serve_one(
                 _ => Some(unread.clone()),
             };
             let noting = unread.clone().unwrap_or_default();
-            let answer = routes.call(noting.noting(request));
+            let budget = visitor.budget().clone();
+            let (request, charge) = ChargedBody::request(noting.noting(request), &budget);
+            let answer = routes.call(request);
             async move {
                 let mut answer = answer.await?;
+                drop(charge);
                 if let Some(unread) = unread {
                     unread.tell(&mut answer);
                 }
-                Ok::<_, Infallible>(answer)
+                Ok::<_, Infallible>(ChargedBody::response(answer, budget))
             }
         })
     };

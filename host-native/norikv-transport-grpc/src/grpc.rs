@@ -51,7 +51,9 @@ pub(crate) fn routes<S: Service>(service: &Arc<S>) -> Router<Arc<S>> {
     let router = add(router, KvServer::new(front()));
     let router = add(router, MetaServer::new(front()));
     let router = add(router, AdminServer::new(front()));
-    let router = add(router, HealthServer::new(front()));
+    // Health checks need no token, so their requests must not take the memory of other clients.
+    let health = HealthServer::new(front()).max_decoding_message_size(HEALTH_REQUEST_BYTES_MAX);
+    let router = add(router, health);
     // grpcurl and similar tools use v1; the Python package and older tools use v1alpha.
     let router = match reflection().build_v1() {
         Ok(reflection) => add(router, reflection),
@@ -102,3 +104,6 @@ pub(crate) async fn refusal(refused: Response<Body>) -> Response<Body> {
     };
     errors::with_details(code, body).into_http()
 }
+
+/// A health check names one service.
+const HEALTH_REQUEST_BYTES_MAX: usize = 1 << 10;

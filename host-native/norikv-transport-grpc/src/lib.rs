@@ -9,6 +9,7 @@
 mod access;
 mod admin;
 mod batch;
+mod budget;
 mod connections;
 mod events;
 mod grpc;
@@ -24,6 +25,7 @@ pub mod v1;
 mod watch;
 
 pub use access::{Caller, Guarded, takes_readable};
+pub use budget::{Budget, Charge};
 pub use connections::{
     Certificate, Client, ConnectionLimits, Connections, Duplex, Protocol, RateLimit, Visitor, serve,
 };

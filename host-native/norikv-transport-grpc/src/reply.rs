@@ -12,6 +12,8 @@ use norikv_api::{
 use norikv_node::{Answer, Failure, Page};
 use norikv_types::{ErrorKind, WallMs};
 
+use crate::budget::Charged;
+
 /// The response to a call.
 pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
     match result {
@@ -27,6 +29,7 @@ pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
             expires_at,
         }) => {
             let mut response = Response::new(Body::from(value));
+            response.extensions_mut().insert(Charged);
             let headers = response.headers_mut();
             headers.insert(
                 CONTENT_TYPE,

@@ -59,7 +59,7 @@ pub(crate) async fn watch<S: Service>(
         Err(why) => return *invalid(why),
     };
     let stopping = stopping.map(|Extension(Stopping(stopping))| stopping);
-    let pages = Pages::new(service, stopping, query.prefix(), query.limit(), cursor);
+    let pages = Pages::new(service, stopping, &query.prefix(), query.limit(), cursor);
     // A watch that cannot begin is refused like any other call.
     let pages = match pages.begin().await {
         Ok(pages) => pages,
@@ -78,13 +78,15 @@ pub(crate) async fn watch<S: Service>(
 
 impl<S: Service> Pages<S> {
     /// Creates a reader for the pages after `cursor`. It ends when `stopping` becomes true.
-    pub(crate) const fn new(
+    pub(crate) fn new(
         service: Guarded<S>,
         stopping: Option<watch::Receiver<bool>>,
-        prefix: Bytes,
+        prefix: &[u8],
         limit: u32,
         cursor: Vec<(GroupId, LogIndex)>,
     ) -> Self {
+        // A watch outlives the charge of its request, so it keeps only a short copy.
+        let prefix = Bytes::copy_from_slice(&prefix[..prefix.len().min(PREFIX_BYTES_MAX)]);
         Self {
             service,
             stopping,
@@ -110,6 +112,8 @@ impl<S: Service> Pages<S> {
         };
         let first = first?;
         let is_news = !first.events.is_empty() || self.cursor != first.cursor;
+        self.cursor.clone_from(&first.cursor);
+        self.cursor.shrink_to_fit();
         let first = is_news.then_some(first);
         Ok(stream::unfold((self, first), |(mut pages, first)| async {
             if pages.ended {
@@ -176,3 +180,5 @@ fn lines(format: Format, page: Result<WatchPage, Failure>) -> Bytes {
 const PATIENCE: Duration = Duration::from_secs(5);
 /// The minimum timeout for fetching a page. The first page uses it.
 const FIRST: Duration = Duration::from_millis(500);
+/// One byte more than the longest key: a prefix that is cut to this still matches nothing.
+const PREFIX_BYTES_MAX: usize = 1_025;

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use crate::command::{COMMANDS, Spec};
-use crate::glob;
+use crate::glob::Pattern;
 use crate::reply::{Protocol, Reply};
 
 /// The answer to `HELLO`.
@@ -40,10 +40,14 @@ pub(crate) fn config(words: &[Bytes]) -> Result<Reply, Reply> {
             "only CONFIG GET is served; a node reads its norikv.toml",
         ));
     }
-    let is_asked = |name: &str| {
-        let mut patterns = patterns.iter().map(|pattern| pattern.to_ascii_lowercase());
-        patterns.any(|pattern| glob::matches(&pattern, name.as_bytes()))
-    };
+    let bytes: usize = patterns.iter().map(|pattern| pattern.len() + 1).sum();
+    if bytes > PATTERNS_BYTES_MAX {
+        let why = format!("the patterns of CONFIG GET have at most {PATTERNS_BYTES_MAX} bytes");
+        return Err(Reply::error(why));
+    }
+    let compile = |pattern: &Bytes| Pattern::new(&pattern.to_ascii_lowercase());
+    let patterns: Vec<Pattern> = patterns.iter().map(compile).collect();
+    let is_asked = |name: &str| patterns.iter().any(|it| it.matches(name.as_bytes()));
     let settings = CONFIG.into_iter().filter(|(name, _)| is_asked(name));
     Ok(Reply::Map(
         settings
@@ -84,3 +88,5 @@ const CONFIG: [(&str, &str); 4] = [
     ("maxmemory", "0"),
     ("save", ""),
 ];
+/// Bounds the work of `CONFIG GET`, which runs on a thread that serves other clients.
+const PATTERNS_BYTES_MAX: usize = 1_024;

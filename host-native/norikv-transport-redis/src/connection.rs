@@ -1,64 +1,117 @@
-//! The read and reply loop of one client connection.
+//! The read and reply loops of one client connection.
+//!
+//! **Invariant: a command starts only when its largest possible answer fits into the connection's
+//! budget.** Until then, commands run while earlier answers wait: many clients send a whole
+//! pipeline before they read anything.
 
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_transport_grpc::{Client, Service};
-use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use norikv_transport_grpc::{Budget, Client, ConnectionLimits, Service};
+use tokio::io::{self, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use crate::command::Command;
+use crate::execution::REPLY_BYTES_MAX;
 use crate::reply::Reply;
-use crate::request::{Decoder, Malformed};
+use crate::request::{Decoder, Malformed, size_of_request};
 use crate::session::Session;
+
+/// The answers that wait for the socket. They count against the budget until they are written.
+struct Outbox<'a> {
+    sender: mpsc::UnboundedSender<Bytes>,
+    budget: &'a Budget,
+}
 
 /// Serves a client until it disconnects, is idle for too long, or the node stops. Complete requests
 /// that have arrived are answered first.
-pub(crate) async fn serve<S: Service>(mut session: Session<S>, client: Client) {
-    let Client {
-        mut stream,
-        limits,
-        mut stopped,
-        ..
-    } = client;
-    let (mut decoder, mut out) = (Decoder::default(), Vec::new());
+pub(crate) async fn serve<S: Service>(session: Session<S>, client: Client) {
+    let (reader, writer) = io::split(client.stream);
+    let (sender, answers) = mpsc::unbounded_channel();
+    let budget = client.visitor.budget();
+    let outbox = Outbox { sender, budget };
+    let executed = execute(session, reader, outbox, client.limits, client.stopped);
+    let written = write(writer, answers, client.limits.idle);
+    // In this order, an answer is written in the turn that produced it.
+    let _gone = futures::try_join!(executed, written);
+}
+
+/// Reads and runs the client's commands.
+async fn execute<S: Service>(
+    mut session: Session<S>,
+    mut reader: impl AsyncRead + Unpin,
+    outbox: Outbox<'_>,
+    limits: ConnectionLimits,
+    mut stopped: watch::Receiver<bool>,
+) -> io::Result<()> {
+    let mut decoder = Decoder::default();
+    let held = outbox.budget.charge_request(0);
     let mut deadline = Instant::now() + limits.first_request;
     loop {
         let (requests, malformed) = arrived(&mut decoder);
+        let complete: usize = requests.iter().map(|words| size_of_request(words)).sum();
+        held.set(complete + decoder.size() + session.size());
         if requests.is_empty() && malformed.is_none() {
             let read = tokio::select! {
-                read = timeout_at(deadline, stream.read_buf(decoder.buffer())) => read,
-                _ = stopped.wait_for(|stop| *stop) => break,
+                read = timeout_at(deadline, reader.read_buf(decoder.buffer())) => read,
+                _ = stopped.wait_for(|stop| *stop) => return Ok(()),
             };
-            match read {
-                Ok(Ok(1..)) => continue,
-                Ok(Err(_gone)) => return,
-                Ok(Ok(_)) | Err(_) if !decoder.is_within_request() => break,
-                Ok(Ok(_)) | Err(_) => {}
+            if read.unwrap_or(Ok(0))? > 0 {
+                continue;
             }
-            session.encode(
-                &Reply::error("Protocol error: the request did not arrive whole"),
-                &mut out,
-            );
-            let _gone = send(&mut stream, &mut out, limits.idle).await;
-            break;
-        }
-        let mut is_done = session.answer(requests, &mut out).await;
-        if let Some(malformed) = malformed.filter(|_| !is_done) {
-            match malformed {
-                Malformed::Http => out.extend_from_slice(NO_HTTP),
-                Malformed::Protocol(_) => session.encode(&Reply::error(malformed), &mut out),
+            if decoder.is_within_request() {
+                let why = "Protocol error: the request did not arrive whole";
+                outbox.send(session.encoded(&Reply::error(why)));
             }
-            is_done = true;
+            return Ok(());
         }
-        if send(&mut stream, &mut out, limits.idle).await.is_none() {
-            return;
+        let commands = requests.into_iter().map(|words| Command::parse(&words));
+        let mut commands = commands.peekable();
+        while commands.peek().is_some() {
+            // A reply exists twice while it is encoded.
+            outbox.budget.room_for(2 * REPLY_BYTES_MAX).await;
+            let mut out = Vec::new();
+            let has_quit = session.answer(&mut commands, &mut out).await;
+            outbox.send(out);
+            if has_quit {
+                return Ok(());
+            }
         }
-        if is_done {
-            break;
+        if let Some(malformed) = malformed {
+            outbox.send(match malformed {
+                Malformed::Http => NO_HTTP.to_vec(),
+                Malformed::Protocol(_) => session.encoded(&Reply::error(malformed)),
+            });
+            return Ok(());
         }
         deadline = Instant::now() + limits.idle;
     }
-    let _gone = stream.shutdown().await;
+}
+
+/// Writes the answers, then closes the connection. Fails if one of them takes longer than `idle`.
+async fn write(
+    mut writer: impl AsyncWrite + Unpin,
+    mut answers: mpsc::UnboundedReceiver<Bytes>,
+    idle: Duration,
+) -> io::Result<()> {
+    while let Some(answer) = answers.recv().await {
+        let sent = async {
+            writer.write_all(&answer).await?;
+            writer.flush().await
+        };
+        timeout(idle, sent).await??;
+    }
+    writer.shutdown().await
+}
+
+impl Outbox<'_> {
+    fn send(&self, mut answers: Vec<u8>) {
+        answers.shrink_to_fit();
+        let charge = self.budget.charge_answer(answers.len() + QUEUED_BYTES);
+        // The receiver lives as long as this connection.
+        let _gone = self.sender.send(charge.attach(answers.into()));
+    }
 }
 
 /// The complete requests in the buffer, and the error if malformed bytes follow them.
@@ -74,28 +127,10 @@ fn arrived(decoder: &mut Decoder) -> (Vec<Vec<Bytes>>, Option<Malformed>) {
     (requests, None)
 }
 
-/// Sends `out` to the client and clears it. Returns `None` if sending fails or takes longer than
-/// `patience`.
-async fn send(
-    stream: &mut (impl AsyncWrite + Unpin),
-    out: &mut Vec<u8>,
-    patience: Duration,
-) -> Option<()> {
-    let sent = async {
-        stream.write_all(out).await?;
-        stream.flush().await
-    };
-    timeout(patience, sent).await.ok()?.ok()?;
-    // Free the memory of a long answer.
-    out.clear();
-    out.shrink_to(OUT_KEPT);
-    Some(())
-}
-
 /// Maximum number of pipelined requests that are processed before their replies are sent.
 const PIPELINE_MAX: usize = 256;
-/// The capacity in bytes that the reply buffer retains after a send.
-const OUT_KEPT: usize = 16 << 10;
+/// The memory of a queued answer, besides its bytes.
+const QUEUED_BYTES: usize = 128;
 /// The response to HTTP clients, such as browsers and `curl`, that connect to this port.
 const NO_HTTP: &[u8] = b"HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n\
     this port speaks the Redis protocol; HTTP is served at the address of `http` in the node's norikv.toml";

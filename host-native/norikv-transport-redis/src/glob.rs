@@ -1,33 +1,70 @@
 //! Glob patterns for keys: `*`, `?`, `[a-c]` and `[^a]`. A `\` escapes the next byte.
+//!
+//! **Invariant: matching takes one step per byte of the key, for any pattern.** The matcher never
+//! backtracks. It tracks all positions in the pattern at once, as the bits of a few words
+//! (shift-and, Baeza-Yates and Gonnet 1992).
 
-/// Whether `text` matches `pattern`. The number of steps is at most the product of their lengths.
-pub(crate) fn matches(pattern: &[u8], text: &[u8]) -> bool {
-    let (mut at, mut rest) = (pattern, text);
-    // The backtracking point: the pattern after the last `*`, and the remaining text at which that
-    // pattern was last tried.
-    let mut star: Option<(&[u8], &[u8])> = None;
-    loop {
-        if let Some((b'*', behind)) = at.split_first() {
-            (at, star) = (behind, Some((behind, rest)));
-            continue;
-        }
-        match rest.split_first() {
-            None if at.is_empty() => return true,
-            None => return false,
-            Some((byte, behind)) => {
-                if let Some(next) = element(at, *byte) {
-                    (at, rest) = (next, behind);
-                    continue;
+/// A compiled pattern. An element is a part of the pattern that matches exactly one byte.
+#[derive(Debug)]
+pub(crate) struct Pattern {
+    /// One word for every 64 positions. Position `n` means that `n` elements have matched.
+    words: Vec<Word>,
+    elements: usize,
+}
+
+#[derive(Debug)]
+struct Word {
+    /// For each byte, the positions whose next element accepts it.
+    accepts: [u64; 256],
+    /// The positions at a `*`, which stay active after any byte.
+    stars: u64,
+}
+
+/// Which bytes an element accepts.
+type ByteSet = [bool; 256];
+
+impl Pattern {
+    pub(crate) fn new(mut rest: &[u8]) -> Self {
+        let (mut words, mut elements) = (Vec::new(), 0);
+        // A pattern with more elements matches no key, so its remainder does not matter.
+        while elements <= ELEMENTS_MAX {
+            words.resize_with(elements / 64 + 1, || Word {
+                accepts: [0; 256],
+                stars: 0,
+            });
+            let (word, bit) = (&mut words[elements / 64], 1 << (elements % 64));
+            match rest {
+                [] => break,
+                [b'*', after @ ..] => (word.stars, rest) = (word.stars | bit, after),
+                _ => {
+                    let set;
+                    (set, rest) = element(rest);
+                    let accepts = word.accepts.iter_mut().zip(set);
+                    for (positions, _) in accepts.filter(|(_, is_in)| *is_in) {
+                        *positions |= bit;
+                    }
+                    elements += 1;
                 }
             }
         }
-        let Some((pattern, from)) = star else {
+        Self { words, elements }
+    }
+
+    pub(crate) fn matches(&self, key: &[u8]) -> bool {
+        if key.len() < self.elements || self.elements > ELEMENTS_MAX {
             return false;
-        };
-        let Some((_, from)) = from.split_first() else {
-            return false;
-        };
-        (at, rest, star) = (pattern, from, Some((pattern, from)));
+        }
+        let mut active = [0_u64; ELEMENTS_MAX / 64 + 1];
+        active[0] = 1;
+        for byte in key {
+            let mut carry = 0;
+            for (active, word) in active.iter_mut().zip(&self.words) {
+                let advancing = *active & word.accepts[usize::from(*byte)];
+                *active = (advancing << 1) | carry | (*active & word.stars);
+                carry = advancing >> 63;
+            }
+        }
+        (active[self.elements / 64] >> (self.elements % 64)) & 1 == 1
     }
 }
 
@@ -37,43 +74,39 @@ pub(crate) fn prefix(pattern: &[u8]) -> &[u8] {
     end.and_then(|end| pattern.get(..end)).unwrap_or(pattern)
 }
 
-/// Matches `byte` against the first element of `pattern`, which must not be `*`. Returns the rest
-/// of the pattern, or `None` on a mismatch.
-fn element(pattern: &[u8], byte: u8) -> Option<&[u8]> {
+/// Parses the first element of `pattern`, and returns it with the rest of the pattern.
+fn element(pattern: &[u8]) -> (ByteSet, &[u8]) {
+    let mut set = [false; 256];
     match pattern {
-        [b'?', rest @ ..] => Some(rest),
-        [b'[', b'^', class @ ..] => {
-            class_of(class, byte).and_then(|(is_in, rest)| (!is_in).then_some(rest))
+        [b'?', rest @ ..] => ([true; 256], rest),
+        [b'[', b'^', rest @ ..] => class(rest, true),
+        [b'[', rest @ ..] => class(rest, false),
+        [b'\\', byte, rest @ ..] | [byte, rest @ ..] => {
+            set[usize::from(*byte)] = true;
+            (set, rest)
         }
-        [b'[', class @ ..] => class_of(class, byte).and_then(|(is_in, rest)| is_in.then_some(rest)),
-        [b'\\', own, rest @ ..] | [own, rest @ ..] => (*own == byte).then_some(rest),
-        [] => None,
+        [] => (set, pattern),
     }
 }
 
-/// Returns whether `byte` is in the character class, along with the pattern after the class.
-/// Returns `None` if the closing `]` is missing.
-fn class_of(mut class: &[u8], byte: u8) -> Option<(bool, &[u8])> {
-    let mut is_in = false;
+/// Parses a character class after its `[`. Without the closing `]` it accepts no byte.
+fn class(mut pattern: &[u8], is_negated: bool) -> (ByteSet, &[u8]) {
+    let mut set = [is_negated; 256];
     loop {
-        class = match class {
-            [b']', rest @ ..] => return Some((is_in, rest)),
-            [b'\\', own, rest @ ..] => {
-                is_in |= *own == byte;
-                rest
-            }
-            [from, b'-', to, rest @ ..] if *to != b']' => {
-                is_in |= (*from.min(to)..=*from.max(to)).contains(&byte);
-                rest
-            }
-            [own, rest @ ..] => {
-                is_in |= *own == byte;
-                rest
-            }
-            [] => return None,
+        let (from, to, rest) = match pattern {
+            [b']', rest @ ..] => return (set, rest),
+            [b'\\', byte, rest @ ..] => (byte, byte, rest),
+            [from, b'-', to, rest @ ..] if *to != b']' => (from.min(to), from.max(to), rest),
+            [byte, rest @ ..] => (byte, byte, rest),
+            [] => return ([false; 256], pattern),
         };
+        set[usize::from(*from)..=usize::from(*to)].fill(!is_negated);
+        pattern = rest;
     }
 }
+
+/// The length of the longest key.
+const ELEMENTS_MAX: usize = 1_024;
 
 #[cfg(test)]
 mod tests;

@@ -26,6 +26,8 @@ pub struct Decoder {
     length: Option<usize>,
     /// The remaining byte budget for the arguments after the next one.
     room: usize,
+    /// Whether the buffer has grown for a long argument.
+    has_grown: bool,
 }
 
 /// The reason why the input is not a valid request. No later input can be decoded either.
@@ -40,6 +42,11 @@ pub enum Malformed {
 impl Decoder {
     /// The buffer to which the client's next bytes are appended.
     pub fn buffer(&mut self) -> &mut BytesMut {
+        // An idle connection must not keep the buffer of its longest request.
+        if self.buffer.is_empty() && core::mem::take(&mut self.has_grown) {
+            self.buffer = BytesMut::new();
+        }
+        self.has_grown |= self.buffer.len() > LINE_BYTES_MAX;
         self.buffer.reserve(READ_BYTES);
         &mut self.buffer
     }
@@ -48,6 +55,16 @@ impl Decoder {
     #[must_use]
     pub fn is_within_request(&self) -> bool {
         self.missing > 0 || !self.buffer.is_empty()
+    }
+
+    /// The memory of the bytes that are not a complete request yet.
+    pub(crate) fn size(&self) -> usize {
+        let taken = if self.missing > 0 {
+            REQUEST_BYTES_MAX - self.room - self.length.unwrap_or(0)
+        } else {
+            0
+        };
+        self.buffer.len() + taken + self.arguments.len() * ARGUMENT_BYTES
     }
 
     /// The next request: the command's name and its arguments. `None` if more bytes are needed.
@@ -139,6 +156,11 @@ impl Decoder {
     }
 }
 
+/// The memory of a complete request.
+pub(crate) fn size_of_request(words: &[Bytes]) -> usize {
+    words.iter().map(|word| word.len() + ARGUMENT_BYTES).sum()
+}
+
 /// Splits an inline command, as typed into a terminal, into words.
 fn words(line: &[u8]) -> Result<Vec<Bytes>, Malformed> {
     let last = line.rsplit(|byte| *byte == b' ').next();
@@ -170,6 +192,8 @@ impl fmt::Display for Malformed {
 
 /// Limit for all arguments of a request together; the same as for the body of an HTTP request.
 pub(crate) const REQUEST_BYTES_MAX: usize = 2 << 20;
+/// The memory of an argument, besides its bytes.
+const ARGUMENT_BYTES: usize = 64;
 /// Buffer space for one read.
 const READ_BYTES: usize = 8 << 10;
 /// Maximum number of arguments in a request.

@@ -7,12 +7,12 @@
 use bytes::Bytes;
 use norikv_node::{Answer, Call, Consistency, Failure};
 use norikv_placement::{SHARD_COUNT, shard_of};
-use norikv_transport_grpc::Service;
+use norikv_transport_grpc::{Budget, Service};
 use norikv_types::ShardId;
 
 use crate::command::Page;
 use crate::execution::{PATIENCE, REPLY_BYTES_MAX, other_answer};
-use crate::glob;
+use crate::glob::{self, Pattern};
 use crate::reply::Reply;
 
 /// Iterates over the keys that begin with a prefix, shard by shard.
@@ -65,7 +65,12 @@ fn walk<'a, S>(node: &'a S, groups: u32, pattern: &Bytes, shard: u16, limit: u32
 }
 
 /// The reply to `SCAN`. Collects whole shards until it has at least the requested number of keys.
-pub(crate) async fn page<S: Service>(node: &S, groups: u32, asked: &Page) -> Result<Reply, Reply> {
+pub(crate) async fn page<S: Service>(
+    node: &S,
+    groups: u32,
+    asked: &Page,
+    budget: Option<&Budget>,
+) -> Result<Reply, Reply> {
     check(&asked.pattern)?;
     let shard = u16::try_from(asked.cursor)
         .ok()
@@ -75,8 +80,10 @@ pub(crate) async fn page<S: Service>(node: &S, groups: u32, asked: &Page) -> Res
     let mut walk = walk(node, groups, &asked.pattern, shard, limit);
     let (mut keys, mut size, mut pages) = (Vec::new(), 0, 0);
     let count = usize::try_from(asked.count).unwrap_or(usize::MAX);
+    let held = budget.map(|budget| budget.charge_answer(0));
     while let Some(found) = walk.next().await? {
         size += found.iter().map(Bytes::len).sum::<usize>();
+        held.iter().for_each(|held| held.set(size));
         if size > REPLY_BYTES_MAX {
             return Err(Reply::error(TOO_MANY));
         }
@@ -93,7 +100,8 @@ pub(crate) async fn page<S: Service>(node: &S, groups: u32, asked: &Page) -> Res
         let whole = keys.iter().rposition(|key| shard_of(key).0 < walk.shard);
         keys.truncate(whole.map_or(0, |last| last + 1));
     }
-    keys.retain(|key| asked.strings && glob::matches(&asked.pattern, key));
+    keys.retain(|_| asked.strings);
+    let keys = matching(&Pattern::new(&asked.pattern), keys).await;
     let keys = keys.into_iter().map(Reply::Bulk).collect();
     let next = walk.shard % SHARD_COUNT;
     Ok(Reply::Array(vec![
@@ -107,18 +115,21 @@ pub(crate) async fn keys<S: Service>(
     node: &S,
     groups: u32,
     pattern: &Bytes,
+    budget: Option<&Budget>,
 ) -> Result<Reply, Reply> {
     check(pattern)?;
     let mut walk = walk(node, groups, pattern, 0, PAGE_MAX);
-    let (mut keys, mut size) = (Vec::new(), 0);
-    while let Some(mut found) = walk.next().await? {
-        found.retain(|key| glob::matches(pattern, key));
+    let (pattern, mut keys, mut size) = (Pattern::new(pattern), Vec::new(), 0);
+    let held = budget.map(|budget| budget.charge_answer(0));
+    while let Some(found) = walk.next().await? {
+        let found = matching(&pattern, found).await;
         keys.extend(
             found
                 .into_iter()
                 .map(Reply::Bulk)
                 .inspect(|key| size += key.size()),
         );
+        held.iter().for_each(|held| held.set(size));
         if size > REPLY_BYTES_MAX {
             return Err(Reply::error(
                 "there are too many keys for one answer; use SCAN",
@@ -138,6 +149,22 @@ pub(crate) async fn count<S: Service>(node: &S, groups: u32) -> Result<Reply, Re
     Ok(Reply::count(count))
 }
 
+/// The `keys` that match. Yields regularly, since this thread may also run the node.
+async fn matching(pattern: &Pattern, keys: Vec<Bytes>) -> Vec<Bytes> {
+    let (mut matching, mut bytes) = (Vec::new(), 0);
+    for key in keys {
+        bytes += key.len();
+        if bytes > BYTES_PER_TURN {
+            bytes = 0;
+            tokio::task::yield_now().await;
+        }
+        if pattern.matches(&key) {
+            matching.push(key);
+        }
+    }
+    matching
+}
+
 fn check(pattern: &Bytes) -> Result<(), Reply> {
     match pattern.len() > PATTERN_BYTES_MAX {
         true => Err(Reply::error("the pattern is longer than any key")),
@@ -150,6 +177,8 @@ const TOO_MANY: &str =
 /// The minimum page size requested from the node, in items.
 const PAGE_MIN: u32 = 250;
 const PAGE_MAX: u32 = 10_000;
+/// The bytes of keys that are matched before other tasks get a turn.
+const BYTES_PER_TURN: usize = 64 << 10;
 /// After this many pages `SCAN` answers even if it has found few keys.
 const PAGES_MAX: u32 = 64;
 /// Maximum length of a pattern. This leaves room to match the longest key with every byte escaped

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures::future::join_all;
 use norikv_api::BearerToken;
 use norikv_node::Failure;
-use norikv_transport_grpc::{Caller, Guarded, Service, Visitor, takes_readable};
+use norikv_transport_grpc::{Budget, Caller, Guarded, Service, Visitor, takes_readable};
 use norikv_types::ErrorKind;
 use tokio::time::Instant;
 
@@ -71,19 +71,35 @@ impl<S: Service> Session<S> {
         }
     }
 
-    pub(crate) fn encode(&self, reply: &Reply, out: &mut Vec<u8>) {
+    /// The memory of the requests that the session keeps.
+    pub(crate) fn size(&self) -> usize {
+        let queued = self.queue.as_ref().map_or(0, |queue| queue.bytes);
+        let watched: usize = self.watched.keys().map(Bytes::len).sum();
+        queued.min(REQUEST_BYTES_MAX) + watched + self.name.len()
+    }
+
+    pub(crate) fn encoded(&self, reply: &Reply) -> Vec<u8> {
+        let mut out = Vec::new();
+        self.encode(reply, &mut out);
+        out
+    }
+
+    fn encode(&self, reply: &Reply, out: &mut Vec<u8>) {
+        out.reserve(reply.size());
         reply.encode(self.protocol, out);
     }
 
-    /// Appends the answers to `requests` to `out`, in order. Returns whether the client has sent
-    /// `QUIT`.
+    /// Runs `commands` in order and appends their answers to `out`, until `out` is worth sending.
+    /// Returns whether the client has sent `QUIT`.
     ///
     /// Consecutive commands on single keys run concurrently, except that commands on keys of the
     /// same shard keep their order.
-    pub(crate) async fn answer(&mut self, requests: Vec<Vec<Bytes>>, out: &mut Vec<u8>) -> bool {
-        let commands = requests.into_iter().map(|words| Command::parse(&words));
-        let mut commands = commands.peekable();
-        while let Some(command) = commands.next() {
+    pub(crate) async fn answer(
+        &mut self,
+        commands: &mut Peekable<impl Iterator<Item = Result<Command, Reply>>>,
+        out: &mut Vec<u8>,
+    ) -> bool {
+        while let Some(command) = commands.next_if(|_| out.len() < SEND_BYTES) {
             let is_last = matches!(command, Ok(Command::Quit));
             let admitted = match command {
                 Ok(command) => self.admit(command).await,
@@ -93,7 +109,7 @@ impl<S: Service> Session<S> {
                 Err(refusal) => self.refuse(refusal),
                 Ok(command) if self.queue.is_some() => self.enqueue(command).await,
                 Ok(Command::Data(first)) => {
-                    let together = gather(first, &mut commands);
+                    let together = gather(first, commands);
                     let runs = together.iter().map(|data| self.run_counted(data));
                     for reply in join_all(runs).await {
                         self.encode(&reply, out);
@@ -215,8 +231,12 @@ impl<S: Service> Session<S> {
         }
         Ok(match command {
             Command::Data(data) => self.run_counted(&data).await,
-            Command::Scan(page) => scan::page(&self.node, self.groups, &page).await?,
-            Command::Keys(pattern) => scan::keys(&self.node, self.groups, &pattern).await?,
+            Command::Scan(page) => {
+                scan::page(&self.node, self.groups, &page, self.budget()).await?
+            }
+            Command::Keys(pattern) => {
+                scan::keys(&self.node, self.groups, &pattern, self.budget()).await?
+            }
             Command::CountKeys => scan::count(&self.node, self.groups).await?,
             Command::Ping(None) => Reply::Simple("PONG"),
             Command::Ping(Some(text)) | Command::Echo(text) => Reply::Bulk(text),
@@ -253,6 +273,10 @@ impl<S: Service> Session<S> {
             }
             Command::Quit => Reply::OK,
         })
+    }
+
+    fn budget(&self) -> Option<&Budget> {
+        self.visitor.as_deref().map(Visitor::budget)
     }
 
     async fn watch(&mut self, keys: Vec<Bytes>) -> Result<Reply, Reply> {
@@ -374,6 +398,8 @@ fn gather(
 /// Maximum number of operations in a transaction, and of watched keys. The node's own limit on the
 /// writes of a transaction is lower.
 const QUEUE_MAX: usize = 1_024;
+/// The size from which answers are sent before the next command runs.
+const SEND_BYTES: usize = 64 << 10;
 
 #[cfg(test)]
 mod tests;

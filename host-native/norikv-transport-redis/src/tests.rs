@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::command::COMMANDS;
+use crate::command::{COMMANDS, Command};
 use crate::session::Session;
 use crate::store::{GROUPS, Store};
 
@@ -18,12 +18,15 @@ pub(crate) fn client(store: &Arc<Store>) -> Session<Store> {
 pub(crate) async fn ask(client: &mut Session<Store>, lines: &[&str]) -> String {
     let words = |line: &&str| {
         let words = shlex::split(line).unwrap();
-        words.into_iter().map(Bytes::from).collect()
+        Command::parse(&words.into_iter().map(Bytes::from).collect::<Vec<_>>())
     };
-    let mut out = Vec::new();
-    client
-        .answer(lines.iter().map(words).collect(), &mut out)
-        .await;
+    let mut commands = lines.iter().map(words).peekable();
+    let (mut out, mut has_quit) = (Vec::new(), false);
+    while commands.peek().is_some() && !has_quit {
+        let mut part = Vec::new();
+        has_quit = client.answer(&mut commands, &mut part).await;
+        out.append(&mut part);
+    }
     String::from_utf8(out)
         .unwrap()
         .replace("\r\n", " ")

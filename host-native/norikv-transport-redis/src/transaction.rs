@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures::future::join_all;
 use norikv_node::{Answer, Call, Check, Compare, Failure, Step, Transaction};
 use norikv_transport_grpc::Service;
-use norikv_types::{Version, WallMs};
+use norikv_types::{ErrorKind, Version, WallMs};
 use tokio::time::Instant;
 
 use crate::command::Data;
@@ -87,6 +87,12 @@ impl View {
                 key.seen = Some(Seen::default());
             }
         }
+        let count = view.0.values().filter(|key| key.seen.is_some()).count();
+        if count > READS_MAX {
+            let why =
+                format!("a transaction that reads {count} keys is over the limit of {READS_MAX}");
+            return Err(Failure::refused(ErrorKind::TooLarge, why));
+        }
         let unread = view.0.iter_mut().filter(|(_, key)| key.seen.is_some());
         let reads = unread.map(|(name, key)| async move {
             let seen = read(node, name, left(deadline)).await?;
@@ -150,6 +156,9 @@ impl View {
         transaction
     }
 }
+
+/// The node compares at most this many keys. Refusing more here avoids reading their values first.
+const READS_MAX: usize = 128;
 
 #[cfg(test)]
 mod tests;

@@ -175,7 +175,7 @@ fn serde_options(attributes: &[Attribute]) -> String {
 
 /// Defaults that the server fills in after it has read the file. The test
 /// `the_reference_has_the_real_defaults` in `norikv-server` compares those of `[tuning]` with the server's.
-const LATE_DEFAULTS: [(&str, &str); 13] = [
+const LATE_DEFAULTS: [(&str, &str); 14] = [
     ("weight", "`100`"),
     ("tuning.memtable_bytes", "`33554432` (32 MiB)"),
     ("tuning.wal_segment_bytes", "`67108864` (64 MiB)"),
@@ -192,6 +192,7 @@ const LATE_DEFAULTS: [(&str, &str); 13] = [
     ("tuning.replace_after_ms", "`300000` (5 minutes)"),
     ("tuning.client_requests_per_second", "no limit"),
     ("tuning.client_threads", "depends on the processors"),
+    ("tuning.client_memory_bytes", "`1073741824` (1 GiB)"),
 ];
 
 const HEAD: &str = "\

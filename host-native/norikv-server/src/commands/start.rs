@@ -22,9 +22,7 @@ use norikv_api::NodeAddress;
 use norikv_node::{Answer, Call, Failure, InitialCluster, KnownAccess, NodeConfig, NodeStatus};
 use norikv_placement::NodeEntry;
 use norikv_runtime::{Runtime, RuntimeConfig, RuntimeHandle, StorageOptions};
-use norikv_transport_grpc::{
-    ConnectionLimits, Connections, RateLimit, Service, for_clients_alone, router,
-};
+use norikv_transport_grpc::{Connections, RateLimit, Service, for_clients_alone, router};
 use norikv_transport_quic::{Credentials, Limits};
 use norikv_transport_redis::Redis;
 use norikv_types::NodeId;
@@ -85,7 +83,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         tracing::warn!(node, "{UNREACHED}");
     }
     let open_files = open_files::raise().with_context(|| format!("node {node} cannot start"))?;
-    let limits = ConnectionLimits::of_open_files(open_files);
+    let limits = tuning::connection_limits(&file.tuning, open_files);
     let listener = TcpListener::bind(file.http)
         .await
         .map_err(|why| anyhow!(Listen::http(&file, path).refused(&why)))?;

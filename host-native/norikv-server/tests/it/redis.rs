@@ -231,3 +231,37 @@ fn a_token_allows_what_the_manual_says() {
         assert_eq!(words, expected, "{request}");
     }
 }
+
+/// The most memory that the process has had, in MiB.
+fn peak_mib(pid: u32) -> u64 {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
+    let (_, rest) = status.split_once("VmHWM:").unwrap();
+    let kib: u64 = rest.split_whitespace().next().unwrap().parse().unwrap();
+    kib >> 10
+}
+
+#[test]
+fn unread_answers_wait_within_the_budget_and_delay_no_other_client() {
+    let (cluster, address) = cluster();
+    let node = &cluster.nodes[0];
+    let value = "v".repeat(1 << 20);
+    let stored = http::put(&node.http, "/kv/big", value.as_bytes());
+    assert_eq!(stored.unwrap().status, 200);
+    let before = peak_mib(node.pid);
+    let mut slow = Client::connect(&address);
+    slow.send("GET big\r\n".repeat(400).as_bytes());
+    // Clients that send a whole pipeline before they read rely on this much.
+    wait_for("64 MiB of unread answers", || {
+        let metrics = http::get(&node.http, "/metrics")?.body;
+        let metrics = String::from_utf8(metrics).unwrap();
+        let mut lines = metrics.lines();
+        let held = lines.find_map(|line| line.strip_prefix("norikv_client_memory_bytes "));
+        (held?.parse::<u64>().unwrap() >= 64 << 20).then_some(())
+    });
+    assert_eq!(Client::connect(&address).ask("STRLEN big"), ":1048576");
+    for _ in 0..400 {
+        assert!(slow.next() == value);
+    }
+    let grown = peak_mib(node.pid) - before;
+    assert!(grown < 256, "the node grew by {grown} MiB");
+}

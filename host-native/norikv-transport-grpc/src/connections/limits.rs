@@ -1,4 +1,4 @@
-//! Limits on the number of connections, and their timeouts.
+//! Limits on the number of connections and their memory, and their timeouts.
 
 use std::fmt;
 use std::os::fd::RawFd;
@@ -16,6 +16,11 @@ pub struct ConnectionLimits {
     /// connection after 90 s. The server's limit is longer, so the server does not close a
     /// connection just as the client reuses it.
     pub idle: Duration,
+    /// The bytes of unread answers at which a connection's reads wait. A connection that holds
+    /// twice as much is closed.
+    pub connection_bytes: usize,
+    /// The memory for the requests and answers of all connections, in bytes.
+    pub node_bytes: usize,
 }
 
 /// The limit that a new connection exceeds.
@@ -35,6 +40,8 @@ impl ConnectionLimits {
             open_files,
             first_request: Duration::from_secs(10),
             idle: Duration::from_secs(120),
+            connection_bytes: 128 << 20,
+            node_bytes: 1 << 30,
         }
     }
 

@@ -15,6 +15,7 @@ use super::lingering::Unread;
 use super::refusal::Rarely;
 use super::strangers::{Strangers, Visitor};
 use super::{ConnectionLimits, Connections, Place, accept, tls};
+use crate::Budget;
 
 /// The protocol of a port.
 pub trait Protocol: Send + Sync + 'static {
@@ -30,7 +31,7 @@ pub struct Client {
     /// The connection. After a shutdown, the server keeps reading from it for a while so that a
     /// reset cannot discard the last response.
     pub stream: Box<dyn Duplex>,
-    /// Records whether the client is allowed to make requests.
+    /// Records whether the client is allowed to make requests, and has its memory budget.
     pub visitor: Arc<Visitor>,
     /// Whether the client connected without TLS although the node offers TLS.
     pub is_readable: bool,
@@ -76,7 +77,7 @@ impl Connections {
             let place = Place(self.open.clone());
             let (limits, tls) = (self.limits, self.tls.clone());
             let (protocol, ended) = (Arc::clone(&protocol), all_ended.subscribe());
-            let visitor = strangers.visitor(address.ip());
+            let visitor = strangers.visitor(address.ip(), Budget::new(&self.budget));
             let mut stopped = stopped.clone();
             tokio::spawn(async move {
                 let unread = Unread::always();
@@ -94,7 +95,10 @@ impl Connections {
                         limits,
                         stopped,
                     };
-                    protocol.serve(client).await;
+                    tokio::select! {
+                        () = protocol.serve(client) => {}
+                        () = visitor.budget().evicted() => {}
+                    }
                 }
                 drop((place, ended));
                 visitor.leave().await;

@@ -111,7 +111,7 @@ fn response(met: Met) -> Response<Body> {
 
 /// Limits how often a message is logged: a flood of clients must not fill the log.
 #[derive(Debug, Default)]
-pub(super) struct Rarely {
+pub(crate) struct Rarely {
     said: Option<Instant>,
     /// Occurrences since the last message.
     times: u64,
@@ -120,7 +120,7 @@ pub(super) struct Rarely {
 impl Rarely {
     /// Counts one occurrence. If a message is due, calls `say` with the number of occurrences since
     /// the last message.
-    pub(super) fn say(&mut self, say: impl FnOnce(u64)) {
+    pub(crate) fn say(&mut self, say: impl FnOnce(u64)) {
         self.times += 1;
         if self.said.is_none_or(|said| said.elapsed() >= SAY_EVERY) {
             say(self.times);

@@ -7,11 +7,14 @@
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
+use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+use crate::Budget;
 
 /// One semaphore per address. Clones share them.
 #[derive(Debug, Clone, Default)]
@@ -24,15 +27,17 @@ pub struct Visitor {
     address: IpAddr,
     /// The client's slot, held until its first authorised request.
     place: Mutex<Option<OwnedSemaphorePermit>>,
+    budget: Budget,
 }
 
 impl Strangers {
     /// Creates the state for a client at `address`. The client has no slot yet.
-    pub(super) fn visitor(&self, address: IpAddr) -> Arc<Visitor> {
+    pub(super) fn visitor(&self, address: IpAddr, budget: Budget) -> Arc<Visitor> {
         Arc::new(Visitor {
             strangers: self.clone(),
             address: network(address),
             place: Mutex::default(),
+            budget,
         })
     }
 
@@ -54,6 +59,12 @@ impl Visitor {
     /// The client's IPv4 address, or its IPv6 network.
     pub(crate) const fn address(&self) -> IpAddr {
         self.address
+    }
+
+    /// The memory budget of the client's connection.
+    #[must_use]
+    pub const fn budget(&self) -> &Budget {
+        &self.budget
     }
 
     /// Waits for a slot. The client holds it until [`welcome`](Self::welcome) is called.
@@ -83,6 +94,9 @@ impl Visitor {
         }
     }
 }
+
+// A panic cannot leave a slot or a counter half changed, so `Guarded` is unwind safe.
+impl RefUnwindSafe for Visitor {}
 
 /// Releases the slot of a failed client after a delay.
 async fn keep(place: Option<OwnedSemaphorePermit>) {

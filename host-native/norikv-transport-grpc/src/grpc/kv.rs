@@ -1,5 +1,7 @@
 //! The service `Kv`.
 
+use std::sync::Arc;
+
 use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use norikv_api::cursor;
@@ -16,7 +18,7 @@ use crate::v1::{
     ScanResponse, TransactRequest, TransactResponse, WatchRequest, WatchResponse,
 };
 use crate::watch::Pages;
-use crate::{Service, query};
+use crate::{Charge, Service, query};
 
 impl<S: Service> Front<S> {
     /// Executes a request that maps to a single call to the node.
@@ -91,7 +93,7 @@ impl<S: Service> Kv for Front<S> {
         let pages = Pages::new(
             self.node(&extensions),
             changes::stopping(&extensions),
-            request.prefix,
+            &request.prefix,
             query::LIMIT,
             cursor,
         );
@@ -112,6 +114,9 @@ impl<S: Service> Kv for Front<S> {
     ) -> Result<Response<Self::StreamStream>, Status> {
         let (_metadata, extensions, operations) = request.into_parts();
         let stopping = changes::stopping(&extensions);
+        // This body never ends. A decoded operation has a charge of its own.
+        let body = extensions.get::<Arc<Charge>>().cloned();
+        let operations = operations.inspect(move |_| body.iter().for_each(|body| body.set(0)));
         let outcomes = operations::carry_out(self.node(&extensions), stopping, operations);
         Ok(Response::new(outcomes.boxed()))
     }

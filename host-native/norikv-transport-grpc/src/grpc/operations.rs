@@ -1,9 +1,8 @@
 //! Multiplexes many requests on one gRPC stream.
 //!
-//! **Invariant: the in-flight requests of a stream are bounded in number and in bytes.** The next
-//! request is read only when there is room for it, which applies backpressure to the client. These
-//! bounds never reject a request. Only the node's rate limit rejects requests for arriving too
-//! fast.
+//! **Invariant: the requests of a stream whose outcomes the client has not taken are bounded in
+//! number and in bytes.** The next request is read only when there is room for it, which applies
+//! backpressure to the client. These bounds never reject a request.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +11,7 @@ use futures::{Stream, StreamExt, future, stream};
 use norikv_node::Failure;
 use norikv_types::ErrorKind;
 use prost::Message;
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tonic::Status;
 
 use super::requests::{self, Ask};
@@ -28,43 +27,62 @@ pub(super) fn carry_out<S: Service>(
     stopping: Option<watch::Receiver<bool>>,
     operations: impl Stream<Item = Result<Operation, Status>> + Send + 'static,
 ) -> impl Stream<Item = Result<Outcome, Status>> + Send {
-    let node = Arc::new(node);
-    let room = Arc::new(Semaphore::new(BYTES_UNDER_WAY_MAX));
-    let stopped = {
-        let stopping = stopping.clone();
-        async move {
-            match stopping {
-                Some(mut stopping) => drop(stopping.wait_for(|stop| *stop).await),
-                None => future::pending().await,
-            }
+    let (sender, mut outcomes) = mpsc::unbounded_channel();
+    let (outcomes_in, stop) = (sender.clone(), stopping.clone());
+    // A task of its own completes the calls while the client does not read. Otherwise they would
+    // keep their room in the node's budget, and delay the reads of other clients.
+    tokio::spawn(async move {
+        tokio::select! {
+            () = execute(&node, stop, operations, outcomes_in) => {}
+            () = sender.closed() => {}
         }
-    };
-    let outcomes = operations
-        .take_until(stopped)
-        .then(move |operation| {
-            let room = Arc::clone(&room);
-            async move {
-                let operation = operation?;
-                let bytes = u32::try_from(operation.encoded_len()).unwrap_or(u32::MAX);
-                let taken = room.acquire_many_owned(bytes).await;
-                taken
-                    .map(|taken| (operation, taken))
-                    .map_err(|_closed| errors::status(&errors::stopping()))
-            }
-        })
-        .map(move |operation| {
-            let node = Arc::clone(&node);
-            async move {
-                let (operation, _taken) = operation?;
-                Ok(one(&node, operation).await)
-            }
-        })
-        .buffer_unordered(REQUESTS_UNDER_WAY_MAX);
+    });
+    let outcomes = stream::poll_fn(move |cx| outcomes.poll_recv(cx));
     let last = move || {
         let stopped = stopping.is_some_and(|stopping| *stopping.borrow());
         stopped.then(|| Err(errors::status(&errors::stopping())))
     };
-    outcomes.chain(stream::once(future::lazy(move |_| last())).filter_map(future::ready))
+    let last = stream::once(future::lazy(move |_| last())).filter_map(future::ready);
+    outcomes.map(|(outcome, _slot)| outcome).chain(last)
+}
+
+/// Executes `operations`. Each holds a slot until the client's stream has taken its outcome.
+async fn execute<S: Service>(
+    node: &Guarded<S>,
+    stopping: Option<watch::Receiver<bool>>,
+    operations: impl Stream<Item = Result<Operation, Status>> + Send,
+    outcomes: mpsc::UnboundedSender<(Result<Outcome, Status>, Option<OwnedSemaphorePermit>)>,
+) {
+    let slots = &Arc::new(Semaphore::new(REQUESTS_UNDER_WAY_MAX));
+    let room = &Semaphore::new(BYTES_UNDER_WAY_MAX);
+    let stopped = async move {
+        match stopping {
+            Some(mut stopping) => drop(stopping.wait_for(|stop| *stop).await),
+            None => future::pending().await,
+        }
+    };
+    // Boxed, since the compiler cannot prove `Send` through these closures in a spawned task.
+    let admitted = operations
+        .take_until(stopped)
+        .then(move |operation| async move {
+            let bytes = operation.as_ref().map_or(0, Message::encoded_len);
+            let charge = node.budget().map(|budget| budget.charge_request(bytes));
+            // Neither semaphore is ever closed.
+            let slot = Arc::clone(slots).acquire_owned().await.ok();
+            let room = room.acquire_many(u32::try_from(bytes).unwrap_or(u32::MAX));
+            (operation, slot, (room.await.ok(), charge))
+        });
+    let calls = admitted.map(move |(operation, slot, held)| async move {
+        let _held = held;
+        match operation {
+            Ok(operation) => (Ok(one(node, operation).await), slot),
+            Err(status) => (Err(status), slot),
+        }
+    });
+    let mut calls = calls.buffer_unordered(REQUESTS_UNDER_WAY_MAX).boxed();
+    while let Some(outcome) = calls.next().await {
+        let _client_gone = outcomes.send(outcome);
+    }
 }
 
 async fn one<S: Service>(node: &Guarded<S>, operation: Operation) -> Outcome {

@@ -3,6 +3,7 @@
 
 mod access;
 mod batch;
+mod budget;
 mod connections;
 mod error_reference;
 mod events;

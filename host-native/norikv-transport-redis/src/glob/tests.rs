@@ -1,5 +1,9 @@
 use super::*;
 
+fn matches(pattern: &[u8], key: &[u8]) -> bool {
+    Pattern::new(pattern).matches(key)
+}
+
 #[test]
 fn patterns_describe_what_redis_says_they_do() {
     for (pattern, fits, others) in [
@@ -32,9 +36,25 @@ fn patterns_describe_what_redis_says_they_do() {
 }
 
 #[test]
-fn many_stars_take_no_longer_than_the_product_of_the_lengths() {
-    let pattern = [b"*a".repeat(500), b"b".to_vec()].concat();
-    assert!(!matches(&pattern, &[b'a'; 1_000]));
+fn the_work_for_a_byte_is_bounded_for_any_pattern() {
+    let long_class = [&b"*["[..], &[b'a'; 8_000], b"]b"].concat();
+    let many_stars = [b"*a".repeat(1_000), b"b".to_vec()].concat();
+    for (pattern, words) in [(long_class, 1), (many_stars, 16), (vec![b'?'; 8_000], 17)] {
+        let pattern = Pattern::new(&pattern);
+        assert_eq!(pattern.words.len(), words);
+        assert!(!pattern.matches(&[b'a'; 1_024]));
+    }
+}
+
+#[test]
+fn a_match_crosses_the_words_of_a_long_pattern() {
+    for length in [63, 64, 65, 128, 1_023, 1_024] {
+        let key = vec![b'a'; length];
+        assert!(matches(&key, &key), "{length}");
+        assert!(matches(&[&b"*a".repeat(length)[..], b"*"].concat(), &key));
+        assert!(!matches(&key[1..], &key), "{length}");
+        assert!(!matches(&b"?".repeat(length + 1), &key), "{length}");
+    }
 }
 
 #[test]

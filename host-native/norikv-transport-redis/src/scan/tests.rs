@@ -16,7 +16,7 @@ async fn scan_all(store: &Store, pattern: &'static str, count: u32) -> (Vec<Byte
             count,
             strings: true,
         };
-        let Ok(Reply::Array(parts)) = page(store, GROUPS, &asked).await else {
+        let Ok(Reply::Array(parts)) = page(store, GROUPS, &asked, None).await else {
             panic!("no page")
         };
         let [Reply::Bulk(next), Reply::Array(keys)] = &parts[..] else {
@@ -83,4 +83,13 @@ async fn keys_and_their_number() {
         ask(&mut client, &lines).await,
         "+OK :3 *1 $6 cart:1 *2 $1 0 *0"
     );
+}
+
+#[test]
+fn matching_many_keys_gives_other_tasks_their_turns() {
+    use futures::FutureExt;
+    let pattern = Pattern::new(b"*a*");
+    let keys = |count| vec![Bytes::from(vec![b'a'; 1_024]); count];
+    assert!(matching(&pattern, keys(10)).now_or_never().is_some());
+    assert!(matching(&pattern, keys(100)).now_or_never().is_none());
 }

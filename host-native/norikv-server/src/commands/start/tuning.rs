@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use norikv_node::NodeConfig;
 use norikv_runtime::StorageOptions;
+use norikv_transport_grpc::ConnectionLimits;
 
 use crate::config::Tuning;
 
@@ -43,6 +44,15 @@ pub(super) fn apply(tuning: &Tuning, node: &mut NodeConfig, storage: &mut Storag
         node.raft.election_timeout_min = Duration::from_millis(min);
         node.raft.election_timeout_max = Duration::from_millis(max);
     }
+}
+
+/// The limits of client connections in a process that may have `open_files` files open.
+pub(super) fn connection_limits(tuning: &Tuning, open_files: u64) -> ConnectionLimits {
+    let mut limits = ConnectionLimits::of_open_files(open_files);
+    if let Some(bytes) = tuning.client_memory_bytes {
+        limits.node_bytes = usize::try_from(bytes).unwrap_or(usize::MAX);
+    }
+    limits
 }
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
-use futures::FutureExt;
 use norikv_node::{self as node, Call, NodeStatus};
 
 use super::*;
@@ -28,7 +27,7 @@ impl Service for Silent {
 }
 
 /// How many of 2,000 puts with values of `size` bytes reach a node that answers none.
-fn under_way(size: usize) -> usize {
+async fn under_way(size: usize) -> usize {
     let service = Arc::new(Silent::default());
     let node = Guarded::new(Arc::clone(&service), Caller::default());
     let value = Bytes::from(vec![0; size]);
@@ -43,14 +42,17 @@ fn under_way(size: usize) -> usize {
             request: Some(operation::Request::Put(put)),
         })
     });
-    let mut outcomes = std::pin::pin!(carry_out(node, None, operations));
-    assert!(outcomes.next().now_or_never().is_none());
+    let _outcomes = carry_out(node, None, operations);
+    // The stream's task runs on this thread, and starts at least one call in each turn.
+    for _ in 0..2_000 {
+        tokio::task::yield_now().await;
+    }
     service.0.load(Ordering::Relaxed)
 }
 
-#[test]
-fn one_stream_has_1024_requests_and_16_mib_under_way() {
-    assert_eq!(under_way(1), 1_024);
+#[tokio::test]
+async fn one_stream_has_1024_requests_and_16_mib_under_way() {
+    assert_eq!(under_way(1).await, 1_024);
     // With its frame, the sixteenth no longer fits.
-    assert_eq!(under_way(1 << 20), 15);
+    assert_eq!(under_way(1 << 20).await, 15);
 }

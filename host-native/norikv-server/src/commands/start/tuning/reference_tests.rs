@@ -9,8 +9,9 @@ fn the_reference_has_the_real_defaults() {
     let tune = |file: &str| {
         let mut node = NodeConfig::new(NodeId(1), vec![NodeId(1)], 7).with_groups(8);
         let mut storage = StorageOptions::default();
-        apply(&toml::from_str(file).unwrap(), &mut node, &mut storage);
-        (node, storage)
+        let tuning = toml::from_str(file).unwrap();
+        apply(&tuning, &mut node, &mut storage);
+        (node, storage, connection_limits(&tuning, 1_024))
     };
     let (_, section) = PAGE.split_once("## `[tuning]`").unwrap();
     let rows = section.lines().take_while(|line| !line.starts_with("## "));

@@ -1,0 +1,200 @@
+//! The budget of a node, which all of its client sockets share.
+
+use std::collections::BTreeMap;
+use std::panic::RefUnwindSafe;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::SeqCst};
+
+use nori_observe::{Counter, Gauge};
+use parking_lot::Mutex;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio_util::sync::CancellationToken;
+
+use super::answers::Pool;
+use super::charge::Kind;
+use crate::ConnectionLimits;
+use crate::connections::Rarely;
+
+/// The memory for the clients of one node.
+#[derive(Debug)]
+pub(crate) struct NodeBudget {
+    limits: ConnectionLimits,
+    /// The bytes of requests and answers over all connections.
+    held: Gauge,
+    evictions: Counter,
+    /// Room for answers, in units of [`PERMIT_BYTES`].
+    values: Semaphore,
+    pages: Semaphore,
+    next_id: AtomicU64,
+    connections: Mutex<BTreeMap<u64, Arc<Held>>>,
+    log: Mutex<Rarely>,
+}
+
+/// One connection's share of the node's budget.
+#[derive(Debug)]
+pub(super) struct Usage {
+    node: Arc<NodeBudget>,
+    id: u64,
+    held: Arc<Held>,
+}
+
+#[derive(Debug, Default)]
+struct Held {
+    requests: AtomicUsize,
+    answers: AtomicUsize,
+    evicted: CancellationToken,
+}
+
+impl NodeBudget {
+    pub(crate) fn new(limits: ConnectionLimits, held: Gauge, evictions: Counter) -> Arc<Self> {
+        Arc::new(Self {
+            limits,
+            held,
+            evictions,
+            values: Semaphore::new(permits(limits, Pool::Values)),
+            pages: Semaphore::new(permits(limits, Pool::Pages)),
+            next_id: AtomicU64::new(0),
+            connections: Mutex::default(),
+            log: Mutex::default(),
+        })
+    }
+
+    pub(super) const fn connection_bytes(&self) -> usize {
+        self.limits.connection_bytes
+    }
+
+    /// Waits for room for an answer of `bytes`. Never `None`: the pools are never closed.
+    pub(super) async fn reserve(&self, pool: Pool, bytes: usize) -> Option<SemaphorePermit<'_>> {
+        let wanted = bytes.div_ceil(PERMIT_BYTES).min(permits(self.limits, pool));
+        let wanted = u32::try_from(wanted).unwrap_or(u32::MAX);
+        let pool = match pool {
+            Pool::Values => &self.values,
+            Pool::Pages => &self.pages,
+        };
+        match pool.try_acquire_many(wanted) {
+            Ok(permit) => Some(permit),
+            Err(_busy) => pool.acquire_many(wanted).await.ok(),
+        }
+    }
+
+    const fn held_max(&self) -> usize {
+        self.limits.node_bytes / 2
+    }
+
+    /// Closes the connections that hold most, until the others fit.
+    fn make_room(&self) {
+        let connections = self.connections.lock();
+        loop {
+            // A closed connection frees its bytes in a moment, so it no longer counts.
+            let open = connections.values().filter(|it| !it.evicted.is_cancelled());
+            let total: usize = open.clone().map(|held| held.total()).sum();
+            match open.max_by_key(|held| held.total()) {
+                Some(largest) if total > self.held_max() => {
+                    self.evict(largest, "the node's `client_memory_bytes` are used up");
+                }
+                _ => return,
+            }
+        }
+    }
+
+    fn evict(&self, connection: &Held, why: &str) {
+        if connection.evicted.is_cancelled() {
+            return;
+        }
+        connection.evicted.cancel();
+        self.evictions.add(1);
+        let bytes = connection.total();
+        self.log.lock().say(|times| {
+            tracing::warn!(times, bytes, "closed a client's connection: {why}");
+        });
+    }
+}
+
+// A panic cannot leave a counter or a semaphore half changed, so `Connections` is unwind safe.
+impl RefUnwindSafe for NodeBudget {}
+
+impl Usage {
+    pub(super) fn new(node: &Arc<NodeBudget>) -> Self {
+        let (id, held) = (node.next_id.fetch_add(1, SeqCst), Arc::default());
+        node.connections.lock().insert(id, Arc::clone(&held));
+        let node = Arc::clone(node);
+        Self { node, id, held }
+    }
+
+    pub(super) fn node(&self) -> &NodeBudget {
+        &self.node
+    }
+
+    pub(super) fn answers(&self) -> usize {
+        self.held.answers.load(SeqCst)
+    }
+
+    pub(super) fn is_evicted(&self) -> bool {
+        self.held.evicted.is_cancelled()
+    }
+
+    pub(super) async fn evicted(&self) {
+        self.held.evicted.cancelled().await;
+    }
+
+    pub(super) fn add(&self, kind: Kind, bytes: usize) {
+        let node = &self.node;
+        self.held.of(kind).fetch_add(bytes, SeqCst);
+        node.held.add(signed(bytes));
+        // Requests and the encoding of answers do not wait for room.
+        if self.held.total() > node.connection_bytes().saturating_mul(2) {
+            node.evict(&self.held, "it holds twice the budget of a connection");
+        }
+        if node.held.value() > signed(node.held_max()) {
+            node.make_room();
+        }
+    }
+
+    pub(super) fn remove(&self, kind: Kind, bytes: usize) {
+        self.held.of(kind).fetch_sub(bytes, SeqCst);
+        self.node.held.add(-signed(bytes));
+    }
+}
+
+impl Default for Usage {
+    /// The only connection of a node with the default limits.
+    fn default() -> Self {
+        let limits = ConnectionLimits::of_open_files(u64::MAX);
+        let node = NodeBudget::new(limits, Gauge::default(), Counter::default());
+        Self::new(&node)
+    }
+}
+
+impl Drop for Usage {
+    fn drop(&mut self) {
+        self.node.connections.lock().remove(&self.id);
+    }
+}
+
+impl Held {
+    const fn of(&self, kind: Kind) -> &AtomicUsize {
+        match kind {
+            Kind::Request => &self.requests,
+            Kind::Answer => &self.answers,
+        }
+    }
+
+    fn total(&self) -> usize {
+        self.requests.load(SeqCst) + self.answers.load(SeqCst)
+    }
+}
+
+/// The size of a pool. At least one read always fits.
+fn permits(limits: ConnectionLimits, pool: Pool) -> usize {
+    let eighths = match pool {
+        Pool::Values => 3,
+        Pool::Pages => 1,
+    };
+    (limits.node_bytes / PERMIT_BYTES * eighths / 8).max(1)
+}
+
+fn signed(bytes: usize) -> i64 {
+    i64::try_from(bytes).unwrap_or(i64::MAX)
+}
+
+const PERMIT_BYTES: usize = 1 << 20;
