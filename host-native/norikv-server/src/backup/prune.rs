@@ -3,6 +3,10 @@
 //! **Invariant: every remaining backup can be restored.** A backup is kept while others build on
 //! it. Manifests are deleted first, from newest to oldest, and objects afterwards. An interrupted
 //! prune therefore leaves only complete backups.
+//!
+//! **Invariant: only objects that a backup wrote are deleted.** The store may be a folder that
+//! others use, too. An object is ours if it has a part's name, and either a removed manifest lists
+//! it or its content is a part.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,6 +15,7 @@ use anyhow::Result;
 use serde::Serialize;
 
 use super::Store;
+use super::run::{Names, is_abandoned_part};
 use super::store::{DATA, Listed, chain};
 
 /// The backups that were removed, and those that were kept.
@@ -48,13 +53,16 @@ pub(crate) async fn prune(store: &Store, keep: usize) -> Result<Pruned> {
         .flat_map(|it| it.objects())
         .map(|it| &*it.name)
         .collect();
+    let kept_objects = left.values().flat_map(|it| it.objects());
+    let hashes: BTreeSet<&str> = kept_objects.map(|it| &*it.hash).collect();
     let gone = removed.iter().filter_map(|number| backups.get(number));
     let gone: BTreeSet<&str> = gone
         .flat_map(|it| it.objects())
         .map(|it| &*it.name)
         .collect();
     let mut folders: BTreeMap<String, Vec<Listed>> = BTreeMap::new();
-    for object in store.list(DATA).await? {
+    let listed = store.list(DATA).await?.into_iter();
+    for object in listed.filter(|object| Names::is_part(&object.name)) {
         let folder = object
             .name
             .rsplit_once('/')
@@ -68,7 +76,10 @@ pub(crate) async fn prune(store: &Store, keep: usize) -> Result<Pruned> {
         let is_old = objects.iter().all(|object| object.age > UNFINISHED_FOR);
         for object in objects {
             let name = object.name.as_str();
-            if !named.contains(name) && (is_old || gone.contains(name)) {
+            if named.contains(name) {
+                continue;
+            }
+            if gone.contains(name) || is_old && is_abandoned_part(store, &object, &hashes).await? {
                 store.delete(name).await?;
                 bytes += object.bytes;
             }

@@ -3,7 +3,8 @@
 //! An object has the format of `norikv export --format ndjson`, compressed with zstd. A line
 //! without a value is a tombstone.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
+use std::io::{BufRead, BufReader, Read};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -11,8 +12,8 @@ use anyhow::{Context, Result, anyhow, ensure};
 use bytes::Bytes;
 
 use super::Store;
-use super::manifest::Object;
-use super::store::DATA;
+use super::manifest::{Object, hash};
+use super::store::{DATA, Listed};
 use crate::records::Change;
 
 /// Names the objects of one backup.
@@ -49,9 +50,23 @@ impl Names {
         })
     }
 
+    /// Whether a backup may have given this name to a part.
+    pub(super) fn is_part(name: &str) -> bool {
+        let [DATA, folder, file] = name.split('/').collect::<Vec<_>>()[..] else {
+            return false;
+        };
+        let is_drawn =
+            u64::from_str_radix(folder, 16).is_ok_and(|id| folder == format!("{id:016x}"));
+        let number = file
+            .split('.')
+            .next()
+            .and_then(|number| number.parse().ok());
+        is_drawn && number.is_some_and(|number| file == file_name(number))
+    }
+
     fn take(&self) -> String {
         let number = self.next.fetch_add(1, Ordering::Relaxed);
-        format!("{}/{number:08}.ndjson.zst", self.folder)
+        format!("{}/{}", self.folder, file_name(number))
     }
 }
 
@@ -144,6 +159,29 @@ pub(super) async fn read(store: &Store, object: &Object) -> Result<Vec<Change>> 
     read.with_context(|| format!("{} in {}", object.name, store.name()))
 }
 
+/// Whether an object that no manifest lists begins like a part, and has none of the hashes `kept`. A
+/// kept part can appear under a second name, through a symbolic link.
+pub(super) async fn is_abandoned_part(
+    store: &Store,
+    object: &Listed,
+    kept: &BTreeSet<&str>,
+) -> Result<bool> {
+    if object.bytes > PART_BYTES_MAX {
+        return Ok(false);
+    }
+    let packed = store.get(&object.name).await?;
+    let mut line = Vec::new();
+    let text = zstd::Decoder::new(&packed[..])?.take(PART_BYTES_MAX);
+    let is_text = BufReader::new(text).read_until(b'\n', &mut line).is_ok();
+    Ok(is_text && Change::read(line.trim_ascii_end()).is_ok() && !kept.contains(&*hash(&packed)))
+}
+
+fn file_name(number: u64) -> String {
+    format!("{number:08}.ndjson.zst")
+}
+
+/// No part is larger: its last line adds at most one value, which JSON can make six times as long.
+const PART_BYTES_MAX: u64 = 16 << 20;
 /// Uncompressed size at which the writer starts a new object. A restore holds one object of each
 /// run in memory.
 const OBJECT_BYTES: usize = 4 << 20;

@@ -145,7 +145,7 @@ impl Store {
         Ok(bytes)
     }
 
-    async fn get(&self, name: &str) -> Result<Bytes> {
+    pub(super) async fn get(&self, name: &str) -> Result<Bytes> {
         let what = format!("reading {name}");
         let read = async { self.objects.get(&self.path(name)).await?.bytes().await };
         read.await.map_err(|why| match why {

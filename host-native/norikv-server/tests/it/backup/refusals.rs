@@ -1,5 +1,7 @@
 //! What `norikv backup` refuses, and the damage that it detects.
 
+use std::time::{Duration, SystemTime};
+
 use super::*;
 
 /// A cluster with a few keys, and a store with a full backup of it and two with changes.
@@ -77,6 +79,36 @@ fn pruning_keeps_what_the_kept_backups_stand_on() {
     assert_eq!(pruned[0]["kept"], json!([4]), "{pruned:?}");
     assert_eq!(parts(store).len(), before - 3 + 1);
     assert_eq!(told(&backup(None, store, &["verify"]))[0]["backups"], 1);
+}
+
+#[test]
+fn pruning_deletes_the_parts_of_an_interrupted_backup_and_no_file_of_others() {
+    let (_cluster, store) = three_backups();
+    let store = store.path();
+    let kept = fs::read(&parts(store)[0]).unwrap();
+    let part = zstd::encode_all(&b"{\"key\":\"k\",\"value\":\"v\"}\n"[..], 3).unwrap();
+    let files = [
+        ("0123456789abcdef/00000000.ndjson.zst", &part[..], false),
+        ("0123456789abcdef/00000001.ndjson.zst", b"no part", true),
+        ("0123456789abcdef/00000002.ndjson.zst", &kept, true),
+        ("0123456789abcdef/notes.txt", b"notes", true),
+        ("copies/00000000.ndjson.zst", &part, true),
+        ("data/0123456789abcdef/00000000.ndjson.zst", &part, true),
+        ("postgres/dump.sql", b"dump", true),
+        ("report.csv", b"report", true),
+    ];
+    let days_ago = SystemTime::now() - Duration::from_secs(3 * 24 * 3_600);
+    for (name, content, _) in files {
+        let path = store.join("data").join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(&path, content).unwrap();
+        let file = fs::File::options().write(true).open(path).unwrap();
+        file.set_modified(days_ago).unwrap();
+    }
+    told(&backup(None, store, &["prune", "--keep", "30"]));
+    for (name, _, stays) in files {
+        assert_eq!(store.join("data").join(name).exists(), stays, "{name}");
+    }
 }
 
 #[test]
