@@ -156,6 +156,7 @@ async fn a_call_gets_the_same_answer_on_a_stream_as_over_http() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs curl"]
 async fn concurrent_calls_share_one_connection_with_tls_and_a_limited_token() {
     let cluster = Closed::start(131);
     let client = shop(&cluster);

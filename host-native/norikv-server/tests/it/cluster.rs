@@ -5,6 +5,7 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdout, Output, Stdio};
 
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -90,6 +91,7 @@ impl Cluster {
         }
         signal(self.dev.id(), "KILL");
         self.dev.wait().unwrap();
+        self.nodes.iter().for_each(Node::wait_for_port);
         std::mem::replace(&mut self.folder, tempfile::tempdir().unwrap())
     }
 
@@ -199,11 +201,17 @@ pub(crate) fn start(config: &Path) -> Started {
 
 /// Sends a signal by process id.
 pub(crate) fn signal(pid: u32, name: &str) {
-    let status = std::process::Command::new("kill")
-        .args(["-s", name, &pid.to_string()])
-        .status()
-        .unwrap();
-    assert!(status.success() || name == "KILL", "kill -s {name} {pid}");
+    let signal = match name {
+        "CONT" => Signal::CONT,
+        "INT" => Signal::INT,
+        "KILL" => Signal::KILL,
+        "STOP" => Signal::STOP,
+        "TERM" => Signal::TERM,
+        other => panic!("no test sends {other}"),
+    };
+    let process = Pid::from_raw(i32::try_from(pid).unwrap()).unwrap();
+    let sent = kill_process(process, signal);
+    assert!(sent.is_ok() || name == "KILL", "kill -s {name} {pid}");
 }
 
 /// Whether a process runs. A zombie does not.

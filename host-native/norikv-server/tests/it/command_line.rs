@@ -34,6 +34,7 @@ fn a_reader_that_has_gone_ends_a_command_without_a_word() {
 }
 
 #[test]
+#[ignore = "needs script"]
 fn get_gives_the_bytes_back_and_ends_the_line_on_a_terminal_only() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     let file = cluster.folder.path().join("picture");

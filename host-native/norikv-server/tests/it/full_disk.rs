@@ -16,6 +16,7 @@ cp -a "$1"/. "$4"/
 exit $code"#;
 
 #[test]
+#[ignore = "needs unshare"]
 fn a_full_disk_is_named_and_nothing_acknowledged_is_lost() {
     let folder = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]).stop();
     let node = folder.path().join("node-1");

@@ -131,6 +131,7 @@ impl World {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn every_command_of_the_manual_works() {
     let own = address(0);
     let (network, _) = own.rsplit_once(".0:").unwrap();
@@ -179,6 +180,7 @@ fn started_by(unit: &Path) -> String {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn a_cluster_gets_into_production_by_the_manual() {
     let own = address(0);
     let (network, _) = own.rsplit_once(".0:").unwrap();

@@ -43,6 +43,7 @@ fn increment() -> IncrementRequest {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn http_refuses_one_address_with_429_and_applies_nothing() {
     let (cluster, _) = limited(123);
     let node = &cluster.nodes[0].http;
@@ -155,6 +156,7 @@ fn redis_refuses_commands_and_whole_transactions_and_applies_nothing() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn each_token_has_one_allowance_for_all_sockets() {
     let cluster = Closed::start_with(126, |text| text + LIMIT);
     let [busy, quiet] = ["busy", "quiet"].map(|name| cluster.create(&[name, "--scope", "read"]));

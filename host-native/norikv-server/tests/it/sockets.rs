@@ -49,6 +49,7 @@ fn expect(cluster: &Closed, origin: &str, tokens: &[Option<String>], rows: Vec<R
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn the_http_socket_answers_as_the_manual_says() {
     let cluster = Closed::start(110);
     let (tokens, http) = (cluster.create_all(), &cluster.http);
@@ -57,6 +58,7 @@ fn the_http_socket_answers_as_the_manual_says() {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn a_node_with_a_socket_for_operators_answers_on_both_as_the_manual_says() {
     let operators = address(120).replace(":7000", ":9001");
     let cluster = Closed::start_with(120, |text| format!("operators = \"{operators}\"\n{text}"));

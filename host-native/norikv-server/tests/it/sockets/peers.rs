@@ -116,6 +116,7 @@ impl Called {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn the_quic_socket_answers_as_the_manual_says() {
     let called = Called::start();
     let (id, own) = (called.id, |node| Some(called.credentials(node)));
