@@ -163,6 +163,9 @@ pub(crate) enum Command {
     /// Run a command while no other machine runs one under the same lock.
     #[command(after_help = LOCK_HELP)]
     Lock(Lock),
+    /// End the command of `lock` if `lock` itself is killed or stopped.
+    #[command(hide = true)]
+    Watchdog,
     /// Write the records of a file to the cluster. Run it again to resume an interrupted import.
     #[command(after_help = "Examples:
   norikv import packages.ndjson --format ndjson --key id

@@ -69,7 +69,8 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
             kv::cas(&client(&target)?, &key, &expect, value, output).await
         }
         Command::Incr { key, by } => txn::incr(&client(&target)?, &key, by, output).await,
-        Command::Lock(args) => lock::run(&patient_client(&target)?, args).await,
+        Command::Lock(args) => lock::run(&lock_client(&target, args.ttl)?, args).await,
+        Command::Watchdog => lock::watchdog::run().await,
         Command::Txn(args) => txn::txn(&client(&target)?, args, output).await,
         Command::Watch(args) => txn::watch(&patient_client(&target)?, args, output).await,
         Command::Import(args) => import::run(|| patient_client(&target), args, output).await,
@@ -121,17 +122,28 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
 
 /// A client of the cluster that the command line selects.
 fn client(target: &Target) -> Result<Client> {
-    client_with(target, target.patience())
+    client_with(target, |_| {})
 }
 
 /// A client for long operations. Its timeout is long enough to outlast a leader election.
 fn patient_client(target: &Target) -> Result<Client> {
-    client_with(target, target.patience().max(Duration::from_secs(60)))
+    client_with(target, |config| {
+        config.timeout = config.timeout.max(LONG_TIMEOUT);
+    })
 }
 
-fn client_with(target: &Target, timeout: Duration) -> Result<Client> {
+/// A client for a lock. A renewal has a third of `ttl`, and must get past a node that hangs.
+fn lock_client(target: &Target, ttl: Duration) -> Result<Client> {
+    client_with(target, |config| {
+        config.timeout = config.timeout.max(LONG_TIMEOUT);
+        config.attempt_timeout = (ttl / 9).clamp(ATTEMPT_TIMEOUT_MIN, config.attempt_timeout);
+    })
+}
+
+fn client_with(target: &Target, adjust: impl FnOnce(&mut Config)) -> Result<Client> {
     let mut config = Config::new(endpoints(target)?);
-    config.timeout = timeout;
+    config.timeout = target.patience();
+    adjust(&mut config);
     config.check()?;
     Ok(Client::secured(config, security(target)?))
 }
@@ -180,3 +192,6 @@ impl From<Freshness> for Consistency {
         }
     }
 }
+
+const LONG_TIMEOUT: Duration = Duration::from_secs(60);
+const ATTEMPT_TIMEOUT_MIN: Duration = Duration::from_millis(500);

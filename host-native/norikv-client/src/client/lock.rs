@@ -11,7 +11,7 @@ use norikv_node::{Change, Consistency, Expect, WatchEvent};
 use norikv_types::{ErrorKind, Version};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::name::Name;
 use super::{Client, Expiry, Watch};
@@ -21,7 +21,8 @@ use crate::Error;
 #[derive(Debug)]
 pub struct Lock {
     version: Version,
-    lost: watch::Receiver<bool>,
+    /// The earliest time at which the lock expires; `None` once it is lost.
+    expiry: watch::Receiver<Option<Instant>>,
     /// Dropping this sender stops the renewals.
     give_up: oneshot::Sender<()>,
     keeper: JoinHandle<Result<(), Error>>,
@@ -79,7 +80,10 @@ impl Client {
             version: Version::default(),
             ends: Instant::now(),
         };
-        match keeper.store(Expect::Absent, &Name::fresh()).await {
+        match keeper
+            .store(Expect::Absent, &Name::fresh(), Instant::now())
+            .await
+        {
             Ok(()) => {}
             Err(Error::Refused(body)) if body.code == ErrorKind::PreconditionFailed => {
                 return Ok(None);
@@ -88,12 +92,12 @@ impl Client {
         }
         let version = keeper.version;
         let (give_up, given_up) = oneshot::channel();
-        let (losing, lost) = watch::channel(false);
+        let (renewals, expiry) = watch::channel(Some(keeper.ends));
         Ok(Some(Lock {
             version,
-            lost,
+            expiry,
             give_up,
-            keeper: tokio::spawn(keeper.keep(given_up, losing)),
+            keeper: tokio::spawn(keeper.keep(given_up, renewals)),
         }))
     }
 
@@ -134,7 +138,21 @@ impl Lock {
 
     /// Waits until the lock is lost: it could not be renewed in time, or another client removed it.
     pub async fn lost(&mut self) {
-        let _ended = self.lost.wait_for(|lost| *lost).await;
+        let _ended = self.expiry.wait_for(Option::is_none).await;
+    }
+
+    /// The earliest time at which the lock can expire unless it is renewed; `None` once it is lost.
+    /// Work that takes time to stop must begin to stop before then.
+    #[must_use]
+    pub fn expires_at(&self) -> Option<std::time::Instant> {
+        self.expiry.borrow().map(Instant::into_std)
+    }
+
+    /// Waits until [`expires_at`](Self::expires_at) changes: the lock was renewed or lost.
+    pub async fn changed(&mut self) {
+        if self.expiry.changed().await.is_err() {
+            std::future::pending::<()>().await;
+        }
     }
 
     /// Releases the lock, and waits until the cluster has removed it.
@@ -152,17 +170,18 @@ impl Keeper {
     async fn keep(
         mut self,
         mut given_up: oneshot::Receiver<()>,
-        losing: watch::Sender<bool>,
+        renewals: watch::Sender<Option<Instant>>,
     ) -> Result<(), Error> {
         loop {
             tokio::select! {
                 _ = &mut given_up => break,
-                () = sleep(self.ttl / 3) => {}
+                () = sleep_until(self.ends - self.ttl * 2 / 3) => {}
             }
             if timeout_at(self.ends, self.renew()).await != Ok(true) {
-                losing.send_replace(true);
+                renewals.send_replace(None);
                 return Ok(());
             }
+            renewals.send_replace(Some(self.ends));
         }
         let own = Expect::Version(self.version);
         match self.client.delete(&self.key, own).await {
@@ -175,8 +194,10 @@ impl Keeper {
     /// Renews the lock, and returns whether it is still held. Retries until the cluster answers.
     async fn renew(&mut self) -> bool {
         let (own, name) = (Expect::Version(self.version), Name::fresh());
+        // A retry may get the answer of the first attempt, so the time to live counts from that.
+        let sent = Instant::now();
         loop {
-            match self.store(own, &name).await {
+            match self.store(own, &name, sent).await {
                 Ok(()) => return true,
                 Err(Error::Refused(body)) if body.code == ErrorKind::PreconditionFailed => {
                     return false;
@@ -186,8 +207,7 @@ impl Keeper {
         }
     }
 
-    async fn store(&mut self, expect: Expect, name: &Name) -> Result<(), Error> {
-        let sent = Instant::now();
+    async fn store(&mut self, expect: Expect, name: &Name, sent: Instant) -> Result<(), Error> {
         let (owner, expiry) = (self.owner.clone(), Expiry::After(self.ttl));
         let stored = (self.client).put_ending(&self.key, owner, expect, expiry, name.clone());
         self.version = stored.await?;

@@ -30,5 +30,10 @@ pub(super) const LOCK_HELP: &str = "Examples:
   norikv lock nightly-job --no-wait -- ./backup.sh
   norikv get nightly-job                            who holds it
 
-The command finds its fencing token in NORIKV_LOCK_VERSION: TERM-INDEX, higher for each later holder. When the lock is lost,
-it gets SIGTERM. The exit code is the command's; 1 when there was no lock, or it was lost.";
+The command finds its fencing token in NORIKV_LOCK_VERSION: TERM-INDEX, higher for each later holder.
+
+The lock covers the command's process group: signals go to all of its processes, and the lock is released when the last one has
+ended. Processes that leave the group (daemons, setsid, timeout in a script) are not covered. If no renewal has
+succeeded when a third of the TTL is left, or if `lock` is killed, the group gets SIGTERM, and SIGKILL before the lock can expire.
+
+The exit code is the command's; 1 when there was no lock, or it was lost.";

@@ -1,75 +1,123 @@
 //! `lock`: runs a command on only one machine at a time.
+//!
+//! **Invariant: no process of the command's group runs once the lock can expire.** If the renewals
+//! fail, this process ends the group in time. If this process is killed or stopped, the
+//! [`watchdog`] does.
 
-use std::ffi::OsStr;
-use std::os::unix::ffi::OsStrExt;
+mod group;
+mod job;
+mod terminal;
+pub(super) mod watchdog;
+
 use std::os::unix::process::ExitStatusExt;
 use std::process::{ExitCode, ExitStatus};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
-use norikv_client::{Client, Consistency};
-use rustix::process::{Pid, Signal, kill_process};
+use norikv_client::{Client, Consistency, Lock};
+use rustix::process::Signal;
 use rustix::system::uname;
-use tokio::process::{Child, Command};
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::{sleep_until, timeout_at};
 
-use crate::cli::Lock;
-use crate::output;
+use self::job::{Ended, Job};
+use crate::{cli, output};
 
-pub(super) async fn run(client: &Client, args: Lock) -> Result<ExitCode> {
-    let key = args.name.as_bytes();
+pub(super) async fn run(client: &Client, args: cli::Lock) -> Result<ExitCode> {
+    let mut lock = acquire(client, &args).await?;
+    let name = output::text(args.name.as_encoded_bytes());
+    let ended = supervise(&mut lock, &name, &args).await;
+    // Past its expiry there is nothing left to release.
+    if let Some(expiry) = lock.expires_at() {
+        let released = timeout_at(expiry.into(), lock.release()).await;
+        if !matches!(released, Ok(Ok(()))) {
+            output::note(format!(
+                "norikv: the lock {name} was not released; it expires within {:?}",
+                args.ttl
+            ));
+        }
+    }
+    let ended = ended?;
+    if ended.status.signal() == Some(Signal::INT.as_raw()) {
+        terminal::end_as_interrupted(ended.had_terminal);
+    }
+    Ok(code(ended.status))
+}
+
+async fn acquire(client: &Client, args: &cli::Lock) -> Result<Lock> {
+    let key = args.name.as_encoded_bytes();
     let machine = uname();
     let machine = machine.nodename().to_string_lossy();
     let owner = format!("{machine}, process {}", std::process::id());
-    let taken = match args.no_wait {
-        true => client.try_lock(key, owner, args.ttl).await?,
-        false => Some(client.lock(key, owner, args.ttl).await?),
-    };
-    let Some(mut lock) = taken else {
-        let held = client.read(key, Consistency::Linearizable).await?;
-        let holder = held.map_or_else(String::new, |held| output::text(&held.value));
-        bail!("the lock {} is held by {holder}", output::text(key));
-    };
-    let (program, arguments) = args.command.split_first().context("there is no command")?;
-    // The terminal sends Ctrl-C to the command as well, so only wait for it to end.
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    let mut terminate = signal(SignalKind::terminate())?;
-    let version = lock.version();
-    let child = Command::new(program)
-        .args(arguments)
-        .env(
-            "NORIKV_LOCK_VERSION",
-            format!("{}-{}", version.term.0, version.index.0),
-        )
-        .spawn();
-    let mut child = match child {
-        Ok(child) => child,
-        Err(why) => {
-            lock.release().await?;
-            return Err(anyhow!(why).context(format!("running {}", shown(program))));
-        }
-    };
-    let status = loop {
-        tokio::select! {
-            status = child.wait() => break status?,
-            _ = interrupt.recv() => {}
-            _ = terminate.recv() => stop(&child),
-            () = lock.lost() => {
-                stop(&child);
-                child.wait().await?;
-                bail!("the lock {} was lost; {} was told to stop", output::text(key), shown(program));
-            }
-        }
-    };
-    lock.release().await?;
-    Ok(code(status))
+    if !args.no_wait {
+        return Ok(client.lock(key, owner, args.ttl).await?);
+    }
+    if let Some(lock) = client.try_lock(key, owner, args.ttl).await? {
+        return Ok(lock);
+    }
+    let held = client.read(key, Consistency::Linearizable).await?;
+    let holder = held.map_or_else(String::new, |held| output::text(&held.value));
+    bail!("the lock {} is held by {holder}", output::text(key));
 }
 
-/// Sends SIGTERM.
-fn stop(child: &Child) {
-    let pid = child.id().and_then(|pid| i32::try_from(pid).ok());
-    if let Some(pid) = pid.and_then(Pid::from_raw) {
-        let _ended = kill_process(pid, Signal::TERM);
+/// Runs the command until its group is empty, and returns its status.
+async fn supervise(lock: &mut Lock, name: &str, args: &cli::Lock) -> Result<Ended> {
+    let ttl = args.ttl;
+    // A slow acquisition leaves little of the TTL, so wait for the first renewal.
+    let mut expiry = loop {
+        let expiry = lock.expires_at().with_context(|| {
+            format!("the lock {name} expired before the command could start; use a longer --ttl")
+        })?;
+        if Instant::now() + ttl / 2 < expiry {
+            break expiry;
+        }
+        lock.changed().await;
+    };
+    let mut job = Job::start(&args.command, lock.version(), kill_at(expiry, ttl))?;
+    let why = loop {
+        tokio::select! {
+            biased;
+            ended = job.wait() => {
+                // This process was stopped, and the watchdog has ended the group.
+                if Instant::now() >= kill_at(expiry, ttl) {
+                    return Err(lost(name, &job));
+                }
+                return Ok(ended);
+            }
+            () = lock.changed() => match lock.expires_at() {
+                Some(renewed) => expiry = renewed,
+                None => break "it has expired or was removed",
+            },
+            () = sleep_until((expiry - ttl / 3).into()) => break "no renewal succeeded in time",
+        }
+        job.set_deadline(kill_at(expiry, ttl));
+    };
+    let mut deadline = kill_at(expiry, ttl);
+    if lock.expires_at().is_none() {
+        // Another holder may run already.
+        deadline = deadline.min(Instant::now() + GRACE_MAX);
     }
+    job.terminate();
+    let program = job.program();
+    output::note(format!(
+        "norikv: giving up the lock {name}: {why}; {program} gets SIGTERM, and SIGKILL in {:.1} s",
+        deadline
+            .saturating_duration_since(Instant::now())
+            .as_secs_f64()
+    ));
+    if timeout_at(deadline.into(), job.wait()).await.is_err() {
+        job.kill();
+        job.wait().await;
+    }
+    Err(lost(name, &job))
+}
+
+fn lost(name: &str, job: &Job) -> anyhow::Error {
+    anyhow!("the lock {name} was lost; {} was stopped", job.program())
+}
+
+/// When the group gets SIGKILL. The margin covers the delay of the signal and the drift of clocks.
+fn kill_at(expiry: Instant, ttl: Duration) -> Instant {
+    expiry - ttl / 10
 }
 
 /// The exit code in the convention of shells: 128 plus the signal if a signal ended the command.
@@ -80,6 +128,5 @@ fn code(status: ExitStatus) -> ExitCode {
     ExitCode::from(code.and_then(|code| u8::try_from(code).ok()).unwrap_or(1))
 }
 
-fn shown(program: &OsStr) -> String {
-    program.to_string_lossy().into_owned()
-}
+/// The longest time between SIGTERM and SIGKILL after the lock was removed.
+const GRACE_MAX: Duration = Duration::from_secs(2);
