@@ -3,7 +3,7 @@
 //! These pages need Python environments and `redis-cli`, so they are a step apart from
 //! [`crate::manual`].
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use xshell::{Shell, cmd};
 
 use crate::manual::notes::Note::{Given, Needs, Saved, Stays, Then, With};
@@ -17,12 +17,9 @@ pub(crate) fn run(shell: &Shell) -> Result<()> {
     for name in ["grpc", "redis"] {
         let venv = tools::target_dir(shell).join("clients").join(name);
         if !shell.path_exists(venv.join("bin/pip")) {
-            let made = cmd!(shell, "python3 -m venv --clear {venv}").run();
-            made.context("Python's venv is missing; on Debian: apt-get install python3-venv")?;
+            cmd!(shell, "python3 -m venv --clear {venv}").run()?;
         }
     }
-    let found = cmd!(shell, "redis-cli --version").quiet().read();
-    found.context("redis-cli is missing; on Debian: apt-get install redis-tools")?;
     manual::follow(shell, PAGES)
 }
 

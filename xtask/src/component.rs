@@ -33,7 +33,7 @@ const APPLICATIONS: &str = "norikv-edge-guests";
 
 /// Builds every component; returns their paths.
 pub(crate) fn build(shell: &Shell) -> Result<Vec<PathBuf>> {
-    tools::ensure_targets(shell)?;
+    tools::ensure_targets(shell, &[tools::WASM_TARGET])?;
     let mut built = Vec::new();
     for (name, package, features) in COMPONENTS {
         let component = encode(shell, package, features)?;
@@ -49,7 +49,7 @@ pub(crate) fn build_one(shell: &Shell, name: &str) -> Result<PathBuf> {
     let found = COMPONENTS.into_iter().find(|(it, ..)| *it == name);
     let (_, package, features) =
         found.with_context(|| format!("there is no component {name}; choose one of {names}"))?;
-    tools::ensure_targets(shell)?;
+    tools::ensure_targets(shell, &[tools::WASM_TARGET])?;
     write(shell, name, &encode(shell, package, features)?)
 }
 

@@ -22,7 +22,7 @@ pub(crate) fn build(shell: &Shell) -> Result<()> {
     if is_current(shell)? {
         return Ok(());
     }
-    tools::ensure_targets(shell)?;
+    tools::ensure_targets(shell, &[tools::WASM_TARGET])?;
     for draft in DRAFTS {
         let guest = component::encode(shell, PACKAGE, draft)?;
         shell.write_file(Path::new(GUESTS).join(format!("{draft}.wasm")), guest)?;

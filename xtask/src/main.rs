@@ -1,19 +1,23 @@
 //! The project's own automation.
 //!
 //! `cargo xtask test` proves everything, `cargo xtask web` builds and serves the page, and
-//! `cargo xtask docs` the manual. Each step installs what it needs if it can. Otherwise it names the
-//! command that does.
+//! `cargo xtask docs` the manual. `cargo xtask test` installs the tools that it can. For the others it
+//! names the command that does.
 #![forbid(unsafe_code)]
 #![expect(
     clippy::print_stdout,
     reason = "a command-line tool talks to its terminal"
 )]
 
+mod artifacts;
+mod changes;
 mod clients;
+mod compat;
 mod component;
 mod guests;
 #[cfg(test)]
 mod layers;
+mod lint;
 mod manual;
 mod mutants;
 mod nightly;
@@ -23,12 +27,18 @@ mod page;
 mod pages;
 mod prove;
 mod reference;
+mod setup;
 mod site;
 mod steps;
+mod suite;
 mod tools;
 mod upgrade;
 
+use std::env;
+use std::ffi::OsString;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
+use std::process::{self, ExitCode};
 
 use clap::{Parser, Subcommand};
 
@@ -43,14 +53,7 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Run everything that proves the project.
-    Test {
-        /// Only the steps whose name contains this.
-        #[arg(long)]
-        only: Option<String>,
-        /// Print the steps and stop.
-        #[arg(long)]
-        list: bool,
-    },
+    Test(prove::Options),
     /// Build the page and serve it; prints the address.
     Web {
         /// Build into web-demo/dist and stop.
@@ -87,6 +90,8 @@ enum Command {
         /// Only this component, such as `visits`.
         name: Option<String>,
     },
+    /// Check that a program written against a release still compiles.
+    Compat(compat::Options),
     /// Miri, loom, cargo-fuzz, long seeds, rolling upgrades and members that come and go: what takes
     /// too long for every change.
     Nightly(nightly::Options),
@@ -106,10 +111,11 @@ enum Command {
     },
 }
 
-fn main() -> anyhow::Result<()> {
+fn main() -> anyhow::Result<ExitCode> {
+    forget_own_package()?;
     let shell = tools::at_root()?;
-    match Cli::parse().command {
-        Command::Test { only, list } => prove::run(&shell, only.as_deref(), list),
+    let done = match Cli::parse().command {
+        Command::Test(options) => return prove::run(&shell, &options),
         Command::Web {
             build_only: true, ..
         } => page::build(&shell),
@@ -140,7 +146,8 @@ fn main() -> anyhow::Result<()> {
             write,
             page,
         } => mutants::run(&shell, &names, max, write.then_some(&page)),
-        Command::Nightly(options) => nightly::run(&shell, &options),
+        Command::Compat(options) => compat::run(&shell, &options),
+        Command::Nightly(options) => return nightly::run(&shell, &options),
         Command::Component { name: Some(name) } => {
             println!("{}", component::build_one(&shell, &name)?.display());
             Ok(())
@@ -152,5 +159,22 @@ fn main() -> anyhow::Result<()> {
             }
             Ok(())
         }
+    };
+    done.map(|()| ExitCode::SUCCESS)
+}
+
+/// Restarts this process without the variables with which `cargo run` describes this package. Build
+/// scripts, such as ring's, watch them: the steps would rebuild what plain `cargo` has built.
+fn forget_own_package() -> anyhow::Result<()> {
+    let describes_package = |name: &OsString| {
+        let name = name.as_encoded_bytes();
+        name.starts_with(b"CARGO_PKG_") || name.starts_with(b"CARGO_MANIFEST_")
+    };
+    let (own, others): (Vec<_>, Vec<_>) = env::vars_os().partition(|(it, _)| describes_package(it));
+    if own.is_empty() {
+        return Ok(());
     }
+    let mut again = process::Command::new(env::current_exe()?);
+    again.args(env::args_os().skip(1)).env_clear().envs(others);
+    Err(again.exec().into())
 }

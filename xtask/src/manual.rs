@@ -25,22 +25,29 @@ use std::thread;
 use anyhow::{Result, ensure};
 use xshell::Shell;
 
+use crate::steps::Skipped;
 use crate::tools;
 use cargo::Workspace;
 use notes::Page;
-use reader::Reader;
+use reader::{Reader, Report, Treatment};
 use terminal::Terminal;
 
 /// Follows the pages, and checks the command lines in the prose of all pages.
 pub(crate) fn run(shell: &Shell) -> Result<()> {
-    let followed = follow(shell, pages::PAGES);
-    let alone = pages::ALONE.chunks(1).map(|page| follow(shell, page));
-    let followed = alone.fold(followed, Result::and);
+    let mut reports = read(shell, pages::PAGES)?;
+    for page in pages::ALONE.chunks(1) {
+        reports.extend(read(shell, page)?);
+    }
+    let followed = judge(&reports);
     check_prose(shell).and(followed)
 }
 
-/// Runs the blocks of `pages` with the programs that the step of the tests has built.
+/// Runs the blocks of `pages` with the programs in [`crate::artifacts::programs`].
 pub(crate) fn follow(shell: &Shell, pages: &[Page]) -> Result<()> {
+    judge(&read(shell, pages)?)
+}
+
+fn read(shell: &Shell, pages: &[Page]) -> Result<Vec<Report>> {
     let workspace = Workspace::load(shell.current_dir(), tools::target_dir(shell))?;
     let waiting = Mutex::new(pages.iter().zip(1..));
     let next = || waiting.lock().ok()?.next();
@@ -53,23 +60,29 @@ pub(crate) fn follow(shell: &Shell, pages: &[Page]) -> Result<()> {
         }
         reports
     };
-    let reports: Vec<_> = thread::scope(|scope| {
+    Ok(thread::scope(|scope| {
         let readers = [(); READERS].map(|()| scope.spawn(read));
         let reports = readers.map(|reader| reader.join().expect("a reader does not panic"));
         reports.into_iter().flatten().collect()
-    });
+    }))
+}
 
+/// Fails if a page could not be followed, and is skipped if a command lacked its tool.
+fn judge(reports: &[Report]) -> Result<()> {
     let mut counts = BTreeMap::new();
     for line in reports.iter().flat_map(|report| &report.lines) {
         *counts.entry(line.treatment).or_insert(0) += 1;
     }
-    for (treatment, count) in counts {
+    for (treatment, count) in &counts {
         println!("{count:>4} {treatment}");
     }
     let failed = reports.iter().filter(|report| report.failure.is_some());
     let failed: Vec<_> = failed.map(|report| report.page).collect();
     ensure!(failed.is_empty(), "a reader cannot follow {failed:?}");
-    Ok(())
+    let lacking = counts
+        .iter()
+        .filter(|(it, _)| matches!(it, Treatment::Lacks(_)));
+    Skipped::if_any(lacking.map(|(why, count)| format!("{count} commands were {why}")))
 }
 
 /// Checks each command line in backticks with its program's parser, without running it.

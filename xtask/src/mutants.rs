@@ -4,33 +4,27 @@
 //! of `norikv-sim`; this only calls it.
 
 use anyhow::Result;
-use xshell::{Shell, cmd};
+use xshell::{Cmd, Shell, cmd};
+
+use crate::artifacts::{self, Part};
 
 /// Hunts the mutants called `names`, or all if there are none, and prints the table. Also puts
 /// the table into `page`.
 pub(crate) fn run(shell: &Shell, names: &[String], max: u64, page: Option<&str>) -> Result<()> {
-    let max = max.to_string();
     let write = page.into_iter().flat_map(|page| ["--write", page]);
-    Ok(cmd!(
-        shell,
-        "cargo run --profile ci -p norikv-sim --features mutants --example mutants -- {names...} --max {max} {write...}"
-    )
-    .run()?)
+    let hunt = hunt(shell)?.args(names).args(["--max", &max.to_string()]);
+    Ok(hunt.args(write).run()?)
 }
 
-/// Hunts all mutants and compares the number of seeds with the limits. Then tests the minimiser on
-/// a run that a mutant breaks.
+/// Hunts all mutants and compares the number of seeds with the limits.
 pub(crate) fn check(shell: &Shell) -> Result<()> {
-    cmd!(
-        shell,
-        "cargo run --quiet --profile ci -p norikv-sim --features mutants --example mutants -- --limits"
-    )
-    .run()?;
-    Ok(cmd!(
-        shell,
-        "cargo test --quiet --profile ci -p norikv-sim --features mutants --test it minimise"
-    )
-    .run()?)
+    Ok(hunt(shell)?.arg("--limits").run()?)
+}
+
+fn hunt(shell: &Shell) -> Result<Cmd<'_>> {
+    Part::Core.build_programs(shell)?;
+    let example = artifacts::programs(shell).join("examples/mutants");
+    Ok(cmd!(shell, "{example}"))
 }
 
 #[test]

@@ -4,11 +4,13 @@
 //! **Invariant: a run fails unless every step has passed.** It reports how long each step took.
 
 use std::path::PathBuf;
+use std::process::ExitCode;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result, bail};
 use xshell::{Shell, cmd};
 
+use crate::setup::Missing;
 use crate::steps::Steps;
 use crate::{component, tools, upgrade};
 
@@ -48,7 +50,7 @@ pub(crate) struct Options {
 }
 
 /// Runs the steps, or those whose name contains `only`.
-pub(crate) fn run(shell: &Shell, options: &Options) -> Result<()> {
+pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
     let mut steps = Steps::default();
     steps.add("Miri: the skiplist", || miri(shell, &["nori-skiplist"], ""));
     steps.add("Miri: the skiplist, 32 bits", || {
@@ -98,7 +100,7 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<()> {
     }
     if options.list {
         steps.list();
-        return Ok(());
+        return Ok(ExitCode::SUCCESS);
     }
     // Check the tools before any step runs for hours.
     if steps.have("Miri") {
@@ -107,7 +109,7 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<()> {
     if steps.have("fuzz") {
         ensure_cargo_fuzz(shell)?;
     }
-    steps.run()
+    Ok(steps.run(&Missing::default())?.finish(true))
 }
 
 fn miri(shell: &Shell, package: &[&str], filter: &str) -> Result<()> {
@@ -178,7 +180,7 @@ fn simulate(shell: &Shell, world: &str, (from, to): (u64, u64)) -> Result<()> {
     let _seeds = shell.push_env(variable, format!("{from}..{to}"));
     Ok(cmd!(
         shell,
-        "cargo test --quiet --profile ci -p norikv-sim --test it {world}"
+        "cargo test --quiet --profile ci -p norikv-sim --test it {world} -- --include-ignored"
     )
     .run()?)
 }
@@ -194,7 +196,7 @@ fn members(shell: &Shell, seed: u64, minutes: u32) -> Result<()> {
     .run()?)
 }
 
-/// Measures what `docs/membership.md` compares with memberlist. Needs 8 GB.
+/// Measures the figures of `docs/membership.md` for 10,000 members. Needs 8 GB.
 fn figures(shell: &Shell) -> Result<()> {
     Ok(cmd!(
         shell,
@@ -203,7 +205,7 @@ fn figures(shell: &Shell) -> Result<()> {
     .run()?)
 }
 
-/// The model tests of the storage crates, with new random cases each night.
+/// The model tests of the storage crates, with new random cases in each run.
 fn models(shell: &Shell, cases: u64) -> Result<()> {
     let _cases = shell.push_env("PROPTEST_CASES", cases.to_string());
     Ok(cmd!(
@@ -218,7 +220,8 @@ fn schemathesis(shell: &Shell, options: &Options, seed: u64) -> Result<()> {
     if options.binary.is_none() {
         cmd!(shell, "cargo build --profile ci -p norikv-server").run()?;
     }
-    let norikv = (options.binary.clone()).unwrap_or_else(|| tools::tested_binary(shell));
+    let norikv =
+        (options.binary.clone()).unwrap_or_else(|| tools::target_dir(shell).join("ci/norikv"));
     let venv = tools::target_dir(shell).join("schemathesis");
     let (seed, examples) = (seed.to_string(), options.examples.to_string());
     Ok(cmd!(

@@ -23,6 +23,7 @@ pub(crate) fn packages(shell: &Shell) -> Result<()> {
     shell.copy_file("Cargo.lock", &folder)?;
     {
         let _target = shell.push_env("CARGO_TARGET_DIR", tools::target_dir(shell));
+        let _debug = tools::without_debug_info(shell);
         let _folder = shell.push_dir(&folder);
         cmd!(shell, "cargo check --quiet --workspace").run()?;
     }
@@ -36,8 +37,7 @@ pub(crate) fn examples(shell: &Shell) -> Result<()> {
     let patch = unpack(shell, &folder)?;
     let url = committed(shell, &folder.join("repository"))?;
     let _target = shell.push_env("CARGO_TARGET_DIR", tools::target_dir(shell));
-    let _debug = shell.push_env("CARGO_PROFILE_DEV_DEBUG", "false");
-    let _incremental = shell.push_env("CARGO_INCREMENTAL", "0");
+    let _debug = tools::without_debug_info(shell);
     for package in MetadataCommand::new().no_deps().exec()?.packages {
         let name = package.name.as_str();
         if !has_first_program(name) {
@@ -109,6 +109,7 @@ pub(crate) fn git(shell: &Shell) -> Result<()> {
     {
         let _folder = shell.push_dir(&folder);
         let _target = shell.push_env("CARGO_TARGET_DIR", target);
+        let _debug = tools::without_debug_info(shell);
         cmd!(
             shell,
             "cargo install --quiet --debug --locked --root . --git {url} norikv-server"
@@ -192,15 +193,11 @@ fn first_program(readme: &str) -> Option<(&str, &str)> {
 /// Its program sends to an OpenTelemetry collector until it is interrupted. [`crate::manual`] runs it.
 const NEEDS_A_COLLECTOR: &str = "nori-observe-otlp";
 
-/// The manifest of a workspace in which the packages find each other. Its profile is that of the project,
-/// so that libraries are not built again.
+/// The manifest of a workspace in which the packages find each other.
 const WORKSPACE: &str = r#"
 [workspace]
 resolver = "3"
 members = ["packages/*"]
-
-[profile.dev]
-debug = false
 "#;
 
 /// A new user's manifest: no features.

@@ -31,7 +31,7 @@ pub(crate) fn serve(shell: &Shell, port: u16) -> Result<()> {
 
 /// Builds `norikv-web` and writes its bindings to `web-demo/pkg`.
 pub(crate) fn bindings(shell: &Shell) -> Result<()> {
-    tools::ensure_targets(shell)?;
+    tools::ensure_targets(shell, &[tools::WASM_TARGET])?;
     let wasm = tools::WASM_TARGET;
     cmd!(
         shell,

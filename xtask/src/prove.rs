@@ -1,163 +1,316 @@
-//! All checks of the project, the cheapest first.
+//! `cargo xtask test`: all checks of the project, or with `--quick` those that a change can affect.
 //!
-//! **Invariant: on a machine with Rust, Node and Chromium nothing else has to be installed by
-//! hand.**
+//! **Invariant: a step builds what it runs**, so that it tests the checkout's code even if it is
+//! the only step.
 
-use anyhow::{Result, ensure};
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+use std::process::ExitCode;
+
+use anyhow::{Result, bail, ensure};
 use xshell::{Shell, cmd};
 
-use crate::steps::{Background, Steps};
-use crate::{clients, component, guests, manual, mutants, outside, page, reference, site, tools};
+use crate::artifacts::{self, Part};
+use crate::changes::{self, Snapshot};
+use crate::setup::{self, CHROMIUM, CURL, GIT, GRPCURL, KILL, Missing, NODE, PYTHON};
+use crate::steps::{Background, Skipped, Steps};
+use crate::suite::{self, Suite};
+use crate::{
+    clients, compat, component, lint, manual, mutants, outside, page, reference, site, tools,
+};
 
-/// Runs the steps, or those whose name contains `only`.
-pub(crate) fn run(shell: &Shell, only: Option<&str>, list: bool) -> Result<()> {
-    let builds = Background::new(|| manual::builds::run(&tools::at_root()?));
-    let mut steps = Steps::default();
-    steps.add("tools", || {
-        tools::ensure_targets(shell)?;
-        tools::ensure_npm(shell)?;
-        tools::chromium(shell).map(drop)
-    });
-    steps.add("format", || {
-        Ok(cmd!(shell, "cargo fmt --all --check").run()?)
-    });
-    steps.add("lint", || lint(shell));
-    steps.add("no_std builds", || no_std(shell));
-    steps.add("Windows and macOS", || other_systems(shell));
-    steps.add("layers", || {
-        Ok(cmd!(shell, "cargo test --quiet -p xtask").run()?)
-    });
-    steps.add("components", || component::build(shell).map(drop));
-    steps.add("page builds", || page::build(shell));
-    steps.add("packages", || outside::packages(shell));
-    steps.add("git URL", || outside::git(shell));
-    steps.add("README examples", || outside::examples(shell));
-    steps.add("unit, model, crash and simulation tests", || {
-        // Tests of real processes often wait, which leaves processor time for the builds.
-        if only.is_none() {
-            builds.start();
+/// Which checks run.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Options {
+    /// Format, lint and test only what changed since the tests last passed, with few seeds.
+    #[arg(long)]
+    quick: bool,
+    /// With --quick: what changed since this git revision.
+    #[arg(long, value_name = "REV", requires = "quick")]
+    since: Option<String>,
+    /// Only the steps whose name contains this.
+    #[arg(long)]
+    only: Option<String>,
+    /// Print the steps and stop.
+    #[arg(long)]
+    list: bool,
+    /// Fail if a step is skipped.
+    #[arg(long, env = "NORIKV_DENY_SKIPS")]
+    deny_skips: bool,
+}
+
+/// The state that the steps of one run share.
+struct Run<'a> {
+    shell: &'a Shell,
+    options: &'a Options,
+    missing: OnceCell<Missing>,
+    /// Set once the programs are built.
+    programs: OnceCell<()>,
+    components: Background,
+    page: Background,
+    extras: Background,
+    manual_builds: Background,
+}
+
+pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
+    let run = Run {
+        shell,
+        options,
+        missing: OnceCell::new(),
+        programs: OnceCell::new(),
+        components: Background::new(|| component::build(&tools::at_root()?).map(drop)),
+        page: Background::new(|| page::build(&tools::at_root()?)),
+        extras: Background::new(|| Part::Extras.prebuild(&tools::at_root()?)),
+        manual_builds: Background::new(|| manual::builds::run(&tools::at_root()?)),
+    };
+    // Taken first: a file that changes during the run has not passed.
+    let snapshot = Snapshot::take(shell);
+    let mut steps = match &snapshot {
+        Ok(snapshot) if options.quick => {
+            let files = snapshot.changed_files(shell, options.since.as_deref())?;
+            if files.is_empty() {
+                let since = options.since.as_deref().unwrap_or("the tests last passed");
+                println!("Nothing to test: no file has changed since {since}.");
+                return Ok(ExitCode::SUCCESS);
+            }
+            run.quick_steps(&files)?
         }
-        let components = tools::target_dir(shell).join("components");
-        let _env = shell.push_env("NORIKV_COMPONENTS", components);
-        // Cargo builds the whole workspace before it runs the tests, including this binary.
-        let binary = tools::tested_binary(shell);
-        let _binary = shell.push_env("NORIKV_BIN", binary);
-        Ok(cmd!(
-            shell,
-            "cargo test --profile ci --no-fail-fast --workspace --exclude xtask"
-        )
-        .run()?)
-    });
-    steps.add("clients in other languages", || clients::run(shell));
-    steps.add("page in Chromium", || in_chromium(shell));
-    steps.add("builds of the manual", || builds.finish());
-    steps.add("released", || released(shell));
-    steps.add("mutants", || mutants::check(shell));
-    steps.add("commands of the manual", || manual::run(shell));
-    steps.add("references", || {
-        let binary = tools::tested_binary(shell);
-        reference::run(shell, Some(binary), false)
-    });
-    steps.add("site", || {
-        site::build(shell, Some(site::DEMO.as_ref())).map(drop)
-    });
-    if let Some(part) = only {
+        Err(why) if options.quick => bail!("--quick needs git and a checkout: {why}"),
+        _ => run.all_steps(),
+    };
+    if let Some(part) = &options.only {
         steps.keep(part);
     }
-    if list {
+    if options.list {
         steps.list();
-        return Ok(());
+        return Ok(ExitCode::SUCCESS);
     }
-    steps.run()
+    let missing = setup::install(shell, steps.tools());
+    let tally = steps.run(run.missing.get_or_init(|| missing))?;
+    let is_complete = options.only.is_none() && options.since.is_none();
+    if let (Ok(snapshot), true) = (snapshot, is_complete && tally.failed == 0) {
+        snapshot.mark_passed(shell)?;
+    }
+    Ok(tally.finish(options.deny_skips))
 }
 
-/// Lints the workspace, and the code behind features that `--workspace` does not enable.
-fn lint(shell: &Shell) -> Result<()> {
-    cmd!(
-        shell,
-        "cargo clippy --workspace --features norikv-sim/mutants --all-targets -- -D warnings"
-    )
-    .run()?;
-    let components = component::COMPONENTS.map(|(_, package, features)| (package, features));
-    let guests = guests::DRAFTS.map(|draft| (guests::PACKAGE, draft));
-    for (package, features) in components.into_iter().chain(guests) {
-        let wasm = tools::WASM_TARGET;
-        cmd!(
-            shell,
-            "cargo clippy -p {package} --target {wasm} --features {features} -- -D warnings"
-        )
-        .run()?;
+impl Run<'_> {
+    /// All steps, the cheapest first.
+    fn all_steps(&self) -> Steps<'_> {
+        let shell = self.shell;
+        let mut steps = Steps::default();
+        steps.add("format", || format(shell));
+        steps.add("lint", || {
+            if self.is_whole() {
+                self.start_wasm_builds()?;
+            }
+            lint::workspace(shell)
+        });
+        steps.add("compat", || {
+            ensure!(
+                compat::passes(shell, &[])?,
+                "a released program no longer compiles"
+            );
+            Ok(())
+        });
+        steps.add("no_std builds", || lint::no_std(shell));
+        steps.add("Windows and macOS", || lint::other_systems(shell));
+        steps.add("layers", || layers(shell)).needs(&[GIT]);
+        steps.add("packages", || outside::packages(shell));
+        steps
+            .add("git URL", || outside::git(shell))
+            .needs(&[GIT, KILL]);
+        steps
+            .add("README examples", || outside::examples(shell))
+            .needs(&[GIT]);
+        steps.add("components", || self.components.finish());
+        steps
+            .add("page builds", || self.page.finish())
+            .needs(&[NODE]);
+        steps
+            .add(CORE_TESTS, || self.tests(Part::Core, None))
+            .uses(&suite::TOOLS);
+        steps
+            .add(EXTRA_TESTS, || self.tests(Part::Extras, None))
+            .needs(&[CURL, KILL]);
+        let clients = || {
+            // The next steps mostly wait, and no longer need cargo's own copies of the programs.
+            self.build_programs()?;
+            if self.is_whole() && self.missing().reason(GIT.name).is_none() {
+                self.manual_builds.start();
+            }
+            clients::run(shell)
+        };
+        steps
+            .add("clients in other languages", clients)
+            .needs(&[CURL, KILL, NODE, PYTHON, setup::REDIS])
+            .uses(&[GRPCURL]);
+        steps
+            .add("page in Chromium", || self.in_chromium())
+            .needs(&[NODE, CHROMIUM]);
+        steps
+            .add("builds of the manual", || self.manual_builds.finish())
+            .needs(&[GIT])
+            .uses(&[setup::ROCKSDB]);
+        steps.add("released", || released(shell)).needs(&[PYTHON]);
+        steps.add("mutants", || mutants::check(shell));
+        steps
+            .add("commands of the manual", || self.commands_of_the_manual())
+            .needs(&[CURL, GIT, KILL, NODE, PYTHON])
+            .uses(&[setup::PROMTOOL, setup::ROCKSDB]);
+        steps
+            .add("references", || reference::run(shell, None, false))
+            .needs(&[GIT]);
+        let site = || {
+            self.page.finish()?;
+            site::build(shell, Some(site::DEMO.as_ref())).map(drop)
+        };
+        steps
+            .add("site", site)
+            .needs(&[GIT, NODE])
+            .uses(&[setup::MDBOOK]);
+        steps
     }
-    Ok(())
-}
 
-/// Builds every engine crate for targets without an operating system, one of them without 64-bit
-/// atomics.
-fn no_std(shell: &Shell) -> Result<()> {
-    tools::ensure_targets(shell)?;
-    let mut packages = Vec::new();
-    for dir in shell.read_dir("engine-core")? {
-        if dir.is_dir()
-            && let Some(name) = dir.file_name().and_then(|name| name.to_str())
-        {
-            packages.push(format!("--package={name}"));
+    /// The steps that a change of `files` calls for.
+    fn quick_steps(&self, files: &[String]) -> Result<Steps<'_>> {
+        let (shell, workspace) = (self.shell, artifacts::workspace(self.shell)?);
+        let affected = changes::affected(&workspace, files, |folder, names| {
+            changes::mentions(shell, folder, names)
+        });
+        let [core, extras, xtask] = [Some(Part::Core), Some(Part::Extras), None].map(|part| {
+            let packages = workspace.packages.iter();
+            let own = packages.filter(|package| Part::of(&workspace, package) == part);
+            let names = own.map(|package| package.name.to_string());
+            BTreeSet::from_iter(names.filter(|name| affected.contains(name)))
+        });
+        let names = Vec::from_iter(affected.iter().map(String::as_str)).join(", ");
+        println!(
+            "Changed files: {}. Affected packages: [{names}].",
+            files.len()
+        );
+        let mut steps = Steps::default();
+        steps.add("format", || format(shell));
+        if !extras.is_empty() || !xtask.is_empty() {
+            steps.add("lint", || lint::workspace(shell));
+        } else if !core.is_empty() {
+            steps.add("lint", || lint::core(shell));
         }
+        // These tests also check the pages.
+        steps.add("layers", || layers(shell));
+        if !core.is_empty() {
+            steps
+                .add(CORE_TESTS, move || self.tests(Part::Core, Some(&core)))
+                .uses(&suite::TOOLS);
+        }
+        if !extras.is_empty() {
+            steps
+                .add(EXTRA_TESTS, move || self.tests(Part::Extras, Some(&extras)))
+                .needs(&[CURL, KILL]);
+        }
+        let is_page =
+            |file: &String| file.starts_with("web-demo/") || file.contains("/norikv-web/");
+        if files.iter().any(is_page) {
+            steps
+                .add("page in Chromium", || self.in_chromium())
+                .needs(&[NODE, CHROMIUM]);
+        }
+        Ok(steps)
     }
-    ensure!(!packages.is_empty(), "engine-core holds no crate");
-    let packages = &packages;
-    for target in tools::BARE_TARGETS {
-        cmd!(
-            shell,
-            "cargo build --quiet --lib {packages...} --target {target}"
-        )
-        .run()?;
+
+    /// Runs the tests of `part`, or only those of its `packages`.
+    fn tests(&self, part: Part, packages: Option<&BTreeSet<String>>) -> Result<()> {
+        let shell = self.shell;
+        if part == Part::Extras {
+            self.extras.wait();
+            self.components.finish()?;
+            Part::Core.build_programs(shell)?;
+        }
+        let mut binaries = part.build_tests(shell)?;
+        binaries.retain(|it| packages.is_none_or(|packages| packages.contains(&it.package)));
+        let doctests = suite::doctests(shell, part);
+        // Tests of real processes often wait, which leaves processor time for the next build.
+        if part == Part::Core && self.is_whole() {
+            self.extras.start();
+        }
+        let (missing, is_quick) = (self.missing(), self.options.quick);
+        let tests = Suite { missing, is_quick }.run(shell, &binaries);
+        doctests.and(tests)
     }
-    Ok(())
+
+    /// The page's own tests: they start the built page, drive it and keep a screenshot.
+    fn in_chromium(&self) -> Result<()> {
+        let (shell, find) = (self.shell, setup::FIND_CHROMIUM);
+        self.components.finish()?;
+        self.page.finish()?;
+        self.build_programs()?;
+        let programs = artifacts::programs(shell);
+        let components = tools::target_dir(shell).join("components");
+        let _dir = shell.push_dir("web-demo");
+        let tests = cmd!(shell, "npm run --silent test")
+            .env("CHROMIUM", cmd!(shell, "sh -c {find}").read()?)
+            .env("NORIKV_COMPONENTS", components)
+            .env("NORIKV_BIN", programs.join("norikv"))
+            .env("NORIKV_EDGE_BIN", programs.join("norikv-edge"));
+        Ok(tests.run()?)
+    }
+
+    fn commands_of_the_manual(&self) -> Result<()> {
+        self.components.finish()?;
+        self.page.finish()?;
+        self.build_programs()?;
+        manual::builds::harness(self.shell)?;
+        manual::run(self.shell)
+    }
+
+    fn build_programs(&self) -> Result<()> {
+        if self.programs.get().is_none() {
+            Part::Core.build_programs(self.shell)?;
+            Part::Extras.build_programs(self.shell)?;
+            self.programs.get_or_init(|| ());
+        }
+        Ok(())
+    }
+
+    /// Starts the builds for WebAssembly. They mostly use one core, as do the steps before them.
+    fn start_wasm_builds(&self) -> Result<()> {
+        tools::ensure_targets(self.shell, &[tools::WASM_TARGET])?;
+        self.components.start();
+        if self.missing().reason(NODE.name).is_none() {
+            self.page.start();
+        }
+        Ok(())
+    }
+
+    fn missing(&self) -> &Missing {
+        self.missing.get_or_init(Missing::default)
+    }
+
+    /// Whether all steps run, so that one of them may start the work of a later one.
+    fn is_whole(&self) -> bool {
+        !self.options.quick && self.options.only.is_none()
+    }
 }
 
-/// Lints the engine's `nori-*` crates for the systems on which the tests cannot run.
-fn other_systems(shell: &Shell) -> Result<()> {
-    tools::ensure_targets(shell)?;
-    let mut packages = Vec::new();
-    for dir in shell.read_dir("engine-core")? {
-        let name = dir.file_name().and_then(|name| name.to_str());
-        let name = name.filter(|name| name.starts_with("nori-"));
-        packages.extend(name.map(|name| format!("--package={name}")));
-    }
-    let packages = &packages;
-    for target in tools::OTHER_SYSTEMS {
-        cmd!(
-            shell,
-            "cargo clippy --quiet --lib {packages...} --target {target} -- -D warnings"
-        )
-        .run()?;
-    }
-    Ok(())
+fn format(shell: &Shell) -> Result<()> {
+    Ok(cmd!(shell, "cargo fmt --all --check").run()?)
 }
 
-/// Checks compatibility with the programs and the data of earlier commits. Skipped if the checks
-/// are not beside the checkout.
+/// xtask's own tests, in the profile that has built its libraries already.
+fn layers(shell: &Shell) -> Result<()> {
+    Ok(cmd!(shell, "cargo test --quiet --profile dev -p xtask").run()?)
+}
+
+/// Checks compatibility with the programs and the data of the releases.
 fn released(shell: &Shell) -> Result<()> {
     let check = shell.current_dir().join("../shared/released/check");
     if !shell.path_exists(&check) {
-        println!("skipped: there is no {}", check.display());
-        return Ok(());
+        let why = "the data of the releases is not beside the checkout, in ../shared/released";
+        return Err(Skipped(why.to_owned()).into());
     }
-    // Built by the step that runs the tests.
-    let binary = tools::tested_binary(shell);
-    Ok(cmd!(shell, "{check} all").env("NORIKV", binary).run()?)
+    let norikv = artifacts::norikv(shell)?;
+    Ok(cmd!(shell, "{check} all").env("NORIKV", norikv).run()?)
 }
 
-/// The page's own tests: they start the built page, drive it and keep a screenshot.
-fn in_chromium(shell: &Shell) -> Result<()> {
-    let chromium = tools::chromium(shell)?;
-    let components = tools::target_dir(shell).join("components");
-    let binary = tools::tested_binary(shell);
-    let edge = tools::target_dir(shell).join("ci/norikv-edge");
-    let _dir = shell.push_dir("web-demo");
-    let _chromium = shell.push_env("CHROMIUM", chromium);
-    let _components = shell.push_env("NORIKV_COMPONENTS", components);
-    let _binary = shell.push_env("NORIKV_BIN", binary);
-    let _edge = shell.push_env("NORIKV_EDGE_BIN", edge);
-    Ok(cmd!(shell, "npm run --silent test").run()?)
-}
+const CORE_TESTS: &str = "tests of the engine and the server";
+const EXTRA_TESTS: &str = "tests of edge, conformance, bench and chaos";

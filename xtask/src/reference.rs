@@ -11,18 +11,15 @@ mod node;
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
-use xshell::{Shell, cmd};
+use xshell::Shell;
 
-use crate::tools;
+use crate::artifacts;
 
 /// Compares the pages with the product, or writes them. Builds `norikv` unless `binary` names one.
 pub(crate) fn run(shell: &Shell, binary: Option<PathBuf>, write: bool) -> Result<()> {
     let binary = match binary {
         Some(binary) => std::path::absolute(binary)?,
-        None => {
-            cmd!(shell, "cargo build --profile ci -p norikv-server").run()?;
-            tools::tested_binary(shell)
-        }
+        None => artifacts::norikv(shell)?,
     };
     let pages = [
         ("cli", cli::generate(&binary)?),

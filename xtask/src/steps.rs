@@ -1,16 +1,26 @@
 //! A list of named steps, run in order to the end, with one line each in the summary.
 //!
-//! **Invariant: a step that fails makes the run fail, and no step is left out silently.**
+//! **Invariant: only a step that ran wholly is reported as passed.** A step that lacks a tool or
+//! its data is reported as skipped, with the reason.
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::fmt;
+use std::process::ExitCode;
 use std::thread::{self, JoinHandle};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
+
+use crate::setup::{Missing, Tool};
 
 /// One step of a proof.
 pub(crate) struct Step<'a> {
     name: String,
+    /// Without one of these the step is skipped.
+    needs: Vec<Tool>,
+    /// Without one of these the step skips a part of itself.
+    uses: Vec<Tool>,
     run: Box<dyn Fn() -> Result<()> + 'a>,
 }
 
@@ -18,13 +28,31 @@ pub(crate) struct Step<'a> {
 #[derive(Default)]
 pub(crate) struct Steps<'a>(Vec<Step<'a>>);
 
+/// The error of a step that found no fault, but could not run wholly. It holds the reason.
+#[derive(Debug)]
+pub(crate) struct Skipped(pub(crate) String);
+
+/// How many steps passed, failed and were skipped.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Tally {
+    pub(crate) passed: usize,
+    pub(crate) failed: usize,
+    pub(crate) skipped: usize,
+}
+
 impl<'a> Steps<'a> {
     /// Appends a step.
-    pub(crate) fn add(&mut self, name: impl Into<String>, run: impl Fn() -> Result<()> + 'a) {
-        self.0.push(Step {
+    pub(crate) fn add(
+        &mut self,
+        name: impl Into<String>,
+        run: impl Fn() -> Result<()> + 'a,
+    ) -> &mut Step<'a> {
+        self.0.push_mut(Step {
             name: name.into(),
+            needs: Vec::new(),
+            uses: Vec::new(),
             run: Box::new(run),
-        });
+        })
     }
 
     /// Keeps the steps whose name contains `part`.
@@ -37,6 +65,13 @@ impl<'a> Steps<'a> {
         self.0.iter().any(|step| step.name.contains(part))
     }
 
+    /// The tools of all steps.
+    pub(crate) fn tools(&self) -> BTreeSet<Tool> {
+        let steps = self.0.iter();
+        let tools = steps.flat_map(|step| step.needs.iter().chain(&step.uses));
+        tools.copied().collect()
+    }
+
     /// Prints the steps.
     pub(crate) fn list(&self) {
         for step in &self.0 {
@@ -44,40 +79,82 @@ impl<'a> Steps<'a> {
         }
     }
 
-    /// Runs every step, then prints what passed, what failed and how long each took.
+    /// Runs every step that has its tools, then prints each step's outcome and time.
     ///
     /// # Errors
-    /// When a step failed, or when there was none to run.
-    pub(crate) fn run(self) -> Result<()> {
-        let mut lines = Vec::new();
-        let mut failed = 0;
-        let total = self.0.len();
+    /// When there is no step.
+    pub(crate) fn run(self, missing: &Missing) -> Result<Tally> {
+        ensure!(!self.0.is_empty(), "no step has that name");
+        let (mut lines, mut tally) = (Vec::new(), Tally::default());
+        let began = Instant::now();
         for step in self.0 {
             println!("\n=== {}", step.name);
             let start = Instant::now();
-            let outcome = (step.run)();
-            if let Err(error) = &outcome {
-                failed += 1;
+            let reasons = step.needs.iter().filter_map(|it| missing.reason(it.name));
+            let outcome = Skipped::if_any(reasons).and_then(|()| (step.run)());
+            let (count, word) = match &outcome {
+                Ok(()) => (&mut tally.passed, "ok  "),
+                Err(error) if error.is::<Skipped>() => (&mut tally.skipped, "SKIP"),
+                Err(_) => (&mut tally.failed, "FAIL"),
+            };
+            *count += 1;
+            let seconds = start.elapsed().as_secs_f64();
+            lines.push(format!("{word} {:<44} {seconds:>7.1} s", step.name));
+            if let Err(error) = outcome {
                 println!("{error:#}");
+                let reason = error.downcast_ref::<Skipped>().map(|it| it.0.lines());
+                lines.extend(reason.into_iter().flatten().map(|it| format!("     {it}")));
             }
-            lines.push((step.name, outcome.is_ok(), start.elapsed()));
         }
-        println!("\n=== summary");
-        for (name, passed, took) in &lines {
-            println!(
-                "{} {name:<44} {}",
-                if *passed { "ok  " } else { "FAIL" },
-                seconds(*took)
-            );
-        }
-        println!("{} passed, {failed} failed", total - failed);
-        if total == 0 {
-            bail!("no step has that name");
-        }
-        if failed > 0 {
-            bail!("{failed} of {total} steps failed");
-        }
+        let minutes = began.elapsed().as_secs_f64() / 60.0;
+        println!("\n=== summary, {minutes:.1} min\n{}", lines.join("\n"));
+        Ok(tally)
+    }
+}
+
+impl Step<'_> {
+    pub(crate) fn needs(&mut self, tools: &[Tool]) -> &mut Self {
+        self.needs.extend(tools);
+        self
+    }
+
+    pub(crate) fn uses(&mut self, tools: &[Tool]) -> &mut Self {
+        self.uses.extend(tools);
+        self
+    }
+}
+
+impl Skipped {
+    /// Fails with the distinct `reasons`, one a line, if there are any.
+    pub(crate) fn if_any(reasons: impl IntoIterator<Item = String>) -> Result<()> {
+        let reasons = Vec::from_iter(BTreeSet::from_iter(reasons));
+        ensure!(reasons.is_empty(), Self(reasons.join("\n")));
         Ok(())
+    }
+}
+
+impl fmt::Display for Skipped {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "skipped: {}", self.0)
+    }
+}
+
+impl std::error::Error for Skipped {}
+
+impl Tally {
+    /// Prints the last line of a run, and returns its exit code.
+    pub(crate) fn finish(&self, deny_skips: bool) -> ExitCode {
+        let has_denied_skips = deny_skips && self.skipped > 0;
+        if has_denied_skips {
+            println!("A skipped step fails this run.");
+        }
+        let Self {
+            passed,
+            failed,
+            skipped,
+        } = self;
+        println!("{passed} passed, {failed} failed, {skipped} skipped");
+        ExitCode::from(u8::from(*failed > 0 || has_denied_skips))
     }
 }
 
@@ -85,30 +162,49 @@ impl<'a> Steps<'a> {
 pub(crate) struct Background {
     work: fn() -> Result<()>,
     started: Cell<Option<JoinHandle<Result<()>>>>,
+    has_succeeded: Cell<bool>,
 }
 
 impl Background {
     pub(crate) fn new(work: fn() -> Result<()>) -> Self {
-        let started = Cell::new(None);
-        Self { work, started }
+        Self {
+            work,
+            started: Cell::new(None),
+            has_succeeded: Cell::new(false),
+        }
     }
 
     pub(crate) fn start(&self) {
         self.started.set(Some(thread::spawn(self.work)));
     }
 
-    /// Waits for the work, or does it now if it was not started.
+    /// Waits for the work if it was started, and ignores its result.
+    pub(crate) fn wait(&self) {
+        drop(self.started.take().map(JoinHandle::join));
+    }
+
+    /// Waits for the work, or does it now unless it has succeeded before.
     pub(crate) fn finish(&self) -> Result<()> {
         match self.started.take().map(JoinHandle::join) {
-            Some(Ok(result)) => result,
+            Some(Ok(result)) => result?,
             Some(Err(_panic)) => bail!("the work panicked"),
-            None => (self.work)(),
+            None if self.has_succeeded.get() => {}
+            None => (self.work)()?,
         }
+        self.has_succeeded.set(true);
+        Ok(())
     }
 }
 
-fn seconds(took: Duration) -> String {
-    format!("{:>7.1} s", took.as_secs_f64())
+#[test]
+fn a_skipped_step_is_not_passed_and_fails_where_skips_are_denied() {
+    let mut steps = Steps::default();
+    steps.add("runs", || Ok(()));
+    steps.add("lacks data", || Skipped::if_any(["no data".to_owned()]));
+    let tally = steps.run(&Missing::default()).expect("there are steps");
+    assert_eq!((tally.passed, tally.failed, tally.skipped), (1, 0, 1));
+    assert_eq!(tally.finish(false), ExitCode::SUCCESS);
+    assert_eq!(tally.finish(true), ExitCode::FAILURE);
 }
 
 #[test]

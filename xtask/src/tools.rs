@@ -1,13 +1,14 @@
-//! What the steps need: the repository's root, rustup's targets, Node, npm packages, Chromium, mdbook.
+//! What the steps share: the repository's root, rustup's targets, npm packages, mdbook.
 //!
-//! **Invariant: a missing tool is never skipped.** rustup targets, npm packages and mdbook are
-//! fetched; a missing Node or Chromium is an error that names the command to install it.
+//! These are fetched by the step that needs them. [`crate::setup`] installs the other tools.
 
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::{env, fs};
 
 use anyhow::{Context, Result, bail};
-use xshell::{Shell, cmd};
+use xshell::{PushEnv, Shell, cmd};
+
+use crate::setup;
 
 /// Targets without an operating system on which the engine must build.
 pub(crate) const BARE_TARGETS: [&str; 2] = ["thumbv7em-none-eabi", "wasm32v1-none"];
@@ -23,15 +24,26 @@ pub(crate) fn at_root() -> Result<Shell> {
     let shell = Shell::new()?;
     let manifest = Path::new(env!("CARGO_MANIFEST_DIR"));
     shell.change_dir(manifest.parent().context("xtask lies in the root")?);
+    shell.set_var("PATH", setup::path());
     Ok(shell)
+}
+
+/// Speeds up debug builds that nobody debugs or repeats, until the guards are dropped. Their libraries
+/// stay those of the workspace's `dev` profile.
+pub(crate) fn without_debug_info(shell: &Shell) -> [PushEnv<'_>; 3] {
+    [
+        shell.push_env("CARGO_PROFILE_DEV_DEBUG", "false"),
+        shell.push_env("CARGO_PROFILE_DEV_STRIP", "false"),
+        shell.push_env("CARGO_INCREMENTAL", "0"),
+    ]
 }
 
 /// Cargo's target directory.
 pub(crate) fn target_dir(shell: &Shell) -> PathBuf {
-    env::var_os("CARGO_TARGET_DIR").map_or_else(
-        || shell.current_dir().join("target"),
-        |dir| shell.current_dir().join(dir),
-    )
+    let dir = shell.var_os("CARGO_TARGET_DIR");
+    shell
+        .current_dir()
+        .join(dir.unwrap_or_else(|| "target".into()))
 }
 
 /// The files under `folder`, by their paths from there with `/` as the separator, in order.
@@ -60,11 +72,6 @@ pub(crate) fn every_page(shell: &Shell) -> Result<Vec<String>> {
     Ok(listed.quiet().read()?.lines().map(String::from).collect())
 }
 
-/// The `norikv` binary that the step of the tests builds.
-pub(crate) fn tested_binary(shell: &Shell) -> PathBuf {
-    target_dir(shell).join("ci/norikv")
-}
-
 /// Builds the server and the harness that drives its processes; returns where they are.
 pub(crate) fn build_chaos(shell: &Shell) -> Result<[PathBuf; 2]> {
     cmd!(
@@ -76,17 +83,13 @@ pub(crate) fn build_chaos(shell: &Shell) -> Result<[PathBuf; 2]> {
     Ok(["norikv", "norikv-chaos"].map(|name| built.join(name)))
 }
 
-/// Installs the rustup targets that are missing.
-pub(crate) fn ensure_targets(shell: &Shell) -> Result<()> {
+/// Installs those of `targets` that are missing.
+pub(crate) fn ensure_targets(shell: &Shell, targets: &[&str]) -> Result<()> {
     let installed = cmd!(shell, "rustup target list --installed")
         .quiet()
         .read()
         .context("rustup is needed: https://rustup.rs")?;
-    for target in BARE_TARGETS
-        .into_iter()
-        .chain(OTHER_SYSTEMS)
-        .chain([WASM_TARGET])
-    {
+    for &target in targets {
         if !installed.lines().any(|line| line == target) {
             cmd!(shell, "rustup target add {target}").run()?;
         }
@@ -96,13 +99,8 @@ pub(crate) fn ensure_targets(shell: &Shell) -> Result<()> {
 
 /// Checks Node and npm and installs the page's packages as locked.
 pub(crate) fn ensure_npm(shell: &Shell) -> Result<()> {
-    if cmd!(shell, "node --version")
-        .quiet()
-        .ignore_stderr()
-        .read()
-        .is_err()
-    {
-        bail!("Node 20 or newer is missing; on Debian: apt-get install nodejs npm");
+    if let Some(why) = setup::install(shell, [setup::NODE]).reason(setup::NODE.name) {
+        bail!(why);
     }
     let _dir = shell.push_dir("web-demo");
     let lock = shell.read_file("package-lock.json")?;
@@ -127,34 +125,14 @@ pub(crate) fn ensure_mdbook(shell: &Shell) -> Result<PathBuf> {
     let root = target_dir(shell).join("mdbook");
     let installed = root.join("bin/mdbook");
     if version(&installed) != Some(format!("mdbook v{MDBOOK_VERSION}")) {
+        let _debug = without_debug_info(shell);
         // Optimising mdbook would take far longer than it saves on a book of this size.
         cmd!(
             shell,
             "cargo install mdbook --version {MDBOOK_VERSION} --locked --debug --root {root}"
         )
         .args(["--force", "--no-default-features", "--features=search"])
-        .env("CARGO_PROFILE_DEV_DEBUG", "false")
         .run()?;
     }
     Ok(installed)
-}
-
-/// The path of a Chromium that can run headless.
-pub(crate) fn chromium(shell: &Shell) -> Result<PathBuf> {
-    if let Some(path) = env::var_os("CHROMIUM") {
-        return Ok(path.into());
-    }
-    let path = env::var_os("PATH").unwrap_or_default();
-    for name in ["chromium", "chromium-browser", "google-chrome"] {
-        for dir in env::split_paths(&path) {
-            let candidate = dir.join(name);
-            if shell.path_exists(&candidate) {
-                return Ok(candidate);
-            }
-        }
-    }
-    bail!(
-        "Chromium is missing; on Debian: apt-get install --no-install-recommends chromium \
-         (or set CHROMIUM to its path)"
-    )
 }

@@ -12,7 +12,8 @@ use xshell::{Shell, cmd};
 
 use super::cargo::{value, words};
 use super::markdown;
-use crate::{outside, tools};
+use crate::steps::Skipped;
+use crate::{outside, setup, tools};
 
 /// Runs each distinct line once. Then builds the harness with the features that the pages name.
 pub(crate) fn run(shell: &Shell) -> Result<()> {
@@ -23,7 +24,9 @@ pub(crate) fn run(shell: &Shell) -> Result<()> {
         cargo(shell, &unoptimised(line, &url, &folder))?;
     }
     shell.remove_path(folder)?;
-    harness(shell, &lines)
+    harness(shell)?;
+    let lacks_rocksdb = !setup::ROCKSDB.is_usable(shell);
+    Skipped::if_any(lacks_rocksdb.then(|| "the harness was built without RocksDB".to_owned()))
 }
 
 /// Whether this step runs the command with these words.
@@ -58,13 +61,13 @@ pub(super) fn unoptimised(line: &[String], url: &str, root: &Path) -> Vec<String
 }
 
 /// Builds one harness for all `cargo run --features` lines, since the tests' build has no peers.
-fn harness(shell: &Shell, lines: &BTreeSet<Vec<String>>) -> Result<()> {
+pub(crate) fn harness(shell: &Shell) -> Result<()> {
+    let lines = cargo_lines(shell)?;
     let lines = lines.iter().filter(|it| value(it, "-p") == Some(HARNESS));
     let lists = lines.filter_map(|line| value(line, "--features"));
     let mut features: BTreeSet<&str> = lists.flat_map(|list| list.split(',')).collect();
     // Without the system's library the feature compiles RocksDB, which takes a quarter of an hour.
-    if !Path::new(ROCKSDB_LIB_DIR).join("librocksdb.so").exists() {
-        println!("without RocksDB: {ROCKSDB_LIB_DIR} has no librocksdb.so");
+    if !setup::ROCKSDB.is_usable(shell) {
         features.remove("rocksdb");
     }
     let features = Vec::from_iter(features).join(",");
@@ -74,6 +77,7 @@ fn harness(shell: &Shell, lines: &BTreeSet<Vec<String>>) -> Result<()> {
 
 /// Runs cargo at the lowest priority, since tests may run meanwhile. Its output becomes the error.
 fn cargo(shell: &Shell, arguments: &[impl AsRef<OsStr>]) -> Result<()> {
+    let _debug = tools::without_debug_info(shell);
     let command = cmd!(shell, "nice -n 19 cargo {arguments...} --quiet");
     let command = command.env("CARGO_TARGET_DIR", tools::target_dir(shell));
     let shown = command.to_string();

@@ -198,5 +198,5 @@ pub(super) fn value<'a>(words: &'a [impl AsRef<str>], flag: &str) -> Option<&'a 
 
 /// The subcommands of cargo that are checked.
 const VERBS: [&str; 7] = ["add", "build", "doc", "install", "run", "test", "xtask"];
-/// The workspace's `default-members`.
+/// The only default member with a binary.
 const DEFAULT_PACKAGE: &str = "norikv-server";

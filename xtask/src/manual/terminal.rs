@@ -13,6 +13,7 @@ use anyhow::{Context, Result, bail, ensure};
 use tempfile::TempDir;
 
 use super::cargo::Workspace;
+use crate::{artifacts, setup};
 
 /// Runs command lines one after the other. Variables and aliases carry over.
 pub(super) struct Terminal {
@@ -34,7 +35,7 @@ impl Terminal {
     /// Opens a terminal. Terminals that are open at once need different `host`s.
     pub(super) fn open(workspace: &Workspace, host: u8) -> Result<Self> {
         let folder = tempfile::Builder::new().prefix("norikv-page-").tempdir()?;
-        let (root, built) = (&workspace.root, workspace.target.join("ci"));
+        let (root, built) = (&workspace.root, workspace.target.join(artifacts::PROGRAMS));
         let home = folder.path().join("norikv");
         fs::create_dir_all(home.join("target"))?;
         symlink(&built, home.join("target/release"))?;
@@ -48,7 +49,7 @@ impl Terminal {
         // The process id keeps two runs on one machine apart.
         let [.., high, low] = process::id().to_be_bytes();
         let own = Ipv4Addr::new(127, high % 50 + 200, low, host);
-        let path = std::env::var("PATH").unwrap_or_default();
+        let path = setup::path().display().to_string();
         let variables = vec![
             ("PATH", format!("{}:{path}", built.display())),
             ("ROOT", root.display().to_string()),

@@ -15,7 +15,7 @@ use norikv_testkit::{
 };
 
 #[test]
-#[ignore = "needs NORIKV_TESTDATA"]
+#[ignore = "by hand: its logs have no licence, so they are not among the other cases"]
 fn the_registers_of_etcd_are_judged_right() {
     let files = files_of("jepsen", "log");
     let mut set = Set::new("etcd register");

@@ -1,0 +1,143 @@
+//! Builds the tests and the programs that the steps run.
+//!
+//! **Invariant: a part of the workspace is always built with the same packages selected.** Cargo
+//! derives the features of every library from that selection, so another one would build them again.
+
+use std::fs;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use cargo_metadata::{Artifact, Message, Metadata, MetadataCommand, Package};
+use xshell::{Shell, cmd};
+
+use crate::tools;
+
+/// A part of the workspace. xtask belongs to neither.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Part {
+    /// The default members, as plain `cargo test` builds them: the engine and the server.
+    Core,
+    /// The WebAssembly hosts and guests, the benchmark and the chaos harness.
+    Extras,
+}
+
+/// A binary of tests.
+#[derive(Debug)]
+pub(crate) struct TestBinary {
+    pub(crate) package: String,
+    /// The name of its target, such as `it`.
+    pub(crate) target: String,
+    pub(crate) path: PathBuf,
+    /// The package's folder, in which cargo would run it.
+    pub(crate) folder: PathBuf,
+}
+
+impl Part {
+    /// The part that has `package`.
+    pub(crate) fn of(workspace: &Metadata, package: &Package) -> Option<Self> {
+        if workspace.workspace_default_members.contains(&package.id) {
+            Some(Self::Core)
+        } else {
+            (package.name.as_str() != "xtask").then_some(Self::Extras)
+        }
+    }
+
+    /// Cargo's arguments that select the part.
+    pub(crate) fn selection(self, workspace: &Metadata) -> Vec<String> {
+        let packages = workspace.packages.iter();
+        let own = packages.filter(|package| Self::of(workspace, package) == Some(self));
+        own.map(|it| format!("--package={}", it.name)).collect()
+    }
+
+    /// Builds the part's binaries and examples, and links them into [`programs`].
+    pub(crate) fn build_programs(self, shell: &Shell) -> Result<()> {
+        self.build(shell, &[]).map(drop)
+    }
+
+    /// Like [`build_programs`](Self::build_programs), and builds the tests too.
+    pub(crate) fn build_tests(self, shell: &Shell) -> Result<Vec<TestBinary>> {
+        self.build(shell, &["--tests"])
+    }
+
+    /// Builds the tests at the lowest priority and without output, so that other tests can run
+    /// meanwhile. [`build_tests`](Self::build_tests) reports the errors.
+    pub(crate) fn prebuild(self, shell: &Shell) -> Result<()> {
+        let selection = self.selection(&workspace(shell)?);
+        let build = cmd!(shell, "nice -n 19 cargo {BUILD...} --tests {selection...}");
+        Ok(build.quiet().ignore_stderr().ignore_status().run()?)
+    }
+
+    fn build(self, shell: &Shell, targets: &[&str]) -> Result<Vec<TestBinary>> {
+        let workspace = workspace(shell)?;
+        let selection = self.selection(&workspace);
+        let messages = cmd!(
+            shell,
+            "cargo {BUILD...} {targets...} {selection...} --message-format json-render-diagnostics"
+        );
+        let messages = messages.read()?;
+        let mut tests = Vec::new();
+        for message in Message::parse_stream(messages.as_bytes()) {
+            let Message::CompilerArtifact(Artifact {
+                executable: Some(path),
+                package_id,
+                profile,
+                target,
+                manifest_path,
+                ..
+            }) = message?
+            else {
+                continue;
+            };
+            if profile.test {
+                tests.push(TestBinary {
+                    package: workspace[&package_id].name.to_string(),
+                    target: target.name,
+                    path: path.into(),
+                    folder: manifest_path.with_file_name("").into(),
+                });
+                continue;
+            }
+            let folder = if target.is_example() { "examples" } else { "" };
+            let link = shell.create_dir(programs(shell).join(folder))?;
+            let link = link.join(target.name);
+            shell.remove_path(&link)?;
+            fs::hard_link(&path, &link).with_context(|| format!("linking {path}"))?;
+        }
+        tests.sort_by(|a, b| (&a.folder, &a.target).cmp(&(&b.folder, &b.target)));
+        Ok(tests)
+    }
+}
+
+/// The packages of the workspace.
+pub(crate) fn workspace(shell: &Shell) -> Result<Metadata> {
+    let mut command = MetadataCommand::new();
+    Ok(command.current_dir(shell.current_dir()).no_deps().exec()?)
+}
+
+/// The folder of the built programs. Cargo's own folder will not do: other builds replace its files.
+pub(crate) fn programs(shell: &Shell) -> PathBuf {
+    tools::target_dir(shell).join(PROGRAMS)
+}
+
+/// Builds `norikv`, and returns its path.
+pub(crate) fn norikv(shell: &Shell) -> Result<PathBuf> {
+    Part::Core.build_programs(shell)?;
+    Ok(programs(shell).join("norikv"))
+}
+
+/// The name of [`programs`] in the target directory.
+pub(crate) const PROGRAMS: &str = "tested";
+/// The examples enable the features of the dev-dependencies, as the tests do.
+const BUILD: [&str; 4] = ["build", "--profile=test", "--bins", "--examples"];
+
+#[test]
+fn the_default_build_has_no_mutants() {
+    let shell = tools::at_root().expect("the repository's root");
+    let format = "{lib} {f}";
+    let tree = |edges: &str| {
+        let tree = cmd!(shell, "cargo tree --edges {edges} --format {format}");
+        tree.quiet().read().expect("cargo resolves the features")
+    };
+    assert!(!tree("normal,build").contains("mutants"));
+    assert!(tree("all").contains("mutants"));
+}

@@ -1,0 +1,77 @@
+//! The checks that only compile: lints, and builds for other targets.
+
+use anyhow::{Result, ensure};
+use xshell::{Shell, cmd};
+
+use crate::{component, guests, tools};
+
+/// Lints the default members: the engine and the server.
+pub(crate) fn core(shell: &Shell) -> Result<()> {
+    Ok(cmd!(shell, "cargo clippy --all-targets -- -D warnings").run()?)
+}
+
+/// Lints the workspace, and the code behind features that `--workspace` does not enable.
+pub(crate) fn workspace(shell: &Shell) -> Result<()> {
+    cmd!(
+        shell,
+        "cargo clippy --workspace --all-targets -- -D warnings"
+    )
+    .run()?;
+    tools::ensure_targets(shell, &[tools::WASM_TARGET])?;
+    let components = component::COMPONENTS.map(|(_, package, features)| (package, features));
+    let guests = guests::DRAFTS.map(|draft| (guests::PACKAGE, draft));
+    for (package, features) in components.into_iter().chain(guests) {
+        let wasm = tools::WASM_TARGET;
+        cmd!(
+            shell,
+            "cargo clippy -p {package} --target {wasm} --features {features} -- -D warnings"
+        )
+        .run()?;
+    }
+    Ok(())
+}
+
+/// Builds every engine crate for targets without an operating system, one of them without 64-bit
+/// atomics.
+pub(crate) fn no_std(shell: &Shell) -> Result<()> {
+    tools::ensure_targets(shell, &tools::BARE_TARGETS)?;
+    let _debug = tools::without_debug_info(shell);
+    let mut packages = Vec::new();
+    for dir in shell.read_dir("engine-core")? {
+        if dir.is_dir()
+            && let Some(name) = dir.file_name().and_then(|name| name.to_str())
+        {
+            packages.push(format!("--package={name}"));
+        }
+    }
+    ensure!(!packages.is_empty(), "engine-core holds no crate");
+    let packages = &packages;
+    for target in tools::BARE_TARGETS {
+        cmd!(
+            shell,
+            "cargo build --quiet --lib {packages...} --target {target}"
+        )
+        .run()?;
+    }
+    Ok(())
+}
+
+/// Lints the engine's `nori-*` crates for the systems on which the tests cannot run.
+pub(crate) fn other_systems(shell: &Shell) -> Result<()> {
+    tools::ensure_targets(shell, &tools::OTHER_SYSTEMS)?;
+    let mut packages = Vec::new();
+    for dir in shell.read_dir("engine-core")? {
+        let name = dir.file_name().and_then(|name| name.to_str());
+        let name = name.filter(|name| name.starts_with("nori-"));
+        packages.extend(name.map(|name| format!("--package={name}")));
+    }
+    let packages = &packages;
+    for target in tools::OTHER_SYSTEMS {
+        cmd!(
+            shell,
+            "cargo clippy --quiet --lib {packages...} --target {target} -- -D warnings"
+        )
+        .run()?;
+    }
+    Ok(())
+}
