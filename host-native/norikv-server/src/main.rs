@@ -2,7 +2,6 @@
 //!
 //! **Invariant: the exit code says whether the command succeeded.** 0: success; 1: failure; 2:
 //! invalid command line; 3: an import that left out some lines.
-#![forbid(unsafe_code)]
 
 mod backup;
 mod cli;

@@ -4,6 +4,7 @@
 //! fail, this process ends the group in time. If this process is killed or stopped, the
 //! [`watchdog`] does.
 
+mod announce;
 mod group;
 mod job;
 mod terminal;

@@ -201,7 +201,9 @@ fn ctrl_c_also_stops_the_script_that_called_lock() {
 
 /// Runs `session` in `shell` on a terminal of its own. Returns the process and its keyboard.
 fn in_terminal(cluster: &Cluster, shell: &str, session: &str) -> (Child, ChildStdin) {
-    let mut script = Command::new("script");
+    // Tests that were started in the background inherit an ignored SIGINT.
+    let mut script = Command::new("env");
+    script.args(["--default-signal=INT", "script"]);
     script.args(["--quiet", "--return", "--command", session, "/dev/null"]);
     script.env("NORIKV", env!("CARGO_BIN_EXE_norikv"));
     script.env("NORIKV_DATA_DIR", cluster.folder.path());

@@ -50,7 +50,9 @@ impl Job {
         let token = format!("{}-{}", version.term.0, version.index.0);
         let mut command = Command::new(path);
         command.args(arguments).env("NORIKV_LOCK_VERSION", token);
+        watchdog.guard(&mut command, deadline)?;
         let child = command.process_group(0).spawn();
+        let child = child.inspect_err(|_| watchdog.dismiss());
         let child = child.with_context(|| format!("running {program}"))?;
         let group = Group(Pid::from_child(&child));
         watchdog.set_deadline(group, deadline);

@@ -5,6 +5,7 @@
 //! one, `lock` was killed. If no line comes before the deadline, `lock` is stopped or stuck.
 
 use std::io::Write;
+use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitCode, Stdio};
@@ -16,6 +17,7 @@ use rustix::time::{ClockId, clock_gettime};
 use tokio::io::{AsyncBufReadExt, BufReader, stdin};
 use tokio::time::{sleep, timeout};
 
+use super::announce;
 use super::group::{Group, POLL_INTERVAL};
 use crate::output;
 
@@ -56,9 +58,17 @@ impl Watchdog {
         self.send_order();
     }
 
+    /// Makes the child of `command` send the first deadline itself. Otherwise its program could run
+    /// unwatched if this process is killed right after the fork.
+    pub(super) fn guard(&self, command: &mut Command, deadline: Instant) -> Result<()> {
+        let input = self.process.stdin.as_ref().context("the input is a pipe")?;
+        let pipe = input.as_fd().try_clone_to_owned()?;
+        announce::before_exec(command, pipe, micros(deadline));
+        Ok(())
+    }
+
     pub(super) fn set_deadline(&mut self, group: Group, deadline: Instant) {
-        let at = now() + deadline.saturating_duration_since(Instant::now());
-        self.order = format!("{} {}\n", group.0.as_raw_nonzero(), at.as_micros());
+        self.order = format!("{} {}\n", group.0.as_raw_nonzero(), micros(deadline));
         self.send_order();
     }
 
@@ -107,6 +117,11 @@ fn parse(line: &str) -> Option<(Group, Duration)> {
         .filter(|id| *id > 1)
         .and_then(Pid::from_raw)?;
     Some((Group(group), Duration::from_micros(micros.parse().ok()?)))
+}
+
+/// `deadline` on the clock of [`now`].
+fn micros(deadline: Instant) -> u128 {
+    (now() + deadline.saturating_duration_since(Instant::now())).as_micros()
 }
 
 /// The monotonic clock, which both processes share.
