@@ -7,13 +7,22 @@ mod binary;
 
 use std::path::Path;
 use std::process::Command;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde_json::Value;
 
 use binary::norikv;
 
+/// Lets one test at a time run a cluster. An unoptimised cluster under load needs a core, and its
+/// calls time out if it shares that core with another cluster.
+fn one_cluster() -> MutexGuard<'static, ()> {
+    static RUNNING: Mutex<()> = Mutex::new(());
+    RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 /// Runs a plan against `binary` and returns its report. The scratch folder of a failed run stays.
 fn carry_out(plan: &mut Command, binary: &Path) -> Value {
+    let _alone = one_cluster();
     let scratch = tempfile::tempdir().unwrap();
     plan.arg("--binary").arg(binary);
     let output = plan.arg("--dir").arg(scratch.path()).output().unwrap();
@@ -42,6 +51,7 @@ fn assert_every_call_was_answered(report: &Value) {
 
 #[test]
 fn a_short_run_with_every_fault_has_no_violation() {
+    let _alone = one_cluster();
     let scratch = tempfile::tempdir().unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"))
         .args(["--short", "--seed", "1", "--minutes", "0.4", "--json"])
@@ -109,6 +119,7 @@ fn the_plan_of_a_seed_is_printed_and_always_the_same() {
 
 #[test]
 fn writes_to_every_group_that_a_killed_node_led_resume() {
+    let _alone = one_cluster();
     let scratch = tempfile::tempdir().unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"))
         .args(["failover", "--kills", "4", "--json"])
