@@ -12,7 +12,8 @@ import { play, trace, withPage } from "./page.js";
 import { given, root } from "./serve.js";
 
 const FROM = 1;
-const TO = 200;
+// The page's button runs 200 seeds, and `cargo xtask nightly` compares them all.
+const TO = Number(process.env["NORIKV_COMPARED_SEEDS"] ?? 20);
 const COUNT = TO - FROM + 1;
 const STEPS = 2_000;
 
@@ -45,8 +46,8 @@ test(`${COUNT} faulty seeds keep every promise, each with a hash of its own`, ()
 
 test(`${COUNT} faulty seeds have the same hash in Chromium as in Node`, async () => {
   await withPage("?cluster=1&paused", async (page) => {
-    await page.getByRole("button", { name: `Run ${COUNT} seeds here` }).click();
-    await page.locator(`nori-proof li[data-seed="${TO}"]`).waitFor({ timeout: 600_000 });
+    await page.getByRole("button", { name: /^Run \d+ seeds here$/ }).click();
+    await page.locator(`nori-proof li[data-seed="${TO}"]`).waitFor({ timeout: COUNT * 15_000 });
     /** @type {Hashes} */
     const inChromium = {};
     const lines = await page.locator("nori-proof li").evaluateAll((lines) =>
@@ -56,7 +57,7 @@ test(`${COUNT} faulty seeds have the same hash in Chromium as in Node`, async ()
         violation: line.getAttribute("data-violation"),
       })),
     );
-    for (const { seed, hash, violation } of lines) {
+    for (const { seed, hash, violation } of lines.slice(0, COUNT)) {
       inChromium[seed] = hash;
       assert.equal(violation, "", `seed ${seed}`);
     }

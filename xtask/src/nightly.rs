@@ -92,6 +92,8 @@ pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
     steps.add("membership: figures of 10,000 members", || figures(shell));
     let name = format!("storage models: {} cases", options.cases);
     steps.add(name, || models(shell, options.cases));
+    steps.add("the store at every crash point", || crash_points(shell));
+    steps.add("200 seeds on every host", || every_host(shell));
     let name = format!("schemathesis: the HTTP routes, seed {from}");
     steps.add(name, move || schemathesis(shell, options, from));
     steps.add("the component ended anywhere", || ended_anywhere(shell));
@@ -213,6 +215,21 @@ fn models(shell: &Shell, cases: u64) -> Result<()> {
         "cargo test --quiet --profile ci -p nori-skiplist -p nori-lsm -p nori-sstable -p nori-wal"
     )
     .run()?)
+}
+
+/// The long scripts of the store's crash tests. The tests for a change run the short ones.
+fn crash_points(shell: &Shell) -> Result<()> {
+    Ok(cmd!(
+        shell,
+        "cargo test --quiet -p nori-lsm --test it exhaustive:: -- --ignored"
+    )
+    .run()?)
+}
+
+/// Compares the simulator's hashes in Node, in Chromium, under wasmtime and natively.
+fn every_host(shell: &Shell) -> Result<()> {
+    let _seeds = shell.push_env("NORIKV_COMPARED_SEEDS", "200");
+    Ok(cmd!(shell, "cargo xtask test --only Chromium --deny-skips").run()?)
 }
 
 /// Requests that are generated from the OpenAPI document, against real clusters.

@@ -390,7 +390,7 @@ fn everywhere(script: &Script) {
 }
 
 #[test]
-#[ignore = "takes minutes; `cargo xtask test` runs it"]
+#[ignore = "takes minutes; `cargo xtask nightly` runs it"]
 fn an_opening_after_any_crash_that_is_cut_anywhere_itself_gives_the_same_the_next_time() {
     let script = Script::new(vec![
         put(&[("a", "1")]),
@@ -409,13 +409,13 @@ fn a_short_run_survives_every_crash_point() {
 }
 
 #[test]
-#[ignore = "takes minutes; `cargo xtask test` runs it"]
+#[ignore = "takes minutes; `cargo xtask nightly` runs it"]
 fn a_run_with_compactions_and_manifests_survives_every_crash_point() {
     everywhere(&long());
 }
 
 #[test]
-#[ignore = "takes minutes; `cargo xtask test` runs it"]
+#[ignore = "takes minutes; `cargo xtask nightly` runs it"]
 fn deleted_ranges_operands_values_that_end_and_keyspaces_survive_every_crash_point() {
     everywhere(&everything());
 }
@@ -426,13 +426,13 @@ fn an_ingestion_survives_every_crash_point_whole_or_not_at_all() {
 }
 
 #[test]
-#[ignore = "takes minutes; `cargo xtask test` runs it"]
+#[ignore = "takes minutes; `cargo xtask nightly` runs it"]
 fn a_run_with_values_in_value_files_survives_every_crash_point() {
     everywhere(&long().separated());
 }
 
 #[test]
-#[ignore = "takes minutes; `cargo xtask test` runs it"]
+#[ignore = "takes minutes; `cargo xtask nightly` runs it"]
 fn all_that_can_be_done_with_values_in_value_files_survives_every_crash_point() {
     everywhere(&everything().separated());
     everywhere(&ingesting().separated());

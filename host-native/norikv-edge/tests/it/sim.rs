@@ -1,5 +1,5 @@
 //! The simulator in a component gives the same hashes as natively. The page's tests compare the
-//! same 200 seeds in Node, in Chromium and with the command.
+//! same seeds in Node, in Chromium and with the command, and 200 in `cargo xtask nightly`.
 
 use std::ops::RangeInclusive;
 
@@ -8,10 +8,10 @@ use norikv_edge::{Simulator, deterministic_engine};
 use crate::component;
 
 /// The seeds that are compared on every host.
-const SEEDS: RangeInclusive<u64> = 1..=200;
+const SEEDS: RangeInclusive<u64> = 1..=20;
 
 #[test]
-fn two_hundred_seeds_give_the_native_hashes_under_wasmtime() {
+fn twenty_seeds_give_the_native_hashes_under_wasmtime() {
     let engine = deterministic_engine().expect("wasmtime runs here");
     let bytes = component("norikv_sim.wasm");
     let mut simulator = Simulator::new(&engine, &bytes).expect("the component opens");
