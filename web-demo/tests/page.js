@@ -111,10 +111,11 @@ export async function settledLeader(page) {
  * @param {number} node
  */
 export async function committed(page, node) {
-  const cells = page.locator(`nori-logs td[data-node="${node}"][data-committed="true"]`);
-  const indexes = await cells.evaluateAll((cells) =>
-    cells.map((cell) => Number(cell.parentElement?.querySelector("th")?.textContent)),
-  );
+  // One call finds and reads the cells. Between two calls, a frame can replace them.
+  const indexes = await page.locator("nori-logs").evaluate((logs, selector) => {
+    const cells = Array.from(logs.shadowRoot?.querySelectorAll(selector) ?? []);
+    return cells.map((cell) => Number(cell.parentElement?.querySelector("th")?.textContent));
+  }, `td[data-node="${node}"][data-committed="true"]`);
   return Math.max(0, ...indexes);
 }
 
