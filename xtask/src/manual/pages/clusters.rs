@@ -96,7 +96,7 @@ pub(super) const HTTP: Page = Page {
                 Alone,
                 Smaller(
                     "schemathesis",
-                    "schemathesis --from 1 --examples 3 --binary $TARGET/ci/norikv",
+                    "schemathesis --from 1 --examples 3 --binary $TARGET/tested/norikv",
                 ),
                 Then("said 'no finding'"),
             ],
