@@ -17,9 +17,9 @@ use crate::setup::{Missing, Tool};
 /// One step of a proof.
 pub(crate) struct Step<'a> {
     name: String,
-    /// Without one of these the step is skipped.
+    /// The step is skipped if one of these tools is missing.
     needs: Vec<Tool>,
-    /// Without one of these the step skips a part of itself.
+    /// The step runs without these tools, but omits the checks that use them.
     uses: Vec<Tool>,
     run: Box<dyn Fn() -> Result<()> + 'a>,
 }

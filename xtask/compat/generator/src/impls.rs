@@ -122,7 +122,7 @@ fn is_ignored(syntax: &Syntax<'_>, path: &Path) -> bool {
     summary.is_some_and(|it| IGNORED.contains(&&*it.path.join("::")))
 }
 
-/// A type's name for the list of what is left out.
+/// Names `ty` in the list of omitted items.
 fn describe(syntax: &Syntax<'_>, ty: &Type) -> String {
     let fallback = |_| format!("a type of {}", syntax.library.package);
     syntax.ty(ty).unwrap_or_else(fallback)

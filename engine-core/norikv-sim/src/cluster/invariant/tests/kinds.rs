@@ -193,18 +193,20 @@ fn halt(broken: bool) -> Checked {
 
 fn foreign_value(broken: bool) -> Checked {
     let world = running();
-    let answer = match broken {
-        true => value(Bytes::from_static(b"no client writes this")),
-        false => valid_value(&world),
+    let answer = if broken {
+        value(Bytes::from_static(b"no client writes this"))
+    } else {
+        valid_value(&world)
     };
     answers(world, GET, Ok(answer))
 }
 
 /// A read is refused with an error that a retry mends, or with one that blames the request.
 fn refusal(broken: bool) -> Checked {
-    let kind = match broken {
-        true => ErrorKind::Invalid,
-        false => ErrorKind::NoLeader,
+    let kind = if broken {
+        ErrorKind::Invalid
+    } else {
+        ErrorKind::NoLeader
     };
     answers(running(), GET, Err(Failure::refused(kind, "refused")))
 }
@@ -213,9 +215,10 @@ fn refusal(broken: bool) -> Checked {
 fn late_value(broken: bool) -> Checked {
     let mut world = running();
     world.clients.all_ended = true;
-    let answer = match broken {
-        true => valid_value(&world),
-        false => Answer::Absent,
+    let answer = if broken {
+        valid_value(&world)
+    } else {
+        Answer::Absent
     };
     answers(world, LOOK, Ok(answer))
 }
