@@ -23,6 +23,7 @@ mod event;
 mod io;
 mod mismatch;
 mod node;
+mod parts;
 mod ports;
 mod state_machine;
 mod status;

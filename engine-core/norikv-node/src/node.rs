@@ -40,34 +40,8 @@
 //! | asleep | quiescent: an idle group sends no heartbeats and has no timers |
 //! | in doubt | damage in the log may have destroyed the replica's latest term or vote |
 
-mod admin;
-mod calls;
-mod forwarding;
-mod founding;
-mod lifecycle;
-mod limits;
-mod liveness;
-mod local_replica;
-mod map;
 mod members;
-mod metrics;
-#[cfg(feature = "mutants")]
-mod mutants;
-mod pending;
 mod raft_io;
-mod readiness;
-mod reads;
-mod recovery;
-mod relays;
-mod release;
-mod replicated_time;
-mod report;
-mod retention;
-mod scans;
-mod scrub;
-mod snapshots;
-mod time_history;
-mod watches;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -77,21 +51,22 @@ use nori_observe::Meter;
 use nori_raft as raft;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, WallMs};
 
-use self::forwarding::SeenRequests;
-use self::founding::Founding;
-use self::lifecycle::{Completed, Lifecycle};
-use self::liveness::Liveness;
-use self::local_replica::LocalReplica;
-use self::map::MapCopy;
-use self::metrics::NodeMetrics;
-use self::pending::{PendingId, PendingRequests, ScanId};
-use self::relays::Relays;
-use self::scans::ScatterGather;
-use self::scrub::Scrub;
-use self::snapshots::Snapshots;
-use self::watches::Watches;
 use crate::adapters::{PlacementRouter, SwimMembership};
 use crate::driver::Stored;
+use crate::parts::context::metrics::NodeMetrics;
+use crate::parts::founding::Founding;
+use crate::parts::lifecycle::{Completed, Lifecycle};
+use crate::parts::liveness::Liveness;
+use crate::parts::map::MapCopy;
+use crate::parts::replicas::local_replica;
+use crate::parts::replicas::local_replica::LocalReplica;
+use crate::parts::requests::forwarding::SeenRequests;
+use crate::parts::requests::pending::{PendingId, PendingRequests, ScanId};
+use crate::parts::requests::relays::Relays;
+use crate::parts::scans::ScatterGather;
+use crate::parts::scrub::Scrub;
+use crate::parts::snapshots::Snapshots;
+use crate::parts::watches::Watches;
 use crate::wire::FrameWriter;
 use crate::{Error, Event, Input, Membership, NodeConfig, Output, PortError, Pressure, Router};
 
@@ -115,45 +90,45 @@ use crate::{Error, Event, Input, Membership, NodeConfig, Output, PortError, Pres
 ///    twice, nor to a later start of the receiver.
 #[derive(Debug)]
 pub struct Node {
-    config: NodeConfig,
+    pub(crate) config: NodeConfig,
     /// The time of the newest input.
-    now: Mono,
-    router: Box<dyn Router>,
-    membership: Box<dyn Membership>,
-    replicas: BTreeMap<GroupId, Box<LocalReplica>>,
+    pub(crate) now: Mono,
+    pub(crate) router: Box<dyn Router>,
+    pub(crate) membership: Box<dyn Membership>,
+    pub(crate) replicas: BTreeMap<GroupId, Box<LocalReplica>>,
     /// Raft settings and the configuration that the replicas share.
-    common: Arc<raft::Common>,
+    pub(crate) common: Arc<raft::Common>,
     /// Groups whose Raft may have outputs.
-    dirty: BTreeSet<GroupId>,
-    requests: PendingRequests,
-    scans: BTreeMap<ScanId, ScatterGather>,
-    scans_next: u64,
-    watches: Watches,
+    pub(crate) dirty: BTreeSet<GroupId>,
+    pub(crate) requests: PendingRequests,
+    pub(crate) scans: BTreeMap<ScanId, ScatterGather>,
+    pub(crate) scans_next: u64,
+    pub(crate) watches: Watches,
     /// The host's last report of the time of day, and when it came.
-    wall: Option<(Mono, WallMs)>,
+    pub(crate) wall: Option<(Mono, WallMs)>,
     /// Reads that wait for a tick, which advances their group's replicated time.
-    ticks: BTreeMap<GroupId, alloc::vec::Vec<PendingId>>,
+    pub(crate) ticks: BTreeMap<GroupId, alloc::vec::Vec<PendingId>>,
     /// The last known leaders of groups that have no replica here.
-    leader_hints: BTreeMap<GroupId, NodeId>,
-    relays: Relays,
+    pub(crate) leader_hints: BTreeMap<GroupId, NodeId>,
+    pub(crate) relays: Relays,
     /// Peers to which there is no connection.
-    down: BTreeSet<NodeId>,
-    seen: SeenRequests,
-    snapshots: Snapshots,
-    liveness: Liveness,
-    scrub: Scrub,
+    pub(crate) down: BTreeSet<NodeId>,
+    pub(crate) seen: SeenRequests,
+    pub(crate) snapshots: Snapshots,
+    pub(crate) liveness: Liveness,
+    pub(crate) scrub: Scrub,
     /// Bytes of log not yet flushed, over all groups.
-    unflushed_bytes: u64,
-    lifecycle: Lifecycle,
-    founding: Founding,
-    map: MapCopy,
-    frames: FrameWriter,
-    outbox: VecDeque<Output>,
-    metrics: NodeMetrics,
-    pressure: Pressure,
+    pub(crate) unflushed_bytes: u64,
+    pub(crate) lifecycle: Lifecycle,
+    pub(crate) founding: Founding,
+    pub(crate) map: MapCopy,
+    pub(crate) frames: FrameWriter,
+    pub(crate) outbox: VecDeque<Output>,
+    pub(crate) metrics: NodeMetrics,
+    pub(crate) pressure: Pressure,
     /// A flush was requested, and none has completed since.
-    flush_asked: bool,
-    halted: Option<PortError>,
+    pub(crate) flush_asked: bool,
+    pub(crate) halted: Option<PortError>,
 }
 
 impl Node {
@@ -445,7 +420,7 @@ impl Node {
     }
 
     /// Stops the node permanently, so that it never acknowledges a write that is not durable.
-    fn halt(&mut self, error: PortError) {
+    pub(crate) fn halt(&mut self, error: PortError) {
         self.emit_event(Event::Halted(error.clone()));
         self.metrics.halted.set(1);
         self.dirty.clear();
@@ -453,7 +428,7 @@ impl Node {
         self.fail_all();
     }
 
-    fn emit_event(&mut self, event: Event) {
+    pub(crate) fn emit_event(&mut self, event: Event) {
         self.metrics.observe(&event);
         self.outbox.push_back(Output::Event(event));
     }
@@ -464,7 +439,7 @@ impl Node {
 const OUTBOX_KEPT: usize = 128;
 
 /// All possible groups. The map's group is last.
-fn all_groups(router: &dyn Router) -> impl Iterator<Item = GroupId> + use<> {
+pub(crate) fn all_groups(router: &dyn Router) -> impl Iterator<Item = GroupId> + use<> {
     (0..router.groups()).map(GroupId).chain([GroupId::MAP])
 }
 

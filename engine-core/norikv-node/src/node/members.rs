@@ -8,7 +8,7 @@ use super::{Node, all_groups};
 use crate::{Event, Member, MemberState, MembershipOutput, Output};
 
 impl Node {
-    pub(super) fn drain_membership(&mut self) {
+    pub(crate) fn drain_membership(&mut self) {
         while let Some(output) = self.membership.poll_output() {
             match output {
                 MembershipOutput::Send { to, .. } if self.founding.refuses(to) => {}
@@ -32,7 +32,7 @@ impl Node {
         self.metrics.members(&members);
     }
 
-    pub(super) fn peer_up(&mut self, peer: NodeId, introduction: Option<&Bytes>) {
+    pub(crate) fn peer_up(&mut self, peer: NodeId, introduction: Option<&Bytes>) {
         if !self.handle_introduction(peer, introduction) {
             self.down.insert(peer);
             return;
@@ -45,7 +45,7 @@ impl Node {
     }
 
     /// The connection is lost: requests that were forwarded to that node may never be answered.
-    pub(super) fn peer_down(&mut self, peer: NodeId) {
+    pub(crate) fn peer_down(&mut self, peer: NodeId) {
         self.down.insert(peer);
         self.map_peer_down(peer);
         self.mark_unreachable(peer);
@@ -74,7 +74,7 @@ impl Node {
         }
     }
 
-    pub(super) fn resume_all_parked(&mut self) {
+    pub(crate) fn resume_all_parked(&mut self) {
         for group in all_groups(&*self.router) {
             self.resume_parked(group);
         }

@@ -9,16 +9,16 @@ use nori_raft::{self as raft, Body};
 use norikv_types::{Applied, ErrorKind, GroupId, Version};
 
 use super::Node;
-use super::lifecycle::Completed;
+use crate::parts::lifecycle::Completed;
 #[cfg(feature = "mutants")]
-use super::mutants;
-use super::pending::{PendingId, Stage};
-use super::replicated_time::newest_stamp;
+use crate::parts::mutants;
+use crate::parts::requests::pending::{PendingId, Stage};
+use crate::parts::time::newest_stamp;
 use crate::wire::{Item, Work};
 use crate::{Answer, Decided, Event, Failure, Lane, Outcome, Output};
 
 impl Node {
-    pub(super) fn raft_input(&mut self, group: GroupId, input: raft::Input) {
+    pub(crate) fn raft_input(&mut self, group: GroupId, input: raft::Input) {
         let Some(replica) = self.replicas.get_mut(&group) else {
             return;
         };
@@ -38,7 +38,7 @@ impl Node {
         self.dirty.insert(group);
     }
 
-    pub(super) fn drain_raft(&mut self, group: GroupId) {
+    pub(crate) fn drain_raft(&mut self, group: GroupId) {
         while let Some(output) = self
             .replicas
             .get_mut(&group)
@@ -188,7 +188,7 @@ impl Node {
         }
     }
 
-    pub(super) fn handle_applied(&mut self, id: GroupId, results: &[Decided]) {
+    pub(crate) fn handle_applied(&mut self, id: GroupId, results: &[Decided]) {
         let (Some(first), Some(last)) = (results.first(), results.last()) else {
             unreachable!("an apply has entries and tells of each");
         };
@@ -254,7 +254,7 @@ impl Node {
 
     /// Advances the applied index to a snapshot at `at`. The outcomes of proposals up to there are
     /// unknown.
-    pub(super) fn skip_to_snapshot(&mut self, id: GroupId, at: Version) {
+    pub(crate) fn skip_to_snapshot(&mut self, id: GroupId, at: Version) {
         let Some(replica) = self.replicas.get_mut(&id) else {
             return;
         };
@@ -279,7 +279,7 @@ impl Node {
 
     /// Handles an attempt whose outcome will never be known: retries the request if that is safe,
     /// and fails it otherwise.
-    pub(super) fn handle_lost_attempt(&mut self, id: PendingId, why: &str) {
+    pub(crate) fn handle_lost_attempt(&mut self, id: PendingId, why: &str) {
         let Some(pending) = self.requests.get_mut(id) else {
             return;
         };

@@ -1,0 +1,3 @@
+//! What every part uses.
+
+pub(crate) mod metrics;

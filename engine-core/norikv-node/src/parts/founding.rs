@@ -1,0 +1,489 @@
+//! Bootstraps a cluster, and decides which peers this node accepts.
+//!
+//! **Invariant: a node whose directory is empty holds no replica and votes for nobody until it
+//! knows whether the cluster exists.** It becomes a founder only after every other node has
+//! answered, since this node started, that it is undecided too, or that it counts this directory
+//! among the founders. If any node answers that the cluster exists without this directory, this
+//! node joins instead. It then holds only the replicas that leaders invite it to.
+//!
+//! Why no vote is forgotten: every data directory has a unique id, and a node stores the ids of all
+//! founders before its first vote. That list cannot name a directory that is made later. So a node
+//! that voted and then lost its disk is refused as a founder by every other founder. An empty node
+//! founds a cluster again only if every directory that ever voted is lost; then every acknowledged
+//! write is lost too.
+//!
+//! A node may crash at any step: a directory keeps its id, and an undecided one has promised
+//! nothing. With [`InitialCluster::New`] the operator vouches that there is no cluster yet, and a
+//! majority of answers is enough.
+//!
+//! **The group of the cluster's map is founded in the same way**, once all initial nodes support
+//! maps. A node votes in that group as a founder only after each initial node has reported, since
+//! this node started, that it knows of no such group yet, or that it counts this directory among
+//! its founders.
+//!
+//! **Nodes with different settings ignore each other**: they would place keys and count majorities
+//! differently. Each introduces itself on every connection before its first frame.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use bytes::Bytes;
+use nori_raft as raft;
+use norikv_types::{ErrorKind, GroupId, Mono, NodeId, WallMs};
+
+#[cfg(feature = "mutants")]
+use super::mutants;
+use super::replicas::local_replica::LocalReplica;
+use crate::config::VERSION;
+use crate::mismatch::Ids;
+use crate::node::Node;
+use crate::wire::{Introduction, Item, Reply, Request};
+use crate::{
+    Beginning, Directory, DirectoryId, Event, Failure, FoundingRole, InitialCluster, Lane,
+    Mismatch, NodeConfig, Output, Setting,
+};
+
+/// The peers' introductions, and the progress of the decision to found or join.
+#[derive(Debug)]
+pub(crate) struct Founding {
+    peers: BTreeMap<NodeId, Peer>,
+    /// When this node started.
+    since: Mono,
+    /// When to ask the peers again; `None` after the decision.
+    ask_at: Option<Mono>,
+    /// The decision is being made durable.
+    settling: Option<Directory>,
+    /// The nodes whose answers are missing, as last reported.
+    awaited: Vec<NodeId>,
+    /// Whether this node has founded the map's group since it started.
+    founded_map: bool,
+}
+
+/// Another node, as it introduced itself on its last connection.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Peer {
+    /// It runs the first release, which has no introductions. It founded the cluster, or joined.
+    Legacy,
+    /// It belongs to this node's cluster.
+    Known(Introduction),
+    /// It was refused because of this mismatch.
+    Refused(Mismatch),
+}
+
+impl Founding {
+    pub(crate) fn new(config: &NodeConfig, now: Mono) -> Self {
+        let undecided = config.directory.standing == FoundingRole::Undecided;
+        Self {
+            peers: BTreeMap::new(),
+            since: now,
+            ask_at: undecided.then(|| now + ASK_AGAIN),
+            settling: None,
+            awaited: Vec::new(),
+            founded_map: false,
+        }
+    }
+
+    pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
+        self.ask_at
+    }
+
+    /// The highest cluster version that a peer supports; 0 if it has not reported one.
+    pub(crate) fn version_of(&self, peer: NodeId) -> u16 {
+        match self.peers.get(&peer) {
+            Some(Peer::Known(introduction)) => introduction.version_max,
+            Some(Peer::Legacy) => 1,
+            Some(Peer::Refused(_)) | None => 0,
+        }
+    }
+
+    /// Whether a peer's release supports maps.
+    pub(crate) fn understands_maps(&self, peer: NodeId) -> bool {
+        self.version_of(peer) >= VERSION
+    }
+
+    /// Whether a node without a map has evidence that the cluster has none yet. An empty directory
+    /// is no evidence, and neither is a founder's missing copy of the map.
+    pub(crate) fn precedes_map(&self, directory: &Directory) -> bool {
+        if directory.has_map() {
+            return self.founded_map;
+        }
+        let reports_no_map = |peer: &Peer| match peer {
+            Peer::Legacy => true,
+            Peer::Known(Introduction { directory, .. }) => {
+                directory.standing == FoundingRole::Founder && !directory.has_map()
+            }
+            Peer::Refused(_) => false,
+        };
+        match directory.standing {
+            FoundingRole::Undecided => false,
+            FoundingRole::Founder => true,
+            FoundingRole::Joined => self.peers.values().any(reports_no_map),
+        }
+    }
+
+    /// Whether the peer was refused. Nothing is sent to such a peer.
+    pub(crate) fn refuses(&self, peer: NodeId) -> bool {
+        matches!(self.peers.get(&peer), Some(Peer::Refused(_)))
+    }
+}
+
+impl Node {
+    /// Whether this node has yet to decide between founding a cluster and joining one.
+    pub(crate) fn is_undecided(&self) -> bool {
+        self.config.directory.standing == FoundingRole::Undecided
+    }
+
+    /// A peer introduced itself; `None`: it runs the first release. Returns whether it is accepted.
+    pub(crate) fn handle_introduction(
+        &mut self,
+        from: NodeId,
+        introduction: Option<&Bytes>,
+    ) -> bool {
+        let peer = match introduction.map(|bytes| Introduction::decode(bytes)) {
+            None => match self.too_old(1) {
+                Some(setting) => Peer::Refused(self.refusal(from, setting, None)),
+                None => Peer::Legacy,
+            },
+            Some(introduction) => match self.mismatch(from, introduction.as_ref()) {
+                Some(mismatch) => Peer::Refused(mismatch),
+                None => introduction.map_or(Peer::Legacy, Peer::Known),
+            },
+        };
+        let before = self.founding.peers.insert(from, peer.clone());
+        match peer {
+            Peer::Refused(mismatch) => {
+                if before != Some(Peer::Refused(mismatch.clone())) {
+                    self.emit_event(Event::PeerRefused(mismatch));
+                }
+                false
+            }
+            Peer::Legacy | Peer::Known(_) => {
+                self.decide();
+                true
+            }
+        }
+    }
+
+    /// The first setting in which a peer differs from this node.
+    fn mismatch(&self, from: NodeId, theirs: Option<&Introduction>) -> Option<Mismatch> {
+        #[cfg(feature = "mutants")]
+        if mutants::hears_other_clusters() {
+            return None;
+        }
+        let ours = Introduction::of(&self.config);
+        let setting = match theirs {
+            None => Setting::Unreadable,
+            Some(theirs) if theirs.nodes != ours.nodes => Setting::Nodes {
+                theirs: theirs.nodes.clone(),
+                ours: ours.nodes,
+            },
+            Some(theirs) if theirs.groups != ours.groups => Setting::Groups {
+                theirs: theirs.groups,
+                ours: ours.groups,
+            },
+            Some(theirs) if theirs.replication != ours.replication => Setting::Replication {
+                theirs: theirs.replication,
+                ours: ours.replication,
+            },
+            Some(theirs) if self.begins_elsewhere(from, theirs) => Setting::Beginning {
+                theirs: theirs.beginning,
+                ours: ours.beginning,
+            },
+            Some(theirs) if self.founded_another(from, &theirs.directory) => Setting::Founding,
+            Some(theirs) => self.too_old(theirs.version_max)?,
+        };
+        let undecided = theirs.map(|own| own.directory.standing == FoundingRole::Undecided);
+        let wrong = match (undecided, self.is_undecided()) {
+            (Some(true), false) => Some(from),
+            (Some(false), true) => Some(self.config.id),
+            _ => None,
+        };
+        Some(self.refusal(from, setting, wrong))
+    }
+
+    const fn refusal(&self, peer: NodeId, setting: Setting, wrong: Option<NodeId>) -> Mismatch {
+        Mismatch {
+            peer,
+            node: self.config.id,
+            setting,
+            wrong,
+        }
+    }
+
+    /// The mismatch if the cluster's version is above `theirs`, the highest that a peer supports.
+    fn too_old(&self, theirs: u16) -> Option<Setting> {
+        let cluster = self.version();
+        (theirs < cluster).then_some(Setting::Version { theirs, cluster })
+    }
+
+    /// Whether a peer and this node are both initial nodes and have different [`Beginning`]s. Nodes
+    /// that join later need none.
+    fn begins_elsewhere(&self, from: NodeId, theirs: &Introduction) -> bool {
+        let made_with = |node| self.config.nodes.contains(&node);
+        made_with(from) && made_with(self.config.id) && theirs.beginning != self.config.beginning
+    }
+
+    /// Whether a peer and this node are founders, and one of them has recorded another directory
+    /// for its counterpart.
+    fn founded_another(&self, from: NodeId, theirs: &Directory) -> bool {
+        let ours = &self.config.directory;
+        let founders = [ours, theirs].map(|directory| directory.standing == FoundingRole::Founder);
+        let contradicts = |of: &Directory, node, id| {
+            let mut named = of.founders.iter();
+            named.any(|(other, named)| *other == node && *named != id)
+        };
+        founders == [true; 2]
+            && (contradicts(ours, from, theirs.id) || contradicts(theirs, self.config.id, ours.id))
+    }
+
+    /// Whether this node accepts frames and packets from a peer.
+    pub(crate) fn accepts_peer(&self, from: NodeId) -> bool {
+        let peer = self.founding.peers.get(&from);
+        matches!(peer, Some(Peer::Legacy | Peer::Known(_)))
+    }
+
+    /// Handles an item while this node is undecided. Peers that have decided may send any kind.
+    pub(crate) fn item_while_undecided(&mut self, from: NodeId, item: Item) {
+        match item {
+            Item::Introduction { bytes, asks } => self.handle_reintroduction(from, &bytes, asks),
+            Item::Request(Request { token, boot, .. }) => {
+                let item = Item::Reply(Reply {
+                    token,
+                    boot,
+                    leader: None,
+                    result: Err(self.undecided_failure(ErrorKind::NotLeader)),
+                });
+                self.frames.push(from, Lane::Forward, &item);
+            }
+            _ => {}
+        }
+    }
+
+    /// A peer introduces itself again, with its present state.
+    pub(crate) fn handle_reintroduction(&mut self, from: NodeId, bytes: &Bytes, asks: bool) {
+        if self.handle_introduction(from, Some(bytes)) && asks {
+            self.introduce_to(from, false);
+        }
+    }
+
+    fn introduce_to(&mut self, to: NodeId, asks: bool) {
+        let bytes = self.config.introduction();
+        let item = Item::Introduction { bytes, asks };
+        self.frames.push(to, Lane::Control, &item);
+    }
+
+    /// Decides whether this node founds the cluster or joins it, if enough peers have answered.
+    /// Then decides the same for the map's group.
+    pub(crate) fn decide(&mut self) {
+        if self.founding.settling.is_some() {
+            return;
+        }
+        let mut directory = self.config.directory.clone();
+        if self.is_undecided() {
+            let Some((role, founders)) = self.decision() else {
+                return;
+            };
+            directory.standing = role;
+            directory.founders = founders;
+        }
+        directory.map_founders = match self.map_founders() {
+            Some(founders) => founders,
+            None if self.is_undecided() => Vec::new(),
+            None => return,
+        };
+        self.founding.settling = Some(directory.clone());
+        self.outbox.push_back(Output::Settle(directory));
+    }
+
+    fn decision(&self) -> Option<(FoundingRole, Vec<(NodeId, DirectoryId)>)> {
+        let (own, id) = (self.config.id, self.config.directory.id);
+        let mut heard = BTreeMap::from([(own, id)]);
+        // The list of founders from the first peer that reports a non-empty one.
+        let mut told = Vec::new();
+        let mut exists_without = self.config.initial_cluster == InitialCluster::Existing;
+        for (peer, said) in &self.founding.peers {
+            let directory = match said {
+                Peer::Refused(_) => continue,
+                Peer::Legacy => {
+                    exists_without = true;
+                    continue;
+                }
+                Peer::Known(introduction) => &introduction.directory,
+            };
+            // The answers of nodes that joined later show only that the cluster exists.
+            if self.config.nodes.contains(peer) {
+                heard.insert(*peer, directory.id);
+            }
+            let decided = directory.standing != FoundingRole::Undecided;
+            exists_without |= decided && !directory.names(own, id);
+            if told.is_empty() {
+                told.clone_from(&directory.founders);
+            }
+        }
+        let nodes = self.config.nodes.len();
+        let enough = match self.config.initial_cluster {
+            InitialCluster::New => heard.len() > nodes / 2,
+            InitialCluster::Unknown | InitialCluster::Existing => heard.len() == nodes,
+        };
+        #[cfg(feature = "mutants")]
+        if mutants::founds_unasked() {
+            return Some((FoundingRole::Founder, heard.into_iter().collect()));
+        }
+        if exists_without {
+            return Some((FoundingRole::Joined, told));
+        }
+        let founders = match told.is_empty() {
+            true => heard.into_iter().collect(),
+            false => told,
+        };
+        enough.then_some((FoundingRole::Founder, founders))
+    }
+
+    /// The founding directories of the map's group, once they are known for certain.
+    fn map_founders(&self) -> Option<Vec<(NodeId, DirectoryId)>> {
+        let Directory { id, .. } = self.config.directory;
+        if self.config.version_max < VERSION || self.config.directory.has_map() {
+            return None;
+        }
+        let own = (self.config.id, id);
+        let mut heard = BTreeMap::from([own]);
+        let mut told = &Vec::new();
+        for (peer, said) in &self.founding.peers {
+            let Peer::Known(introduction) = said else {
+                continue;
+            };
+            let directory = &introduction.directory;
+            if directory.has_map() && !directory.map_founders.contains(&own) {
+                return Some(directory.map_founders.clone());
+            }
+            if introduction.version_max >= VERSION {
+                heard.insert(*peer, directory.id);
+            }
+            if told.is_empty() {
+                told = &directory.map_founders;
+            }
+        }
+        if !self
+            .config
+            .nodes
+            .iter()
+            .all(|node| heard.contains_key(node))
+        {
+            return None;
+        }
+        Some(match told.is_empty() {
+            true => heard.into_iter().collect(),
+            false => told.clone(),
+        })
+    }
+
+    /// Puts the decision into effect once it is durable. A founder starts its replicas.
+    pub(crate) fn handle_settled(&mut self) {
+        let Some(directory) = self.founding.settling.take() else {
+            unreachable!("nothing was to be settled");
+        };
+        let role = directory.standing;
+        let before = core::mem::replace(&mut self.config.directory, directory);
+        if before.standing == FoundingRole::Undecided {
+            self.founding.ask_at = None;
+            self.emit_event(Event::Settled(role));
+            if role == FoundingRole::Founder {
+                self.begin_founding_replicas((0..self.router.groups()).map(GroupId));
+            }
+        }
+        if self.config.directory.has_map() {
+            self.begin_map();
+        }
+        self.decide();
+    }
+
+    /// Starts this node's replica of the map's group, if the node is one of the group's founders.
+    fn begin_map(&mut self) {
+        let Directory {
+            id, map_founders, ..
+        } = &self.config.directory;
+        if map_founders.contains(&(self.config.id, *id)) {
+            self.founding.founded_map = true;
+            self.emit_event(Event::MapFounded);
+            self.begin_founding_replicas([GroupId::MAP]);
+        }
+        self.poll_map_soon();
+    }
+
+    fn begin_founding_replicas(&mut self, groups: impl IntoIterator<Item = GroupId>) {
+        // If all nodes start together, the first election timeout counts from the start, as later
+        // ones count from the leader's last message.
+        let soon = self.now.since(self.founding.since) < self.config.raft.election_timeout_min;
+        let now = if soon { self.founding.since } else { self.now };
+        for id in groups {
+            let plan = self.router.replicas(id);
+            if !plan.contains(&self.config.id) {
+                continue;
+            }
+            // The host has already stored this state, with `driver::begin`.
+            let beginning = self.config.beginning.filter(|_| id != GroupId::MAP);
+            let restored = beginning.map_or_else(raft::Restored::fresh, Beginning::replica);
+            match LocalReplica::new(&self.config, &self.common, id, plan, restored, now) {
+                Ok(mut replica) => {
+                    replica.restore_time(beginning.map_or(WallMs(0), |begun| begun.time), now);
+                    self.metrics.starts_at(id, replica.raft.commit_index());
+                    self.replicas.insert(id, replica.into());
+                    self.dirty.insert(id);
+                }
+                Err(error) => unreachable!("the settings were tried at the start: {error}"),
+            }
+        }
+    }
+
+    /// Asks the other nodes again, and reports those that have not answered.
+    pub(crate) fn ask_whether_cluster_exists(&mut self) {
+        if self.founding.ask_at.is_none_or(|at| self.now < at) {
+            return;
+        }
+        self.founding.ask_at = Some(self.now + ASK_AGAIN);
+        let known = |peer: &Peer| matches!(peer, Peer::Known(_));
+        let peers = self.founding.peers.iter();
+        let peers: Vec<NodeId> = peers
+            .filter(|(_, peer)| known(peer))
+            .map(|(id, _)| *id)
+            .collect();
+        for peer in peers {
+            self.introduce_to(peer, true);
+        }
+        let awaited = self.awaited();
+        let patient = self.now.since(self.founding.since) < TELL_AFTER;
+        if !patient && awaited != self.founding.awaited {
+            self.founding.awaited.clone_from(&awaited);
+            self.emit_event(Event::AwaitsPeers(awaited));
+        }
+    }
+
+    /// The nodes whose answers are missing.
+    fn awaited(&self) -> Vec<NodeId> {
+        let nodes = self.config.nodes.iter().copied();
+        let answers = |node: &NodeId| *node == self.config.id || self.accepts_peer(*node);
+        nodes.filter(|node| !answers(node)).collect()
+    }
+
+    /// The failure of a call that comes before the decision.
+    pub(crate) fn undecided_failure(&self, kind: ErrorKind) -> Failure {
+        let own = self.config.id;
+        let message = match self.awaited().as_slice() {
+            [] => format!("{own} is just about to begin"),
+            awaited => {
+                let awaited = Ids(awaited);
+                format!(
+                    "{own} has no data yet and waits to hear from nodes {awaited} whether the cluster exists"
+                )
+            }
+        };
+        Failure::refused(kind, message)
+    }
+}
+
+/// How often an undecided node asks again.
+const ASK_AGAIN: Duration = Duration::from_millis(500);
+/// After this time without a decision the operator is told which answers are missing.
+const TELL_AFTER: Duration = Duration::from_secs(2);

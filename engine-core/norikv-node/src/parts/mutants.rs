@@ -1,0 +1,71 @@
+//! Planted bugs of the node.
+//!
+//! Each hook changes nothing unless its [`Mutant`] is planted.
+
+use norikv_types::{GroupId, LogIndex, Mutant, Term, breaks};
+
+use crate::Decided;
+use crate::node::Node;
+
+/// Moves a watch's cursor past events that the watch has not read.
+pub(crate) fn watch_skips_unread() -> bool {
+    breaks(Mutant::WatchSkipsUnread)
+}
+
+/// Stamps a command with the wall clock, even if the replicated time is ahead of it.
+pub(crate) fn stamps_by_wall_clock() -> bool {
+    breaks(Mutant::StampsByWallClock)
+}
+
+/// Serves a read before its read index is applied.
+pub(crate) fn reads_before_applied() -> bool {
+    breaks(Mutant::ReadsBeforeApplied)
+}
+
+/// Lets a new replica count a vote that its removed predecessor requested.
+pub(crate) fn late_vote_counts() -> bool {
+    breaks(Mutant::LateVoteCounts)
+}
+
+/// Removes a replica although a later configuration in its log adds it again.
+pub(crate) fn old_removal_counts() -> bool {
+    breaks(Mutant::OldRemovalCounts)
+}
+
+/// Accepts a peer without comparing its settings.
+pub(crate) fn hears_other_clusters() -> bool {
+    breaks(Mutant::HearsOtherClusters)
+}
+
+/// Founds a cluster without waiting for the other nodes' answers.
+pub(crate) fn founds_unasked() -> bool {
+    breaks(Mutant::FoundsUnasked)
+}
+
+/// Lets groups sleep on after a peer has restarted.
+pub(crate) fn new_start_unnoticed() -> bool {
+    breaks(Mutant::NewStartUnnoticed)
+}
+
+/// Retries a write whose outcome is unknown, even without an idempotency key.
+pub(crate) fn proposes_lost_write_again() -> bool {
+    breaks(Mutant::LostWriteProposedAgain)
+}
+
+/// Erases a replica whose vote is in doubt without waiting for a confirmed leader.
+pub(crate) fn erase_voter_in_doubt(node: &mut Node, group: GroupId) {
+    if breaks(Mutant::ErasesVoterInDoubt) {
+        node.remove_replica(group);
+    }
+}
+
+/// Releases the log up to the applied index, flushed or not.
+pub(crate) fn unflushed_floor(applied: LogIndex) -> Option<LogIndex> {
+    breaks(Mutant::LogReleasedUnflushed).then_some(applied)
+}
+
+/// Treats any entry at a proposal's index as that proposal.
+pub(crate) fn term_of_other_entry(decided: Option<&Decided>) -> Option<Term> {
+    let decided = decided.filter(|_| breaks(Mutant::OutcomeByIndexAlone))?;
+    Some(decided.version.term)
+}

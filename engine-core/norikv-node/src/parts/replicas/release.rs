@@ -1,0 +1,94 @@
+//! Releases the log, and asks for flushes of the storage.
+
+use alloc::format;
+
+use nori_raft as raft;
+use norikv_types::{ErrorKind, GroupId, LogIndex};
+
+use crate::node::Node;
+use crate::parts::changes::replicas_of;
+use crate::{Answer, Event, Failure, Output};
+
+impl Node {
+    pub(crate) fn handle_flushed(&mut self, id: GroupId, index: LogIndex) {
+        self.flush_asked = false;
+        if let Some(replica) = self.replicas.get_mut(&id) {
+            replica.retention.flush(index);
+        }
+        self.count_unflushed(id);
+        self.release(id);
+    }
+
+    /// Releases entries that are applied and flushed, except those kept for followers and snapshot
+    /// transfers.
+    pub(crate) fn release(&mut self, id: GroupId) {
+        self.release_keeping(id, self.config.keep_log_bytes, self.config.keep_log_entries);
+    }
+
+    /// Releases damaged entries that cannot be repaired because the peers have released them. As
+    /// after a restart, they must be applied and flushed first. Until they are released, a leader
+    /// would apply nothing more.
+    pub(crate) fn release_unrepaired(&mut self, id: GroupId) {
+        let Some(replica) = self.replicas.get(&id) else {
+            return;
+        };
+        if replica.retention.flushed() < replica.applied.index && !self.flush_asked {
+            self.flush_asked = true;
+            self.outbox.push_back(Output::Flush);
+        }
+        self.release_keeping(id, 0, 0);
+    }
+
+    fn release_keeping(&mut self, id: GroupId, keep_bytes: u64, keep_entries: u64) {
+        let hold = self.snapshots.oldest_needed(id, self.now);
+        let Some(replica) = self.replicas.get_mut(&id) else {
+            return;
+        };
+        let Some(index) =
+            replica
+                .retention
+                .releasable(replica.applied.index, keep_bytes, keep_entries, hold)
+        else {
+            return;
+        };
+        replica.retention.release(index);
+        self.raft_input(id, raft::Input::Compact(index));
+        self.outbox.push_back(Output::ReleaseLog {
+            group: id,
+            up_to: index,
+        });
+        self.emit_event(Event::Released { group: id, index });
+    }
+
+    /// Updates the group's share of the node's unflushed bytes.
+    pub(crate) fn count_unflushed(&mut self, id: GroupId) {
+        let Some(replica) = self.replicas.get_mut(&id) else {
+            return;
+        };
+        let bytes = replica.retention.unflushed_bytes();
+        let before = core::mem::replace(&mut replica.unflushed_bytes, bytes);
+        self.unflushed_bytes = self.unflushed_bytes - before + bytes;
+    }
+
+    /// Requests a flush if the unflushed log exceeds its limit.
+    pub(crate) fn ask_for_flush(&mut self) {
+        if self.flush_asked {
+            return;
+        }
+        if self.unflushed_bytes > self.config.unflushed_bytes_max {
+            self.flush_asked = true;
+            self.outbox.push_back(Output::Flush);
+        }
+    }
+    /// Begins a flush, since a client asks for one.
+    pub(crate) fn flush_for_client(&mut self, group: GroupId) -> Result<Answer, Failure> {
+        let Some(replica) = self.replicas.get(&group) else {
+            let message = format!("{} has no replica of {group}", self.config.id);
+            return Err(Failure::refused(ErrorKind::Invalid, message));
+        };
+        // `flush_asked` stays as it is: if nothing is in memory, no completion of the flush is
+        // reported.
+        self.outbox.push_back(Output::Flush);
+        Ok(Answer::Replicas(replicas_of(replica)))
+    }
+}

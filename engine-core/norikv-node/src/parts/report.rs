@@ -1,0 +1,106 @@
+//! Reports the node's status.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use norikv_types::{GroupId, NodeId};
+
+use super::replicas::local_replica::LocalReplica;
+use crate::node::Node;
+use crate::{GroupStatus, Member, MemberState, NodeConfig, NodeStatus, ReplicaStatus};
+
+impl Node {
+    /// Whether it has a replica of a group.
+    #[must_use]
+    pub fn holds(&self, group: GroupId) -> bool {
+        self.replicas.contains_key(&group)
+    }
+
+    /// The node's view of itself and its cluster.
+    #[must_use]
+    pub fn status(&self) -> NodeStatus {
+        let groups = (0..self.router.groups()).map(GroupId);
+        let groups = groups.map(|group| self.group_status(group)).collect();
+        NodeStatus {
+            node: self.config.id,
+            cluster: self.config.cluster,
+            boot: self.config.boot,
+            ready: self.ready(),
+            halted: self.halted.is_some(),
+            calls: u32::try_from(self.requests.len()).unwrap_or(u32::MAX),
+            groups,
+            members: self.members(),
+            map: self.map_status(),
+            stored_bytes: 0,
+        }
+    }
+
+    pub(crate) fn group_status(&self, group: GroupId) -> GroupStatus {
+        GroupStatus {
+            group,
+            replicas: self.members_of(group),
+            leader: self.leader_of(group),
+            replica: self
+                .replicas
+                .get(&group)
+                .map(|replica| replica_status(replica)),
+        }
+    }
+
+    /// The members of a group by the local replica's configuration, or by the plan if there is
+    /// none.
+    fn members_of(&self, group: GroupId) -> Vec<NodeId> {
+        let replica = self.replicas.get(&group);
+        match replica.and_then(|replica| replica.raft.configuration()) {
+            Some(configuration) => configuration.members(),
+            None => self.plan_of(group).to_vec(),
+        }
+    }
+
+    /// The node's configuration.
+    #[must_use]
+    pub const fn config(&self) -> &NodeConfig {
+        &self.config
+    }
+
+    /// Every node of the cluster, in order of ids.
+    pub(crate) fn members(&self) -> Vec<Member> {
+        let mut members = self.membership.members();
+        if self.map().is_some() {
+            members.retain(|member| self.map.nodes.contains(&member.node));
+        }
+        for node in &self.map.nodes {
+            if !members.iter().any(|member| member.node == *node) {
+                members.push(Member {
+                    node: *node,
+                    state: MemberState::Unknown,
+                    incarnation: 0,
+                    metadata: Bytes::new(),
+                });
+            }
+        }
+        members.sort_by_key(|member| member.node);
+        members
+    }
+}
+
+fn replica_status(replica: &LocalReplica) -> ReplicaStatus {
+    let status = replica.raft.status();
+    ReplicaStatus {
+        role: status.role,
+        term: status.term,
+        last_index: status.last.index,
+        last_term: status.last.term,
+        commit_index: status.commit_index,
+        commit_term: status.commit_term,
+        applied_index: replica.applied.index,
+        flushed_index: replica.retention.flushed(),
+        released_index: replica.retention.released(),
+        ready: replica.ready(),
+        in_doubt: replica.is_in_doubt(),
+        asleep: replica.asleep,
+        configuration: status.configuration,
+        lease_until: status.lease_until,
+        peers: status.peers,
+    }
+}

@@ -1,0 +1,302 @@
+//! Dispatches the items of incoming frames, and forwards requests between nodes.
+//!
+//! **Invariant: a request is carried out at most once between two restarts of this node**, however
+//! often its frame arrives.
+
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use core::time::Duration;
+
+use nori_raft as raft;
+use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Term, Version};
+
+use super::pending::{Client, PendingId, PendingRequest, Stage};
+use crate::node::Node;
+use crate::wire::{FrameReader, Item, Reply, Request, Work};
+use crate::{Command, Event, Failure, FrameRefusal, Lane};
+
+/// The tokens of recent requests, by sender and boot. Used to drop duplicates.
+#[derive(Debug, Default)]
+pub(crate) struct SeenRequests {
+    starts: BTreeMap<(NodeId, u64), Window>,
+    order: VecDeque<(NodeId, u64)>,
+}
+
+#[derive(Debug, Default)]
+struct Window {
+    /// Tokens at or below this one were seen already, or are too old to check.
+    floor: u64,
+    tokens: BTreeSet<u64>,
+}
+
+impl SeenRequests {
+    /// Records a request. Returns whether it is new.
+    fn first_time(&mut self, from: NodeId, boot: u64, token: u64) -> bool {
+        if !self.starts.contains_key(&(from, boot)) {
+            self.order.push_back((from, boot));
+            if self.order.len() > STARTS_MAX
+                && let Some(oldest) = self.order.pop_front()
+            {
+                self.starts.remove(&oldest);
+            }
+        }
+        let window = self.starts.entry((from, boot)).or_default();
+        if token <= window.floor || !window.tokens.insert(token) {
+            return false;
+        }
+        if window.tokens.len() > TOKENS_MAX
+            && let Some(lowest) = window.tokens.pop_first()
+        {
+            window.floor = lowest;
+        }
+        true
+    }
+}
+
+/// How many pairs of peer and boot are remembered.
+const STARTS_MAX: usize = 256;
+/// How many tokens are remembered for each of them.
+const TOKENS_MAX: usize = 16_384;
+
+impl Node {
+    pub(crate) fn handle_frame(&mut self, from: NodeId, bytes: &[u8]) {
+        if !self.accepts_peer(from) {
+            if !self.founding.refuses(from) {
+                self.refuse_frame(from, FrameRefusal::Stranger);
+            }
+            return;
+        }
+        let mut reader = match FrameReader::open(bytes, self.config.cluster, from, self.config.id) {
+            Ok(reader) => reader,
+            Err(reason) => return self.refuse_frame(from, reason),
+        };
+        // Accept only `MapRevision` from a removed node: the answer tells it of its removal.
+        let removed = self.map().is_some_and(|map| map.was_removed(from));
+        loop {
+            match reader.next() {
+                Ok(Some(item)) if removed && !matches!(item, Item::MapRevision { .. }) => {}
+                Ok(Some(item)) => self.handle_item(from, item),
+                Ok(None) => return,
+                Err(reason) => return self.refuse_frame(from, reason),
+            }
+        }
+    }
+
+    /// Refuses requests at a halted node, so that the sender asks another one.
+    pub(crate) fn refuse_requests(&mut self, from: NodeId, bytes: &[u8]) {
+        let Ok(mut reader) = FrameReader::open(bytes, self.config.cluster, from, self.config.id)
+        else {
+            return;
+        };
+        while let Ok(Some(item)) = reader.next() {
+            if let Item::Request(Request { token, boot, .. }) = item
+                && self.seen.first_time(from, boot, token)
+            {
+                let message = "this node stopped for a failure of its disk";
+                let item = Item::Reply(Reply {
+                    token,
+                    boot,
+                    leader: None,
+                    result: Err(Failure::refused(ErrorKind::NotLeader, message)),
+                });
+                self.frames.push(from, Lane::Forward, &item);
+            }
+        }
+    }
+
+    fn refuse_frame(&mut self, from: NodeId, reason: FrameRefusal) {
+        self.emit_event(Event::FrameRefused { from, reason });
+    }
+
+    fn handle_item(&mut self, from: NodeId, item: Item) {
+        if self.is_undecided() {
+            return self.item_while_undecided(from, item);
+        }
+        match item {
+            Item::Raft { group, message }
+                if self.lifecycle.is_vote_for_earlier(group, &message) => {}
+            Item::Raft { group, message } => {
+                if !self.has_intact_replica(group) {
+                    self.report_no_replica(from, group, &message);
+                }
+                self.tell_removed_candidate(from, group, &message);
+                self.raft_input(group, raft::Input::Receive { from, message });
+            }
+            Item::Request(request) => self.handle_request(from, request),
+            Item::Reply(reply) => self.handle_reply(from, reply),
+            Item::Chunk(chunk) => self.handle_chunk(from, chunk),
+            Item::Fetch(fetch) => self.handle_fetch(from, &fetch),
+            Item::Alive { boot } => self.handle_alive(from, boot),
+            Item::NoReplica { group, boot } => self.handle_no_replica(from, group, boot),
+            Item::Join { group, index, boot } => {
+                let term = Term(0);
+                self.create_replica(group, Version { term, index }, boot);
+            }
+            Item::Invite { group, at, boot } => self.create_replica(group, at, boot),
+            Item::NotMember { group, index } => self.handle_not_member(group, index),
+            Item::Offer(offer) => self.handle_offer(from, offer),
+            Item::NoExport(refusal) => self.handle_no_export(from, refusal),
+            Item::Progress(progress) => self.handle_progress(from, progress),
+            Item::MemberQuery { group } => self.answer_member_query(from, group),
+            Item::Introduction { bytes, asks } => self.handle_reintroduction(from, &bytes, asks),
+            Item::MapRevision { revision } => self.handle_map_revision(from, revision),
+            Item::Map { bytes } => self.handle_map(from, &bytes),
+        }
+    }
+
+    /// Sends a request to another node.
+    pub(crate) fn forward(&mut self, id: PendingId, to: NodeId) {
+        let Some(pending) = self.requests.get_mut(id) else {
+            return;
+        };
+        if self.down.contains(&to) {
+            return self.park(id);
+        }
+        if matches!(pending.client, Client::Peer { node, .. } if node == to) {
+            // The sender does not consider itself the leader. Wait until either node knows more.
+            return self.park(id);
+        }
+        if matches!(pending.work, Work::ScanShards { .. }) && !self.founding.understands_maps(to) {
+            let message =
+                alloc::format!("{to} runs an older release, which cannot list single shards");
+            return self.finish(id, Err(Failure::refused(ErrorKind::NoLeader, message)));
+        }
+        let Some(hops) = pending.hops.checked_sub(1) else {
+            let message = "passed on too often; the leader moves";
+            let failure = Failure::refused(ErrorKind::NotLeader, message).with_leader(Some(to));
+            return self.finish(id, Err(failure));
+        };
+        let remaining = pending.deadline.since(self.now).as_nanos();
+        let age_ms = pending.key_age_ms(self.now);
+        if let (Work::Write { command, .. }, Some(age_ms)) = (&mut pending.work, age_ms) {
+            *command = Command::with_since(core::mem::take(command), age_ms);
+        }
+        let (group, work) = (pending.group, pending.work.clone());
+        let token = self.requests.forward(id, to);
+        self.metrics.forwarded.add(1);
+        let request = Request {
+            token,
+            boot: self.config.boot,
+            group,
+            hops,
+            remaining_ns: u64::try_from(remaining).unwrap_or(u64::MAX),
+            work,
+        };
+        self.frames.push(to, Lane::Forward, &Item::Request(request));
+    }
+
+    /// Sends forwarded requests to the group's new leader, if they are safe to repeat. The node
+    /// that has them may be dead, and its connection times out much later. The other requests keep
+    /// waiting for its reply.
+    pub(crate) fn reroute_to_leader(&mut self, group: GroupId, leader: NodeId) {
+        for id in self.requests.forwarded_elsewhere(group, leader) {
+            let repeatable = self
+                .requests
+                .get(id)
+                .is_some_and(|pending| match &pending.work {
+                    Work::Write { repeatable, .. } => *repeatable,
+                    Work::Get { .. }
+                    | Work::Scan { .. }
+                    | Work::ScanShards { .. }
+                    | Work::Change { .. }
+                    | Work::Transfer { .. } => true,
+                    // Any replica can serve it.
+                    Work::Watch { .. } => false,
+                });
+            if repeatable {
+                self.handle_lost_attempt(id, "the leader that had it leads no more");
+            }
+        }
+    }
+
+    /// Retries the requests that were forwarded to a silent node, except writes that must not be
+    /// repeated.
+    pub(crate) fn reroute_from(&mut self, silent: NodeId) {
+        for id in self.requests.forwarded_to(silent) {
+            let work = self.requests.get(id).map(|pending| &pending.work);
+            let once = matches!(
+                work,
+                Some(Work::Write {
+                    repeatable: false,
+                    ..
+                })
+            );
+            if !once {
+                self.handle_lost_attempt(id, "the node that had it is silent");
+            }
+        }
+    }
+
+    fn handle_request(&mut self, from: NodeId, request: Request) {
+        let Request {
+            token,
+            boot,
+            group,
+            hops,
+            remaining_ns,
+            work,
+        } = request;
+        if !self.seen.first_time(from, boot, token) {
+            return;
+        }
+        let refusal = if !self.has_group(group) {
+            let message = "the group does not exist here";
+            Err(Failure::refused(ErrorKind::Internal, message))
+        } else {
+            self.check_load()
+        };
+        if let Err(failure) = refusal {
+            let item = Item::Reply(Reply {
+                token,
+                boot,
+                leader: self.leader_of(group),
+                result: Err(failure),
+            });
+            self.frames.push(from, Lane::Forward, &item);
+            return;
+        }
+        let client = Client::Peer {
+            node: from,
+            boot,
+            token,
+        };
+        let deadline = self.now + Duration::from_nanos(remaining_ns);
+        let pending = PendingRequest::new(group, work, client, self.now, deadline, hops);
+        let id = self.requests.insert(pending);
+        self.dispatch(id);
+    }
+
+    fn handle_reply(&mut self, from: NodeId, reply: Reply) {
+        if reply.boot != self.config.boot {
+            return;
+        }
+        let Some(id) = self.requests.by_token(reply.token) else {
+            return;
+        };
+        let Some(pending) = self.requests.get(id) else {
+            return;
+        };
+        if !matches!(pending.stage, Stage::Forwarded { to, .. } if to == from) {
+            return;
+        }
+        let group = pending.group;
+        if !self.replicas.contains_key(&group) {
+            match reply.leader {
+                Some(leader) => self.leader_hints.insert(group, leader),
+                None => self.leader_hints.remove(&group),
+            };
+        }
+        self.note_relay(group, from, reply.leader);
+        match reply.result {
+            Err(failure)
+                if failure.applied == Applied::No
+                    && matches!(failure.kind, ErrorKind::NotLeader | ErrorKind::NoLeader) =>
+            {
+                self.retry_later(id);
+            }
+            result => self.finish(id, result),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

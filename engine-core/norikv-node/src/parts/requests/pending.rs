@@ -1,0 +1,360 @@
+//! Pending requests: one for each piece of work for one group.
+//!
+//! **Invariant: a request ends exactly once, with an answer or a failure, at its deadline at the
+//! latest.** Ids are never reused, so a late answer matches no request.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
+
+use norikv_types::{GroupId, Mono, NodeId, Version};
+
+use crate::RequestId;
+use crate::parts::context::metrics::CallKind;
+use crate::parts::map_tasks::MapTaskId;
+use crate::parts::watches::WatchId;
+use crate::wire::Work;
+
+/// The id of a pending request. Its number is also its Raft proposal id, read id and read token.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct PendingId(pub(crate) u64);
+
+/// The id of a scan over all groups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ScanId(pub(crate) u64);
+
+/// One piece of work for one group.
+#[derive(Debug)]
+pub(crate) struct PendingRequest {
+    pub(crate) group: GroupId,
+    pub(crate) work: Work,
+    pub(crate) client: Client,
+    pub(crate) started: Mono,
+    /// The age of the write's idempotency key at `started`, in milliseconds, if the client supplied
+    /// it.
+    pub(crate) key_age_ms: Option<u64>,
+    pub(crate) deadline: Mono,
+    /// How many more times it may be forwarded.
+    pub(crate) hops: u8,
+    /// How many times it was retried.
+    pub(crate) attempts: u32,
+    /// It is a write, and an earlier attempt may yet be applied.
+    pub(crate) uncertain: bool,
+    /// It is a read that has already waited for a tick.
+    pub(crate) ticked: bool,
+    pub(crate) stage: Stage,
+}
+
+impl PendingRequest {
+    /// A new request that may be forwarded `hops` times.
+    pub(crate) fn new(
+        group: GroupId,
+        work: Work,
+        client: Client,
+        started: Mono,
+        deadline: Mono,
+        hops: u8,
+    ) -> Self {
+        Self {
+            group,
+            key_age_ms: work.key_age_ms(),
+            work,
+            client,
+            started,
+            deadline,
+            hops,
+            attempts: 0,
+            uncertain: false,
+            ticked: false,
+            stage: Stage::New,
+        }
+    }
+
+    /// The present age of the write's idempotency key, in milliseconds, if the client supplied it.
+    pub(crate) fn key_age_ms(&self, now: Mono) -> Option<u64> {
+        let waited = now.since(self.started).as_nanos().div_ceil(1_000_000);
+        let waited = u64::try_from(waited).unwrap_or(u64::MAX);
+        Some(self.key_age_ms?.saturating_add(waited))
+    }
+}
+
+/// The receiver of a request's result.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Client {
+    /// The host's caller.
+    Host(RequestId, CallKind),
+    /// Another node that forwarded it.
+    Peer { node: NodeId, boot: u64, token: u64 },
+    /// A scan over all groups.
+    Scan(ScanId),
+    /// Reads of the group that wait for a tick.
+    Tick,
+    /// A watch of a group that has no replica here.
+    Watch(WatchId),
+    /// A task of the cluster's map.
+    Map(MapTaskId),
+    /// The leader of the map's group, which collects the members of all groups.
+    Survey,
+    /// The placement, which moves the group's replicas to the nodes in the map.
+    Placing,
+    /// The node started it and does not need the result.
+    Internal,
+}
+
+/// What a request waits for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stage {
+    /// Not dispatched yet.
+    New,
+    /// Waits for a reachable leader.
+    Parked,
+    /// Waits briefly after a failed attempt.
+    Backoff,
+    /// Handed to the local Raft.
+    Proposed,
+    /// In the local log at this (term, index).
+    Appended(Version),
+    /// Waits for the local Raft to confirm a read index.
+    AwaitsReadIndex,
+    /// Waits until this index is applied.
+    AwaitsApply(norikv_types::LogIndex),
+    /// Being looked up in the storage, or waiting as a watch.
+    Reading,
+    /// Waits for a tick, which advances the replicated time.
+    AwaitsTick,
+    /// A change of the replicas or the leader waits for its next step.
+    Changing,
+    /// Waits for the reply of another node, which will carry this token.
+    Forwarded { to: NodeId, token: u64 },
+}
+
+/// All requests, by id, deadline, and token.
+#[derive(Debug, Default)]
+pub(crate) struct PendingRequests {
+    next: u64,
+    by_id: BTreeMap<PendingId, PendingRequest>,
+    deadlines: BTreeSet<(Mono, PendingId)>,
+    /// When to check a request again.
+    timers: BTreeSet<(Mono, PendingId)>,
+    tokens: BTreeMap<u64, PendingId>,
+    next_token: u64,
+    parked: BTreeSet<(GroupId, PendingId)>,
+    forwarded: BTreeSet<(GroupId, PendingId)>,
+    changing: BTreeSet<(GroupId, PendingId)>,
+    /// The progress of changes, for the message of a timeout.
+    progress: BTreeMap<PendingId, String>,
+}
+
+impl PendingRequests {
+    pub(crate) fn len(&self) -> usize {
+        self.by_id.len()
+    }
+
+    pub(crate) fn insert(&mut self, pending: PendingRequest) -> PendingId {
+        self.next += 1;
+        let id = PendingId(self.next);
+        self.deadlines.insert((pending.deadline, id));
+        self.by_id.insert(id, pending);
+        id
+    }
+
+    pub(crate) fn get(&self, id: PendingId) -> Option<&PendingRequest> {
+        self.by_id.get(&id)
+    }
+
+    pub(crate) fn get_mut(&mut self, id: PendingId) -> Option<&mut PendingRequest> {
+        self.by_id.get_mut(&id)
+    }
+
+    /// Sets the stage of a request and updates the indexes by stage.
+    pub(crate) fn set_stage(&mut self, id: PendingId, stage: Stage) {
+        let Some(pending) = self.by_id.get_mut(&id) else {
+            return;
+        };
+        let group = pending.group;
+        let before = core::mem::replace(&mut pending.stage, stage);
+        match before {
+            Stage::Parked => {
+                self.parked.remove(&(group, id));
+            }
+            Stage::Forwarded { token, .. } => {
+                self.tokens.remove(&token);
+                self.forwarded.remove(&(group, id));
+            }
+            Stage::New
+            | Stage::Backoff
+            | Stage::Proposed
+            | Stage::Appended(_)
+            | Stage::AwaitsReadIndex
+            | Stage::AwaitsApply(_)
+            | Stage::Reading
+            | Stage::AwaitsTick => {}
+            Stage::Changing => {
+                self.changing.remove(&(group, id));
+            }
+        }
+        match stage {
+            Stage::Parked => {
+                self.parked.insert((group, id));
+            }
+            Stage::Forwarded { .. } => {
+                self.forwarded.insert((group, id));
+            }
+            Stage::Changing => {
+                self.changing.insert((group, id));
+            }
+            _ => {}
+        }
+    }
+
+    /// Marks a request as forwarded to `to`, and returns its new token.
+    pub(crate) fn forward(&mut self, id: PendingId, to: NodeId) -> u64 {
+        self.next_token += 1;
+        let token = self.next_token;
+        self.set_stage(id, Stage::Forwarded { to, token });
+        self.tokens.insert(token, id);
+        token
+    }
+
+    pub(crate) fn by_token(&self, token: u64) -> Option<PendingId> {
+        self.tokens.get(&token).copied()
+    }
+
+    pub(crate) fn remove(&mut self, id: PendingId) -> Option<PendingRequest> {
+        self.set_stage(id, Stage::New);
+        self.progress.remove(&id);
+        let pending = self.by_id.remove(&id)?;
+        self.deadlines.remove(&(pending.deadline, id));
+        Some(pending)
+    }
+
+    /// Schedules a check of the request at `at`.
+    pub(crate) fn set_timer(&mut self, at: Mono, id: PendingId) {
+        self.timers.insert((at, id));
+    }
+
+    /// A request whose deadline has come.
+    pub(crate) fn expired(&self, now: Mono) -> Option<PendingId> {
+        self.deadlines
+            .first()
+            .filter(|(deadline, _)| *deadline <= now)
+            .map(|(_, id)| *id)
+    }
+
+    /// Removes a timer that is due, and returns its request.
+    pub(crate) fn pop_due_timer(&mut self, now: Mono) -> Option<PendingId> {
+        let (at, id) = *self.timers.first()?;
+        (at <= now).then(|| {
+            self.timers.remove(&(at, id));
+            id
+        })
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Mono> {
+        let deadline = self.deadlines.first().map(|(at, _)| *at);
+        let timer = self.timers.first().map(|(at, _)| *at);
+        [deadline, timer].into_iter().flatten().min()
+    }
+
+    pub(crate) fn parked(&self, group: GroupId) -> alloc::vec::Vec<PendingId> {
+        self.parked
+            .range((group, PendingId(0))..=(group, PendingId(u64::MAX)))
+            .map(|(_, id)| *id)
+            .collect()
+    }
+
+    /// Changes of a group under way here.
+    pub(crate) fn changing(&self, group: GroupId) -> alloc::vec::Vec<PendingId> {
+        self.changing
+            .range((group, PendingId(0))..=(group, PendingId(u64::MAX)))
+            .map(|(_, id)| *id)
+            .collect()
+    }
+
+    /// Sets the text that describes a change's progress.
+    pub(crate) fn set_progress(&mut self, id: PendingId, how_far: String) {
+        self.progress.insert(id, how_far);
+    }
+
+    /// The text that describes a change's progress.
+    pub(crate) fn progress(&self, id: PendingId) -> Option<&String> {
+        self.progress.get(&id)
+    }
+
+    /// Whether an internal request with the same work is pending.
+    pub(crate) fn has_internal(&self, group: GroupId, work: &Work) -> bool {
+        self.by_id.values().any(|pending| {
+            pending.client == Client::Internal && pending.group == group && pending.work == *work
+        })
+    }
+
+    /// Whether a client's change that is under way here adds one of the nodes.
+    pub(crate) fn is_added_by_client(&self, group: GroupId, nodes: &[NodeId]) -> bool {
+        let adds = |pending: &PendingRequest| match &pending.work {
+            Work::Change { add, .. } => add.iter().any(|node| nodes.contains(node)),
+            _ => false,
+        };
+        let changing = self.changing(group);
+        let mut changing = changing.iter().filter_map(|id| self.by_id.get(id));
+        changing.any(|pending| pending.client != Client::Internal && adds(pending))
+    }
+
+    /// A group's requests that wait for the local replica, except those with a lookup in flight.
+    pub(crate) fn of_group_here(&self, group: GroupId) -> alloc::vec::Vec<PendingId> {
+        let here = |pending: &PendingRequest| {
+            pending.group == group
+                && !matches!(pending.stage, Stage::Forwarded { .. } | Stage::Reading)
+        };
+        self.by_id
+            .iter()
+            .filter(|(_, pending)| here(pending))
+            .map(|(id, _)| *id)
+            .collect()
+    }
+
+    /// Lookups under way in a group.
+    pub(crate) fn reading(&self, group: GroupId) -> impl Iterator<Item = PendingId> {
+        let reads = move |pending: &PendingRequest| {
+            let watches = matches!(pending.work, Work::Watch { .. });
+            pending.group == group && pending.stage == Stage::Reading && !watches
+        };
+        self.by_id
+            .iter()
+            .filter(move |(_, pending)| reads(pending))
+            .map(|(id, _)| *id)
+    }
+
+    /// Requests of a group that were forwarded to a node other than `leader`.
+    pub(crate) fn forwarded_elsewhere(
+        &self,
+        group: GroupId,
+        leader: NodeId,
+    ) -> alloc::vec::Vec<PendingId> {
+        let elsewhere = |id: &PendingId| {
+            self.by_id.get(id).is_some_and(
+                |pending| matches!(pending.stage, Stage::Forwarded { to, .. } if to != leader),
+            )
+        };
+        self.forwarded
+            .range((group, PendingId(0))..=(group, PendingId(u64::MAX)))
+            .map(|(_, id)| *id)
+            .filter(elsewhere)
+            .collect()
+    }
+
+    /// Requests that were forwarded to `node`.
+    pub(crate) fn forwarded_to(&self, node: NodeId) -> alloc::vec::Vec<PendingId> {
+        self.tokens
+            .values()
+            .copied()
+            .filter(|id| {
+                self.by_id.get(id).is_some_and(
+                    |pending| matches!(pending.stage, Stage::Forwarded { to, .. } if to == node),
+                )
+            })
+            .collect()
+    }
+
+    pub(crate) fn ids(&self) -> alloc::vec::Vec<PendingId> {
+        self.by_id.keys().copied().collect()
+    }
+}

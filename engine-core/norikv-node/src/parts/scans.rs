@@ -1,0 +1,176 @@
+//! Scans by scatter-gather: asks every group for a page, and merges the pages into one.
+//!
+//! **Invariant: a page never skips a key.** Each group sends about its share of the page. If a
+//! group has more keys than it sent, the page ends at the last key that it sent; if several have,
+//! at the smallest of these. **The cursor never skips a change**: all changes that the page does
+//! not show come after it.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
+
+use super::context::metrics::CallKind;
+use super::requests::pending::{Client, ScanId};
+use crate::node::Node;
+use crate::wire::Work;
+use crate::{Answer, Failure, Item, Page, RequestId};
+
+/// A scan that waits for its groups.
+#[derive(Debug)]
+pub(crate) struct ScatterGather {
+    request: RequestId,
+    started: Mono,
+    limit: u32,
+    missing: u32,
+    /// The cursor of the previous page.
+    cursor: Vec<(GroupId, LogIndex)>,
+    parts: Vec<Page>,
+    /// The bytes of the items in `parts`.
+    bytes: u64,
+}
+
+impl Node {
+    /// Asks every group for its share of a page of `limit` items.
+    pub(crate) fn scatter_scan(
+        &mut self,
+        request: RequestId,
+        deadline: Mono,
+        limit: u32,
+        cursor: Vec<(GroupId, LogIndex)>,
+        part: impl Fn(u32) -> Work,
+    ) {
+        self.scans_next += 1;
+        let id = ScanId(self.scans_next);
+        let limit = limit.min(self.config.limits.scan_items_max);
+        let groups = self.router.groups();
+        self.scans.insert(
+            id,
+            ScatterGather {
+                request,
+                started: self.now,
+                limit,
+                missing: groups,
+                cursor,
+                parts: Vec::new(),
+                bytes: 0,
+            },
+        );
+        for group in (0..groups).map(GroupId) {
+            let work = part(share(limit, groups));
+            self.start_request(group, work, Client::Scan(id), deadline);
+        }
+    }
+
+    /// Collects a group's page, and answers the scan after the last one. The first failure fails
+    /// the scan.
+    pub(crate) fn gather_scan(&mut self, id: ScanId, result: Result<Answer, Failure>) {
+        let bytes_max = u64::from(self.config.limits.scan_bytes_max) * u64::from(PARTS_PER_PAGE);
+        let Some(scan) = self.scans.get_mut(&id) else {
+            return;
+        };
+        let result = match result {
+            Ok(Answer::Page(page)) => {
+                scan.bytes += page.items.iter().map(size).sum::<u64>();
+                scan.parts.push(page);
+                scan.missing -= 1;
+                if scan.missing > 0 && scan.bytes <= 2 * bytes_max {
+                    return;
+                }
+                let mut page = merge(scan.parts.drain(..), scan.limit, bytes_max);
+                if scan.missing > 0 {
+                    // Merging early frees the items that cannot be in the page.
+                    scan.bytes = page.items.iter().map(size).sum();
+                    return scan.parts.push(page);
+                }
+                lower(&mut page.cursor, &scan.cursor);
+                Ok(Answer::Page(page))
+            }
+            Ok(_) => Err(Failure::refused(
+                ErrorKind::Internal,
+                "a scan was answered with something else",
+            )),
+            Err(failure) => Err(failure),
+        };
+        if let Some(scan) = self.scans.remove(&id) {
+            self.reply_to_host(scan.request, CallKind::Scan, scan.started, result);
+        }
+    }
+}
+
+/// How many items each of `groups` is asked for. Keys are spread evenly, so a page rarely needs
+/// more than twice a group's share plus 16. If it does, the page ends early and the next page
+/// continues.
+pub(crate) const fn share(limit: u32, groups: u32) -> u32 {
+    let fair = limit / groups * 2 + 16;
+    if fair < limit { fair } else { limit }
+}
+
+/// The limit in bytes for the page of each of `groups` groups.
+pub(crate) fn share_bytes(bytes_max: u32, groups: u32) -> u32 {
+    (bytes_max / groups)
+        .saturating_mul(PARTS_PER_PAGE)
+        .clamp(bytes_max.min(64 << 10), bytes_max)
+}
+
+/// Merges the pages and returns the first `limit` items, up to `bytes_max`; the first item always
+/// fits. Stops at the point beyond which a group's page may be missing keys.
+fn merge(pages: impl Iterator<Item = Page>, limit: u32, bytes_max: u64) -> Page {
+    let mut items: Vec<Item> = Vec::new();
+    let mut more = false;
+    let mut end: Option<Bytes> = None;
+    let mut cursor = Vec::new();
+    for page in pages {
+        cursor.extend(page.cursor);
+        if page.more {
+            more = true;
+            let last = page.items.last().map(|item| item.key.clone());
+            end = match (end, last) {
+                (Some(end), Some(last)) => Some(end.min(last)),
+                (end, last) => end.or(last),
+            };
+        }
+        items.extend(page.items);
+    }
+    items.sort_unstable_by(|a, b| a.key.cmp(&b.key));
+    if let Some(end) = end {
+        items.retain(|item| item.key <= end);
+    }
+    cursor.sort_unstable();
+    let mut bytes = 0;
+    let fitting = items.iter().take_while(|item| {
+        bytes += size(item);
+        bytes <= bytes_max
+    });
+    let limit = fitting.count().max(1).min(limit as usize);
+    if items.len() > limit {
+        items.truncate(limit);
+        more = true;
+    }
+    Page {
+        items,
+        more,
+        cursor,
+    }
+}
+
+const fn size(item: &Item) -> u64 {
+    (item.key.len() + item.value.len()) as u64
+}
+
+/// Takes the lower position of each group.
+fn lower(cursor: &mut [(GroupId, LogIndex)], before: &[(GroupId, LogIndex)]) {
+    let before: BTreeMap<GroupId, LogIndex> = before.iter().copied().collect();
+    for (group, index) in cursor {
+        if let Some(earlier) = before.get(group) {
+            *index = (*index).min(*earlier);
+        }
+    }
+}
+
+/// A merged page holds at most this many times [`Limits::scan_bytes_max`](crate::Limits).
+const PARTS_PER_PAGE: u32 = 8;
+
+#[cfg(test)]
+mod tests;

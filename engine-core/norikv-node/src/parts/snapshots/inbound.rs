@@ -1,0 +1,380 @@
+//! Receives snapshots.
+//!
+//! **Invariant: the staged chunks are the first `kept` ones of one export**, and no chunk is asked
+//! for without room for it. A transfer survives a silent source, a change of leader and lost
+//! connections. It ends when Raft has decided on the complete snapshot, or after a time without
+//! progress.
+
+use alloc::vec::Vec;
+
+use nori_raft as raft;
+use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version};
+
+use crate::node::Node;
+use crate::wire::{
+    Item, NoExport, SnapshotChunk, SnapshotFetch, SnapshotOffer, SnapshotProgress, SnapshotState,
+    StreamId,
+};
+use crate::{Event, Lane, Output, PortError, SessionId, SnapshotOptions};
+
+/// A transfer of a group's snapshot.
+#[derive(Debug)]
+pub(crate) struct Inbound {
+    /// The id of this attempt and of its staged chunks.
+    pub(crate) session: SessionId,
+    /// The leader that made the newest offer, and its term.
+    pub(crate) leader: NodeId,
+    pub(crate) term: Term,
+    at_least: LogIndex,
+    /// The node that sends the chunks.
+    pub(crate) source: NodeId,
+    /// Another source that the newest offer names. It is used once the present source stalls.
+    other: Option<NodeId>,
+    /// The export being received, and its position.
+    export: Option<(StreamId, Version)>,
+    /// The chunk that comes next.
+    next: u32,
+    /// How many chunks the storage has staged.
+    kept: u32,
+    /// The chunks before this one were asked for.
+    up_to: u32,
+    /// The number of all chunks, known once the last one has arrived.
+    count: Option<u32>,
+    /// How many times the next chunk was requested again.
+    again: u32,
+    asked: Mono,
+    /// When a chunk last came or was saved, or the transfer was last admitted from the queue.
+    progressed: Mono,
+    /// The same as `progressed`, or the last time that a stall was tolerated because no other
+    /// transfer was waiting.
+    stall_checked: Mono,
+    pub(crate) phase: Phase,
+}
+
+/// How far a transfer has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// Chunks come in, or it waits for its turn.
+    Coming,
+    /// All chunks are saved. The snapshot is passed to Raft once there is an offer with a term that
+    /// Raft accepts.
+    Complete,
+    /// It was offered to Raft.
+    Offered,
+    /// Raft accepted it. Earlier entries are still being applied.
+    Wanted,
+    /// The storage is installing it.
+    Installing,
+}
+
+impl Inbound {
+    /// A transfer without chunks. It accepts any export of the offer's source.
+    const fn new(session: SessionId, leader: NodeId, offer: &SnapshotOffer, now: Mono) -> Self {
+        Self {
+            session,
+            leader,
+            term: offer.term,
+            at_least: offer.at_least,
+            source: offer.source,
+            other: None,
+            export: None,
+            next: 0,
+            kept: 0,
+            up_to: 0,
+            count: None,
+            again: 0,
+            asked: now,
+            progressed: now,
+            stall_checked: now,
+            phase: Phase::Coming,
+        }
+    }
+
+    pub(crate) fn deadline(&self, options: &SnapshotOptions, is_streaming: bool) -> Option<Mono> {
+        let forget = self.progressed + options.keep_for;
+        match self.phase {
+            Phase::Coming if is_streaming => {
+                // Back off: frequent requests would make a slow source even slower.
+                let again = self.asked + options.resend_after * (1 << self.again.min(BACK_OFF_MAX));
+                Some(
+                    forget
+                        .min(again)
+                        .min(self.stall_checked + options.stall_after),
+                )
+            }
+            Phase::Coming if self.next == 0 => None,
+            Phase::Coming | Phase::Complete => Some(forget),
+            Phase::Offered | Phase::Wanted | Phase::Installing => None,
+        }
+    }
+
+    pub(crate) fn at(&self) -> Version {
+        self.export.map(|(_, at)| at).unwrap_or_default()
+    }
+
+    pub(crate) fn meta(&self) -> raft::SnapshotMeta {
+        raft::SnapshotMeta {
+            index: self.at().index,
+            term: self.at().term,
+        }
+    }
+}
+
+impl Node {
+    /// Starts or updates a transfer when the leader offers a snapshot.
+    pub(crate) fn handle_offer(&mut self, from: NodeId, offer: SnapshotOffer) {
+        let group = offer.group;
+        let term = self.replicas.get(&group).map(|replica| replica.term);
+        if term.is_none_or(|term| offer.term < term) || offer.source == self.config.id {
+            return;
+        }
+        let stalled = self.now - self.config.snapshot.stall_after;
+        if let Some(inbound) = self.snapshots.inbound.get_mut(&group) {
+            inbound.leader = from;
+            inbound.term = offer.term;
+            if !matches!(inbound.phase, Phase::Coming | Phase::Complete) {
+                // A snapshot that was offered to Raft cannot be withdrawn.
+                return self.report_progress(group, SnapshotState::Received);
+            }
+            inbound.at_least = offer.at_least;
+            inbound.other = (offer.source != inbound.source).then_some(offer.source);
+            let useless = inbound.export.is_some() && inbound.at().index < offer.at_least;
+            if useless || (inbound.other.is_some() && inbound.progressed <= stalled) {
+                self.restart_inbound(group, offer.source);
+            }
+        } else {
+            let session = self.snapshots.next_session();
+            let inbound = Inbound::new(session, from, &offer, self.now);
+            self.snapshots.inbound.insert(group, inbound);
+            self.snapshots.queue_in.enter(group);
+        }
+        self.admit_inbound();
+        self.report_progress(group, SnapshotState::Coming);
+        self.offer_to_raft(group);
+    }
+
+    /// Drops the chunks that have come and fetches another snapshot.
+    fn restart_inbound(&mut self, group: GroupId, source: NodeId) {
+        let session = self.snapshots.next_session();
+        let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
+            return;
+        };
+        let before = inbound.session;
+        let offer = SnapshotOffer {
+            group,
+            term: inbound.term,
+            source,
+            at_least: inbound.at_least,
+        };
+        *inbound = Inbound::new(session, inbound.leader, &offer, self.now);
+        self.outbox.push_back(Output::Abandon { session: before });
+        self.snapshots.queue_in.enter(group);
+        if self.snapshots.queue_in.is_streaming(group) {
+            self.request_chunks(group, false);
+        }
+    }
+
+    /// Starts queued transfers, up to the limit.
+    fn admit_inbound(&mut self) {
+        let max = self.config.snapshot.streams_max;
+        while let Some(group) = self.snapshots.queue_in.admit(max) {
+            if let Some(inbound) = self.snapshots.inbound.get_mut(&group) {
+                (inbound.progressed, inbound.stall_checked) = (self.now, self.now);
+                let again = inbound.next > 0;
+                self.request_chunks(group, again);
+            } else {
+                self.snapshots.queue_in.leave(group);
+            }
+        }
+    }
+
+    /// Asks the source for as many chunks as the window allows.
+    fn request_chunks(&mut self, group: GroupId, again: bool) {
+        let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
+            return;
+        };
+        inbound.asked = self.now;
+        inbound.again += u32::from(again);
+        inbound.up_to = inbound.kept + self.config.snapshot.window.max(1);
+        let item = Item::Fetch(SnapshotFetch {
+            group,
+            stream: StreamId {
+                boot: self.config.boot,
+                session: inbound.session,
+            },
+            export: inbound.export.map(|(export, _)| export),
+            next: inbound.next,
+            up_to: inbound.up_to,
+            again,
+            at_least: inbound.at_least,
+        });
+        self.frames.push(inbound.source, Lane::Snapshot, &item);
+    }
+
+    /// Asks a reconnected peer again for the missing chunks.
+    pub(crate) fn fetch_again(&mut self, peer: NodeId) {
+        let from_it: Vec<GroupId> = (self.snapshots.inbound.iter())
+            .filter(|(group, inbound)| {
+                inbound.source == peer
+                    && inbound.phase == Phase::Coming
+                    && self.snapshots.queue_in.is_streaming(**group)
+            })
+            .map(|(group, _)| *group)
+            .collect();
+        for group in from_it {
+            self.request_chunks(group, true);
+        }
+    }
+
+    /// Stages a chunk if it is the next one of the transfer.
+    pub(crate) fn handle_chunk(&mut self, from: NodeId, chunk: SnapshotChunk) {
+        let group = chunk.group;
+        let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
+            return;
+        };
+        let own = StreamId {
+            boot: self.config.boot,
+            session: inbound.session,
+        };
+        if inbound.source != from || chunk.stream != own || inbound.phase != Phase::Coming {
+            return;
+        }
+        let expected = match inbound.export {
+            Some(export) => export == (chunk.export, chunk.at),
+            None => chunk.at.index >= inbound.at_least.max(LogIndex(1)),
+        };
+        let is_next = chunk.seq == inbound.next && inbound.count.is_none();
+        if !expected || !is_next || chunk.seq >= inbound.up_to {
+            return;
+        }
+        inbound.export = Some((chunk.export, chunk.at));
+        inbound.next += 1;
+        inbound.count = chunk.last.then_some(inbound.next);
+        (inbound.asked, inbound.progressed, inbound.stall_checked) = (self.now, self.now, self.now);
+        let resumed = core::mem::take(&mut inbound.again) > 0 && chunk.seq > 0;
+        self.outbox.push_back(Output::Stage {
+            session: inbound.session,
+            group,
+            bytes: chunk.bytes,
+        });
+        if resumed {
+            self.emit_event(Event::SnapshotResumed {
+                group,
+                from,
+                chunk: chunk.seq,
+            });
+        }
+    }
+
+    /// Requests more chunks after the storage has staged one; fails the transfer on an error.
+    pub(crate) fn handle_staged(&mut self, session: SessionId, result: Result<(), PortError>) {
+        let now = self.now;
+        let Some((group, inbound)) = self.inbound_of(session) else {
+            return;
+        };
+        if result.is_err() {
+            return self.fail_inbound(group);
+        }
+        inbound.kept += 1;
+        (inbound.progressed, inbound.stall_checked) = (now, now);
+        if inbound.count == Some(inbound.kept) {
+            inbound.phase = Phase::Complete;
+        }
+        let is_complete = inbound.phase == Phase::Complete;
+        if is_complete || self.snapshots.queue_in.is_streaming(group) {
+            // The last of these requests tells the source that it may forget the export.
+            self.request_chunks(group, false);
+        }
+        if is_complete {
+            self.snapshots.queue_in.leave(group);
+            self.admit_inbound();
+        }
+        self.report_progress(group, SnapshotState::Coming);
+        self.offer_to_raft(group);
+    }
+
+    pub(crate) fn report_progress(&mut self, group: GroupId, state: SnapshotState) {
+        if let Some(inbound) = self.snapshots.inbound.get(&group) {
+            let item = Item::Progress(SnapshotProgress {
+                group,
+                term: inbound.term,
+                at: inbound.export.map(|(_, at)| at),
+                state,
+            });
+            self.frames.push(inbound.leader, Lane::Snapshot, &item);
+        }
+    }
+
+    /// The source does not have the export, or no longer has it.
+    pub(crate) fn handle_no_export(&mut self, from: NodeId, refusal: NoExport) {
+        let own = self.config.boot;
+        let Some(inbound) = self.snapshots.inbound.get_mut(&refusal.group) else {
+            return;
+        };
+        let named = refusal.stream.session == inbound.session && refusal.stream.boot == own;
+        if inbound.source != from || !named || inbound.phase != Phase::Coming {
+            return;
+        }
+        match (inbound.other, inbound.export) {
+            (Some(other), _) => self.restart_inbound(refusal.group, other),
+            // Ask the same source for a new export.
+            (None, Some(_)) => self.restart_inbound(refusal.group, from),
+            (None, None) => self.fail_inbound(refusal.group),
+        }
+    }
+
+    pub(crate) fn tick_inbound(&mut self) {
+        let options = self.config.snapshot.clone();
+        let due: Vec<GroupId> = (self.snapshots.inbound.iter())
+            .filter(|(group, inbound)| {
+                let is_streaming = self.snapshots.queue_in.is_streaming(**group);
+                let deadline = inbound.deadline(&options, is_streaming);
+                deadline.is_some_and(|at| at <= self.now)
+            })
+            .map(|(group, _)| *group)
+            .collect();
+        for group in due {
+            let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
+                continue;
+            };
+            if self.now >= inbound.progressed + options.keep_for {
+                self.fail_inbound(group);
+            } else if self.now < inbound.stall_checked + options.stall_after {
+                self.request_chunks(group, true);
+            } else if let Some(other) = inbound.other {
+                self.restart_inbound(group, other);
+            } else {
+                inbound.stall_checked = self.now;
+                if self.snapshots.queue_in.has_waiting() {
+                    self.snapshots.queue_in.leave(group);
+                    self.snapshots.queue_in.enter(group);
+                }
+            }
+        }
+        self.admit_inbound();
+    }
+
+    /// Fails a transfer and tells the leader, which chooses another source.
+    fn fail_inbound(&mut self, group: GroupId) {
+        self.report_progress(group, SnapshotState::Failed);
+        self.drop_inbound(group);
+    }
+
+    pub(crate) fn drop_inbound(&mut self, group: GroupId) {
+        if let Some(inbound) = self.snapshots.inbound.remove(&group) {
+            let session = inbound.session;
+            self.outbox.push_back(Output::Abandon { session });
+            self.snapshots.queue_in.leave(group);
+            self.admit_inbound();
+        }
+    }
+
+    pub(crate) fn inbound_of(&mut self, session: SessionId) -> Option<(GroupId, &mut Inbound)> {
+        let mut all = self.snapshots.inbound.iter_mut();
+        let (group, inbound) = all.find(|(_, inbound)| inbound.session == session)?;
+        Some((*group, inbound))
+    }
+}
+
+/// How many times the interval between repeated requests may double.
+const BACK_OFF_MAX: u32 = 4;

@@ -1,0 +1,363 @@
+//! Sends snapshots.
+//!
+//! **Invariant: a chunk can be sent again until the receiver has confirmed it**, for as long as the
+//! transfer is remembered. No chunk is sent for which the receiver has no room.
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use norikv_types::{GroupId, LogIndex, Mono, NodeId, Version};
+
+use crate::node::Node;
+use crate::wire::{Item, NoExport, SnapshotChunk, SnapshotFetch, StreamId};
+use crate::{Chunk, Event, Lane, Output, PortError, SessionId, SnapshotOptions};
+
+/// An export and its one receiver.
+#[derive(Debug)]
+pub(crate) struct Outbound {
+    group: GroupId,
+    to: NodeId,
+    /// The receiver's id for the transfer.
+    stream: StreamId,
+    at_least: LogIndex,
+    state: State,
+    /// Chunks that were read and not yet confirmed; the first of them is number `kept`.
+    chunks: VecDeque<Chunk>,
+    kept: u32,
+    /// The chunks before this one were sent.
+    sent: u32,
+    /// The receiver said that it has room for the chunks before this one.
+    up_to: u32,
+    /// The last chunk was read.
+    ended: bool,
+    /// When the receiver last asked.
+    heard: Mono,
+    /// When it last made progress, or was allowed to stall because no other transfer waited.
+    stall_checked: Mono,
+}
+
+/// The state of an export in the storage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum State {
+    /// The export is not requested yet.
+    New,
+    /// It opens the export.
+    Opening,
+    /// It reads a chunk.
+    Reading(Version),
+    /// The export is open and idle.
+    Open(Version),
+}
+
+impl Outbound {
+    pub(crate) fn deadline(&self, options: &SnapshotOptions, is_streaming: bool) -> Mono {
+        let forget = self.heard + options.keep_for;
+        match is_streaming {
+            true => forget.min(self.stall_checked + options.stall_after),
+            false => forget,
+        }
+    }
+
+    /// The receiver has room for the chunks before this one.
+    fn room(&self, options: &SnapshotOptions) -> u32 {
+        self.up_to.min(self.kept + options.window.max(1))
+    }
+
+    /// The number of the next chunk to read.
+    fn read_to(&self) -> u32 {
+        self.kept + u32::try_from(self.chunks.len()).unwrap_or(u32::MAX)
+    }
+
+    const fn at(&self) -> Option<Version> {
+        match self.state {
+            State::New | State::Opening => None,
+            State::Reading(at) | State::Open(at) => Some(at),
+        }
+    }
+}
+
+impl Node {
+    /// A receiver asks for chunks.
+    pub(crate) fn handle_fetch(&mut self, from: NodeId, fetch: &SnapshotFetch) {
+        let known = (self.snapshots.outbound.iter())
+            .find(|(_, outbound)| outbound.to == from && outbound.group == fetch.group)
+            .map(|(session, outbound)| (*session, outbound.stream));
+        let session = match (known, fetch.export) {
+            (Some((session, stream)), export) if stream == fetch.stream => {
+                let own = StreamId {
+                    boot: self.config.boot,
+                    session,
+                };
+                if export.is_some_and(|export| export != own) {
+                    return self.refuse_fetch(from, fetch.group, fetch.stream);
+                }
+                session
+            }
+            (_, Some(_)) => return self.refuse_fetch(from, fetch.group, fetch.stream),
+            (known, None) => {
+                if let Some((session, stream)) = known {
+                    if stream.boot == fetch.stream.boot && stream > fetch.stream {
+                        // A delayed request: the receiver has started a newer transfer since.
+                        return;
+                    }
+                    self.forget_export(session);
+                }
+                let replica = self.replicas.get(&fetch.group);
+                let applied = replica.map_or(LogIndex(0), |replica| replica.applied.index);
+                if applied < fetch.at_least.max(LogIndex(1)) {
+                    return self.refuse_fetch(from, fetch.group, fetch.stream);
+                }
+                self.begin_export(from, fetch)
+            }
+        };
+        self.grant_credit(session, fetch);
+    }
+
+    fn begin_export(&mut self, to: NodeId, fetch: &SnapshotFetch) -> SessionId {
+        let session = self.snapshots.next_session();
+        self.snapshots.outbound.insert(
+            session,
+            Outbound {
+                group: fetch.group,
+                to,
+                stream: fetch.stream,
+                at_least: fetch.at_least,
+                state: State::New,
+                chunks: VecDeque::new(),
+                kept: 0,
+                sent: 0,
+                up_to: 0,
+                ended: false,
+                heard: self.now,
+                stall_checked: self.now,
+            },
+        );
+        session
+    }
+
+    /// Drops the chunks before `fetch.next`, which the receiver has, and sends those before
+    /// `fetch.up_to`.
+    fn grant_credit(&mut self, session: SessionId, fetch: &SnapshotFetch) {
+        let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
+            return;
+        };
+        if fetch.next < outbound.kept {
+            // A delayed request.
+            return;
+        }
+        outbound.heard = self.now;
+        if fetch.next > outbound.kept {
+            outbound.stall_checked = self.now;
+        }
+        outbound.at_least = outbound.at_least.max(fetch.at_least);
+        let useless = (outbound.at()).is_some_and(|at| at.index < outbound.at_least);
+        if useless || fetch.next > outbound.read_to() {
+            return self.fail_export(session);
+        }
+        while outbound.kept < fetch.next && outbound.chunks.pop_front().is_some() {
+            outbound.kept += 1;
+        }
+        outbound.sent = match fetch.again {
+            true => outbound.kept,
+            false => outbound.sent.max(outbound.kept),
+        };
+        outbound.up_to = outbound.up_to.max(fetch.up_to);
+        if outbound.ended && outbound.chunks.is_empty() {
+            return self.end_export(session, true);
+        }
+        self.snapshots.queue_out.enter(session);
+        self.admit_outbound();
+        self.send_chunks(session);
+    }
+
+    /// Starts queued transfers, up to the limit.
+    fn admit_outbound(&mut self) {
+        let max = self.config.snapshot.streams_max;
+        while let Some(session) = self.snapshots.queue_out.admit(max) {
+            let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
+                self.snapshots.queue_out.leave(session);
+                continue;
+            };
+            if self.now >= outbound.heard + self.config.snapshot.stall_after {
+                // The receiver is gone, or busy with others. It will ask again.
+                self.snapshots.queue_out.leave(session);
+                continue;
+            }
+            outbound.stall_checked = self.now;
+            if outbound.state == State::New {
+                outbound.state = State::Opening;
+                let group = outbound.group;
+                self.outbox.push_back(Output::Export { session, group });
+            } else {
+                self.send_chunks(session);
+            }
+        }
+    }
+
+    pub(crate) fn handle_exported(
+        &mut self,
+        session: SessionId,
+        result: Result<Version, PortError>,
+    ) {
+        let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
+            self.outbox.push_back(Output::Abandon { session });
+            return;
+        };
+        match result {
+            Ok(at) if at.index >= outbound.at_least => {
+                outbound.state = State::Open(at);
+                self.send_chunks(session);
+            }
+            Ok(_) | Err(_) => self.fail_export(session),
+        }
+    }
+
+    /// Sends the buffered chunks that the receiver has room for, and requests the next chunk from
+    /// the storage.
+    fn send_chunks(&mut self, session: SessionId) {
+        let options = &self.config.snapshot;
+        if !self.snapshots.queue_out.is_streaming(session) {
+            return;
+        }
+        let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
+            return;
+        };
+        let Some(at) = outbound.at() else {
+            return;
+        };
+        let room = outbound.room(options);
+        let skip = usize::try_from(outbound.sent - outbound.kept).unwrap_or(usize::MAX);
+        for chunk in outbound.chunks.iter().skip(skip) {
+            if outbound.sent >= room {
+                break;
+            }
+            let item = Item::Chunk(SnapshotChunk {
+                group: outbound.group,
+                stream: outbound.stream,
+                export: StreamId {
+                    boot: self.config.boot,
+                    session,
+                },
+                at,
+                seq: outbound.sent,
+                last: outbound.ended && outbound.sent + 1 == outbound.read_to(),
+                bytes: chunk.bytes.clone(),
+            });
+            outbound.sent += 1;
+            self.frames.push(outbound.to, Lane::Snapshot, &item);
+        }
+        self.snapshots.rate_limiter.enter(session);
+        self.read_chunks();
+    }
+
+    /// Reads the next chunk of each transfer that has room for it, as far as the rate limit allows.
+    pub(crate) fn read_chunks(&mut self) {
+        let options = &self.config.snapshot;
+        while let Some(session) = self.snapshots.rate_limiter.turn(self.now) {
+            let is_streaming = self.snapshots.queue_out.is_streaming(session);
+            let outbound = self.snapshots.outbound.get_mut(&session);
+            let Some(outbound) = outbound.filter(|_| is_streaming) else {
+                continue;
+            };
+            // One read at a time: only its answer tells whether there is a next one.
+            let State::Open(at) = outbound.state else {
+                continue;
+            };
+            if outbound.ended || outbound.read_to() >= outbound.room(options) {
+                continue;
+            }
+            outbound.state = State::Reading(at);
+            let bytes_max = options.chunk_bytes;
+            let rate = options.bytes_per_second;
+            self.snapshots.rate_limiter.count(self.now, bytes_max, rate);
+            self.outbox
+                .push_back(Output::ExportChunk { session, bytes_max });
+        }
+    }
+
+    pub(crate) fn handle_exported_chunk(
+        &mut self,
+        session: SessionId,
+        result: Result<Chunk, PortError>,
+    ) {
+        let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
+            return;
+        };
+        let (Ok(chunk), Some(at)) = (result, outbound.at()) else {
+            return self.fail_export(session);
+        };
+        outbound.state = State::Open(at);
+        outbound.ended = chunk.last;
+        outbound.chunks.push_back(chunk);
+        self.send_chunks(session);
+    }
+
+    pub(crate) fn tick_outbound(&mut self) {
+        let options = self.config.snapshot.clone();
+        for session in self.exports_of(|_| true) {
+            let is_streaming = self.snapshots.queue_out.is_streaming(session);
+            let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
+                continue;
+            };
+            if self.now >= outbound.heard + options.keep_for {
+                self.end_export(session, false);
+            } else if is_streaming && self.now >= outbound.stall_checked + options.stall_after {
+                outbound.stall_checked = self.now;
+                if self.snapshots.queue_out.has_waiting() {
+                    self.snapshots.queue_out.leave(session);
+                }
+            }
+        }
+        self.admit_outbound();
+        self.read_chunks();
+    }
+
+    /// Pauses the transfers to an unreachable peer until it asks again.
+    pub(crate) fn park_outbound(&mut self, peer: NodeId) {
+        for session in self.exports_of(|outbound| outbound.to == peer) {
+            self.snapshots.queue_out.leave(session);
+        }
+        self.admit_outbound();
+    }
+
+    /// Fails all exports of a group whose local replica is removed.
+    pub(crate) fn abandon_exports(&mut self, group: GroupId) {
+        for session in self.exports_of(|outbound| outbound.group == group) {
+            self.fail_export(session);
+        }
+    }
+
+    fn end_export(&mut self, session: SessionId, ok: bool) {
+        if let Some(Outbound { group, to, .. }) = self.forget_export(session) {
+            self.emit_event(Event::SnapshotSent { group, to, ok });
+        }
+        self.admit_outbound();
+    }
+
+    /// Ends a transfer and sends `NoExport` to the receiver.
+    fn fail_export(&mut self, session: SessionId) {
+        if let Some(outbound) = self.snapshots.outbound.get(&session) {
+            self.refuse_fetch(outbound.to, outbound.group, outbound.stream);
+        }
+        self.end_export(session, false);
+    }
+
+    fn refuse_fetch(&mut self, to: NodeId, group: GroupId, stream: StreamId) {
+        let item = Item::NoExport(NoExport { group, stream });
+        self.frames.push(to, Lane::Snapshot, &item);
+    }
+
+    fn forget_export(&mut self, session: SessionId) -> Option<Outbound> {
+        let outbound = self.snapshots.outbound.remove(&session)?;
+        self.snapshots.queue_out.leave(session);
+        self.outbox.push_back(Output::Abandon { session });
+        Some(outbound)
+    }
+
+    fn exports_of(&self, wanted: impl Fn(&Outbound) -> bool) -> Vec<SessionId> {
+        (self.snapshots.outbound.iter())
+            .filter(|(_, outbound)| wanted(outbound))
+            .map(|(session, _)| *session)
+            .collect()
+    }
+}

@@ -1,0 +1,54 @@
+//! Limits the total rate at which a node reads and sends snapshots.
+//!
+//! **Invariant: within any time t at most rate × (t + [`AHEAD`]) bytes plus one chunk are read.**
+//! Transfers take turns, chunk by chunk, so none of them starves.
+
+use alloc::collections::VecDeque;
+use core::time::Duration;
+
+use norikv_types::Mono;
+
+use crate::SessionId;
+
+/// The transfers that want their next chunk.
+#[derive(Debug, Default)]
+pub(crate) struct RateLimiter {
+    waiting: VecDeque<SessionId>,
+    /// When the next chunk may be read.
+    next: Mono,
+}
+
+impl RateLimiter {
+    /// Queues a transfer for its next chunk, unless it is queued already.
+    pub(crate) fn enter(&mut self, session: SessionId) {
+        if !self.waiting.contains(&session) {
+            self.waiting.push_back(session);
+        }
+    }
+
+    /// The transfer whose turn it is, if a chunk may be read now.
+    pub(crate) fn turn(&mut self, now: Mono) -> Option<SessionId> {
+        if now < self.next {
+            return None;
+        }
+        self.waiting.pop_front()
+    }
+
+    /// Accounts for a chunk of `bytes` bytes. A rate of 0 is no limit.
+    pub(crate) fn count(&mut self, now: Mono, bytes: u32, bytes_per_second: u64) {
+        let nanos = (u64::from(bytes) * 1_000_000_000).checked_div(bytes_per_second);
+        let nanos = nanos.unwrap_or(0);
+        self.next = self.next.max(now - AHEAD) + Duration::from_nanos(nanos);
+    }
+
+    /// When the next transfer has its turn.
+    pub(crate) fn poll_timeout(&self) -> Option<Mono> {
+        (!self.waiting.is_empty()).then_some(self.next)
+    }
+}
+
+/// The burst size: up to this much time of unused budget may be spent at once.
+const AHEAD: Duration = Duration::from_millis(100);
+
+#[cfg(test)]
+mod tests;

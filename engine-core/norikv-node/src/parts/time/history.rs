@@ -1,0 +1,144 @@
+//! The recent history of a group's replicated time.
+//!
+//! **Invariant: if a leader appends an entry after time t, the entry's stamp is at least the value
+//! of [`TimeHistory::at`] for t.** The entry follows all entries committed by then, and a leader
+//! stamps above the stamps in its log. The age of an idempotency key is measured by its client's
+//! clock alone; `at` turns it into a time that every replica can compare with the keys that it has
+//! forgotten.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use norikv_types::{Mono, WallMs};
+
+use crate::node::Node;
+use crate::parts::requests::pending::PendingId;
+
+/// Samples of the highest committed stamp, by this node's monotonic clock.
+#[derive(Debug)]
+pub(crate) struct TimeHistory {
+    newest: Sample,
+    /// The stamp that was committed [`SLEEP_SAMPLE_AGE`] before the newest sample.
+    floor: WallMs,
+    /// The samples between `floor` and `newest`; `None` while the group sleeps.
+    earlier: Option<Box<Earlier>>,
+}
+
+/// Samples in ascending order. Older ones are further apart.
+#[derive(Debug, Default)]
+struct Earlier(Vec<Sample>);
+
+#[derive(Debug, Clone, Copy)]
+struct Sample {
+    at: Mono,
+    stamp: WallMs,
+}
+
+impl TimeHistory {
+    /// The history of a replica that has applied nothing.
+    pub(crate) const fn new(now: Mono) -> Self {
+        let stamp = WallMs(0);
+        Self {
+            newest: Sample { at: now, stamp },
+            floor: stamp,
+            earlier: None,
+        }
+    }
+
+    /// Notes that an entry with this stamp is committed.
+    pub(crate) fn note(&mut self, stamp: WallMs, now: Mono) {
+        if stamp <= self.newest.stamp {
+            return;
+        }
+        let floor = self.floor();
+        let earlier = self
+            .earlier
+            .get_or_insert_with(|| Earlier([floor].into()).into());
+        earlier.push(self.newest, now);
+        self.newest = Sample { at: now, stamp };
+    }
+
+    /// A lower bound for the stamps of entries that came into the log after `moment`; 1: unknown.
+    pub(crate) fn at(&self, moment: Mono) -> WallMs {
+        let floor = [self.floor()];
+        let earlier = self.earlier.as_ref().map_or(&floor[..], |own| &own.0);
+        let samples = earlier.iter().chain([&self.newest]);
+        let known = samples.rev().find(|own| own.at + STAMPS_APART <= moment);
+        let stamp = known.map_or(0, |own| own.stamp.0);
+        WallMs(stamp.saturating_add(1))
+    }
+
+    /// Frees the samples that a sleeping group does not need.
+    pub(crate) fn trim(&mut self) {
+        if let Some(earlier) = self.earlier.take() {
+            let at = self.newest.at - SLEEP_SAMPLE_AGE;
+            let before = earlier.0.iter().rfind(|own| own.at <= at);
+            self.floor = before.map_or(WallMs(0), |own| own.stamp);
+        }
+    }
+
+    fn floor(&self) -> Sample {
+        Sample {
+            at: self.newest.at - SLEEP_SAMPLE_AGE,
+            stamp: self.floor,
+        }
+    }
+}
+
+impl Earlier {
+    /// Adds the sample that was the newest until `now`, and thins out older ones.
+    fn push(&mut self, sample: Sample, now: Mono) {
+        let last = self.0.last();
+        if last.is_some_and(|last| now.since(last.at) < STEP) {
+            return;
+        }
+        let is_old = |own: &&Sample| now.since(own.at) > KEPT;
+        let old = self.0.iter().take_while(is_old).count();
+        self.0.drain(..old.saturating_sub(1));
+        self.0.push(sample);
+        // Drop the middle one of three neighbours if the outer two are close together relative to
+        // their age.
+        let mut last = 0;
+        for next in 1..self.0.len() {
+            let sample = self.0[next];
+            let apart = |before: Sample| sample.at.since(before.at) * 8;
+            if last == 0 || apart(self.0[last - 1]) >= now.since(sample.at) {
+                last += 1;
+            }
+            self.0[last] = sample;
+        }
+        self.0.truncate(last + 1);
+    }
+}
+
+impl Node {
+    /// A lower bound on the replicated time at which a write's idempotency key was created: no
+    /// write with this key has a lower stamp. `None`: the client did not supply the key's age.
+    pub(crate) fn idempotency_key_since(&self, id: PendingId) -> Option<WallMs> {
+        let pending = self.requests.get(id)?;
+        let age_ms = pending.key_age_ms(self.now)?;
+        if age_ms == 0 {
+            // No other attempt can have come before this one.
+            return Some(WallMs(u64::MAX));
+        }
+        let replica = self.replicas.get(&pending.group)?;
+        // The client's clock may be slower than this one.
+        let drift = age_ms.saturating_mul(self.config.raft.clock_drift_ppm.into());
+        let age = Duration::from_millis(age_ms.saturating_add(drift.div_ceil(1_000_000)));
+        Some(replica.time_history.at(self.now - age))
+    }
+}
+
+/// A sleeping group keeps its newest sample, and one from this long before it.
+const SLEEP_SAMPLE_AGE: Duration = Duration::from_secs(60);
+/// Of three successive samples the outer two are at least this far apart.
+const STEP: Duration = Duration::from_millis(10);
+/// How long samples are kept: as long as a group remembers an idempotency key.
+const KEPT: Duration = Duration::from_millis(crate::state_machine::SESSION_AGE_MS);
+/// The interval after which a leader's stamp is certain to be higher, given that stamps are whole
+/// milliseconds.
+const STAMPS_APART: Duration = Duration::from_millis(2);
+
+#[cfg(test)]
+mod tests;
