@@ -44,16 +44,16 @@ mod members;
 mod raft_io;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 
 use nori_observe::Meter;
 use nori_raft as raft;
-use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, WallMs};
+use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term};
 
 use crate::adapters::{PlacementRouter, SwimMembership};
 use crate::driver::Stored;
-use crate::parts::context::metrics::NodeMetrics;
+use crate::parts::context::{Context, all_groups};
 use crate::parts::founding::Founding;
 use crate::parts::lifecycle::{Completed, Lifecycle};
 use crate::parts::liveness::Liveness;
@@ -67,7 +67,6 @@ use crate::parts::scans::ScatterGather;
 use crate::parts::scrub::Scrub;
 use crate::parts::snapshots::Snapshots;
 use crate::parts::watches::Watches;
-use crate::wire::FrameWriter;
 use crate::{Error, Event, Input, Membership, NodeConfig, Output, PortError, Pressure, Router};
 
 /// One server.
@@ -90,10 +89,7 @@ use crate::{Error, Event, Input, Membership, NodeConfig, Output, PortError, Pres
 ///    twice, nor to a later start of the receiver.
 #[derive(Debug)]
 pub struct Node {
-    pub(crate) config: NodeConfig,
-    /// The time of the newest input.
-    pub(crate) now: Mono,
-    pub(crate) router: Box<dyn Router>,
+    pub(crate) cx: Context,
     pub(crate) membership: Box<dyn Membership>,
     pub(crate) replicas: BTreeMap<GroupId, Box<LocalReplica>>,
     /// Raft settings and the configuration that the replicas share.
@@ -104,8 +100,6 @@ pub struct Node {
     pub(crate) scans: BTreeMap<ScanId, ScatterGather>,
     pub(crate) scans_next: u64,
     pub(crate) watches: Watches,
-    /// The host's last report of the time of day, and when it came.
-    pub(crate) wall: Option<(Mono, WallMs)>,
     /// Reads that wait for a tick, which advances their group's replicated time.
     pub(crate) ticks: BTreeMap<GroupId, alloc::vec::Vec<PendingId>>,
     /// The last known leaders of groups that have no replica here.
@@ -122,9 +116,6 @@ pub struct Node {
     pub(crate) lifecycle: Lifecycle,
     pub(crate) founding: Founding,
     pub(crate) map: MapCopy,
-    pub(crate) frames: FrameWriter,
-    pub(crate) outbox: VecDeque<Output>,
-    pub(crate) metrics: NodeMetrics,
     pub(crate) pressure: Pressure,
     /// A flush was requested, and none has completed since.
     pub(crate) flush_asked: bool,
@@ -166,12 +157,13 @@ impl Node {
         if !all_groups(&*router).eq(restored.keys().copied()) {
             return Err(Error::Groups);
         }
-        let metrics = NodeMetrics::register(meter)?;
+        let cx = Context::new(config, router, meter, now)?;
+        let (config, router) = (&cx.config, &cx.router);
         let mut replicas = BTreeMap::new();
         let first = restored.keys().next().copied();
-        let common = local_replica::common_of(&config, first.map_or(&[], |id| router.replicas(id)));
+        let common = local_replica::common_of(config, first.map_or(&[], |id| router.replicas(id)));
         for (id, restored) in restored {
-            let founders = restored.founders(&config, id, router.replicas(id));
+            let founders = restored.founders(config, id, router.replicas(id));
             // A node that was never invited has no replica, even if its log is damaged: an
             // invitation is stored before the replica votes or acknowledges anything.
             let raft = &restored.raft;
@@ -180,8 +172,7 @@ impl Node {
             if founders.is_empty() && (raft.fresh || never_asked) {
                 continue;
             }
-            let mut replica =
-                LocalReplica::new(&config, &common, id, founders, restored.raft, now)?;
+            let mut replica = LocalReplica::new(config, &common, id, founders, restored.raft, now)?;
             replica.restore_time(restored.time, now);
             let bookkeeping = replica.bookkeeping_mut();
             bookkeeping.member_since = bookkeeping.member_since.max(restored.since.index);
@@ -193,11 +184,9 @@ impl Node {
                 fresh: false,
                 ..raft::Restored::fresh()
             };
-            LocalReplica::new(&config, &common, GroupId(0), &[], empty, now)?;
+            LocalReplica::new(config, &common, GroupId(0), &[], empty, now)?;
         }
         let mut node = Self {
-            now,
-            router,
             membership,
             dirty: replicas.keys().copied().collect(),
             replicas,
@@ -205,7 +194,6 @@ impl Node {
             scans: BTreeMap::new(),
             scans_next: 0,
             watches: Watches::default(),
-            wall: None,
             ticks: BTreeMap::new(),
             leader_hints: BTreeMap::new(),
             relays: Relays::default(),
@@ -216,21 +204,19 @@ impl Node {
             scrub: Scrub::new(&config.scrub, now),
             unflushed_bytes: 0,
             lifecycle: Lifecycle::default(),
-            founding: Founding::new(&config, now),
-            map: MapCopy::new(&config, now),
+            founding: Founding::new(config, now),
+            map: MapCopy::new(config, now),
             common,
-            frames: FrameWriter::new(config.cluster, config.id),
-            outbox: VecDeque::new(),
-            metrics,
             pressure: Pressure::None,
             flush_asked: false,
             halted: None,
-            config,
+            cx,
         };
-        let others = node.map.nodes.iter().filter(|id| **id != node.config.id);
+        let others = node.map.nodes.iter().filter(|id| **id != node.cx.config.id);
         node.down = others.copied().collect();
         for replica in node.replicas.values() {
-            node.metrics
+            node.cx
+                .metrics
                 .starts_at(replica.id, replica.raft.commit_index());
         }
         if !node.replicas.is_empty() {
@@ -238,7 +224,7 @@ impl Node {
         }
         let ids: alloc::vec::Vec<GroupId> = node.replicas.keys().copied().collect();
         ids.into_iter().for_each(|id| node.count_unflushed(id));
-        node.metrics.members(&node.members());
+        node.cx.metrics.members(&node.members());
         node.drain_membership();
         node.decide();
         Ok(node)
@@ -255,14 +241,14 @@ impl Node {
 
     /// Handles one input. Its outputs come from [`poll_output`](Self::poll_output).
     pub fn handle_input(&mut self, now: Mono, input: Input) {
-        if now < self.now {
-            // `self.now` never goes back, so the groups would not notice the jump by themselves.
+        if now < self.cx.now {
+            // `self.cx.now` never goes back, so the groups would not notice the jump by themselves.
             let groups: alloc::vec::Vec<GroupId> = self.replicas.keys().copied().collect();
             for group in groups {
                 self.raft_input(group, raft::Input::ClockJumped);
             }
         }
-        self.now = self.now.max(now);
+        self.cx.now = self.cx.now.max(now);
         if self.halted.is_some() {
             match input {
                 Input::Call { request, .. } => self.refuse_call(request),
@@ -272,9 +258,9 @@ impl Node {
             return;
         }
         match input {
-            Input::Call { request, .. } if self.is_undecided() => {
+            Input::Call { request, .. } if self.cx.is_undecided() => {
                 let result = Err(self.undecided_failure(ErrorKind::NoLeader));
-                self.outbox.push_back(Output::Reply { request, result });
+                self.cx.outbox.push_back(Output::Reply { request, result });
             }
             Input::Call { request, .. } if self.map.dismissed => self.refuse_call(request),
             Input::Call {
@@ -285,7 +271,7 @@ impl Node {
             Input::Frame { from, bytes, .. } => self.handle_frame(from, &bytes),
             Input::Datagram { from, .. } if !self.accepts_peer(from) => {}
             Input::Datagram { from, bytes } => {
-                self.membership.handle_packet(self.now, from, bytes);
+                self.membership.handle_packet(self.cx.now, from, bytes);
                 self.drain_membership();
             }
             Input::PeerUp { peer, introduction } => self.peer_up(peer, introduction.as_ref()),
@@ -338,23 +324,23 @@ impl Node {
             Input::Pressure(pressure) => self.pressure = pressure,
             Input::LogFailed(error) | Input::StorageFailed(error) => self.halt(error),
             Input::Leave => {
-                self.membership.leave(self.now);
+                self.membership.leave(self.cx.now);
                 self.drain_membership();
                 self.hand_over_all();
             }
             Input::Timeout => self.handle_timeout(),
-            Input::Wall(wall) => self.wall = Some((self.now, wall)),
+            Input::Wall(wall) => self.cx.set_wall(wall),
         }
     }
 
     /// The next output; drain until `None`.
     pub fn poll_output(&mut self) -> Option<Output> {
-        if self.outbox.is_empty() {
+        if self.cx.outbox.is_empty() {
             self.drain_replicas();
         }
-        let output = self.outbox.pop_front();
-        if output.is_none() && self.outbox.capacity() > OUTBOX_KEPT {
-            self.outbox.shrink_to(OUTBOX_KEPT);
+        let output = self.cx.outbox.pop_front();
+        if output.is_none() && self.cx.outbox.capacity() > OUTBOX_KEPT {
+            self.cx.outbox.shrink_to(OUTBOX_KEPT);
         }
         output
     }
@@ -366,11 +352,11 @@ impl Node {
             return None;
         }
         [
-            self.liveness.poll_timeout(&self.config.raft),
+            self.liveness.poll_timeout(&self.cx.config.raft),
             self.membership.poll_timeout(),
             self.requests.poll_timeout(),
             self.watches.poll_timeout(),
-            self.snapshots.poll_timeout(&self.config.snapshot),
+            self.snapshots.poll_timeout(&self.cx.config.snapshot),
             self.lifecycle.poll_timeout(),
             self.founding.poll_timeout(),
             self.map.poll_timeout(),
@@ -386,9 +372,9 @@ impl Node {
         if self
             .membership
             .poll_timeout()
-            .is_some_and(|at| at <= self.now)
+            .is_some_and(|at| at <= self.cx.now)
         {
-            self.membership.handle_timeout(self.now);
+            self.membership.handle_timeout(self.cx.now);
             self.drain_membership();
         }
         self.expire_requests();
@@ -409,39 +395,30 @@ impl Node {
             }
             self.send_alive();
         }
-        for (to, lane, frame) in self.frames.take() {
+        for (to, lane, frame) in self.cx.frames.take() {
             if !self.founding.refuses(to) {
-                self.outbox.push_back(Output::Send { to, lane, frame });
+                self.cx.outbox.push_back(Output::Send { to, lane, frame });
             }
         }
-        self.metrics
+        self.cx
+            .metrics
             .calls
             .set(i64::try_from(self.requests.len()).unwrap_or(i64::MAX));
     }
 
     /// Stops the node permanently, so that it never acknowledges a write that is not durable.
     pub(crate) fn halt(&mut self, error: PortError) {
-        self.emit_event(Event::Halted(error.clone()));
-        self.metrics.halted.set(1);
+        self.cx.emit_event(Event::Halted(error.clone()));
+        self.cx.metrics.halted.set(1);
         self.dirty.clear();
         self.halted = Some(error);
         self.fail_all();
-    }
-
-    pub(crate) fn emit_event(&mut self, event: Event) {
-        self.metrics.observe(&event);
-        self.outbox.push_back(Output::Event(event));
     }
 }
 
 /// The capacity that the output queue retains. A start or failover of many groups briefly needs
 /// more.
 const OUTBOX_KEPT: usize = 128;
-
-/// All possible groups. The map's group is last.
-pub(crate) fn all_groups(router: &dyn Router) -> impl Iterator<Item = GroupId> + use<> {
-    (0..router.groups()).map(GroupId).chain([GroupId::MAP])
-}
 
 /// The plan of a cluster.
 pub(crate) fn router_of(config: &NodeConfig) -> Result<PlacementRouter, Error> {

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use nori_raft as raft;
 use norikv_types::{GroupId, NodeId};
 
-use super::{Node, all_groups};
+use super::Node;
 use crate::{Event, Member, MemberState, MembershipOutput, Output};
 
 impl Node {
@@ -13,7 +13,7 @@ impl Node {
             match output {
                 MembershipOutput::Send { to, .. } if self.founding.refuses(to) => {}
                 MembershipOutput::Send { to, packet } => {
-                    self.outbox.push_back(Output::Datagram { to, packet });
+                    self.cx.outbox.push_back(Output::Datagram { to, packet });
                 }
                 MembershipOutput::Changed(member) => self.member_changed(member),
             }
@@ -27,9 +27,9 @@ impl Node {
             MemberState::Alive => self.resume_all_parked(),
             MemberState::Suspect | MemberState::Unknown => {}
         }
-        self.emit_event(Event::Member(member));
+        self.cx.emit_event(Event::Member(member));
         let members = self.members();
-        self.metrics.members(&members);
+        self.cx.metrics.members(&members);
     }
 
     pub(crate) fn peer_up(&mut self, peer: NodeId, introduction: Option<&Bytes>) {
@@ -75,7 +75,7 @@ impl Node {
     }
 
     pub(crate) fn resume_all_parked(&mut self) {
-        for group in all_groups(&*self.router) {
+        for group in self.cx.all_groups() {
             self.resume_parked(group);
         }
     }

@@ -26,10 +26,10 @@ impl Node {
             raft::Input::Receive { from, .. } => Some(*from),
             _ => None,
         };
-        if let Err(error) = replica.raft.handle_input(self.now, input) {
-            let from = from.unwrap_or(self.config.id);
+        if let Err(error) = replica.raft.handle_input(self.cx.now, input) {
+            let from = from.unwrap_or(self.cx.config.id);
             let detail = error.to_string();
-            self.emit_event(Event::Misuse {
+            self.cx.emit_event(Event::Misuse {
                 group,
                 from,
                 detail,
@@ -54,24 +54,29 @@ impl Node {
             raft::Output::Persist(persist) => self.persist(id, persist),
             raft::Output::Send { to, message } => {
                 let lane = lane_of(&message);
-                self.frames
+                self.cx
+                    .frames
                     .push(to, lane, &Item::Raft { group: id, message });
             }
             raft::Output::Apply { entries } => {
                 if let Some(replica) = self.replicas.get_mut(&id) {
                     replica.bookkeeping_mut().applying += 1;
-                    replica.time_history.note(newest_stamp(&entries), self.now);
-                    replica.note_configurations(&entries, self.config.id);
+                    replica
+                        .time_history
+                        .note(newest_stamp(&entries), self.cx.now);
+                    replica.note_configurations(&entries, self.cx.config.id);
                 }
                 self.watches.begin_apply(id, &entries);
-                self.outbox.push_back(Output::Apply { group: id, entries });
+                self.cx
+                    .outbox
+                    .push_back(Output::Apply { group: id, entries });
             }
             raft::Output::FetchEntries {
                 reader,
                 from,
                 up_to,
                 bytes_max,
-            } => self.outbox.push_back(Output::FetchEntries {
+            } => self.cx.outbox.push_back(Output::FetchEntries {
                 group: id,
                 reader,
                 from,
@@ -109,11 +114,16 @@ impl Node {
                 replica.retention.reset(reset.version());
             }
             replica.retention.append(&persist.entries);
-            replica.time.note(newest_stamp(&persist.entries), self.now);
-            replica.time.note(newest_stamp(&persist.rewrites), self.now);
+            replica
+                .time
+                .note(newest_stamp(&persist.entries), self.cx.now);
+            replica
+                .time
+                .note(newest_stamp(&persist.rewrites), self.cx.now);
         }
         self.count_unflushed(id);
-        self.outbox
+        self.cx
+            .outbox
             .push_back(Output::Persist { group: id, persist });
         self.ask_for_flush();
     }
@@ -137,7 +147,7 @@ impl Node {
     }
 
     fn raft_event(&mut self, id: GroupId, event: raft::Event) {
-        self.emit_event(Event::Raft { group: id, event });
+        self.cx.emit_event(Event::Raft { group: id, event });
         let Some(replica) = self.replicas.get_mut(&id) else {
             return;
         };
@@ -151,7 +161,7 @@ impl Node {
                     replica.bookkeeping_mut().led_since = replica.retention.last_index();
                 }
                 if led != replica.leads() {
-                    self.metrics.groups_led.add(if led { -1 } else { 1 });
+                    self.cx.metrics.groups_led.add(if led { -1 } else { 1 });
                 }
                 if led && role != raft::Role::Leader {
                     self.abandon_offers(id);
@@ -208,11 +218,11 @@ impl Node {
             replica.applied
         );
         replica.applied = last.version;
-        let (reconfigured, removed) = replica.apply_configurations(self.config.id);
+        let (reconfigured, removed) = replica.apply_configurations(self.cx.config.id);
         let settled = replica.take_proposals(last.version.index);
         let readable = replica.take_ready_reads();
-        self.metrics.applied.add(results.len() as u64);
-        self.emit_event(Event::Applied {
+        self.cx.metrics.applied.add(results.len() as u64);
+        self.cx.emit_event(Event::Applied {
             group: id,
             version: last.version,
         });

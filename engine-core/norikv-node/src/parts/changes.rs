@@ -49,7 +49,7 @@ impl Node {
             Admin::Transfer { group, to } => (group, Work::Transfer { to }),
             Admin::Flush { group } => {
                 let begun = self.flush_for_client(group);
-                return self.reply_to_host(request, kind, self.now, begun);
+                return self.cx.reply_to_host(request, kind, self.cx.now, begun);
             }
             Admin::Recover {
                 group,
@@ -58,7 +58,9 @@ impl Node {
             } => return self.recover(request, group, recovery, empty, deadline),
         };
         if let Err(failure) = self.check_admin(group, &work) {
-            return self.reply_to_host(request, kind, self.now, Err(failure));
+            return self
+                .cx
+                .reply_to_host(request, kind, self.cx.now, Err(failure));
         }
         if self.map().is_some() {
             return self.place_by_hand(request, group, work, deadline);
@@ -68,8 +70,8 @@ impl Node {
 
     fn check_admin(&self, group: GroupId, work: &Work) -> Result<(), Failure> {
         let refuse = |message| Err(Failure::refused(ErrorKind::Invalid, message));
-        if group.0 >= self.router.groups() {
-            let groups = self.router.groups();
+        if group.0 >= self.cx.router.groups() {
+            let groups = self.cx.router.groups();
             return refuse(format!(
                 "there is no {group}; the cluster has {groups} groups"
             ));
@@ -103,7 +105,7 @@ impl Node {
             return self.retry(id);
         };
         let leader = replica.raft.leader();
-        if leader != Some(self.config.id) {
+        if leader != Some(self.cx.config.id) {
             return match &pending.work {
                 // Do not forward the transfer: it could take leadership from a node that has become
                 // the leader in the meantime.
@@ -113,7 +115,7 @@ impl Node {
                 }
                 Work::Transfer { .. } if leader.is_none() => {
                     self.requests.set_stage(id, Stage::Changing);
-                    self.requests.set_timer(self.now + POLL_INTERVAL, id);
+                    self.requests.set_timer(self.cx.now + POLL_INTERVAL, id);
                 }
                 // Raft has stepped down since its last event.
                 _ if replica.leads() => self.retry_later(id),
@@ -137,7 +139,7 @@ impl Node {
                 }
                 step => step,
             },
-            Work::Transfer { to } if *to == self.config.id => Step::Done,
+            Work::Transfer { to } if *to == self.cx.config.id => Step::Done,
             Work::Transfer { to } if self.map().is_some_and(|map| !leads_by(map, group, *to)) => {
                 Step::Wait(String::from("the group's leader is about to hear of it"))
             }
@@ -152,11 +154,11 @@ impl Node {
             Step::Wait(how_far) => {
                 self.requests.set_stage(id, Stage::Changing);
                 self.requests.set_progress(id, how_far);
-                self.requests.set_timer(self.now + poll_interval, id);
+                self.requests.set_timer(self.cx.now + poll_interval, id);
             }
             Step::Propose(change) => {
                 self.requests.set_stage(id, Stage::Changing);
-                self.requests.set_timer(self.now + POLL_INTERVAL, id);
+                self.requests.set_timer(self.cx.now + POLL_INTERVAL, id);
                 let proposal = raft::ProposalId(id.0);
                 self.raft_input(group, raft::Input::ChangeMembership { proposal, change });
             }
@@ -194,8 +196,8 @@ impl Node {
         if self.requests.has_internal(group, &work) {
             return;
         }
-        let deadline = self.now + FOREVER;
-        let pending = PendingRequest::new(group, work, Client::Internal, self.now, deadline, 1);
+        let deadline = self.cx.now + FOREVER;
+        let pending = PendingRequest::new(group, work, Client::Internal, self.cx.now, deadline, 1);
         let id = self.requests.insert(pending);
         self.dispatch(id);
     }
@@ -238,7 +240,7 @@ impl Node {
                 let message = "the node did not take over in time; the leader leads on";
                 self.finish(id, Err(Failure::refused(ErrorKind::TimedOut, message)));
             }
-            raft::Refusal::Transferring => self.requests.set_timer(self.now + POLL_INTERVAL, id),
+            raft::Refusal::Transferring => self.requests.set_timer(self.cx.now + POLL_INTERVAL, id),
             // `advance_change` has already set a timer for the next attempt.
             _ => {}
         }

@@ -1,3 +1,106 @@
-//! What every part uses.
+//! What every part uses: the node's settings, the time, and the queue of outputs.
 
 pub(crate) mod metrics;
+
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+
+use nori_observe::Meter;
+use norikv_types::{GroupId, Mono, WallMs};
+
+use self::metrics::{CallKind, NodeMetrics};
+use crate::wire::FrameWriter;
+use crate::{Answer, Error, Event, Failure, FoundingRole, NodeConfig, Output, RequestId, Router};
+
+/// The surroundings of the parts. It holds no part.
+#[derive(Debug)]
+pub(crate) struct Context {
+    pub(crate) config: NodeConfig,
+    pub(crate) router: Box<dyn Router>,
+    /// The time of the newest input.
+    pub(crate) now: Mono,
+    /// The host's last report of the time of day, and when it came.
+    wall: Option<(Mono, WallMs)>,
+    pub(crate) outbox: VecDeque<Output>,
+    /// Items for peers. They join `outbox` as frames once the Rafts are drained.
+    pub(crate) frames: FrameWriter,
+    pub(crate) metrics: NodeMetrics,
+}
+
+impl Context {
+    pub(crate) fn new(
+        config: NodeConfig,
+        router: Box<dyn Router>,
+        meter: &Meter,
+        now: Mono,
+    ) -> Result<Self, Error> {
+        Ok(Self {
+            router,
+            now,
+            wall: None,
+            outbox: VecDeque::new(),
+            frames: FrameWriter::new(config.cluster, config.id),
+            metrics: NodeMetrics::register(meter)?,
+            config,
+        })
+    }
+
+    pub(crate) const fn set_wall(&mut self, wall: WallMs) {
+        self.wall = Some((self.now, wall));
+    }
+
+    /// All possible groups. The map's group is last.
+    pub(crate) fn all_groups(&self) -> impl Iterator<Item = GroupId> + use<> {
+        all_groups(&*self.router)
+    }
+
+    pub(crate) fn emit_event(&mut self, event: Event) {
+        self.metrics.observe(&event);
+        self.outbox.push_back(Output::Event(event));
+    }
+
+    pub(crate) fn reply_to_host(
+        &mut self,
+        request: RequestId,
+        kind: CallKind,
+        started: Mono,
+        result: Result<Answer, Failure>,
+    ) {
+        self.metrics
+            .answered(kind, self.now.since(started), &result);
+        self.outbox.push_back(Output::Reply { request, result });
+    }
+
+    pub(crate) fn group_of(&self, key: &[u8]) -> GroupId {
+        self.router.group_of(self.router.shard_of(key))
+    }
+
+    /// The time of day here; 0 if the host has not reported it.
+    pub(crate) fn wall(&self) -> WallMs {
+        match self.wall {
+            Some((at, wall)) => {
+                let since = self.now.since(at).as_millis();
+                WallMs(wall.0.saturating_add(u64::try_from(since).unwrap_or(0)))
+            }
+            None => WallMs(0),
+        }
+    }
+
+    /// Whether the group exists. The map's group exists here once this node knows whether it is one
+    /// of its founders. Before that the node must not be invited to the group, which it may have to
+    /// found with the others.
+    pub(crate) fn has_group(&self, group: GroupId) -> bool {
+        let is_map = group == GroupId::MAP && self.config.directory.has_map();
+        group.0 < self.router.groups() || is_map
+    }
+
+    /// Whether this node has yet to decide between founding a cluster and joining one.
+    pub(crate) fn is_undecided(&self) -> bool {
+        self.config.directory.standing == FoundingRole::Undecided
+    }
+}
+
+/// All groups that `router` can have. The map's group is last.
+pub(crate) fn all_groups(router: &dyn Router) -> impl Iterator<Item = GroupId> + use<> {
+    (0..router.groups()).map(GroupId).chain([GroupId::MAP])
+}

@@ -130,11 +130,6 @@ impl Founding {
 }
 
 impl Node {
-    /// Whether this node has yet to decide between founding a cluster and joining one.
-    pub(crate) fn is_undecided(&self) -> bool {
-        self.config.directory.standing == FoundingRole::Undecided
-    }
-
     /// A peer introduced itself; `None`: it runs the first release. Returns whether it is accepted.
     pub(crate) fn handle_introduction(
         &mut self,
@@ -155,7 +150,7 @@ impl Node {
         match peer {
             Peer::Refused(mismatch) => {
                 if before != Some(Peer::Refused(mismatch.clone())) {
-                    self.emit_event(Event::PeerRefused(mismatch));
+                    self.cx.emit_event(Event::PeerRefused(mismatch));
                 }
                 false
             }
@@ -172,7 +167,7 @@ impl Node {
         if mutants::hears_other_clusters() {
             return None;
         }
-        let ours = Introduction::of(&self.config);
+        let ours = Introduction::of(&self.cx.config);
         let setting = match theirs {
             None => Setting::Unreadable,
             Some(theirs) if theirs.nodes != ours.nodes => Setting::Nodes {
@@ -195,9 +190,9 @@ impl Node {
             Some(theirs) => self.too_old(theirs.version_max)?,
         };
         let undecided = theirs.map(|own| own.directory.standing == FoundingRole::Undecided);
-        let wrong = match (undecided, self.is_undecided()) {
+        let wrong = match (undecided, self.cx.is_undecided()) {
             (Some(true), false) => Some(from),
-            (Some(false), true) => Some(self.config.id),
+            (Some(false), true) => Some(self.cx.config.id),
             _ => None,
         };
         Some(self.refusal(from, setting, wrong))
@@ -206,7 +201,7 @@ impl Node {
     const fn refusal(&self, peer: NodeId, setting: Setting, wrong: Option<NodeId>) -> Mismatch {
         Mismatch {
             peer,
-            node: self.config.id,
+            node: self.cx.config.id,
             setting,
             wrong,
         }
@@ -221,21 +216,24 @@ impl Node {
     /// Whether a peer and this node are both initial nodes and have different [`Beginning`]s. Nodes
     /// that join later need none.
     fn begins_elsewhere(&self, from: NodeId, theirs: &Introduction) -> bool {
-        let made_with = |node| self.config.nodes.contains(&node);
-        made_with(from) && made_with(self.config.id) && theirs.beginning != self.config.beginning
+        let made_with = |node| self.cx.config.nodes.contains(&node);
+        made_with(from)
+            && made_with(self.cx.config.id)
+            && theirs.beginning != self.cx.config.beginning
     }
 
     /// Whether a peer and this node are founders, and one of them has recorded another directory
     /// for its counterpart.
     fn founded_another(&self, from: NodeId, theirs: &Directory) -> bool {
-        let ours = &self.config.directory;
+        let ours = &self.cx.config.directory;
         let founders = [ours, theirs].map(|directory| directory.standing == FoundingRole::Founder);
         let contradicts = |of: &Directory, node, id| {
             let mut named = of.founders.iter();
             named.any(|(other, named)| *other == node && *named != id)
         };
         founders == [true; 2]
-            && (contradicts(ours, from, theirs.id) || contradicts(theirs, self.config.id, ours.id))
+            && (contradicts(ours, from, theirs.id)
+                || contradicts(theirs, self.cx.config.id, ours.id))
     }
 
     /// Whether this node accepts frames and packets from a peer.
@@ -255,7 +253,7 @@ impl Node {
                     leader: None,
                     result: Err(self.undecided_failure(ErrorKind::NotLeader)),
                 });
-                self.frames.push(from, Lane::Forward, &item);
+                self.cx.frames.push(from, Lane::Forward, &item);
             }
             _ => {}
         }
@@ -269,9 +267,9 @@ impl Node {
     }
 
     fn introduce_to(&mut self, to: NodeId, asks: bool) {
-        let bytes = self.config.introduction();
+        let bytes = self.cx.config.introduction();
         let item = Item::Introduction { bytes, asks };
-        self.frames.push(to, Lane::Control, &item);
+        self.cx.frames.push(to, Lane::Control, &item);
     }
 
     /// Decides whether this node founds the cluster or joins it, if enough peers have answered.
@@ -280,8 +278,8 @@ impl Node {
         if self.founding.settling.is_some() {
             return;
         }
-        let mut directory = self.config.directory.clone();
-        if self.is_undecided() {
+        let mut directory = self.cx.config.directory.clone();
+        if self.cx.is_undecided() {
             let Some((role, founders)) = self.decision() else {
                 return;
             };
@@ -290,19 +288,19 @@ impl Node {
         }
         directory.map_founders = match self.map_founders() {
             Some(founders) => founders,
-            None if self.is_undecided() => Vec::new(),
+            None if self.cx.is_undecided() => Vec::new(),
             None => return,
         };
         self.founding.settling = Some(directory.clone());
-        self.outbox.push_back(Output::Settle(directory));
+        self.cx.outbox.push_back(Output::Settle(directory));
     }
 
     fn decision(&self) -> Option<(FoundingRole, Vec<(NodeId, DirectoryId)>)> {
-        let (own, id) = (self.config.id, self.config.directory.id);
+        let (own, id) = (self.cx.config.id, self.cx.config.directory.id);
         let mut heard = BTreeMap::from([(own, id)]);
         // The list of founders from the first peer that reports a non-empty one.
         let mut told = Vec::new();
-        let mut exists_without = self.config.initial_cluster == InitialCluster::Existing;
+        let mut exists_without = self.cx.config.initial_cluster == InitialCluster::Existing;
         for (peer, said) in &self.founding.peers {
             let directory = match said {
                 Peer::Refused(_) => continue,
@@ -313,7 +311,7 @@ impl Node {
                 Peer::Known(introduction) => &introduction.directory,
             };
             // The answers of nodes that joined later show only that the cluster exists.
-            if self.config.nodes.contains(peer) {
+            if self.cx.config.nodes.contains(peer) {
                 heard.insert(*peer, directory.id);
             }
             let decided = directory.standing != FoundingRole::Undecided;
@@ -322,8 +320,8 @@ impl Node {
                 told.clone_from(&directory.founders);
             }
         }
-        let nodes = self.config.nodes.len();
-        let enough = match self.config.initial_cluster {
+        let nodes = self.cx.config.nodes.len();
+        let enough = match self.cx.config.initial_cluster {
             InitialCluster::New => heard.len() > nodes / 2,
             InitialCluster::Unknown | InitialCluster::Existing => heard.len() == nodes,
         };
@@ -343,11 +341,11 @@ impl Node {
 
     /// The founding directories of the map's group, once they are known for certain.
     fn map_founders(&self) -> Option<Vec<(NodeId, DirectoryId)>> {
-        let Directory { id, .. } = self.config.directory;
-        if self.config.version_max < VERSION || self.config.directory.has_map() {
+        let Directory { id, .. } = self.cx.config.directory;
+        if self.cx.config.version_max < VERSION || self.cx.config.directory.has_map() {
             return None;
         }
-        let own = (self.config.id, id);
+        let own = (self.cx.config.id, id);
         let mut heard = BTreeMap::from([own]);
         let mut told = &Vec::new();
         for (peer, said) in &self.founding.peers {
@@ -366,6 +364,7 @@ impl Node {
             }
         }
         if !self
+            .cx
             .config
             .nodes
             .iter()
@@ -385,15 +384,15 @@ impl Node {
             unreachable!("nothing was to be settled");
         };
         let role = directory.standing;
-        let before = core::mem::replace(&mut self.config.directory, directory);
+        let before = core::mem::replace(&mut self.cx.config.directory, directory);
         if before.standing == FoundingRole::Undecided {
             self.founding.ask_at = None;
-            self.emit_event(Event::Settled(role));
+            self.cx.emit_event(Event::Settled(role));
             if role == FoundingRole::Founder {
-                self.begin_founding_replicas((0..self.router.groups()).map(GroupId));
+                self.begin_founding_replicas((0..self.cx.router.groups()).map(GroupId));
             }
         }
-        if self.config.directory.has_map() {
+        if self.cx.config.directory.has_map() {
             self.begin_map();
         }
         self.decide();
@@ -403,10 +402,10 @@ impl Node {
     fn begin_map(&mut self) {
         let Directory {
             id, map_founders, ..
-        } = &self.config.directory;
-        if map_founders.contains(&(self.config.id, *id)) {
+        } = &self.cx.config.directory;
+        if map_founders.contains(&(self.cx.config.id, *id)) {
             self.founding.founded_map = true;
-            self.emit_event(Event::MapFounded);
+            self.cx.emit_event(Event::MapFounded);
             self.begin_founding_replicas([GroupId::MAP]);
         }
         self.poll_map_soon();
@@ -415,20 +414,25 @@ impl Node {
     fn begin_founding_replicas(&mut self, groups: impl IntoIterator<Item = GroupId>) {
         // If all nodes start together, the first election timeout counts from the start, as later
         // ones count from the leader's last message.
-        let soon = self.now.since(self.founding.since) < self.config.raft.election_timeout_min;
-        let now = if soon { self.founding.since } else { self.now };
+        let soon =
+            self.cx.now.since(self.founding.since) < self.cx.config.raft.election_timeout_min;
+        let now = if soon {
+            self.founding.since
+        } else {
+            self.cx.now
+        };
         for id in groups {
-            let plan = self.router.replicas(id);
-            if !plan.contains(&self.config.id) {
+            let plan = self.cx.router.replicas(id);
+            if !plan.contains(&self.cx.config.id) {
                 continue;
             }
             // The host has already stored this state, with `driver::begin`.
-            let beginning = self.config.beginning.filter(|_| id != GroupId::MAP);
+            let beginning = self.cx.config.beginning.filter(|_| id != GroupId::MAP);
             let restored = beginning.map_or_else(raft::Restored::fresh, Beginning::replica);
-            match LocalReplica::new(&self.config, &self.common, id, plan, restored, now) {
+            match LocalReplica::new(&self.cx.config, &self.common, id, plan, restored, now) {
                 Ok(mut replica) => {
                     replica.restore_time(beginning.map_or(WallMs(0), |begun| begun.time), now);
-                    self.metrics.starts_at(id, replica.raft.commit_index());
+                    self.cx.metrics.starts_at(id, replica.raft.commit_index());
                     self.replicas.insert(id, replica.into());
                     self.dirty.insert(id);
                 }
@@ -439,10 +443,10 @@ impl Node {
 
     /// Asks the other nodes again, and reports those that have not answered.
     pub(crate) fn ask_whether_cluster_exists(&mut self) {
-        if self.founding.ask_at.is_none_or(|at| self.now < at) {
+        if self.founding.ask_at.is_none_or(|at| self.cx.now < at) {
             return;
         }
-        self.founding.ask_at = Some(self.now + ASK_AGAIN);
+        self.founding.ask_at = Some(self.cx.now + ASK_AGAIN);
         let known = |peer: &Peer| matches!(peer, Peer::Known(_));
         let peers = self.founding.peers.iter();
         let peers: Vec<NodeId> = peers
@@ -453,23 +457,23 @@ impl Node {
             self.introduce_to(peer, true);
         }
         let awaited = self.awaited();
-        let patient = self.now.since(self.founding.since) < TELL_AFTER;
+        let patient = self.cx.now.since(self.founding.since) < TELL_AFTER;
         if !patient && awaited != self.founding.awaited {
             self.founding.awaited.clone_from(&awaited);
-            self.emit_event(Event::AwaitsPeers(awaited));
+            self.cx.emit_event(Event::AwaitsPeers(awaited));
         }
     }
 
     /// The nodes whose answers are missing.
     fn awaited(&self) -> Vec<NodeId> {
-        let nodes = self.config.nodes.iter().copied();
-        let answers = |node: &NodeId| *node == self.config.id || self.accepts_peer(*node);
+        let nodes = self.cx.config.nodes.iter().copied();
+        let answers = |node: &NodeId| *node == self.cx.config.id || self.accepts_peer(*node);
         nodes.filter(|node| !answers(node)).collect()
     }
 
     /// The failure of a call that comes before the decision.
     pub(crate) fn undecided_failure(&self, kind: ErrorKind) -> Failure {
-        let own = self.config.id;
+        let own = self.cx.config.id;
         let message = match self.awaited().as_slice() {
             [] => format!("{own} is just about to begin"),
             awaited => {

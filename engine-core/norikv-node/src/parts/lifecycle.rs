@@ -115,7 +115,9 @@ impl Node {
             (transition @ Transition::Forgetting, Completed::Persist) => {
                 *transition = Transition::Finishing;
                 let origin = Origin::Invited;
-                self.outbox.push_back(Output::Clear { group: id, origin });
+                self.cx
+                    .outbox
+                    .push_back(Output::Clear { group: id, origin });
             }
             _ => return false,
         }
@@ -137,7 +139,7 @@ impl Node {
             }
             Some(Transition::Finishing) => {}
             Some(Transition::Joining { since }) => {
-                self.emit_event(Event::ReplicaBegun { group: id });
+                self.cx.emit_event(Event::ReplicaBegun { group: id });
                 match since.term {
                     Term(0) => self.start_empty(id, since),
                     term => self.persist_invitation_term(id, term, since),
@@ -165,7 +167,7 @@ impl Node {
             rewrites: vec![].into(),
             entries: vec![].into(),
         };
-        self.outbox.push_back(Output::Persist { group, persist });
+        self.cx.outbox.push_back(Output::Persist { group, persist });
     }
 }
 

@@ -77,7 +77,7 @@ impl Node {
             Call::Admin(_) | Call::Map | Call::ChangeMap(_) | Call::ScanShards { .. } => {}
             Call::Scan { cursor, .. } => {
                 self.check_cursor(cursor)?;
-                let groups = self.router.groups();
+                let groups = self.cx.router.groups();
                 let named: BTreeSet<GroupId> = cursor.iter().map(|(group, _)| *group).collect();
                 if !named.is_empty() && named.len() as u64 != u64::from(groups) {
                     let named = named.len();
@@ -99,7 +99,7 @@ impl Node {
     /// Cuts a prefix or a start key that is longer than any key. The call matches the same keys,
     /// and no longer copies megabytes for every shard.
     pub(crate) fn clamp(&self, mut call: Call) -> Call {
-        let key_max = self.config.limits.key_bytes_max as usize;
+        let key_max = self.cx.config.limits.key_bytes_max as usize;
         let (prefix, after) = match &mut call {
             Call::Scan { prefix, after, .. } | Call::ScanShards { prefix, after, .. } => {
                 (prefix, after.as_mut())
@@ -116,7 +116,7 @@ impl Node {
     }
 
     fn check_cursor(&self, cursor: &[(GroupId, LogIndex)]) -> Result<(), Failure> {
-        let groups = self.router.groups();
+        let groups = self.cx.router.groups();
         if let Some((group, _)) = cursor.iter().find(|(group, _)| group.0 >= groups) {
             let message = format!("the cursor names {group}, there are {groups} groups");
             return Err(Failure::refused(ErrorKind::Invalid, message));
@@ -126,7 +126,7 @@ impl Node {
 
     pub(crate) fn check_load(&self) -> Result<(), Failure> {
         let calls = (self.requests.len() + self.watches.len()) as u64;
-        if calls >= u64::from(self.config.limits.calls_max) {
+        if calls >= u64::from(self.cx.config.limits.calls_max) {
             let message = format!("{calls} calls are under way here, which is the limit");
             return Err(Failure::refused(ErrorKind::Overloaded, message));
         }
@@ -141,7 +141,7 @@ impl Node {
         }
         let replica = self.replicas.get(&group);
         let bytes = replica.map_or(0, |replica| replica.unapplied_bytes());
-        if bytes > self.config.raft.uncommitted_bytes_max {
+        if bytes > self.cx.config.raft.uncommitted_bytes_max {
             let message = format!(
                 "{} MiB of writes to {group} wait for the storage of its leader; \
                  repeat this one in a moment, and write more slowly",
@@ -156,11 +156,15 @@ impl Node {
         if key.is_empty() {
             return Err(Failure::refused(ErrorKind::Invalid, "the key is empty"));
         }
-        within("a key", key.len(), self.config.limits.key_bytes_max)
+        within("a key", key.len(), self.cx.config.limits.key_bytes_max)
     }
 
     fn check_value(&self, value: &Bytes) -> Result<(), Failure> {
-        within("a value", value.len(), self.config.limits.value_bytes_max)
+        within(
+            "a value",
+            value.len(),
+            self.cx.config.limits.value_bytes_max,
+        )
     }
 
     fn check_idempotency_key(&self, name: Option<&Bytes>) -> Result<(), Failure> {
@@ -169,7 +173,7 @@ impl Node {
             let message = "the idempotency key is empty";
             return Err(Failure::refused(ErrorKind::Invalid, message));
         }
-        let max = self.config.limits.idempotency_bytes_max;
+        let max = self.cx.config.limits.idempotency_bytes_max;
         within("an idempotency key", name.len(), max)
     }
 
@@ -200,18 +204,18 @@ impl Node {
     /// Refuses a transaction whose keys are in several groups.
     fn check_one_group(&self, transaction: &Transaction) -> Result<(), Failure> {
         let mut keys = transaction.keys();
-        let first = keys.next().map(|key| self.group_of(key));
-        if keys.all(|key| Some(self.group_of(key)) == first) {
+        let first = keys.next().map(|key| self.cx.group_of(key));
+        if keys.all(|key| Some(self.cx.group_of(key)) == first) {
             return Ok(());
         }
         let mut shards: Vec<_> = (transaction.keys())
-            .map(|key| self.router.shard_of(key))
+            .map(|key| self.cx.router.shard_of(key))
             .collect();
         shards.sort_unstable();
         shards.dedup();
         let mut message = String::from("the keys are in several groups:");
         for shard in shards {
-            let group = self.router.group_of(shard);
+            let group = self.cx.router.group_of(shard);
             // Writing to a string never fails.
             let _ = write!(message, " {shard} in {group},");
         }

@@ -162,7 +162,7 @@ const fn silence_timeout(options: &RaftOptions) -> core::time::Duration {
 impl Node {
     /// Handles a peer's `Alive`. A new boot number means that the peer has restarted.
     pub(crate) fn handle_alive(&mut self, from: NodeId, boot: u64) {
-        let now = self.now;
+        let now = self.cx.now;
         let heard = self
             .liveness
             .heard
@@ -189,9 +189,12 @@ impl Node {
         if asleep != replica.asleep {
             replica.asleep = asleep;
             replica.trim();
-            self.metrics.groups_asleep.add(if asleep { 1 } else { -1 });
+            self.cx
+                .metrics
+                .groups_asleep
+                .add(if asleep { 1 } else { -1 });
         }
-        let own = self.config.id;
+        let own = self.cx.config.id;
         let leader = replica.raft.leader().filter(|leader| *leader != own);
         let watched = leader.filter(|_| asleep).unwrap_or(NodeId(0));
         let before = core::mem::replace(&mut replica.watched_leader, watched);
@@ -200,7 +203,7 @@ impl Node {
                 self.liveness.woke_under(before);
             }
             if watched != NodeId(0) {
-                self.liveness.sleeps_under(watched, self.now);
+                self.liveness.sleeps_under(watched, self.cx.now);
             }
         }
     }
@@ -210,7 +213,7 @@ impl Node {
         self.liveness
             .reschedule(replica.id, replica.deadline, Mono::MAX);
         if replica.asleep {
-            self.metrics.groups_asleep.add(-1);
+            self.cx.metrics.groups_asleep.add(-1);
         }
         if replica.watched_leader != NodeId(0) {
             self.liveness.woke_under(replica.watched_leader);
@@ -219,18 +222,18 @@ impl Node {
 
     /// Times out every Raft whose deadline has come, and wakes groups whose leader is silent.
     pub(crate) fn tick_groups(&mut self) {
-        while let Some(group) = self.liveness.due(self.now) {
+        while let Some(group) = self.liveness.due(self.cx.now) {
             if let Some(replica) = self.replicas.get_mut(&group) {
                 replica.deadline = Mono::MAX;
             }
             self.raft_input(group, raft::Input::Timeout);
         }
-        if self.liveness.beat_at.is_some_and(|at| at <= self.now) {
-            let interval = self.config.raft.heartbeat_interval;
-            self.liveness.beat_at = Some(raft::next_beat(interval, self.now));
+        if self.liveness.beat_at.is_some_and(|at| at <= self.cx.now) {
+            let interval = self.cx.config.raft.heartbeat_interval;
+            self.liveness.beat_at = Some(raft::next_beat(interval, self.cx.now));
             self.liveness.beat_due = true;
         }
-        for (node, heard) in self.liveness.fall_silent(&self.config.raft, self.now) {
+        for (node, heard) in self.liveness.fall_silent(&self.cx.config.raft, self.cx.now) {
             self.wake_groups_led_by(node, heard);
             self.reroute_from(node);
         }
@@ -241,10 +244,11 @@ impl Node {
         if !core::mem::take(&mut self.liveness.beat_due) {
             return;
         }
-        let boot = self.config.boot;
+        let boot = self.cx.config.boot;
         for node in &self.map.nodes {
-            if *node != self.config.id && !self.down.contains(node) {
-                self.frames
+            if *node != self.cx.config.id && !self.down.contains(node) {
+                self.cx
+                    .frames
                     .push(*node, Lane::Control, &Item::Alive { boot });
             }
         }
@@ -278,7 +282,7 @@ impl Node {
         });
         let groups: Vec<GroupId> = concerned.map(|replica| replica.id).collect();
         for group in groups {
-            let heard = self.now;
+            let heard = self.cx.now;
             self.raft_input(group, raft::Input::Wake { heard });
         }
     }

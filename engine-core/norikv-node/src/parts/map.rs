@@ -99,9 +99,9 @@ impl Node {
     /// The clients' access rules. Once the node has a map, they change only with [`Output::Map`].
     #[must_use]
     pub fn access(&self) -> KnownAccess {
-        match (self.map(), &self.config.access) {
+        match (self.map(), &self.cx.config.access) {
             (Some(map), _) => KnownAccess::Map(map.access.clone()),
-            (None, Some(initial)) if self.founding.precedes_map(&self.config.directory) => {
+            (None, Some(initial)) if self.founding.precedes_map(&self.cx.config.directory) => {
                 KnownAccess::Founding(initial.clone())
             }
             // A map may exist, and may have revoked the initial rules.
@@ -118,32 +118,24 @@ impl Node {
     pub(crate) fn plan_of(&self, group: GroupId) -> &[NodeId] {
         match self.map() {
             Some(map) => map.replicas(group),
-            None => self.router.replicas(group),
+            None => self.cx.router.replicas(group),
         }
     }
 
-    /// Whether the group exists. The map's group exists here once this node knows whether it is one
-    /// of its founders. Before that the node must not be invited to the group, which it may have to
-    /// found with the others.
-    pub(crate) fn has_group(&self, group: GroupId) -> bool {
-        let is_map = group == GroupId::MAP && self.config.directory.has_map();
-        group.0 < self.router.groups() || is_map
-    }
-
     pub(crate) const fn poll_map_soon(&mut self) {
-        self.map.poll_at = Some(self.now);
+        self.map.poll_at = Some(self.cx.now);
     }
 
     /// Does the regular work on the map.
     pub(crate) fn poll_map(&mut self) {
-        if self.map.poll_at.is_none_or(|at| self.now < at) {
+        if self.map.poll_at.is_none_or(|at| self.cx.now < at) {
             return;
         }
-        if !self.config.directory.has_map() {
+        if !self.cx.config.directory.has_map() {
             self.map.poll_at = None;
             return;
         }
-        self.map.poll_at = Some(self.now + POLL_INTERVAL);
+        self.map.poll_at = Some(self.cx.now + POLL_INTERVAL);
         if self.map().is_none() {
             // A connected member answers with its map.
             let peers: Vec<NodeId> = self.map.known.keys().copied().collect();
@@ -178,19 +170,23 @@ impl Node {
         };
         if own.applied.index != self.map.seen {
             self.map.seen = own.applied.index;
-            self.start_map_task(MapGoal::Look, Requester::Internal, self.now + MAP_TIMEOUT);
+            self.start_map_task(
+                MapGoal::Look,
+                Requester::Internal,
+                self.cx.now + MAP_TIMEOUT,
+            );
         }
     }
 
     /// Updates this node's map entry: the node may be new, or have another directory or address.
     fn update_own_entry(&mut self) {
         let Some(map) = self.map() else { return };
-        let own = self.config.id;
+        let own = self.cx.config.id;
         let Some(known) = map.member(own) else {
             // A map from before this node's invitation has no entry for it either, so check whether
             // the node was removed.
             if map.was_removed(own) && !core::mem::replace(&mut self.map.dismissed, true) {
-                self.emit_event(Event::Dismissed);
+                self.cx.emit_event(Event::Dismissed);
                 self.fail_all();
             }
             return;
@@ -199,13 +195,13 @@ impl Node {
         let directory = if self.is_regaining_votes() {
             known.directory
         } else {
-            self.config.directory.id.0
+            self.cx.config.directory.id.0
         };
         let entry = NodeEntry {
             node: own,
             role: known.role,
             directory,
-            ..self.config.entry.clone()
+            ..self.cx.config.entry.clone()
         };
         let invited = matches!(known.role, norikv_placement::NodeRole::Invited { .. });
         if invited || entry != *known {
@@ -220,25 +216,25 @@ impl Node {
             return;
         }
         let revision = map.revision;
-        self.outbox.push_back(Output::Map(Box::new(map.clone())));
+        self.cx.outbox.push_back(Output::Map(Box::new(map.clone())));
         self.map.put(Some(Box::new(map)));
         let nodes = self.map.nodes.clone();
-        let own = self.config.id;
+        let own = self.cx.config.id;
         for node in nodes.iter().filter(|node| **node != own) {
             if !self.map.known.contains_key(node) && !self.accepts_peer(*node) {
                 self.down.insert(*node);
             }
         }
-        self.membership.meet(self.now, &nodes);
+        self.membership.meet(self.cx.now, &nodes);
         self.drain_membership();
-        self.emit_event(Event::MapLearnt { revision });
+        self.cx.emit_event(Event::MapLearnt { revision });
         self.poll_map_soon();
         self.resume_all_parked();
     }
 
     /// Sends the revision of the local copy to a newly connected peer that supports maps.
     pub(crate) fn map_peer_up(&mut self, peer: NodeId) {
-        if self.config.version_max > 1 && self.founding.understands_maps(peer) {
+        if self.cx.config.version_max > 1 && self.founding.understands_maps(peer) {
             self.map.known.insert(peer, None);
             if self.map().is_some() {
                 self.send_revision(peer);
@@ -253,7 +249,7 @@ impl Node {
     fn send_revision(&mut self, to: NodeId) {
         let revision = self.map.revision();
         let item = Item::MapRevision { revision };
-        self.frames.push(to, Lane::Control, &item);
+        self.cx.frames.push(to, Lane::Control, &item);
     }
 
     /// Sends the map to a peer with an older revision, or asks a peer with a newer one for its map.
@@ -275,7 +271,7 @@ impl Node {
                 self.learn_map(map);
                 self.send_revision(from);
             }
-            Err(error) => self.emit_event(Event::Misuse {
+            Err(error) => self.cx.emit_event(Event::Misuse {
                 group: GroupId::MAP,
                 from,
                 detail: format!("{error}"),
@@ -297,7 +293,7 @@ impl Node {
     fn send_map(&mut self, to: NodeId) {
         if let Some(map) = self.map() {
             let bytes = map.encode().into();
-            self.frames.push(to, Lane::Control, &Item::Map { bytes });
+            self.cx.frames.push(to, Lane::Control, &Item::Map { bytes });
         }
     }
 
@@ -311,17 +307,16 @@ impl Node {
 
     /// Why there is no map.
     pub(crate) fn no_map(&self) -> Failure {
-        let lacking = self
-            .config
-            .nodes
-            .iter()
-            .filter(|node| **node != self.config.id && !self.founding.understands_maps(**node));
+        let lacking =
+            self.cx.config.nodes.iter().filter(|node| {
+                **node != self.cx.config.id && !self.founding.understands_maps(**node)
+            });
         let lacking: Vec<NodeId> = lacking.copied().collect();
         let message = match lacking.as_slice() {
-            _ if self.config.directory.has_map() => {
+            _ if self.cx.config.directory.has_map() => {
                 format!(
                     "{} has not learnt the cluster's map yet; ask again in a moment",
-                    self.config.id
+                    self.cx.config.id
                 )
             }
             [] => String::from("the cluster's map is being made; ask again in a moment"),

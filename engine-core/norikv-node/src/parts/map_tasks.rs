@@ -67,12 +67,16 @@ pub(crate) enum Requester {
 impl Node {
     /// Starts a client's change of the map.
     pub(crate) fn change_map(&mut self, request: RequestId, change: MapChange, deadline: Mono) {
-        if !self.config.directory.has_map() {
+        if !self.cx.config.directory.has_map() {
             let failure = self.no_map();
-            return self.reply_to_host(request, CallKind::Admin, self.now, Err(failure));
+            return self
+                .cx
+                .reply_to_host(request, CallKind::Admin, self.cx.now, Err(failure));
         }
         if let Err(failure) = self.check_map_change(&change) {
-            return self.reply_to_host(request, CallKind::Admin, self.now, Err(failure));
+            return self
+                .cx
+                .reply_to_host(request, CallKind::Admin, self.cx.now, Err(failure));
         }
         self.start_map_task(MapGoal::Change(change), Requester::Host(request), deadline);
     }
@@ -102,7 +106,7 @@ impl Node {
     pub(crate) fn start_map_task_once(&mut self, goal: MapGoal) {
         let mut tasks = self.map.tasks.by_id.values();
         if !tasks.any(|task| task.goal == goal && matches!(task.requester, Requester::Internal)) {
-            self.start_map_task(goal, Requester::Internal, self.now + MAP_TIMEOUT);
+            self.start_map_task(goal, Requester::Internal, self.cx.now + MAP_TIMEOUT);
         }
     }
 
@@ -113,7 +117,7 @@ impl Node {
         let task = MapTask {
             goal,
             requester,
-            started: self.now,
+            started: self.cx.now,
             deadline,
             attempts: 0,
             proposed: None,
@@ -212,7 +216,7 @@ impl Node {
     }
 
     fn propose_map(&mut self, id: MapTaskId, map: Box<ClusterMap>, expect: Expect) {
-        let boot = self.config.boot;
+        let boot = self.cx.config.boot;
         let Some(task) = self.map.tasks.by_id.get_mut(&id) else {
             return;
         };
@@ -256,14 +260,16 @@ impl Node {
             (Requester::Internal, _) => {}
             (Requester::Host(request), result) => {
                 let result = result.map(|map| Answer::Map(Box::new(map)));
-                self.reply_to_host(request, CallKind::Admin, task.started, result);
+                self.cx
+                    .reply_to_host(request, CallKind::Admin, task.started, result);
             }
             (Requester::Admin(request, group, work), Ok(_)) => {
                 let client = Client::Host(request, CallKind::Admin);
                 self.start_request(group, work, client, task.deadline);
             }
             (Requester::Admin(request, ..), Err(failure)) => {
-                self.reply_to_host(request, CallKind::Admin, task.started, Err(failure));
+                self.cx
+                    .reply_to_host(request, CallKind::Admin, task.started, Err(failure));
             }
         }
     }

@@ -60,7 +60,7 @@ impl Node {
                 matches!(member.state, MemberState::Alive | MemberState::Suspect)
             })
         };
-        let (own, now) = (self.config.id, self.now);
+        let (own, now) = (self.cx.config.id, self.cx.now);
         let gone = self.map.nodes.iter();
         let gone = gone.filter(|node| **node != own && !there(node));
         let before = core::mem::take(&mut self.map.planner.gone);
@@ -101,7 +101,7 @@ impl Node {
     /// The map without expired and dismissed entries, and with the version that all members
     /// support.
     fn pruned(&self, map: &ClusterMap) -> ClusterMap {
-        let mut next = map.expire(self.wall()).dismiss(&self.map.planner.empty);
+        let mut next = map.expire(self.cx.wall()).dismiss(&self.map.planner.empty);
         next.version = next.version.max(self.common_version(map));
         next
     }
@@ -129,8 +129,8 @@ impl Node {
     fn common_version(&self, map: &ClusterMap) -> u16 {
         let joined = |role: &NodeRole| !matches!(role, NodeRole::Invited { .. });
         let members = map.members.iter().filter(|member| joined(&member.role));
-        let versions = members.map(|member| match member.node == self.config.id {
-            true => self.config.version_max,
+        let versions = members.map(|member| match member.node == self.cx.config.id {
+            true => self.cx.config.version_max,
             false => self.founding.version_of(member.node),
         });
         versions.min().unwrap_or(0)
@@ -159,7 +159,7 @@ impl Node {
         let missing_with_replicas = self.missing_with_replicas(map);
         let gone = self.map.planner.gone.iter();
         let away = gone.filter(|(node, since)| {
-            let long = self.now.since(**since) >= self.config.replace_after;
+            let long = self.cx.now.since(**since) >= self.cx.config.replace_after;
             long || !missing_with_replicas.contains(node)
         });
         away.map(|(node, _)| *node).collect()
@@ -179,7 +179,7 @@ impl Node {
                 self.start_map_task(
                     MapGoal::Found(map),
                     Requester::Internal,
-                    self.now + MAP_TIMEOUT,
+                    self.cx.now + MAP_TIMEOUT,
                 );
             }
         }
@@ -188,7 +188,7 @@ impl Node {
     /// The first map of a cluster. It plans the replicas where they are now; those that an operator
     /// moved by hand stay there.
     fn first_map(&self, held: &BTreeMap<GroupId, Vec<NodeId>>) -> ClusterMap {
-        let config = &self.config;
+        let config = &self.cx.config;
         let founding = ClusterMap::founding(&config.nodes, config.groups, config.replication);
         let Ok(mut map) = founding else {
             unreachable!("the router was made of the same");
@@ -196,7 +196,7 @@ impl Node {
         map.version = VERSION.max(self.common_version(&map));
         map.access = config.access.clone().unwrap_or_default();
         for token in &mut map.access.tokens {
-            token.created = self.wall();
+            token.created = self.cx.wall();
         }
         for (group, plan) in held.iter().zip(&mut map.groups) {
             let (_, nodes) = group;

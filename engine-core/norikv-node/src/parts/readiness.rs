@@ -12,7 +12,7 @@ use norikv_placement::NodeRole;
 use norikv_types::GroupId;
 
 use crate::FoundingRole;
-use crate::node::{Node, all_groups};
+use crate::node::Node;
 
 impl Node {
     /// Whether this node can serve. It must be running, and have founded or joined the cluster.
@@ -21,7 +21,7 @@ impl Node {
     /// in doubt. A node that lost its disk must also vote again in every group of its plan.
     #[must_use]
     pub fn ready(&self) -> bool {
-        let takes_part = self.halted.is_none() && !self.is_undecided() && !self.map.dismissed;
+        let takes_part = self.halted.is_none() && !self.cx.is_undecided() && !self.map.dismissed;
         let mut replicas = self.replicas.values();
         takes_part
             && !self.is_regaining_votes()
@@ -31,7 +31,7 @@ impl Node {
     /// Whether this node started empty in an existing cluster, and a group still lacks the vote that
     /// was lost with its disk.
     pub(crate) fn is_regaining_votes(&self) -> bool {
-        let (own, directory) = (self.config.id, &self.config.directory);
+        let (own, directory) = (self.cx.config.id, &self.cx.config.directory);
         let entry = self.map().and_then(|map| map.member(own));
         let is_recorded = entry.map_or(0, |entry| entry.directory) == directory.id.0;
         let is_invited = entry.is_some_and(|entry| matches!(entry.role, NodeRole::Invited { .. }));
@@ -39,11 +39,14 @@ impl Node {
             return false;
         }
         // The initial placement is the plan only for the initial nodes of a cluster without a map.
-        let lacks_plan = directory.has_map() || !self.config.nodes.contains(&own);
+        let lacks_plan = directory.has_map() || !self.cx.config.nodes.contains(&own);
         if self.map().is_none() && lacks_plan {
             return true;
         }
-        let groups = all_groups(&*self.router).filter(|group| self.has_group(*group));
+        let groups = self
+            .cx
+            .all_groups()
+            .filter(|group| self.cx.has_group(*group));
         let mut planned = groups.filter(|group| self.plan_of(*group).contains(&own));
         let lacks_vote = planned.any(|group| {
             let replica = self.replicas.get(&group);
@@ -55,9 +58,9 @@ impl Node {
     /// Whether a group may still list this node although its plan does not, as during a drain. Such
     /// a group removes this node in the change that promotes its successor.
     pub(crate) fn may_be_leaving_groups(&self) -> bool {
-        let is_unplanned = |group| !self.plan_of(group).contains(&self.config.id);
+        let is_unplanned = |group| !self.plan_of(group).contains(&self.cx.config.id);
         self.map().is_some()
             && !self.map.is_only_where_planned
-            && all_groups(&*self.router).any(is_unplanned)
+            && self.cx.all_groups().any(is_unplanned)
     }
 }

@@ -30,7 +30,9 @@ impl Node {
         deadline: Mono,
     ) {
         if let Err(failure) = self.begin_recovery(group, recovery, empty) {
-            return self.reply_to_host(request, CallKind::Admin, self.now, Err(failure));
+            return self
+                .cx
+                .reply_to_host(request, CallKind::Admin, self.cx.now, Err(failure));
         }
         let client = Client::Host(request, CallKind::Admin);
         self.start_request(group, Work::no_change(), client, deadline);
@@ -42,14 +44,14 @@ impl Node {
         recovery: raft::Recovery,
         empty: bool,
     ) -> Result<(), Failure> {
-        let own = self.config.id;
+        let own = self.cx.config.id;
         if self.map().is_none() {
             let message = format!(
                 "{own} knows no map of the cluster, and a cluster without one cannot go on without a majority; restore a backup"
             );
             return Err(Failure::refused(ErrorKind::Invalid, message));
         }
-        if !self.has_group(group) {
+        if !self.cx.has_group(group) {
             let message = format!("there is no {group} in this cluster");
             return Err(Failure::refused(ErrorKind::Invalid, message));
         }
@@ -68,7 +70,7 @@ impl Node {
                 term: Term(recovery.term.0.max(1)),
                 index: LogIndex(0),
             };
-            self.create_replica(group, since, self.config.boot);
+            self.create_replica(group, since, self.cx.config.boot);
             let message = format!("an empty replica of {group} begins on {own}");
             return Err(Failure::refused(ErrorKind::NoLeader, message));
         };
@@ -82,13 +84,13 @@ impl Node {
             return Ok(());
         }
         // A sleeping replica does not notice that its leader is gone.
-        let heard = self.now;
+        let heard = self.cx.now;
         self.raft_input(group, raft::Input::Wake { heard });
         let Some(replica) = self.replicas.get_mut(&group) else {
             unreachable!("nothing removed it")
         };
         let input = raft::Input::Recover(recovery);
-        if let Err(error) = replica.raft.handle_input(self.now, input) {
+        if let Err(error) = replica.raft.handle_input(self.cx.now, input) {
             let kind = match error {
                 // A replica takes a moment to notice that its leader is gone.
                 raft::Error::NotRecovered {
@@ -121,7 +123,7 @@ impl Node {
             let mut members = members.iter();
             let alive =
                 members.any(|member| member.node == *node && member.state == MemberState::Alive);
-            alive || *node == self.config.id
+            alive || *node == self.cx.config.id
         };
         let Some(node) = gone.iter().find(|node| answers(node)) else {
             return Ok(());

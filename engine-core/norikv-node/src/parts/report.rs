@@ -19,12 +19,12 @@ impl Node {
     /// The node's view of itself and its cluster.
     #[must_use]
     pub fn status(&self) -> NodeStatus {
-        let groups = (0..self.router.groups()).map(GroupId);
+        let groups = (0..self.cx.router.groups()).map(GroupId);
         let groups = groups.map(|group| self.group_status(group)).collect();
         NodeStatus {
-            node: self.config.id,
-            cluster: self.config.cluster,
-            boot: self.config.boot,
+            node: self.cx.config.id,
+            cluster: self.cx.config.cluster,
+            boot: self.cx.config.boot,
             ready: self.ready(),
             halted: self.halted.is_some(),
             calls: u32::try_from(self.requests.len()).unwrap_or(u32::MAX),
@@ -60,7 +60,7 @@ impl Node {
     /// The node's configuration.
     #[must_use]
     pub const fn config(&self) -> &NodeConfig {
-        &self.config
+        &self.cx.config
     }
 
     /// Every node of the cluster, in order of ids.

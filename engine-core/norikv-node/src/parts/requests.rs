@@ -35,7 +35,8 @@ impl Node {
     pub(crate) fn handle_call(&mut self, request: RequestId, call: Call, deadline: Mono) {
         let kind = CallKind::of(&call);
         if let Err(failure) = self.check(&call) {
-            self.reply_to_host(request, kind, self.now, Err(failure));
+            self.cx
+                .reply_to_host(request, kind, self.cx.now, Err(failure));
             return;
         }
         let (call, age_ms) = match self.clamp(call) {
@@ -47,7 +48,7 @@ impl Node {
             Call::Admin(admin) => self.handle_admin(request, admin, deadline),
             Call::Map => {
                 let map = self.map_answer();
-                self.reply_to_host(request, kind, self.now, map);
+                self.cx.reply_to_host(request, kind, self.cx.now, map);
             }
             Call::ChangeMap(change) => self.change_map(request, change, deadline),
             Call::Put {
@@ -77,7 +78,7 @@ impl Node {
                     key,
                     value,
                     expect,
-                    ttl_ms: Some(expires_at.0.saturating_sub(self.wall().0)),
+                    ttl_ms: Some(expires_at.0.saturating_sub(self.cx.wall().0)),
                 };
                 let command = Command::new(operation, idempotency).until(expires_at);
                 self.call_write(request, kind, deadline, &command, age_ms);
@@ -114,7 +115,7 @@ impl Node {
                 limit,
             } => self.start_watch(request, deadline, prefix, &cursor, limit),
             Call::Get { key, consistency } => {
-                let group = self.group_of(&key);
+                let group = self.cx.group_of(&key);
                 let work = Work::Get { key, consistency };
                 self.start_request(group, work, Client::Host(request, kind), deadline);
             }
@@ -147,7 +148,7 @@ impl Node {
                     limit,
                     consistency,
                 };
-                let group = self.router.group_of(shard);
+                let group = self.cx.router.group_of(shard);
                 self.start_request(group, work, Client::Host(request, kind), deadline);
             }
         }
@@ -165,7 +166,7 @@ impl Node {
             .operation
             .keys()
             .next()
-            .map(|key| self.group_of(key))
+            .map(|key| self.cx.group_of(key))
         else {
             unreachable!("a checked write names a key");
         };
@@ -184,7 +185,7 @@ impl Node {
         client: Client,
         deadline: Mono,
     ) -> PendingId {
-        let pending = PendingRequest::new(group, work, client, self.now, deadline, HOPS);
+        let pending = PendingRequest::new(group, work, client, self.cx.now, deadline, HOPS);
         let id = self.requests.insert(pending);
         self.dispatch(id);
         id
@@ -199,7 +200,7 @@ impl Node {
         let consistency = pending.work.consistency();
         let stale_ok = consistency == Some(Consistency::StaleOk);
         let follower = consistency == Some(Consistency::Follower);
-        if pending.deadline <= self.now {
+        if pending.deadline <= self.cx.now {
             self.expire(id);
             return;
         }
@@ -218,7 +219,7 @@ impl Node {
             Some(replica) if follower && replica.leader.is_some() => self.submit(id),
             Some(_) if follower => self.park(id),
             Some(replica) => match replica.leader {
-                Some(leader) if leader != self.config.id => self.forward(id, leader),
+                Some(leader) if leader != self.cx.config.id => self.forward(id, leader),
                 Some(_) | None => self.park(id),
             },
             None => match self.pick_replica(group, pending.attempts, follower) {
@@ -259,13 +260,13 @@ impl Node {
                 if let Some(replica) = self.replicas.get_mut(&group) {
                     // Note the stamp now: the next command may be stamped before this one is in the
                     // log.
-                    replica.time.note(time, self.now);
+                    replica.time.note(time, self.cx.now);
                 }
                 let input = raft::Input::Propose {
                     proposal: raft::ProposalId(id.0),
                     command: proposed,
                 };
-                self.metrics.proposals.add(1);
+                self.cx.metrics.proposals.add(1);
                 self.requests.set_stage(id, Stage::Proposed);
                 self.raft_input(group, input);
             }
@@ -274,7 +275,7 @@ impl Node {
             | Work::Scan { consistency, .. }
             | Work::ScanShards { consistency, .. } => {
                 let mode = match consistency {
-                    Consistency::Lease if self.config.raft.lease_reads => raft::ReadMode::Lease,
+                    Consistency::Lease if self.cx.config.raft.lease_reads => raft::ReadMode::Lease,
                     Consistency::Follower => raft::ReadMode::Follower { lease: false },
                     Consistency::Lease | Consistency::Linearizable | Consistency::StaleOk => {
                         raft::ReadMode::Linearizable
@@ -296,7 +297,7 @@ impl Node {
         };
         // The forwarding node can ask other replicas, so do not wait here until the deadline.
         if matches!(pending.client, Client::Peer { .. }) {
-            let at = self.now + self.config.raft.election_timeout_max * 2;
+            let at = self.cx.now + self.cx.config.raft.election_timeout_max * 2;
             self.requests.set_timer(at, id);
         } else {
             self.forward_by_relay(id, pending.group);
@@ -325,7 +326,7 @@ impl Node {
             return;
         }
         let doublings = pending.attempts.min(6) - 2;
-        let at = self.now + Duration::from_millis(5 << doublings);
+        let at = self.cx.now + Duration::from_millis(5 << doublings);
         self.requests.set_stage(id, Stage::Backoff);
         self.requests.set_timer(at, id);
     }
@@ -339,10 +340,10 @@ impl Node {
     }
 
     pub(crate) fn expire_requests(&mut self) {
-        while let Some(id) = self.requests.expired(self.now) {
+        while let Some(id) = self.requests.expired(self.cx.now) {
             self.expire(id);
         }
-        while let Some(id) = self.requests.pop_due_timer(self.now) {
+        while let Some(id) = self.requests.pop_due_timer(self.cx.now) {
             match self
                 .requests
                 .get(id)
@@ -375,7 +376,7 @@ impl Node {
         let Some(pending) = self.requests.get(id) else {
             return;
         };
-        let waited = self.now.since(pending.started);
+        let waited = self.cx.now.since(pending.started);
         let failure = match pending.stage {
             Stage::Parked => {
                 let message = format!("{group} had no leader within {waited:?}");
@@ -429,7 +430,8 @@ impl Node {
         });
         match pending.client {
             Client::Host(request, kind) => {
-                self.reply_to_host(request, kind, pending.started, result);
+                self.cx
+                    .reply_to_host(request, kind, pending.started, result);
             }
             Client::Peer { node, boot, token } => {
                 let item = Item::Reply(Reply {
@@ -438,7 +440,7 @@ impl Node {
                     leader,
                     result,
                 });
-                self.frames.push(node, Lane::Forward, &item);
+                self.cx.frames.push(node, Lane::Forward, &item);
             }
             Client::Scan(scan) => self.gather_scan(scan, result),
             Client::Tick => self.finish_tick(pending.group, result),
@@ -448,22 +450,6 @@ impl Node {
             Client::Placing => self.finish_placement(pending.group, result.is_ok()),
             Client::Internal => {}
         }
-    }
-
-    pub(crate) fn reply_to_host(
-        &mut self,
-        request: RequestId,
-        kind: CallKind,
-        started: Mono,
-        result: Result<Answer, Failure>,
-    ) {
-        self.metrics
-            .answered(kind, self.now.since(started), &result);
-        self.outbox.push_back(Output::Reply { request, result });
-    }
-
-    pub(crate) fn group_of(&self, key: &[u8]) -> GroupId {
-        self.router.group_of(self.router.shard_of(key))
     }
 
     /// The group's leader, if this node knows it.
@@ -479,7 +465,7 @@ impl Node {
     /// last. If any replica will do, this node's id decides which one is asked first, so that not
     /// all nodes ask the same one.
     fn pick_replica(&self, group: GroupId, attempts: u32, any: bool) -> Option<NodeId> {
-        let up = |node: &NodeId| *node != self.config.id && !self.down.contains(node);
+        let up = |node: &NodeId| *node != self.cx.config.id && !self.down.contains(node);
         let hint = if any { attempts == 1 } else { attempts < 2 };
         let speaks = |node: &NodeId| !self.liveness.is_silent(*node);
         let leader = self.leader_hints.get(&group).copied();
@@ -487,7 +473,7 @@ impl Node {
             return Some(hint);
         }
         let mut plan = self.plan_of(group).to_vec();
-        let first = self.config.id.0.checked_rem(plan.len() as u64);
+        let first = self.cx.config.id.0.checked_rem(plan.len() as u64);
         if let Some(first) = first.filter(|_| any) {
             plan.rotate_left(usize::try_from(first).unwrap_or(0));
         }
@@ -506,7 +492,7 @@ impl Node {
     /// Refuses a call because this node has halted or was removed from the cluster.
     pub(crate) fn refuse_call(&mut self, request: RequestId) {
         let failure = self.final_failure(Applied::No);
-        self.outbox.push_back(Output::Reply {
+        self.cx.outbox.push_back(Output::Reply {
             request,
             result: Err(failure),
         });
@@ -524,7 +510,7 @@ impl Node {
 
     /// The failure of every call after this node has halted or was removed from the cluster.
     pub(crate) fn final_failure(&self, applied: Applied) -> Failure {
-        let own = self.config.id;
+        let own = self.cx.config.id;
         let (kind, message) = match &self.halted {
             Some(error) => (error.error_kind(), format!("{own} stopped: {error}")),
             None => (

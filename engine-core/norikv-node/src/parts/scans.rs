@@ -43,13 +43,13 @@ impl Node {
     ) {
         self.scans_next += 1;
         let id = ScanId(self.scans_next);
-        let limit = limit.min(self.config.limits.scan_items_max);
-        let groups = self.router.groups();
+        let limit = limit.min(self.cx.config.limits.scan_items_max);
+        let groups = self.cx.router.groups();
         self.scans.insert(
             id,
             ScatterGather {
                 request,
-                started: self.now,
+                started: self.cx.now,
                 limit,
                 missing: groups,
                 cursor,
@@ -66,7 +66,7 @@ impl Node {
     /// Collects a group's page, and answers the scan after the last one. The first failure fails
     /// the scan.
     pub(crate) fn gather_scan(&mut self, id: ScanId, result: Result<Answer, Failure>) {
-        let bytes_max = u64::from(self.config.limits.scan_bytes_max) * u64::from(PARTS_PER_PAGE);
+        let bytes_max = u64::from(self.cx.config.limits.scan_bytes_max) * u64::from(PARTS_PER_PAGE);
         let Some(scan) = self.scans.get_mut(&id) else {
             return;
         };
@@ -94,7 +94,8 @@ impl Node {
             Err(failure) => Err(failure),
         };
         if let Some(scan) = self.scans.remove(&id) {
-            self.reply_to_host(scan.request, CallKind::Scan, scan.started, result);
+            self.cx
+                .reply_to_host(scan.request, CallKind::Scan, scan.started, result);
         }
     }
 }

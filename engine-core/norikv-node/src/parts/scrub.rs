@@ -43,7 +43,7 @@ impl Scrub {
 impl Node {
     /// Requests the next piece of the log, if it is due.
     pub(crate) fn scrub(&mut self) {
-        if self.scrub.due.is_none_or(|due| due > self.now) {
+        if self.scrub.due.is_none_or(|due| due > self.cx.now) {
             return;
         }
         while let Some((&id, replica)) = self.replicas.range(self.scrub.group..).next() {
@@ -58,15 +58,15 @@ impl Node {
                 continue;
             }
             self.scrub.due = None;
-            self.outbox.push_back(Output::ScrubLog {
+            self.cx.outbox.push_back(Output::ScrubLog {
                 group: id,
                 from,
                 up_to,
-                bytes_max: self.config.scrub.bytes,
+                bytes_max: self.cx.config.scrub.bytes,
             });
             return;
         }
-        self.metrics.scrub_rounds.add(1);
+        self.cx.metrics.scrub_rounds.add(1);
         (self.scrub.group, self.scrub.next) = (GroupId(0), LogIndex(0));
         self.scrub_later();
     }
@@ -93,7 +93,7 @@ impl Node {
     }
 
     fn scrub_later(&mut self) {
-        let interval = self.config.scrub.interval;
-        self.scrub.due = interval.map(|interval| self.now + interval);
+        let interval = self.cx.config.scrub.interval;
+        self.scrub.due = interval.map(|interval| self.cx.now + interval);
     }
 }

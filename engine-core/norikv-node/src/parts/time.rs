@@ -90,23 +90,12 @@ impl Node {
     /// The stamp that this node would give a command of the group, as its leader.
     pub(crate) fn time_of(&self, group: GroupId) -> WallMs {
         let replica = self.replicas.get(&group);
-        let replicated = replica.map_or(WallMs(0), |replica| replica.time.at(self.now));
+        let replicated = replica.map_or(WallMs(0), |replica| replica.time.at(self.cx.now));
         #[cfg(feature = "mutants")]
         if mutants::stamps_by_wall_clock() {
-            return self.wall();
+            return self.cx.wall();
         }
-        self.wall().max(replicated)
-    }
-
-    /// The time of day here; 0 if the host has not reported it.
-    pub(crate) fn wall(&self) -> WallMs {
-        match self.wall {
-            Some((at, wall)) => {
-                let since = self.now.since(at).as_millis();
-                WallMs(wall.0.saturating_add(u64::try_from(since).unwrap_or(0)))
-            }
-            None => WallMs(0),
-        }
+        self.cx.wall().max(replicated)
     }
 
     /// Makes a read wait for a tick if `answer` has a value that should have expired. Returns

@@ -175,7 +175,7 @@ impl Node {
         cursor: &[(GroupId, LogIndex)],
         limit: u32,
     ) {
-        let mut positions: BTreeMap<GroupId, Option<LogIndex>> = (0..self.router.groups())
+        let mut positions: BTreeMap<GroupId, Option<LogIndex>> = (0..self.cx.router.groups())
             .map(|group| (GroupId(group), None))
             .collect();
         for (group, index) in cursor {
@@ -227,10 +227,10 @@ impl Node {
         }
         let id = self.watches.insert(Watch {
             client,
-            started: self.now,
+            started: self.cx.now,
             deadline,
             prefix,
-            limit: limit.min(self.config.limits.scan_items_max),
+            limit: limit.min(self.cx.config.limits.scan_items_max),
             cursor,
             stale,
             reading: BTreeSet::new(),
@@ -249,7 +249,7 @@ impl Node {
             return;
         };
         watch.remote.insert(group);
-        if watch.deadline <= self.now {
+        if watch.deadline <= self.cx.now {
             return;
         }
         let work = Work::Watch {
@@ -257,7 +257,7 @@ impl Node {
             after: watch.cursor.get(&group).copied().flatten(),
             limit: watch.limit,
         };
-        let deadline = watch.deadline.min(self.now + REMOTE_WAIT);
+        let deadline = watch.deadline.min(self.cx.now + REMOTE_WAIT);
         self.start_request(group, work, Client::Watch(id), deadline);
     }
 
@@ -286,9 +286,9 @@ impl Node {
                 positions,
                 prefix: watch.prefix.clone(),
                 limit: watch.limit,
-                bytes_max: self.config.limits.scan_bytes_max,
+                bytes_max: self.cx.config.limits.scan_bytes_max,
             };
-            self.outbox.push_back(Output::Read {
+            self.cx.outbox.push_back(Output::Read {
                 read: id.token(),
                 query,
             });
@@ -408,7 +408,8 @@ impl Node {
         };
         match watch.client {
             WatchClient::Host(request) => {
-                self.reply_to_host(request, CallKind::Watch, watch.started, result);
+                self.cx
+                    .reply_to_host(request, CallKind::Watch, watch.started, result);
             }
             WatchClient::Peer(request) => self.finish(request, result),
         }
@@ -416,7 +417,7 @@ impl Node {
 
     pub(crate) fn expire_watches(&mut self) {
         while let Some(&(at, id)) = self.watches.deadlines.first()
-            && at <= self.now
+            && at <= self.cx.now
         {
             self.catch_up(id);
             match self.watches.by_id.get(&id).is_some_and(Watch::knows_all) {

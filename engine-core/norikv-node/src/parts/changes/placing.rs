@@ -71,13 +71,13 @@ impl Node {
             Step::Wait(_) | Step::Propose(_) => {}
         }
         self.map.placing.groups.insert(id);
-        let deadline = self.now + FOREVER;
+        let deadline = self.cx.now + FOREVER;
         self.start_request(id, Work::no_change(), Client::Placing, deadline);
     }
 
     /// The next step that moves a group led here to its nodes in the map.
     pub(crate) fn next_placement(&self, replica: &LocalReplica) -> Step {
-        let (own, plan) = (self.config.id, self.plan_of(replica.id));
+        let (own, plan) = (self.cx.config.id, self.plan_of(replica.id));
         let Some(configuration) = replica.raft.configuration() else {
             return Step::Done;
         };
@@ -98,7 +98,7 @@ impl Node {
         }
         let leads_best = plan.first() == Some(&own);
         let tried = self.map.placing.handed.get(&replica.id);
-        if leads_best || tried.is_some_and(|until| self.now < *until) {
+        if leads_best || tried.is_some_and(|until| self.cx.now < *until) {
             return Step::Done;
         }
         let mut stay = plan.iter();
@@ -135,7 +135,7 @@ impl Node {
 
     /// Notes that a group is handed over, so that this is not tried again too soon.
     pub(crate) fn note_hand_over(&mut self, group: GroupId) {
-        let again = self.now + HAND_OVER_AGAIN;
+        let again = self.cx.now + HAND_OVER_AGAIN;
         self.map.placing.handed.insert(group, again);
     }
 }

@@ -31,10 +31,10 @@ impl Node {
         message: &raft::Message,
     ) {
         let leads = matches!(message.body, raft::Body::Append(_) | raft::Body::Quiesce(_));
-        if leads && self.has_group(group) && !self.lifecycle.is_in_transition(group) {
-            let boot = self.config.boot;
+        if leads && self.cx.has_group(group) && !self.lifecycle.is_in_transition(group) {
+            let boot = self.cx.config.boot;
             let item = Item::NoReplica { group, boot };
-            self.frames.push(from, Lane::Control, &item);
+            self.cx.frames.push(from, Lane::Control, &item);
             #[cfg(feature = "mutants")]
             mutants::erase_voter_in_doubt(self, group);
         }
@@ -44,7 +44,7 @@ impl Node {
     /// vote is in doubt is erased first; then the leader hears that there is none, and invites
     /// again.
     pub(crate) fn create_replica(&mut self, group: GroupId, since: Version, boot: u64) {
-        let outdated = boot != self.config.boot || !self.has_group(group);
+        let outdated = boot != self.cx.config.boot || !self.cx.has_group(group);
         if outdated || self.has_intact_replica(group) || self.lifecycle.is_in_transition(group) {
             return;
         }
@@ -59,7 +59,7 @@ impl Node {
             Term(0) => Origin::Invited,
             _ => Origin::Since(since),
         };
-        self.outbox.push_back(Output::Clear { group, origin });
+        self.cx.outbox.push_back(Output::Clear { group, origin });
     }
 
     /// Persists the term of the inviting leader. The new replica must not follow an earlier leader,
@@ -85,13 +85,20 @@ impl Node {
         if since.term > Term(0) {
             mark_missing_up_to(&mut restored, since);
         }
-        match LocalReplica::new(&self.config, &self.common, id, &[], restored, self.now) {
+        match LocalReplica::new(
+            &self.cx.config,
+            &self.common,
+            id,
+            &[],
+            restored,
+            self.cx.now,
+        ) {
             Ok(mut replica) => {
                 replica.bookkeeping_mut().member_since = since.index;
                 self.replicas.insert(id, replica.into());
                 self.dirty.insert(id);
                 self.leader_hints.remove(&id);
-                self.metrics.starts_at(id, LogIndex(0));
+                self.cx.metrics.starts_at(id, LogIndex(0));
                 self.schedule_member_queries();
             }
             Err(error) => unreachable!("a replica begins like any other: {error}"),

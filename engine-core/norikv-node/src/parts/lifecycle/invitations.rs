@@ -66,7 +66,7 @@ impl Node {
             && !configuration.is_joint()
             && self.reported_before(group, from)
         {
-            self.emit_event(Event::ReplicaLost { group, node: from });
+            self.cx.emit_event(Event::ReplicaLost { group, node: from });
             let change = MembershipChange::Auto(vec![Change::AddLearner(from)]);
             let proposal = raft::ProposalId(INTERNAL);
             self.raft_input(group, raft::Input::ChangeMembership { proposal, change });
@@ -83,8 +83,8 @@ impl Node {
         let peers = replica.raft.status().peers;
         let mut peer = peers.iter().filter(|peer| peer.id == node);
         peer.any(|peer| {
-            let silence = self.now.since(peer.last_contact);
-            peer.match_index == LogIndex(0) && silence >= self.config.raft.heartbeat_interval
+            let silence = self.cx.now.since(peer.last_contact);
+            peer.match_index == LogIndex(0) && silence >= self.cx.config.raft.heartbeat_interval
         })
     }
 
@@ -104,7 +104,7 @@ impl Node {
         if learns && replica.is_configuration_applied() {
             let status = replica.raft.status();
             let (term, index) = (status.term, status.last.index);
-            let knows = self.founding.understands_maps(node) && self.config.directory.has_map();
+            let knows = self.founding.understands_maps(node) && self.cx.config.directory.has_map();
             let item = match knows {
                 true => Item::Invite {
                     group,
@@ -113,7 +113,7 @@ impl Node {
                 },
                 false => Item::Join { group, index, boot },
             };
-            self.frames.push(node, Lane::Control, &item);
+            self.cx.frames.push(node, Lane::Control, &item);
         }
         true
     }

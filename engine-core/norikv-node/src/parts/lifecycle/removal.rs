@@ -44,7 +44,7 @@ impl Node {
     /// Schedules [`send_member_queries`](Self::send_member_queries), unless it is scheduled
     /// already.
     pub(crate) fn schedule_member_queries(&mut self) {
-        let at = self.now + QUERY_INTERVAL;
+        let at = self.cx.now + QUERY_INTERVAL;
         self.lifecycle.query_at.get_or_insert(at);
     }
 
@@ -52,11 +52,11 @@ impl Node {
     /// have been removed while this node was down. Its campaigns do not find that out if the
     /// members that it knows have left too.
     pub(crate) fn send_member_queries(&mut self) {
-        if self.lifecycle.query_at.is_none_or(|at| self.now < at) {
+        if self.lifecycle.query_at.is_none_or(|at| self.cx.now < at) {
             return;
         }
         self.lifecycle.query_at = None;
-        let own = self.config.id;
+        let own = self.cx.config.id;
         let leaderless = self
             .replicas
             .values()
@@ -68,7 +68,7 @@ impl Node {
         for group in leaderless {
             for node in self.map.nodes.iter().filter(|node| **node != own) {
                 let item = Item::MemberQuery { group };
-                self.frames.push(*node, Lane::Control, &item);
+                self.cx.frames.push(*node, Lane::Control, &item);
             }
         }
     }
@@ -83,13 +83,13 @@ impl Node {
         if !known && replica.is_configuration_applied() {
             let index = replica.bookkeeping().configuration_index;
             let item = Item::NotMember { group: id, index };
-            self.frames.push(from, Lane::Control, &item);
+            self.cx.frames.push(from, Lane::Control, &item);
         }
     }
 
     /// Handles a report that the configuration committed at `index` does not contain this node.
     pub(crate) fn handle_not_member(&mut self, id: GroupId, index: LogIndex) {
-        let own = self.config.id;
+        let own = self.cx.config.id;
         let Some(replica) = self.replicas.get(&id) else {
             return;
         };
@@ -121,9 +121,9 @@ impl Node {
         self.remove_timers(&replica);
         self.unflushed_bytes -= replica.unflushed_bytes;
         if replica.leads() {
-            self.metrics.groups_led.add(-1);
+            self.cx.metrics.groups_led.add(-1);
         }
-        if let Some(leader) = replica.leader.filter(|leader| *leader != self.config.id) {
+        if let Some(leader) = replica.leader.filter(|leader| *leader != self.cx.config.id) {
             self.leader_hints.insert(id, leader);
         }
         self.lifecycle.transitions.insert(
@@ -143,7 +143,7 @@ impl Node {
         for request in self.requests.of_group_here(id) {
             self.handle_lost_attempt(request, "the replica that had it was removed");
         }
-        self.emit_event(Event::ReplicaRemoved { group: id });
+        self.cx.emit_event(Event::ReplicaRemoved { group: id });
         self.erase_if_drained(id);
     }
 
@@ -165,7 +165,9 @@ impl Node {
         {
             *transition = Transition::Clearing;
             let origin = Origin::Cleared;
-            self.outbox.push_back(Output::Clear { group: id, origin });
+            self.cx
+                .outbox
+                .push_back(Output::Clear { group: id, origin });
         }
     }
 }

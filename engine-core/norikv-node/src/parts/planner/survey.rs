@@ -24,11 +24,11 @@ impl Node {
         if !self.map.planner.survey.0.is_empty() {
             return;
         }
-        let groups = (0..self.router.groups()).map(GroupId);
+        let groups = (0..self.cx.router.groups()).map(GroupId);
         let groups: Vec<GroupId> = groups.chain([GroupId::MAP]).collect();
         self.map.planner.survey.0 = groups.iter().map(|group| (*group, None)).collect();
         for group in groups {
-            let deadline = self.now + MAP_TIMEOUT;
+            let deadline = self.cx.now + MAP_TIMEOUT;
             self.start_request(group, Work::no_change(), Client::Survey, deadline);
         }
     }
@@ -47,7 +47,7 @@ impl Node {
             let held = core::mem::take(answers).into_iter();
             let held = held.filter_map(|(group, nodes)| Some((group, nodes?)));
             let held: BTreeMap<GroupId, Vec<NodeId>> = held.collect();
-            let own = self.config.id;
+            let own = self.cx.config.id;
             let mut listing = held.iter().filter(|(_, nodes)| nodes.contains(&own));
             self.map.is_only_where_planned =
                 listing.all(|(group, _)| self.plan_of(*group).contains(&own));

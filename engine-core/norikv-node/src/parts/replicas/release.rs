@@ -22,7 +22,11 @@ impl Node {
     /// Releases entries that are applied and flushed, except those kept for followers and snapshot
     /// transfers.
     pub(crate) fn release(&mut self, id: GroupId) {
-        self.release_keeping(id, self.config.keep_log_bytes, self.config.keep_log_entries);
+        self.release_keeping(
+            id,
+            self.cx.config.keep_log_bytes,
+            self.cx.config.keep_log_entries,
+        );
     }
 
     /// Releases damaged entries that cannot be repaired because the peers have released them. As
@@ -34,13 +38,13 @@ impl Node {
         };
         if replica.retention.flushed() < replica.applied.index && !self.flush_asked {
             self.flush_asked = true;
-            self.outbox.push_back(Output::Flush);
+            self.cx.outbox.push_back(Output::Flush);
         }
         self.release_keeping(id, 0, 0);
     }
 
     fn release_keeping(&mut self, id: GroupId, keep_bytes: u64, keep_entries: u64) {
-        let hold = self.snapshots.oldest_needed(id, self.now);
+        let hold = self.snapshots.oldest_needed(id, self.cx.now);
         let Some(replica) = self.replicas.get_mut(&id) else {
             return;
         };
@@ -53,11 +57,11 @@ impl Node {
         };
         replica.retention.release(index);
         self.raft_input(id, raft::Input::Compact(index));
-        self.outbox.push_back(Output::ReleaseLog {
+        self.cx.outbox.push_back(Output::ReleaseLog {
             group: id,
             up_to: index,
         });
-        self.emit_event(Event::Released { group: id, index });
+        self.cx.emit_event(Event::Released { group: id, index });
     }
 
     /// Updates the group's share of the node's unflushed bytes.
@@ -75,20 +79,20 @@ impl Node {
         if self.flush_asked {
             return;
         }
-        if self.unflushed_bytes > self.config.unflushed_bytes_max {
+        if self.unflushed_bytes > self.cx.config.unflushed_bytes_max {
             self.flush_asked = true;
-            self.outbox.push_back(Output::Flush);
+            self.cx.outbox.push_back(Output::Flush);
         }
     }
     /// Begins a flush, since a client asks for one.
     pub(crate) fn flush_for_client(&mut self, group: GroupId) -> Result<Answer, Failure> {
         let Some(replica) = self.replicas.get(&group) else {
-            let message = format!("{} has no replica of {group}", self.config.id);
+            let message = format!("{} has no replica of {group}", self.cx.config.id);
             return Err(Failure::refused(ErrorKind::Invalid, message));
         };
         // `flush_asked` stays as it is: if nothing is in memory, no completion of the flush is
         // reported.
-        self.outbox.push_back(Output::Flush);
+        self.cx.outbox.push_back(Output::Flush);
         Ok(Answer::Replicas(replicas_of(replica)))
     }
 }

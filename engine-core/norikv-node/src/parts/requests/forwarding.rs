@@ -65,10 +65,11 @@ impl Node {
             }
             return;
         }
-        let mut reader = match FrameReader::open(bytes, self.config.cluster, from, self.config.id) {
-            Ok(reader) => reader,
-            Err(reason) => return self.refuse_frame(from, reason),
-        };
+        let mut reader =
+            match FrameReader::open(bytes, self.cx.config.cluster, from, self.cx.config.id) {
+                Ok(reader) => reader,
+                Err(reason) => return self.refuse_frame(from, reason),
+            };
         // Accept only `MapRevision` from a removed node: the answer tells it of its removal.
         let removed = self.map().is_some_and(|map| map.was_removed(from));
         loop {
@@ -83,7 +84,8 @@ impl Node {
 
     /// Refuses requests at a halted node, so that the sender asks another one.
     pub(crate) fn refuse_requests(&mut self, from: NodeId, bytes: &[u8]) {
-        let Ok(mut reader) = FrameReader::open(bytes, self.config.cluster, from, self.config.id)
+        let Ok(mut reader) =
+            FrameReader::open(bytes, self.cx.config.cluster, from, self.cx.config.id)
         else {
             return;
         };
@@ -98,17 +100,17 @@ impl Node {
                     leader: None,
                     result: Err(Failure::refused(ErrorKind::NotLeader, message)),
                 });
-                self.frames.push(from, Lane::Forward, &item);
+                self.cx.frames.push(from, Lane::Forward, &item);
             }
         }
     }
 
     fn refuse_frame(&mut self, from: NodeId, reason: FrameRefusal) {
-        self.emit_event(Event::FrameRefused { from, reason });
+        self.cx.emit_event(Event::FrameRefused { from, reason });
     }
 
     fn handle_item(&mut self, from: NodeId, item: Item) {
-        if self.is_undecided() {
+        if self.cx.is_undecided() {
             return self.item_while_undecided(from, item);
         }
         match item {
@@ -165,23 +167,25 @@ impl Node {
             let failure = Failure::refused(ErrorKind::NotLeader, message).with_leader(Some(to));
             return self.finish(id, Err(failure));
         };
-        let remaining = pending.deadline.since(self.now).as_nanos();
-        let age_ms = pending.key_age_ms(self.now);
+        let remaining = pending.deadline.since(self.cx.now).as_nanos();
+        let age_ms = pending.key_age_ms(self.cx.now);
         if let (Work::Write { command, .. }, Some(age_ms)) = (&mut pending.work, age_ms) {
             *command = Command::with_since(core::mem::take(command), age_ms);
         }
         let (group, work) = (pending.group, pending.work.clone());
         let token = self.requests.forward(id, to);
-        self.metrics.forwarded.add(1);
+        self.cx.metrics.forwarded.add(1);
         let request = Request {
             token,
-            boot: self.config.boot,
+            boot: self.cx.config.boot,
             group,
             hops,
             remaining_ns: u64::try_from(remaining).unwrap_or(u64::MAX),
             work,
         };
-        self.frames.push(to, Lane::Forward, &Item::Request(request));
+        self.cx
+            .frames
+            .push(to, Lane::Forward, &Item::Request(request));
     }
 
     /// Sends forwarded requests to the group's new leader, if they are safe to repeat. The node
@@ -238,7 +242,7 @@ impl Node {
         if !self.seen.first_time(from, boot, token) {
             return;
         }
-        let refusal = if !self.has_group(group) {
+        let refusal = if !self.cx.has_group(group) {
             let message = "the group does not exist here";
             Err(Failure::refused(ErrorKind::Internal, message))
         } else {
@@ -251,7 +255,7 @@ impl Node {
                 leader: self.leader_of(group),
                 result: Err(failure),
             });
-            self.frames.push(from, Lane::Forward, &item);
+            self.cx.frames.push(from, Lane::Forward, &item);
             return;
         }
         let client = Client::Peer {
@@ -259,14 +263,14 @@ impl Node {
             boot,
             token,
         };
-        let deadline = self.now + Duration::from_nanos(remaining_ns);
-        let pending = PendingRequest::new(group, work, client, self.now, deadline, hops);
+        let deadline = self.cx.now + Duration::from_nanos(remaining_ns);
+        let pending = PendingRequest::new(group, work, client, self.cx.now, deadline, hops);
         let id = self.requests.insert(pending);
         self.dispatch(id);
     }
 
     fn handle_reply(&mut self, from: NodeId, reply: Reply) {
-        if reply.boot != self.config.boot {
+        if reply.boot != self.cx.config.boot {
             return;
         }
         let Some(id) = self.requests.by_token(reply.token) else {

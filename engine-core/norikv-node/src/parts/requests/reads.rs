@@ -26,7 +26,7 @@ impl Node {
             return None;
         }
         let pending = self.requests.get(PendingId(read.0));
-        Some(pending.map_or(self.now, |pending| pending.deadline))
+        Some(pending.map_or(self.cx.now, |pending| pending.deadline))
     }
 
     pub(crate) fn read_ready(&mut self, read: raft::ReadId, index: LogIndex) {
@@ -67,8 +67,11 @@ impl Node {
                 group: pending.group,
                 prefix: prefix.clone(),
                 after: after.clone(),
-                limit: (*limit).clamp(1, self.config.limits.scan_items_max),
-                bytes_max: share_bytes(self.config.limits.scan_bytes_max, self.router.groups()),
+                limit: (*limit).clamp(1, self.cx.config.limits.scan_items_max),
+                bytes_max: share_bytes(
+                    self.cx.config.limits.scan_bytes_max,
+                    self.cx.router.groups(),
+                ),
             },
             Work::ScanShards {
                 shard,
@@ -81,8 +84,8 @@ impl Node {
                 shard: *shard,
                 prefix: prefix.clone(),
                 after: after.clone(),
-                limit: (*limit).clamp(1, self.config.limits.scan_items_max),
-                bytes_max: self.config.limits.scan_bytes_max,
+                limit: (*limit).clamp(1, self.cx.config.limits.scan_items_max),
+                bytes_max: self.cx.config.limits.scan_bytes_max,
             },
             Work::Watch { .. } => {
                 self.requests.set_stage(id, Stage::Reading);
@@ -91,7 +94,7 @@ impl Node {
             Work::Write { .. } | Work::Change { .. } | Work::Transfer { .. } => return,
         };
         self.requests.set_stage(id, Stage::Reading);
-        self.outbox.push_back(Output::Read {
+        self.cx.outbox.push_back(Output::Read {
             read: ReadToken(id.0),
             query,
         });

@@ -37,7 +37,7 @@ impl Relay {
 impl Node {
     /// Notes that the local replica has a new leader, or has lost its leader.
     pub(crate) fn leader_changed(&mut self, group: GroupId, leader: Option<NodeId>) {
-        let ask_at = self.now + self.config.raft.election_timeout_max;
+        let ask_at = self.cx.now + self.cx.config.raft.election_timeout_max;
         match leader {
             Some(_) => self.relays.0.remove(&group),
             None => self.relays.0.insert(group, Relay::new(ask_at)),
@@ -50,7 +50,7 @@ impl Node {
             // Without a local replica, every reachable node was already considered.
             return;
         }
-        let next = self.now + self.config.raft.election_timeout_max;
+        let next = self.cx.now + self.cx.config.raft.election_timeout_max;
         let relay = self
             .relays
             .0
@@ -59,7 +59,7 @@ impl Node {
         if let Some(via) = relay.via.filter(|via| !self.down.contains(via)) {
             return self.forward(id, via);
         }
-        let asks = relay.ask_at <= self.now;
+        let asks = relay.ask_at <= self.cx.now;
         if asks {
             relay.ask_at = next;
         }
@@ -75,7 +75,7 @@ impl Node {
         let Some(relay) = self.relays.0.get_mut(&group) else {
             return;
         };
-        let knows = leader.is_some_and(|leader| leader != self.config.id);
+        let knows = leader.is_some_and(|leader| leader != self.cx.config.id);
         if knows && relay.via.is_none() {
             relay.via = Some(via);
             self.resume_parked(group);
@@ -90,7 +90,7 @@ impl Node {
         let configuration = replica.and_then(|replica| replica.raft.configuration());
         let members = configuration.map_or_else(Vec::new, |members| members.members());
         for node in members {
-            if node == self.config.id || self.down.contains(&node) {
+            if node == self.cx.config.id || self.down.contains(&node) {
                 continue;
             }
             let work = Work::Watch {
@@ -98,7 +98,8 @@ impl Node {
                 after: None,
                 limit: 1,
             };
-            let pending = PendingRequest::new(group, work, Client::Internal, self.now, deadline, 1);
+            let pending =
+                PendingRequest::new(group, work, Client::Internal, self.cx.now, deadline, 1);
             let id = self.requests.insert(pending);
             self.forward(id, node);
         }

@@ -125,10 +125,10 @@ impl Node {
     pub(crate) fn handle_offer(&mut self, from: NodeId, offer: SnapshotOffer) {
         let group = offer.group;
         let term = self.replicas.get(&group).map(|replica| replica.term);
-        if term.is_none_or(|term| offer.term < term) || offer.source == self.config.id {
+        if term.is_none_or(|term| offer.term < term) || offer.source == self.cx.config.id {
             return;
         }
-        let stalled = self.now - self.config.snapshot.stall_after;
+        let stalled = self.cx.now - self.cx.config.snapshot.stall_after;
         if let Some(inbound) = self.snapshots.inbound.get_mut(&group) {
             inbound.leader = from;
             inbound.term = offer.term;
@@ -144,7 +144,7 @@ impl Node {
             }
         } else {
             let session = self.snapshots.next_session();
-            let inbound = Inbound::new(session, from, &offer, self.now);
+            let inbound = Inbound::new(session, from, &offer, self.cx.now);
             self.snapshots.inbound.insert(group, inbound);
             self.snapshots.queue_in.enter(group);
         }
@@ -166,8 +166,10 @@ impl Node {
             source,
             at_least: inbound.at_least,
         };
-        *inbound = Inbound::new(session, inbound.leader, &offer, self.now);
-        self.outbox.push_back(Output::Abandon { session: before });
+        *inbound = Inbound::new(session, inbound.leader, &offer, self.cx.now);
+        self.cx
+            .outbox
+            .push_back(Output::Abandon { session: before });
         self.snapshots.queue_in.enter(group);
         if self.snapshots.queue_in.is_streaming(group) {
             self.request_chunks(group, false);
@@ -176,10 +178,10 @@ impl Node {
 
     /// Starts queued transfers, up to the limit.
     fn admit_inbound(&mut self) {
-        let max = self.config.snapshot.streams_max;
+        let max = self.cx.config.snapshot.streams_max;
         while let Some(group) = self.snapshots.queue_in.admit(max) {
             if let Some(inbound) = self.snapshots.inbound.get_mut(&group) {
-                (inbound.progressed, inbound.stall_checked) = (self.now, self.now);
+                (inbound.progressed, inbound.stall_checked) = (self.cx.now, self.cx.now);
                 let again = inbound.next > 0;
                 self.request_chunks(group, again);
             } else {
@@ -193,13 +195,13 @@ impl Node {
         let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
             return;
         };
-        inbound.asked = self.now;
+        inbound.asked = self.cx.now;
         inbound.again += u32::from(again);
-        inbound.up_to = inbound.kept + self.config.snapshot.window.max(1);
+        inbound.up_to = inbound.kept + self.cx.config.snapshot.window.max(1);
         let item = Item::Fetch(SnapshotFetch {
             group,
             stream: StreamId {
-                boot: self.config.boot,
+                boot: self.cx.config.boot,
                 session: inbound.session,
             },
             export: inbound.export.map(|(export, _)| export),
@@ -208,7 +210,7 @@ impl Node {
             again,
             at_least: inbound.at_least,
         });
-        self.frames.push(inbound.source, Lane::Snapshot, &item);
+        self.cx.frames.push(inbound.source, Lane::Snapshot, &item);
     }
 
     /// Asks a reconnected peer again for the missing chunks.
@@ -233,7 +235,7 @@ impl Node {
             return;
         };
         let own = StreamId {
-            boot: self.config.boot,
+            boot: self.cx.config.boot,
             session: inbound.session,
         };
         if inbound.source != from || chunk.stream != own || inbound.phase != Phase::Coming {
@@ -250,15 +252,16 @@ impl Node {
         inbound.export = Some((chunk.export, chunk.at));
         inbound.next += 1;
         inbound.count = chunk.last.then_some(inbound.next);
-        (inbound.asked, inbound.progressed, inbound.stall_checked) = (self.now, self.now, self.now);
+        (inbound.asked, inbound.progressed, inbound.stall_checked) =
+            (self.cx.now, self.cx.now, self.cx.now);
         let resumed = core::mem::take(&mut inbound.again) > 0 && chunk.seq > 0;
-        self.outbox.push_back(Output::Stage {
+        self.cx.outbox.push_back(Output::Stage {
             session: inbound.session,
             group,
             bytes: chunk.bytes,
         });
         if resumed {
-            self.emit_event(Event::SnapshotResumed {
+            self.cx.emit_event(Event::SnapshotResumed {
                 group,
                 from,
                 chunk: chunk.seq,
@@ -268,7 +271,7 @@ impl Node {
 
     /// Requests more chunks after the storage has staged one; fails the transfer on an error.
     pub(crate) fn handle_staged(&mut self, session: SessionId, result: Result<(), PortError>) {
-        let now = self.now;
+        let now = self.cx.now;
         let Some((group, inbound)) = self.inbound_of(session) else {
             return;
         };
@@ -301,13 +304,13 @@ impl Node {
                 at: inbound.export.map(|(_, at)| at),
                 state,
             });
-            self.frames.push(inbound.leader, Lane::Snapshot, &item);
+            self.cx.frames.push(inbound.leader, Lane::Snapshot, &item);
         }
     }
 
     /// The source does not have the export, or no longer has it.
     pub(crate) fn handle_no_export(&mut self, from: NodeId, refusal: NoExport) {
-        let own = self.config.boot;
+        let own = self.cx.config.boot;
         let Some(inbound) = self.snapshots.inbound.get_mut(&refusal.group) else {
             return;
         };
@@ -324,12 +327,12 @@ impl Node {
     }
 
     pub(crate) fn tick_inbound(&mut self) {
-        let options = self.config.snapshot.clone();
+        let options = self.cx.config.snapshot.clone();
         let due: Vec<GroupId> = (self.snapshots.inbound.iter())
             .filter(|(group, inbound)| {
                 let is_streaming = self.snapshots.queue_in.is_streaming(**group);
                 let deadline = inbound.deadline(&options, is_streaming);
-                deadline.is_some_and(|at| at <= self.now)
+                deadline.is_some_and(|at| at <= self.cx.now)
             })
             .map(|(group, _)| *group)
             .collect();
@@ -337,14 +340,14 @@ impl Node {
             let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
                 continue;
             };
-            if self.now >= inbound.progressed + options.keep_for {
+            if self.cx.now >= inbound.progressed + options.keep_for {
                 self.fail_inbound(group);
-            } else if self.now < inbound.stall_checked + options.stall_after {
+            } else if self.cx.now < inbound.stall_checked + options.stall_after {
                 self.request_chunks(group, true);
             } else if let Some(other) = inbound.other {
                 self.restart_inbound(group, other);
             } else {
-                inbound.stall_checked = self.now;
+                inbound.stall_checked = self.cx.now;
                 if self.snapshots.queue_in.has_waiting() {
                     self.snapshots.queue_in.leave(group);
                     self.snapshots.queue_in.enter(group);
@@ -363,7 +366,7 @@ impl Node {
     pub(crate) fn drop_inbound(&mut self, group: GroupId) {
         if let Some(inbound) = self.snapshots.inbound.remove(&group) {
             let session = inbound.session;
-            self.outbox.push_back(Output::Abandon { session });
+            self.cx.outbox.push_back(Output::Abandon { session });
             self.snapshots.queue_in.leave(group);
             self.admit_inbound();
         }

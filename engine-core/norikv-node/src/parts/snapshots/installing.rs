@@ -56,7 +56,7 @@ impl Node {
         };
         if inbound.phase == Phase::Wanted && replica.bookkeeping().applying == 0 {
             inbound.phase = Phase::Installing;
-            self.outbox.push_back(Output::Install {
+            self.cx.outbox.push_back(Output::Install {
                 session: inbound.session,
                 group,
                 at: inbound.at(),
@@ -87,14 +87,14 @@ impl Node {
         let at = inbound.at();
         if let Some(replica) = self.replicas.get_mut(&group) {
             replica.retention.flush(at.index);
-            replica.time.note(time, self.now);
-            replica.time_history.note(time, self.now);
-            let own = self.config.id;
+            replica.time.note(time, self.cx.now);
+            replica.time_history.note(time, self.cx.now);
+            let own = self.cx.config.id;
             let members = configuration.as_ref();
             replica.note_snapshot(at.index, members.map(|members| members.contains(own)));
         }
         self.count_unflushed(group);
-        self.emit_event(Event::SnapshotInstalled {
+        self.cx.emit_event(Event::SnapshotInstalled {
             group,
             from: inbound.source,
             version: at,

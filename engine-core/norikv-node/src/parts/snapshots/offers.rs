@@ -100,10 +100,10 @@ impl Node {
             announced: false,
             received: false,
             answered: false,
-            sent: self.now,
-            heard: self.now,
+            sent: self.cx.now,
+            heard: self.cx.now,
         };
-        self.frames.push(to, Lane::Snapshot, &offer.item(group));
+        self.cx.frames.push(to, Lane::Snapshot, &offer.item(group));
         self.snapshots.offers.insert((group, to), offer);
     }
 
@@ -111,7 +111,7 @@ impl Node {
     /// no other replica can be the source, if the others have more to send, or if the previous
     /// source failed.
     fn choose_source(&self, group: GroupId, to: NodeId) -> NodeId {
-        let own = self.config.id;
+        let own = self.cx.config.id;
         let ended = self.snapshots.ended_offers.get(&(group, to));
         let blamed = ended.and_then(|ended| ended.blamed);
         let Some(replica) = self.replicas.get(&group) else {
@@ -144,7 +144,7 @@ impl Node {
         let Some(offer) = offer.filter(|offer| offer.term == progress.term) else {
             return;
         };
-        offer.heard = self.now;
+        offer.heard = self.cx.now;
         offer.answered = true;
         if progress.at.is_some() {
             offer.at = progress.at;
@@ -215,7 +215,7 @@ impl Node {
             key,
             EndedOffer {
                 index: offer.at.map(|at| at.index),
-                until: self.now + self.config.snapshot.keep_for,
+                until: self.cx.now + self.cx.config.snapshot.keep_for,
                 blamed,
             },
         );
@@ -230,26 +230,26 @@ impl Node {
     }
 
     pub(crate) fn tick_offers(&mut self) {
-        let options = self.config.snapshot.clone();
+        let options = self.cx.config.snapshot.clone();
         let due: Vec<_> = (self.snapshots.offers.iter())
-            .filter(|(_, offer)| offer.deadline(&options) <= self.now)
+            .filter(|(_, offer)| offer.deadline(&options) <= self.cx.now)
             .map(|(key, _)| *key)
             .collect();
         for key in due {
             let Some(offer) = self.snapshots.offers.get_mut(&key) else {
                 continue;
             };
-            if self.now >= offer.heard + options.stall_after {
+            if self.cx.now >= offer.heard + options.stall_after {
                 self.end_offer(key, Ending::Failed);
                 continue;
             }
-            offer.sent = self.now;
+            offer.sent = self.cx.now;
             let (group, to) = key;
-            self.frames.push(to, Lane::Snapshot, &offer.item(group));
+            self.cx.frames.push(to, Lane::Snapshot, &offer.item(group));
         }
         self.snapshots
             .ended_offers
-            .retain(|_, ended| ended.until > self.now);
+            .retain(|_, ended| ended.until > self.cx.now);
     }
 
     pub(crate) fn peer_lost_for_offers(&mut self, peer: NodeId) {

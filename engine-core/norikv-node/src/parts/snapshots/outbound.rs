@@ -85,7 +85,7 @@ impl Node {
         let session = match (known, fetch.export) {
             (Some((session, stream)), export) if stream == fetch.stream => {
                 let own = StreamId {
-                    boot: self.config.boot,
+                    boot: self.cx.config.boot,
                     session,
                 };
                 if export.is_some_and(|export| export != own) {
@@ -128,8 +128,8 @@ impl Node {
                 sent: 0,
                 up_to: 0,
                 ended: false,
-                heard: self.now,
-                stall_checked: self.now,
+                heard: self.cx.now,
+                stall_checked: self.cx.now,
             },
         );
         session
@@ -145,9 +145,9 @@ impl Node {
             // A delayed request.
             return;
         }
-        outbound.heard = self.now;
+        outbound.heard = self.cx.now;
         if fetch.next > outbound.kept {
-            outbound.stall_checked = self.now;
+            outbound.stall_checked = self.cx.now;
         }
         outbound.at_least = outbound.at_least.max(fetch.at_least);
         let useless = (outbound.at()).is_some_and(|at| at.index < outbound.at_least);
@@ -172,22 +172,22 @@ impl Node {
 
     /// Starts queued transfers, up to the limit.
     fn admit_outbound(&mut self) {
-        let max = self.config.snapshot.streams_max;
+        let max = self.cx.config.snapshot.streams_max;
         while let Some(session) = self.snapshots.queue_out.admit(max) {
             let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
                 self.snapshots.queue_out.leave(session);
                 continue;
             };
-            if self.now >= outbound.heard + self.config.snapshot.stall_after {
+            if self.cx.now >= outbound.heard + self.cx.config.snapshot.stall_after {
                 // The receiver is gone, or busy with others. It will ask again.
                 self.snapshots.queue_out.leave(session);
                 continue;
             }
-            outbound.stall_checked = self.now;
+            outbound.stall_checked = self.cx.now;
             if outbound.state == State::New {
                 outbound.state = State::Opening;
                 let group = outbound.group;
-                self.outbox.push_back(Output::Export { session, group });
+                self.cx.outbox.push_back(Output::Export { session, group });
             } else {
                 self.send_chunks(session);
             }
@@ -200,7 +200,7 @@ impl Node {
         result: Result<Version, PortError>,
     ) {
         let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
-            self.outbox.push_back(Output::Abandon { session });
+            self.cx.outbox.push_back(Output::Abandon { session });
             return;
         };
         match result {
@@ -215,7 +215,7 @@ impl Node {
     /// Sends the buffered chunks that the receiver has room for, and requests the next chunk from
     /// the storage.
     fn send_chunks(&mut self, session: SessionId) {
-        let options = &self.config.snapshot;
+        let options = &self.cx.config.snapshot;
         if !self.snapshots.queue_out.is_streaming(session) {
             return;
         }
@@ -235,7 +235,7 @@ impl Node {
                 group: outbound.group,
                 stream: outbound.stream,
                 export: StreamId {
-                    boot: self.config.boot,
+                    boot: self.cx.config.boot,
                     session,
                 },
                 at,
@@ -244,7 +244,7 @@ impl Node {
                 bytes: chunk.bytes.clone(),
             });
             outbound.sent += 1;
-            self.frames.push(outbound.to, Lane::Snapshot, &item);
+            self.cx.frames.push(outbound.to, Lane::Snapshot, &item);
         }
         self.snapshots.rate_limiter.enter(session);
         self.read_chunks();
@@ -252,8 +252,8 @@ impl Node {
 
     /// Reads the next chunk of each transfer that has room for it, as far as the rate limit allows.
     pub(crate) fn read_chunks(&mut self) {
-        let options = &self.config.snapshot;
-        while let Some(session) = self.snapshots.rate_limiter.turn(self.now) {
+        let options = &self.cx.config.snapshot;
+        while let Some(session) = self.snapshots.rate_limiter.turn(self.cx.now) {
             let is_streaming = self.snapshots.queue_out.is_streaming(session);
             let outbound = self.snapshots.outbound.get_mut(&session);
             let Some(outbound) = outbound.filter(|_| is_streaming) else {
@@ -269,8 +269,11 @@ impl Node {
             outbound.state = State::Reading(at);
             let bytes_max = options.chunk_bytes;
             let rate = options.bytes_per_second;
-            self.snapshots.rate_limiter.count(self.now, bytes_max, rate);
-            self.outbox
+            self.snapshots
+                .rate_limiter
+                .count(self.cx.now, bytes_max, rate);
+            self.cx
+                .outbox
                 .push_back(Output::ExportChunk { session, bytes_max });
         }
     }
@@ -293,16 +296,16 @@ impl Node {
     }
 
     pub(crate) fn tick_outbound(&mut self) {
-        let options = self.config.snapshot.clone();
+        let options = self.cx.config.snapshot.clone();
         for session in self.exports_of(|_| true) {
             let is_streaming = self.snapshots.queue_out.is_streaming(session);
             let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
                 continue;
             };
-            if self.now >= outbound.heard + options.keep_for {
+            if self.cx.now >= outbound.heard + options.keep_for {
                 self.end_export(session, false);
-            } else if is_streaming && self.now >= outbound.stall_checked + options.stall_after {
-                outbound.stall_checked = self.now;
+            } else if is_streaming && self.cx.now >= outbound.stall_checked + options.stall_after {
+                outbound.stall_checked = self.cx.now;
                 if self.snapshots.queue_out.has_waiting() {
                     self.snapshots.queue_out.leave(session);
                 }
@@ -329,7 +332,7 @@ impl Node {
 
     fn end_export(&mut self, session: SessionId, ok: bool) {
         if let Some(Outbound { group, to, .. }) = self.forget_export(session) {
-            self.emit_event(Event::SnapshotSent { group, to, ok });
+            self.cx.emit_event(Event::SnapshotSent { group, to, ok });
         }
         self.admit_outbound();
     }
@@ -344,13 +347,13 @@ impl Node {
 
     fn refuse_fetch(&mut self, to: NodeId, group: GroupId, stream: StreamId) {
         let item = Item::NoExport(NoExport { group, stream });
-        self.frames.push(to, Lane::Snapshot, &item);
+        self.cx.frames.push(to, Lane::Snapshot, &item);
     }
 
     fn forget_export(&mut self, session: SessionId) -> Option<Outbound> {
         let outbound = self.snapshots.outbound.remove(&session)?;
         self.snapshots.queue_out.leave(session);
-        self.outbox.push_back(Output::Abandon { session });
+        self.cx.outbox.push_back(Output::Abandon { session });
         Some(outbound)
     }
 

@@ -117,16 +117,16 @@ impl Node {
     /// write with this key has a lower stamp. `None`: the client did not supply the key's age.
     pub(crate) fn idempotency_key_since(&self, id: PendingId) -> Option<WallMs> {
         let pending = self.requests.get(id)?;
-        let age_ms = pending.key_age_ms(self.now)?;
+        let age_ms = pending.key_age_ms(self.cx.now)?;
         if age_ms == 0 {
             // No other attempt can have come before this one.
             return Some(WallMs(u64::MAX));
         }
         let replica = self.replicas.get(&pending.group)?;
         // The client's clock may be slower than this one.
-        let drift = age_ms.saturating_mul(self.config.raft.clock_drift_ppm.into());
+        let drift = age_ms.saturating_mul(self.cx.config.raft.clock_drift_ppm.into());
         let age = Duration::from_millis(age_ms.saturating_add(drift.div_ceil(1_000_000)));
-        Some(replica.time_history.at(self.now - age))
+        Some(replica.time_history.at(self.cx.now - age))
     }
 }
 
