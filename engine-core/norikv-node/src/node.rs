@@ -45,29 +45,28 @@ mod raft_io;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::sync::Arc;
 
 use nori_observe::Meter;
 use nori_raft as raft;
-use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term};
+use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use crate::adapters::{PlacementRouter, SwimMembership};
 use crate::driver::Stored;
 use crate::parts::context::{Context, all_groups};
 use crate::parts::founding::Founding;
+use crate::parts::ids::{PendingId, ScanId};
 use crate::parts::lifecycle::{Completed, Lifecycle};
 use crate::parts::liveness::Liveness;
 use crate::parts::map::MapCopy;
-use crate::parts::replicas::local_replica;
-use crate::parts::replicas::local_replica::LocalReplica;
+use crate::parts::replicas::LocalReplicas;
 use crate::parts::requests::forwarding::SeenRequests;
-use crate::parts::requests::pending::{PendingId, PendingRequests, ScanId};
+use crate::parts::requests::pending::PendingRequests;
 use crate::parts::requests::relays::Relays;
 use crate::parts::scans::ScatterGather;
 use crate::parts::scrub::Scrub;
 use crate::parts::snapshots::Snapshots;
 use crate::parts::watches::Watches;
-use crate::{Error, Event, Input, Membership, NodeConfig, Output, PortError, Pressure, Router};
+use crate::{Error, Event, Input, Membership, NodeConfig, Output, PortError, Router};
 
 /// One server.
 ///
@@ -91,19 +90,13 @@ use crate::{Error, Event, Input, Membership, NodeConfig, Output, PortError, Pres
 pub struct Node {
     pub(crate) cx: Context,
     pub(crate) membership: Box<dyn Membership>,
-    pub(crate) replicas: BTreeMap<GroupId, Box<LocalReplica>>,
-    /// Raft settings and the configuration that the replicas share.
-    pub(crate) common: Arc<raft::Common>,
-    /// Groups whose Raft may have outputs.
-    pub(crate) dirty: BTreeSet<GroupId>,
+    pub(crate) replicas: LocalReplicas,
     pub(crate) requests: PendingRequests,
     pub(crate) scans: BTreeMap<ScanId, ScatterGather>,
     pub(crate) scans_next: u64,
     pub(crate) watches: Watches,
     /// Reads that wait for a tick, which advances their group's replicated time.
     pub(crate) ticks: BTreeMap<GroupId, alloc::vec::Vec<PendingId>>,
-    /// The last known leaders of groups that have no replica here.
-    pub(crate) leader_hints: BTreeMap<GroupId, NodeId>,
     pub(crate) relays: Relays,
     /// Peers to which there is no connection.
     pub(crate) down: BTreeSet<NodeId>,
@@ -111,14 +104,9 @@ pub struct Node {
     pub(crate) snapshots: Snapshots,
     pub(crate) liveness: Liveness,
     pub(crate) scrub: Scrub,
-    /// Bytes of log not yet flushed, over all groups.
-    pub(crate) unflushed_bytes: u64,
     pub(crate) lifecycle: Lifecycle,
     pub(crate) founding: Founding,
     pub(crate) map: MapCopy,
-    pub(crate) pressure: Pressure,
-    /// A flush was requested, and none has completed since.
-    pub(crate) flush_asked: bool,
     pub(crate) halted: Option<PortError>,
 }
 
@@ -157,73 +145,34 @@ impl Node {
         if !all_groups(&*router).eq(restored.keys().copied()) {
             return Err(Error::Groups);
         }
-        let cx = Context::new(config, router, meter, now)?;
-        let (config, router) = (&cx.config, &cx.router);
-        let mut replicas = BTreeMap::new();
-        let first = restored.keys().next().copied();
-        let common = local_replica::common_of(config, first.map_or(&[], |id| router.replicas(id)));
-        for (id, restored) in restored {
-            let founders = restored.founders(config, id, router.replicas(id));
-            // A node that was never invited has no replica, even if its log is damaged: an
-            // invitation is stored before the replica votes or acknowledges anything.
-            let raft = &restored.raft;
-            let is_nothing = raft.last_index() == LogIndex(0) && raft.damaged.is_empty();
-            let never_asked = !restored.invited && is_nothing && raft.hard_state.term == Term(0);
-            if founders.is_empty() && (raft.fresh || never_asked) {
-                continue;
-            }
-            let mut replica = LocalReplica::new(config, &common, id, founders, restored.raft, now)?;
-            replica.restore_time(restored.time, now);
-            let bookkeeping = replica.bookkeeping_mut();
-            bookkeeping.member_since = bookkeeping.member_since.max(restored.since.index);
-            replicas.insert(id, replica.into());
-        }
-        if replicas.is_empty() {
-            // Replicas may be added later, but invalid settings are reported now.
-            let empty = raft::Restored {
-                fresh: false,
-                ..raft::Restored::fresh()
-            };
-            LocalReplica::new(config, &common, GroupId(0), &[], empty, now)?;
-        }
+        let mut cx = Context::new(config, router, meter, now)?;
+        let replicas = LocalReplicas::restore(&mut cx, restored)?;
+        let config = &cx.config;
         let mut node = Self {
             membership,
-            dirty: replicas.keys().copied().collect(),
             replicas,
             requests: PendingRequests::default(),
             scans: BTreeMap::new(),
             scans_next: 0,
             watches: Watches::default(),
             ticks: BTreeMap::new(),
-            leader_hints: BTreeMap::new(),
             relays: Relays::default(),
             down: BTreeSet::new(),
             seen: SeenRequests::default(),
             snapshots: Snapshots::default(),
             liveness: Liveness::new(&config.raft, now),
             scrub: Scrub::new(&config.scrub, now),
-            unflushed_bytes: 0,
             lifecycle: Lifecycle::default(),
             founding: Founding::new(config, now),
             map: MapCopy::new(config, now),
-            common,
-            pressure: Pressure::None,
-            flush_asked: false,
             halted: None,
             cx,
         };
         let others = node.map.nodes.iter().filter(|id| **id != node.cx.config.id);
         node.down = others.copied().collect();
-        for replica in node.replicas.values() {
-            node.cx
-                .metrics
-                .starts_at(replica.id, replica.raft.commit_index());
-        }
-        if !node.replicas.is_empty() {
+        if node.replicas.iter().next().is_some() {
             node.schedule_member_queries();
         }
-        let ids: alloc::vec::Vec<GroupId> = node.replicas.keys().copied().collect();
-        ids.into_iter().for_each(|id| node.count_unflushed(id));
         node.cx.metrics.members(&node.members());
         node.drain_membership();
         node.decide();
@@ -243,10 +192,8 @@ impl Node {
     pub fn handle_input(&mut self, now: Mono, input: Input) {
         if now < self.cx.now {
             // `self.cx.now` never goes back, so the groups would not notice the jump by themselves.
-            let groups: alloc::vec::Vec<GroupId> = self.replicas.keys().copied().collect();
-            for group in groups {
-                self.raft_input(group, raft::Input::ClockJumped);
-            }
+            self.replicas
+                .input_where(&mut self.cx, &raft::Input::ClockJumped, |_| true);
         }
         self.cx.now = self.cx.now.max(now);
         if self.halted.is_some() {
@@ -277,14 +224,9 @@ impl Node {
             Input::PeerUp { peer, introduction } => self.peer_up(peer, introduction.as_ref()),
             Input::PeerDown(peer) => self.peer_down(peer),
             Input::Durable { group, write } => {
-                if self.note_completed(group, Completed::Persist) {
-                    return;
+                if !self.note_completed(group, Completed::Persist) {
+                    self.replicas.handle_durable(&mut self.cx, group, write);
                 }
-                if let Some(replica) = self.replicas.get_mut(&group) {
-                    let bookkeeping = replica.bookkeeping_mut();
-                    bookkeeping.persisting = bookkeeping.persisting.saturating_sub(1);
-                }
-                self.raft_input(group, raft::Input::Durable(write));
             }
             Input::Cleared { group, result } => self.handle_cleared(group, result),
             Input::Applied { group, results } => self.handle_applied(group, &results),
@@ -300,10 +242,11 @@ impl Node {
                     from,
                     entries,
                 };
-                self.raft_input(group, input);
+                self.replicas.input(&mut self.cx, group, input);
             }
             Input::LogDamaged { group, stretch } => {
-                self.raft_input(group, raft::Input::Damaged(stretch));
+                self.replicas
+                    .input(&mut self.cx, group, raft::Input::Damaged(stretch));
             }
             Input::Scrubbed {
                 group,
@@ -311,7 +254,10 @@ impl Node {
                 result,
             } => self.handle_scrubbed(group, from, result),
             Input::ReadDone { read, result } => self.handle_read_done(read, result),
-            Input::Flushed { group, index } => self.handle_flushed(group, index),
+            Input::Flushed { group, index } => {
+                self.replicas.handle_flushed(group, index);
+                self.release_log(group);
+            }
             Input::Exported { session, result } => self.handle_exported(session, result),
             Input::ExportedChunk { session, result } => self.handle_exported_chunk(session, result),
             Input::Staged { session, result } => self.handle_staged(session, result),
@@ -321,7 +267,7 @@ impl Node {
                 time,
             } => self.handle_installed(session, result, time),
             Input::Settled => self.handle_settled(),
-            Input::Pressure(pressure) => self.pressure = pressure,
+            Input::Pressure(pressure) => self.replicas.set_pressure(pressure),
             Input::LogFailed(error) | Input::StorageFailed(error) => self.halt(error),
             Input::Leave => {
                 self.membership.leave(self.cx.now);
@@ -352,6 +298,7 @@ impl Node {
             return None;
         }
         [
+            self.replicas.poll_timeout(),
             self.liveness.poll_timeout(&self.cx.config.raft),
             self.membership.poll_timeout(),
             self.requests.poll_timeout(),
@@ -389,9 +336,8 @@ impl Node {
     /// Drains the outputs of every Raft, then finishes the outgoing frames.
     fn drain_replicas(&mut self) {
         if self.halted.is_none() {
-            while let Some(group) = self.dirty.pop_first() {
+            while let Some(group) = self.replicas.pop_dirty() {
                 self.drain_raft(group);
-                self.update_timers(group);
             }
             self.send_alive();
         }
@@ -410,7 +356,6 @@ impl Node {
     pub(crate) fn halt(&mut self, error: PortError) {
         self.cx.emit_event(Event::Halted(error.clone()));
         self.cx.metrics.halted.set(1);
-        self.dirty.clear();
         self.halted = Some(error);
         self.fail_all();
     }

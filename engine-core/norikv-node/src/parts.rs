@@ -3,6 +3,7 @@
 pub(crate) mod changes;
 pub(crate) mod context;
 pub(crate) mod founding;
+pub(crate) mod ids;
 pub(crate) mod lifecycle;
 pub(crate) mod limits;
 pub(crate) mod liveness;

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use nori_raft as raft;
-use norikv_types::{GroupId, NodeId};
+use norikv_types::NodeId;
 
 use super::Node;
 use crate::{Event, Member, MemberState, MembershipOutput, Output};
@@ -60,18 +60,9 @@ impl Node {
 
     fn mark_unreachable(&mut self, peer: NodeId) {
         self.leader_lost(peer);
-        let groups: alloc::vec::Vec<GroupId> = self
-            .replicas
-            .values()
-            .filter(|replica| {
-                let configuration = replica.raft.configuration();
-                configuration.is_some_and(|members| members.contains(peer))
-            })
-            .map(|replica| replica.id)
-            .collect();
-        for group in groups {
-            self.raft_input(group, raft::Input::Unreachable(peer));
-        }
+        let input = raft::Input::Unreachable(peer);
+        self.replicas
+            .input_where(&mut self.cx, &input, |replica| replica.has_member(peer));
     }
 
     pub(crate) fn resume_all_parked(&mut self) {

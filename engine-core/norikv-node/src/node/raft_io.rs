@@ -9,49 +9,28 @@ use nori_raft::{self as raft, Body};
 use norikv_types::{Applied, ErrorKind, GroupId, Version};
 
 use super::Node;
+use crate::parts::ids::PendingId;
 use crate::parts::lifecycle::Completed;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
-use crate::parts::requests::pending::{PendingId, Stage};
-use crate::parts::time::newest_stamp;
+use crate::parts::requests::pending::Stage;
 use crate::wire::{Item, Work};
 use crate::{Answer, Decided, Event, Failure, Lane, Outcome, Output};
 
 impl Node {
-    pub(crate) fn raft_input(&mut self, group: GroupId, input: raft::Input) {
-        let Some(replica) = self.replicas.get_mut(&group) else {
-            return;
-        };
-        let from = match &input {
-            raft::Input::Receive { from, .. } => Some(*from),
-            _ => None,
-        };
-        if let Err(error) = replica.raft.handle_input(self.cx.now, input) {
-            let from = from.unwrap_or(self.cx.config.id);
-            let detail = error.to_string();
-            self.cx.emit_event(Event::Misuse {
-                group,
-                from,
-                detail,
-            });
-        }
-        self.dirty.insert(group);
-    }
-
     pub(crate) fn drain_raft(&mut self, group: GroupId) {
-        while let Some(output) = self
-            .replicas
-            .get_mut(&group)
-            .and_then(|replica| replica.raft.poll_output())
-        {
+        while let Some(output) = self.replicas.poll_output(group) {
             self.raft_output(group, output);
         }
         self.drop_refused_snapshot(group);
+        if let Some(replica) = self.replicas.update_timers(&self.cx, group) {
+            self.liveness.watch_leader(&self.cx, replica);
+        }
     }
 
     fn raft_output(&mut self, id: GroupId, output: raft::Output) {
         match output {
-            raft::Output::Persist(persist) => self.persist(id, persist),
+            raft::Output::Persist(persist) => self.replicas.persist(&mut self.cx, id, persist),
             raft::Output::Send { to, message } => {
                 let lane = lane_of(&message);
                 self.cx
@@ -59,17 +38,8 @@ impl Node {
                     .push(to, lane, &Item::Raft { group: id, message });
             }
             raft::Output::Apply { entries } => {
-                if let Some(replica) = self.replicas.get_mut(&id) {
-                    replica.bookkeeping_mut().applying += 1;
-                    replica
-                        .time_history
-                        .note(newest_stamp(&entries), self.cx.now);
-                    replica.note_configurations(&entries, self.cx.config.id);
-                }
                 self.watches.begin_apply(id, &entries);
-                self.cx
-                    .outbox
-                    .push_back(Output::Apply { group: id, entries });
+                self.replicas.apply(&mut self.cx, id, entries);
             }
             raft::Output::FetchEntries {
                 reader,
@@ -107,27 +77,6 @@ impl Node {
         }
     }
 
-    fn persist(&mut self, id: GroupId, persist: raft::Persist) {
-        if let Some(replica) = self.replicas.get_mut(&id) {
-            replica.bookkeeping_mut().persisting += 1;
-            if let Some(reset) = persist.reset {
-                replica.retention.reset(reset.version());
-            }
-            replica.retention.append(&persist.entries);
-            replica
-                .time
-                .note(newest_stamp(&persist.entries), self.cx.now);
-            replica
-                .time
-                .note(newest_stamp(&persist.rewrites), self.cx.now);
-        }
-        self.count_unflushed(id);
-        self.cx
-            .outbox
-            .push_back(Output::Persist { group: id, persist });
-        self.ask_for_flush();
-    }
-
     fn handle_appended(&mut self, id: GroupId, proposal: raft::ProposalId, version: Version) {
         let request = PendingId(proposal.0);
         let Some(pending) = self.requests.get(request) else {
@@ -137,7 +86,7 @@ impl Node {
             // The change continues once its configuration is applied.
             return;
         }
-        if let Some(replica) = self.replicas.get_mut(&id) {
+        if let Some(replica) = self.replicas.get_mut(id) {
             self.requests.set_stage(request, Stage::Appended(version));
             let before = replica
                 .proposals
@@ -148,21 +97,13 @@ impl Node {
 
     fn raft_event(&mut self, id: GroupId, event: raft::Event) {
         self.cx.emit_event(Event::Raft { group: id, event });
-        let Some(replica) = self.replicas.get_mut(&id) else {
+        let Some(replica) = self.replicas.get_mut(id) else {
             return;
         };
+        let led = replica.leads();
+        replica.note_event(&self.cx.metrics, event);
         match event {
-            raft::Event::RoleChanged { role, term } => {
-                let led = replica.leads();
-                replica.role = role;
-                replica.term = term;
-                if replica.leads() {
-                    replica.time.step();
-                    replica.bookkeeping_mut().led_since = replica.retention.last_index();
-                }
-                if led != replica.leads() {
-                    self.cx.metrics.groups_led.add(if led { -1 } else { 1 });
-                }
+            raft::Event::RoleChanged { role, .. } => {
                 if led && role != raft::Role::Leader {
                     self.abandon_offers(id);
                 }
@@ -170,13 +111,7 @@ impl Node {
                 self.promote_learners(id);
                 self.hand_over_if_leaving(id);
             }
-            raft::Event::TermChanged { term } => replica.term = term,
-            raft::Event::ConfigurationChanged { index } => {
-                replica.bookkeeping_mut().in_force_index = index;
-            }
-            raft::Event::LeaderChanged { leader, term } => {
-                replica.leader = leader;
-                replica.term = term;
+            raft::Event::LeaderChanged { leader, .. } => {
                 self.leader_changed(id, leader);
                 if let Some(leader) = leader {
                     self.resume_parked(id);
@@ -193,42 +128,24 @@ impl Node {
                 peer,
                 state: raft::PeerState::Replicate,
             } => self.caught_up(id, peer),
-            raft::Event::RepairStalled => self.release_unrepaired(id),
+            raft::Event::RepairStalled => {
+                let hold = self.snapshots.oldest_needed(id, self.cx.now);
+                self.replicas.release_unrepaired(&mut self.cx, id, hold);
+            }
             _ => {}
         }
     }
 
     pub(crate) fn handle_applied(&mut self, id: GroupId, results: &[Decided]) {
-        let (Some(first), Some(last)) = (results.first(), results.last()) else {
-            unreachable!("an apply has entries and tells of each");
-        };
         let entries = self.watches.end_apply(id);
         if self.note_completed(id, Completed::Apply) {
             return;
         }
-        let Some(replica) = self.replicas.get_mut(&id) else {
+        let Some(batch) = self.replicas.handle_applied(&mut self.cx, id, results) else {
             return;
         };
-        let bookkeeping = replica.bookkeeping_mut();
-        bookkeeping.applying = bookkeeping.applying.saturating_sub(1);
-        assert!(
-            replica.applied.index.next() == first.version.index,
-            "{id} applied {} after {}",
-            first.version,
-            replica.applied
-        );
-        replica.applied = last.version;
-        let (reconfigured, removed) = replica.apply_configurations(self.cx.config.id);
-        let settled = replica.take_proposals(last.version.index);
-        let readable = replica.take_ready_reads();
-        self.cx.metrics.applied.add(results.len() as u64);
-        self.cx.emit_event(Event::Applied {
-            group: id,
-            version: last.version,
-        });
-        self.raft_input(id, raft::Input::Applied(last.version.index));
-        for ((index, term), request) in settled {
-            let offset = index.0.checked_sub(first.version.index.0);
+        for ((index, term), request) in batch.proposals {
+            let offset = index.0.checked_sub(results[0].version.index.0);
             let decided = offset
                 .and_then(|offset| results.get(usize::try_from(offset).unwrap_or(usize::MAX)));
             #[cfg(feature = "mutants")]
@@ -244,14 +161,14 @@ impl Node {
                 ),
             }
         }
-        for request in readable {
+        for request in batch.reads {
             self.start_read(request);
         }
         self.wake_watchers_of(id, &entries);
-        if reconfigured {
+        if batch.is_reconfigured {
             self.advance_changes(id);
         }
-        if removed {
+        if batch.is_removed {
             return self.remove_replica(id);
         }
         if id == GroupId::MAP {
@@ -259,32 +176,7 @@ impl Node {
         }
         self.install_if_drained(id);
         self.announce_offers(id);
-        self.release(id);
-    }
-
-    /// Advances the applied index to a snapshot at `at`. The outcomes of proposals up to there are
-    /// unknown.
-    pub(crate) fn skip_to_snapshot(&mut self, id: GroupId, at: Version) {
-        let Some(replica) = self.replicas.get_mut(&id) else {
-            return;
-        };
-        assert!(
-            replica.applied.index <= at.index,
-            "the applied index never goes back"
-        );
-        replica.applied = at;
-        let settled = replica.take_proposals(at.index);
-        let readable = replica.take_ready_reads();
-        for request in settled.into_values() {
-            self.handle_lost_attempt(
-                request,
-                "a snapshot took the place of the write's log position",
-            );
-        }
-        for request in readable {
-            self.start_read(request);
-        }
-        self.wake_watches(id);
+        self.release_log(id);
     }
 
     /// Handles an attempt whose outcome will never be known: retries the request if that is safe,
@@ -313,6 +205,12 @@ impl Node {
             let failure = Failure::new(ErrorKind::TimedOut, Applied::Unknown, why);
             self.finish(id, Err(failure));
         }
+    }
+
+    /// Releases the entries that neither a follower nor a snapshot transfer needs.
+    pub(crate) fn release_log(&mut self, group: GroupId) {
+        let hold = self.snapshots.oldest_needed(group, self.cx.now);
+        self.replicas.release(&mut self.cx, group, hold);
     }
 }
 

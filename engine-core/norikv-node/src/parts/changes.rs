@@ -17,11 +17,12 @@ use norikv_placement::ClusterMap;
 use norikv_types::{ErrorKind, GroupId, NodeId};
 
 use super::context::metrics::CallKind;
-use super::replicas::local_replica::LocalReplica;
-use super::requests::pending::{Client, PendingId, PendingRequest, Stage};
+use super::ids::PendingId;
+use super::replicas::LocalReplica;
+use super::requests::pending::{Client, PendingRequest, Stage};
 use crate::node::Node;
 use crate::wire::Work;
-use crate::{Admin, Answer, Failure, Replicas, RequestId};
+use crate::{Admin, Answer, Failure, RequestId};
 
 /// The next step of a change.
 #[derive(Debug, PartialEq, Eq)]
@@ -48,7 +49,7 @@ impl Node {
             Admin::ChangeReplicas { group, add, remove } => (group, Work::Change { add, remove }),
             Admin::Transfer { group, to } => (group, Work::Transfer { to }),
             Admin::Flush { group } => {
-                let begun = self.flush_for_client(group);
+                let begun = self.replicas.flush_for_client(&mut self.cx, group);
                 return self.cx.reply_to_host(request, kind, self.cx.now, begun);
             }
             Admin::Recover {
@@ -101,7 +102,7 @@ impl Node {
             return;
         };
         let group = pending.group;
-        let Some(replica) = self.replicas.get(&group) else {
+        let Some(replica) = self.replicas.get(group) else {
             return self.retry(id);
         };
         let leader = replica.raft.leader();
@@ -110,7 +111,7 @@ impl Node {
                 // Do not forward the transfer: it could take leadership from a node that has become
                 // the leader in the meantime.
                 Work::Transfer { to } if leader == Some(*to) => {
-                    let replicas = replicas_of(replica);
+                    let replicas = replica.members();
                     self.finish(id, Ok(Answer::Replicas(replicas)));
                 }
                 Work::Transfer { .. } if leader.is_none() => {
@@ -148,7 +149,7 @@ impl Node {
         };
         match step {
             Step::Done => {
-                let replicas = replicas_of(replica);
+                let replicas = replica.members();
                 self.finish(id, Ok(Answer::Replicas(replicas)));
             }
             Step::Wait(how_far) => {
@@ -160,7 +161,11 @@ impl Node {
                 self.requests.set_stage(id, Stage::Changing);
                 self.requests.set_timer(self.cx.now + POLL_INTERVAL, id);
                 let proposal = raft::ProposalId(id.0);
-                self.raft_input(group, raft::Input::ChangeMembership { proposal, change });
+                self.replicas.input(
+                    &mut self.cx,
+                    group,
+                    raft::Input::ChangeMembership { proposal, change },
+                );
             }
             Step::HandOver(to) => {
                 if pending.client == Client::Placing {
@@ -168,7 +173,8 @@ impl Node {
                 }
                 self.requests.set_stage(id, Stage::Changing);
                 let proposal = raft::ProposalId(id.0);
-                self.raft_input(group, raft::Input::Transfer { proposal, to });
+                self.replicas
+                    .input(&mut self.cx, group, raft::Input::Transfer { proposal, to });
             }
         }
     }
@@ -180,7 +186,7 @@ impl Node {
         if self.map().is_some() {
             return self.place(group);
         }
-        let leads = self.replicas.get(&group).filter(|replica| replica.leads());
+        let leads = self.replicas.led(group);
         let configuration = leads.and_then(|replica| replica.raft.configuration());
         let learners = configuration.map(|own| own.learners().to_vec());
         for node in learners.unwrap_or_default() {
@@ -297,20 +303,6 @@ pub(crate) fn next_step(replica: &LocalReplica, add: &[NodeId], remove: &[NodeId
 /// Whether the map names `node` as the group's leader.
 fn leads_by(map: &ClusterMap, group: GroupId, node: NodeId) -> bool {
     map.replicas(group).first() == Some(&node)
-}
-
-/// The members and the leader of the replica's group.
-pub(crate) fn replicas_of(replica: &LocalReplica) -> Replicas {
-    let Some(configuration) = replica.raft.configuration() else {
-        return Replicas::default();
-    };
-    Replicas {
-        voters: configuration.voters().to_vec(),
-        outgoing: configuration.outgoing().to_vec(),
-        learners: configuration.learners().to_vec(),
-        // Ask Raft itself: `replica.leader` may not have the newest leader yet.
-        leader: replica.raft.leader(),
-    }
 }
 
 /// How often the progress of a change is checked.

@@ -30,19 +30,17 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use nori_raft as raft;
-use norikv_types::{ErrorKind, GroupId, Mono, NodeId, WallMs};
+use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 #[cfg(feature = "mutants")]
 use super::mutants;
-use super::replicas::local_replica::LocalReplica;
 use crate::config::VERSION;
 use crate::mismatch::Ids;
 use crate::node::Node;
 use crate::wire::{Introduction, Item, Reply, Request};
 use crate::{
-    Beginning, Directory, DirectoryId, Event, Failure, FoundingRole, InitialCluster, Lane,
-    Mismatch, NodeConfig, Output, Setting,
+    Directory, DirectoryId, Event, Failure, FoundingRole, InitialCluster, Lane, Mismatch,
+    NodeConfig, Output, Setting,
 };
 
 /// The peers' introductions, and the progress of the decision to found or join.
@@ -422,21 +420,8 @@ impl Node {
             self.cx.now
         };
         for id in groups {
-            let plan = self.cx.router.replicas(id);
-            if !plan.contains(&self.cx.config.id) {
-                continue;
-            }
-            // The host has already stored this state, with `driver::begin`.
-            let beginning = self.cx.config.beginning.filter(|_| id != GroupId::MAP);
-            let restored = beginning.map_or_else(raft::Restored::fresh, Beginning::replica);
-            match LocalReplica::new(&self.cx.config, &self.common, id, plan, restored, now) {
-                Ok(mut replica) => {
-                    replica.restore_time(beginning.map_or(WallMs(0), |begun| begun.time), now);
-                    self.cx.metrics.starts_at(id, replica.raft.commit_index());
-                    self.replicas.insert(id, replica.into());
-                    self.dirty.insert(id);
-                }
-                Err(error) => unreachable!("the settings were tried at the start: {error}"),
+            if self.cx.router.replicas(id).contains(&self.cx.config.id) {
+                self.replicas.found(&mut self.cx, id, now);
             }
         }
     }

@@ -15,7 +15,7 @@ use norikv_types::{ErrorKind, GroupId, LogIndex};
 
 use crate::command::UNTIL;
 use crate::node::Node;
-use crate::{Call, Failure, Pressure, Step, Transaction};
+use crate::{Call, Failure, Step, Transaction};
 
 impl Node {
     pub(crate) fn check(&self, call: &Call) -> Result<(), Failure> {
@@ -128,25 +128,6 @@ impl Node {
         let calls = (self.requests.len() + self.watches.len()) as u64;
         if calls >= u64::from(self.cx.config.limits.calls_max) {
             let message = format!("{calls} calls are under way here, which is the limit");
-            return Err(Failure::refused(ErrorKind::Overloaded, message));
-        }
-        Ok(())
-    }
-
-    /// Refuses a write if the leader's storage has fallen behind.
-    pub(crate) fn check_storage(&self, group: GroupId) -> Result<(), Failure> {
-        if self.pressure == Pressure::Stop {
-            let message = "the storage of the leader is behind with its work; slow down";
-            return Err(Failure::refused(ErrorKind::Overloaded, message));
-        }
-        let replica = self.replicas.get(&group);
-        let bytes = replica.map_or(0, |replica| replica.unapplied_bytes());
-        if bytes > self.cx.config.raft.uncommitted_bytes_max {
-            let message = format!(
-                "{} MiB of writes to {group} wait for the storage of its leader; \
-                 repeat this one in a moment, and write more slowly",
-                bytes >> 20
-            );
             return Err(Failure::refused(ErrorKind::Overloaded, message));
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! Detects silent nodes, and keeps the deadlines of all Rafts.
+//! Detects silent nodes.
 //!
 //! **Invariant: a sleeping replica is woken when its leader's node is silent for the shortest
 //! election timeout, has restarted, or loses its connection to this node.** For this each node
@@ -8,15 +8,16 @@
 //! Requests that were forwarded to a silent node go to another one if repeating them is harmless:
 //! the connection to a dead machine is given up only seconds later.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use nori_raft as raft;
-use norikv_types::{GroupId, Mono, NodeId};
+use norikv_types::{Mono, NodeId};
 
+use super::context::Context;
 #[cfg(feature = "mutants")]
 use super::mutants;
-use super::replicas::local_replica::LocalReplica;
+use super::replicas::LocalReplica;
 use crate::node::Node;
 use crate::wire::Item;
 use crate::{Lane, RaftOptions};
@@ -29,8 +30,6 @@ pub(crate) struct Liveness {
     beat_at: Option<Mono>,
     /// The next frames must carry `Alive`.
     beat_due: bool,
-    /// The deadlines of the groups' Rafts.
-    deadlines: BTreeSet<(Mono, GroupId)>,
 }
 
 /// The liveness of one peer.
@@ -83,34 +82,13 @@ impl Liveness {
             beat_at: (options.quiesce_after)
                 .map(|_| raft::next_beat(options.heartbeat_interval, now)),
             beat_due: false,
-            deadlines: BTreeSet::new(),
         }
     }
 
     pub(crate) fn poll_timeout(&self, options: &RaftOptions) -> Option<Mono> {
         let silences = self.heard.values();
         let silences = silences.filter_map(|heard| heard.deadline(options));
-        let rafts = self.deadlines.first().map(|(at, _)| *at);
-        silences.chain(self.beat_at).chain(rafts).min()
-    }
-
-    /// Moves a group's deadline.
-    pub(crate) fn reschedule(&mut self, group: GroupId, before: Mono, at: Mono) {
-        if before == at {
-            return;
-        }
-        if before != Mono::MAX {
-            self.deadlines.remove(&(before, group));
-        }
-        if at != Mono::MAX {
-            self.deadlines.insert((at, group));
-        }
-    }
-
-    /// The next group whose deadline has come.
-    fn due(&mut self, now: Mono) -> Option<GroupId> {
-        self.deadlines.first().filter(|(at, _)| *at <= now)?;
-        self.deadlines.pop_first().map(|(_, group)| group)
+        silences.chain(self.beat_at).min()
     }
 
     /// Whether a peer has exceeded the silence timeout.
@@ -136,19 +114,34 @@ impl Liveness {
         silent
     }
 
-    fn sleeps_under(&mut self, leader: NodeId, now: Mono) {
-        let heard = self
-            .heard
-            .entry(leader)
-            .or_insert_with(|| PeerLiveness::new(now));
-        heard.sleeping += 1;
-        // The leader has just sent a message for this group.
-        heard.spoke(now);
+    /// Watches the leader that a drained replica relies on while it sleeps.
+    pub(crate) fn watch_leader(&mut self, cx: &Context, replica: &mut LocalReplica) {
+        let leader = replica
+            .raft
+            .leader()
+            .filter(|leader| *leader != cx.config.id);
+        let watched = leader.filter(|_| replica.asleep).unwrap_or(NodeId(0));
+        if watched == replica.watched_leader {
+            return;
+        }
+        self.unwatch_leader(replica);
+        replica.watched_leader = watched;
+        if watched != NodeId(0) {
+            let peer = self
+                .heard
+                .entry(watched)
+                .or_insert_with(|| PeerLiveness::new(cx.now));
+            peer.sleeping += 1;
+            // The leader has just sent a message for this group.
+            peer.spoke(cx.now);
+        }
     }
 
-    fn woke_under(&mut self, leader: NodeId) {
-        if let Some(heard) = self.heard.get_mut(&leader) {
-            heard.sleeping -= 1;
+    /// Stops watching the leader of a replica that wakes or is removed.
+    pub(crate) fn unwatch_leader(&mut self, replica: &LocalReplica) {
+        let watched = Some(replica.watched_leader).filter(|leader| *leader != NodeId(0));
+        if let Some(peer) = watched.and_then(|leader| self.heard.get_mut(&leader)) {
+            peer.sleeping -= 1;
         }
     }
 }
@@ -177,57 +170,9 @@ impl Node {
         }
     }
 
-    /// Notes a drained Raft's deadline, and the leader that a sleeping group relies on.
-    pub(crate) fn update_timers(&mut self, id: GroupId) {
-        let Some(replica) = self.replicas.get_mut(&id) else {
-            return;
-        };
-        let deadline = replica.raft.poll_timeout().unwrap_or(Mono::MAX);
-        let before = core::mem::replace(&mut replica.deadline, deadline);
-        self.liveness.reschedule(id, before, deadline);
-        let asleep = replica.raft.is_quiescent();
-        if asleep != replica.asleep {
-            replica.asleep = asleep;
-            replica.trim();
-            self.cx
-                .metrics
-                .groups_asleep
-                .add(if asleep { 1 } else { -1 });
-        }
-        let own = self.cx.config.id;
-        let leader = replica.raft.leader().filter(|leader| *leader != own);
-        let watched = leader.filter(|_| asleep).unwrap_or(NodeId(0));
-        let before = core::mem::replace(&mut replica.watched_leader, watched);
-        if before != watched {
-            if before != NodeId(0) {
-                self.liveness.woke_under(before);
-            }
-            if watched != NodeId(0) {
-                self.liveness.sleeps_under(watched, self.cx.now);
-            }
-        }
-    }
-
-    /// Unregisters the deadline and the watched leader of a removed replica.
-    pub(crate) fn remove_timers(&mut self, replica: &LocalReplica) {
-        self.liveness
-            .reschedule(replica.id, replica.deadline, Mono::MAX);
-        if replica.asleep {
-            self.cx.metrics.groups_asleep.add(-1);
-        }
-        if replica.watched_leader != NodeId(0) {
-            self.liveness.woke_under(replica.watched_leader);
-        }
-    }
-
     /// Times out every Raft whose deadline has come, and wakes groups whose leader is silent.
     pub(crate) fn tick_groups(&mut self) {
-        while let Some(group) = self.liveness.due(self.cx.now) {
-            if let Some(replica) = self.replicas.get_mut(&group) {
-                replica.deadline = Mono::MAX;
-            }
-            self.raft_input(group, raft::Input::Timeout);
-        }
+        self.replicas.handle_timeout(&mut self.cx);
         if self.liveness.beat_at.is_some_and(|at| at <= self.cx.now) {
             let interval = self.cx.config.raft.heartbeat_interval;
             self.liveness.beat_at = Some(raft::next_beat(interval, self.cx.now));
@@ -262,28 +207,19 @@ impl Node {
     }
 
     fn wake_groups_led_by(&mut self, node: NodeId, heard: Mono) {
-        let watching = self.replicas.values();
-        let watching = watching.filter(|replica| replica.watched_leader == node);
-        let groups: Vec<GroupId> = watching.map(|replica| replica.id).collect();
-        for group in groups {
-            self.raft_input(group, raft::Input::Wake { heard });
-        }
+        let wake = raft::Input::Wake { heard };
+        self.replicas.input_where(&mut self.cx, &wake, |replica| {
+            replica.watched_leader == node
+        });
     }
 
     /// A node restarted: groups that it led need a leader, and sleeping groups led here must wake
     /// before it campaigns in them.
     fn wake_groups_with(&mut self, node: NodeId) {
-        let concerned = self.replicas.values().filter(|replica| {
-            let holds = || {
-                let configuration = replica.raft.configuration();
-                configuration.is_some_and(|members| members.contains(node))
-            };
-            replica.watched_leader == node || (replica.asleep && replica.leads() && holds())
+        let wake = raft::Input::Wake { heard: self.cx.now };
+        self.replicas.input_where(&mut self.cx, &wake, |replica| {
+            let is_led_here = replica.asleep && replica.leads() && replica.has_member(node);
+            replica.watched_leader == node || is_led_here
         });
-        let groups: Vec<GroupId> = concerned.map(|replica| replica.id).collect();
-        for group in groups {
-            let heard = self.cx.now;
-            self.raft_input(group, raft::Input::Wake { heard });
-        }
     }
 }

@@ -159,13 +159,12 @@ impl Node {
     }
 
     pub(crate) fn leads_map(&self) -> bool {
-        let own = self.replicas.get(&GroupId::MAP);
-        own.is_some_and(|own| own.leads())
+        self.replicas.led(GroupId::MAP).is_some()
     }
 
     /// Reads the map from the local replica if that has applied new entries.
     fn look_up_map(&mut self) {
-        let Some(own) = self.replicas.get(&GroupId::MAP) else {
+        let Some(own) = self.replicas.get(GroupId::MAP) else {
             return;
         };
         if own.applied.index != self.map.seen {

@@ -12,15 +12,12 @@ use norikv_placement::{ClusterMap, MapChange};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, Version};
 
 use super::context::metrics::CallKind;
+use super::ids::MapTaskId;
 use super::map::{MAP_KEY, MAP_TIMEOUT};
 use super::requests::pending::Client;
 use crate::node::Node;
 use crate::wire::Work;
 use crate::{Answer, Command, Consistency, Expect, Failure, Operation, RequestId};
-
-/// The id of a read or a change of the map.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct MapTaskId(u64);
 
 /// The pending reads and changes of the map.
 #[derive(Debug, Default)]

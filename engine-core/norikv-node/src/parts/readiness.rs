@@ -22,7 +22,7 @@ impl Node {
     #[must_use]
     pub fn ready(&self) -> bool {
         let takes_part = self.halted.is_none() && !self.cx.is_undecided() && !self.map.dismissed;
-        let mut replicas = self.replicas.values();
+        let mut replicas = self.replicas.iter();
         takes_part
             && !self.is_regaining_votes()
             && replicas.all(|replica| replica.id == GroupId::MAP || replica.ready())
@@ -49,7 +49,7 @@ impl Node {
             .filter(|group| self.cx.has_group(*group));
         let mut planned = groups.filter(|group| self.plan_of(*group).contains(&own));
         let lacks_vote = planned.any(|group| {
-            let replica = self.replicas.get(&group);
+            let replica = self.replicas.get(group);
             replica.is_none_or(|replica| !replica.votes(own))
         });
         lacks_vote || self.may_be_leaving_groups()

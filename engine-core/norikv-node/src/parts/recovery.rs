@@ -56,12 +56,12 @@ impl Node {
             return Err(Failure::refused(ErrorKind::Invalid, message));
         }
         self.check_gone(&recovery.gone)?;
-        let Some(replica) = self.replicas.get(&group) else {
+        let Some(replica) = self.replicas.get(group) else {
             if !empty {
                 let message = format!("{own} holds no replica of {group}; name a node that does");
                 return Err(Failure::refused(ErrorKind::Invalid, message));
             }
-            let leader = self.leader_of(group);
+            let leader = self.replicas.leader_of(group);
             if let Some(leader) = leader.filter(|leader| !recovery.gone.contains(leader)) {
                 let message = format!("{leader} led {group} when it was last heard of; ask there");
                 return Err(Failure::refused(ErrorKind::Invalid, message));
@@ -85,12 +85,10 @@ impl Node {
         }
         // A sleeping replica does not notice that its leader is gone.
         let heard = self.cx.now;
-        self.raft_input(group, raft::Input::Wake { heard });
-        let Some(replica) = self.replicas.get_mut(&group) else {
-            unreachable!("nothing removed it")
-        };
+        self.replicas
+            .input(&mut self.cx, group, raft::Input::Wake { heard });
         let input = raft::Input::Recover(recovery);
-        if let Err(error) = replica.raft.handle_input(self.cx.now, input) {
+        if let Err(error) = self.replicas.try_input(self.cx.now, group, input) {
             let kind = match error {
                 // A replica takes a moment to notice that its leader is gone.
                 raft::Error::NotRecovered {
@@ -105,7 +103,6 @@ impl Node {
             let message = format!("{own} does not lead {group} alone: {error}");
             return Err(Failure::refused(kind, message));
         }
-        self.dirty.insert(group);
         Ok(())
     }
 

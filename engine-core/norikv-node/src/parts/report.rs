@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use norikv_types::{GroupId, NodeId};
 
-use super::replicas::local_replica::LocalReplica;
+use super::replicas::LocalReplica;
 use crate::node::Node;
 use crate::{GroupStatus, Member, MemberState, NodeConfig, NodeStatus, ReplicaStatus};
 
@@ -13,7 +13,7 @@ impl Node {
     /// Whether it has a replica of a group.
     #[must_use]
     pub fn holds(&self, group: GroupId) -> bool {
-        self.replicas.contains_key(&group)
+        self.replicas.contains(group)
     }
 
     /// The node's view of itself and its cluster.
@@ -39,18 +39,15 @@ impl Node {
         GroupStatus {
             group,
             replicas: self.members_of(group),
-            leader: self.leader_of(group),
-            replica: self
-                .replicas
-                .get(&group)
-                .map(|replica| replica_status(replica)),
+            leader: self.replicas.leader_of(group),
+            replica: self.replicas.get(group).map(replica_status),
         }
     }
 
     /// The members of a group by the local replica's configuration, or by the plan if there is
     /// none.
     fn members_of(&self, group: GroupId) -> Vec<NodeId> {
-        let replica = self.replicas.get(&group);
+        let replica = self.replicas.get(group);
         match replica.and_then(|replica| replica.raft.configuration()) {
             Some(configuration) => configuration.members(),
             None => self.plan_of(group).to_vec(),

@@ -17,8 +17,10 @@ use core::time::Duration;
 use nori_raft as raft;
 use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId};
 
-use self::pending::{Client, PendingId, PendingRequest, Stage};
+use self::pending::{Client, PendingRequest, Stage};
 use super::context::metrics::CallKind;
+use super::ids::PendingId;
+use super::replicas::LocalReplica;
 use crate::node::Node;
 use crate::wire::{Item, Reply, Work};
 use crate::{
@@ -204,16 +206,13 @@ impl Node {
             self.expire(id);
             return;
         }
-        let leads = self
-            .replicas
-            .get(&group)
-            .is_some_and(|replica| replica.leads());
+        let leads = self.replicas.get(group).is_some_and(LocalReplica::leads);
         if matches!(pending.client, Client::Internal | Client::Placing) && !leads {
             // The next leader starts the same request itself.
             let failure = Failure::refused(ErrorKind::NotLeader, String::new());
             return self.finish(id, Err(failure));
         }
-        match self.replicas.get(&group) {
+        match self.replicas.get(group) {
             Some(_) if stale_ok => self.start_read(id),
             Some(replica) if replica.leads() => self.submit(id),
             Some(replica) if follower && replica.leader.is_some() => self.submit(id),
@@ -235,10 +234,10 @@ impl Node {
             return;
         };
         let (group, writes) = (pending.group, pending.work.is_write());
-        if writes && let Err(failure) = self.check_storage(group) {
+        if writes && let Err(failure) = self.replicas.check_storage(&self.cx, group) {
             return self.finish(id, Err(failure));
         }
-        let time = self.time_of(group);
+        let time = self.replicas.time_of(&self.cx, group);
         let since = self.idempotency_key_since(id);
         let Some(pending) = self.requests.get_mut(id) else {
             return;
@@ -257,7 +256,7 @@ impl Node {
                     *command = stamped(core::mem::take(command));
                     command.clone()
                 };
-                if let Some(replica) = self.replicas.get_mut(&group) {
+                if let Some(replica) = self.replicas.get_mut(group) {
                     // Note the stamp now: the next command may be stamped before this one is in the
                     // log.
                     replica.time.note(time, self.cx.now);
@@ -268,7 +267,7 @@ impl Node {
                 };
                 self.cx.metrics.proposals.add(1);
                 self.requests.set_stage(id, Stage::Proposed);
-                self.raft_input(group, input);
+                self.replicas.input(&mut self.cx, group, input);
             }
             Work::Change { .. } | Work::Transfer { .. } => self.advance_change(id),
             Work::Get { consistency, .. }
@@ -283,7 +282,8 @@ impl Node {
                 };
                 let read = raft::ReadId(id.0);
                 self.requests.set_stage(id, Stage::AwaitsReadIndex);
-                self.raft_input(group, raft::Input::Read { read, mode });
+                self.replicas
+                    .input(&mut self.cx, group, raft::Input::Read { read, mode });
             }
             Work::Watch { .. } => self.start_read(id),
         }
@@ -402,7 +402,7 @@ impl Node {
         let Some(pending) = self.requests.get(id) else {
             return;
         };
-        if let Some(replica) = self.replicas.get_mut(&pending.group) {
+        if let Some(replica) = self.replicas.get_mut(pending.group) {
             match pending.stage {
                 Stage::Appended(version) => {
                     replica.proposals.remove(&(version.index, version.term));
@@ -416,7 +416,7 @@ impl Node {
         let Some(pending) = self.requests.remove(id) else {
             return;
         };
-        let leader = self.leader_of(pending.group);
+        let leader = self.replicas.leader_of(pending.group);
         let result = result.map_err(|mut failure| {
             let decided = matches!(
                 failure.kind,
@@ -452,14 +452,6 @@ impl Node {
         }
     }
 
-    /// The group's leader, if this node knows it.
-    pub(crate) fn leader_of(&self, group: GroupId) -> Option<NodeId> {
-        match self.replicas.get(&group) {
-            Some(replica) => replica.leader,
-            None => self.leader_hints.get(&group).copied(),
-        }
-    }
-
     /// Picks a node to ask about a group that has no replica here: the last known leader, then the
     /// replicas of the plan in turn, then all other nodes, since replicas move. Silent nodes come
     /// last. If any replica will do, this node's id decides which one is asked first, so that not
@@ -468,7 +460,7 @@ impl Node {
         let up = |node: &NodeId| *node != self.cx.config.id && !self.down.contains(node);
         let hint = if any { attempts == 1 } else { attempts < 2 };
         let speaks = |node: &NodeId| !self.liveness.is_silent(*node);
-        let leader = self.leader_hints.get(&group).copied();
+        let leader = self.replicas.leader_of(group);
         if hint && let Some(hint) = leader.filter(up).filter(speaks) {
             return Some(hint);
         }

@@ -12,7 +12,8 @@ use bytes::Bytes;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
 use super::context::metrics::CallKind;
-use super::requests::pending::{Client, ScanId};
+use super::ids::ScanId;
+use super::requests::pending::Client;
 use crate::node::Node;
 use crate::wire::Work;
 use crate::{Answer, Failure, Item, Page, RequestId};

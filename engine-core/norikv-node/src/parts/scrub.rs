@@ -46,10 +46,12 @@ impl Node {
         if self.scrub.due.is_none_or(|due| due > self.cx.now) {
             return;
         }
-        while let Some((&id, replica)) = self.replicas.range(self.scrub.group..).next() {
-            let from = match id == self.scrub.group {
-                true => self.scrub.next.max(replica.retention.released().next()),
-                false => replica.retention.released().next(),
+        while let Some(replica) = self.replicas.at_or_after(self.scrub.group) {
+            let (id, first) = (replica.id, replica.retention.released().next());
+            let from = if id == self.scrub.group {
+                self.scrub.next.max(first)
+            } else {
+                first
             };
             let up_to = replica.raft.commit_index();
             // Skip a log with known damage: it is being repaired.
@@ -86,7 +88,11 @@ impl Node {
             Err(_unreadable) => {
                 self.scrub.next = from.next();
                 let up_to = from;
-                self.raft_input(group, raft::Input::Damaged(Stretch { from, up_to }));
+                self.replicas.input(
+                    &mut self.cx,
+                    group,
+                    raft::Input::Damaged(Stretch { from, up_to }),
+                );
             }
         }
         self.scrub_later();

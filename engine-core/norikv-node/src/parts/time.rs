@@ -17,9 +17,8 @@ use alloc::vec::Vec;
 use nori_raft::{Entry, Payload};
 use norikv_types::{GroupId, Mono, WallMs};
 
-#[cfg(feature = "mutants")]
-use super::mutants;
-use super::requests::pending::{Client, PendingId, Stage};
+use super::ids::PendingId;
+use super::requests::pending::{Client, Stage};
 use crate::node::Node;
 use crate::wire::Work;
 use crate::{Answer, Command, Consistency, Failure, Operation};
@@ -87,17 +86,6 @@ fn signed(millis: u64) -> i64 {
 const UNKNOWN: i64 = i64::MIN;
 
 impl Node {
-    /// The stamp that this node would give a command of the group, as its leader.
-    pub(crate) fn time_of(&self, group: GroupId) -> WallMs {
-        let replica = self.replicas.get(&group);
-        let replicated = replica.map_or(WallMs(0), |replica| replica.time.at(self.cx.now));
-        #[cfg(feature = "mutants")]
-        if mutants::stamps_by_wall_clock() {
-            return self.cx.wall();
-        }
-        self.cx.wall().max(replicated)
-    }
-
     /// Makes a read wait for a tick if `answer` has a value that should have expired. Returns
     /// whether it waits.
     pub(crate) fn awaits_tick(&mut self, id: PendingId, answer: &Answer) -> bool {
@@ -110,7 +98,7 @@ impl Node {
             return false;
         };
         let group = self.requests.get(id).map(|pending| pending.group);
-        if group.is_none_or(|group| ends > self.time_of(group)) {
+        if group.is_none_or(|group| ends > self.replicas.time_of(&self.cx, group)) {
             return false;
         }
         let Some(pending) = self.requests.get_mut(id) else {

@@ -24,18 +24,13 @@ use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono};
 
 use self::interest::Interest;
 use super::context::metrics::CallKind;
+use super::ids::{PendingId, WatchId};
 #[cfg(feature = "mutants")]
 use super::mutants;
-use super::requests::pending::{Client, PendingId};
+use super::requests::pending::Client;
 use crate::node::Node;
 use crate::wire::Work;
-use crate::{
-    Answer, Failure, Output, PortError, Query, ReadToken, RequestId, WatchEvent, WatchPage,
-};
-
-/// The id of a watch. With [`WATCH`] set, it is also the watch's read token.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct WatchId(u64);
+use crate::{Answer, Failure, Output, PortError, Query, RequestId, WatchEvent, WatchPage};
 
 /// Watches under way.
 #[derive(Debug, Default)]
@@ -73,17 +68,6 @@ enum WatchClient {
     Host(RequestId),
     /// Another node's forwarded request.
     Peer(PendingId),
-}
-
-impl WatchId {
-    const fn token(self) -> ReadToken {
-        ReadToken(WATCH | self.0)
-    }
-
-    /// The watch that a read token belongs to; `None` for the token of a pending request.
-    pub(crate) fn of(read: ReadToken) -> Option<Self> {
-        (read.0 & WATCH != 0).then_some(Self(read.0 & !WATCH))
-    }
 }
 
 /// The capacity that `applying` keeps when it is empty.
@@ -217,7 +201,7 @@ impl Node {
         let mut remote = Vec::new();
         let mut stale = BTreeSet::new();
         for (group, seen) in &mut cursor {
-            match self.replicas.get(group) {
+            match self.replicas.get(*group) {
                 Some(replica) => {
                     seen.get_or_insert(replica.applied.index);
                     stale.insert(*group);
@@ -276,7 +260,7 @@ impl Node {
         let mut moved = Vec::new();
         for group in core::mem::take(&mut watch.stale) {
             match watch.cursor.get(&group).copied().flatten() {
-                Some(seen) if self.replicas.contains_key(&group) => positions.push((group, seen)),
+                Some(seen) if self.replicas.contains(group) => positions.push((group, seen)),
                 _ => moved.push(group),
             }
         }
@@ -327,7 +311,7 @@ impl Node {
     fn catch_up(&mut self, id: WatchId) {
         let replicas = &self.replicas;
         if let Some(watch) = self.watches.by_id.get_mut(&id) {
-            watch.catch_up(|group| Some(replicas.get(&group)?.applied.index));
+            watch.catch_up(|group| Some(replicas.get(group)?.applied.index));
         }
     }
 
@@ -440,7 +424,5 @@ impl Node {
     }
 }
 
-/// Set in the read tokens of watches. The ids of requests never get this high.
-const WATCH: u64 = 1 << 63;
 /// How long a remote replica waits for events before it answers.
 const REMOTE_WAIT: Duration = Duration::from_secs(1);

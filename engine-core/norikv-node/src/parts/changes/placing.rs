@@ -14,7 +14,7 @@ use norikv_types::{GroupId, Mono, NodeId};
 use super::{FOREVER, Step, next_step};
 use crate::MemberState;
 use crate::node::Node;
-use crate::parts::replicas::local_replica::LocalReplica;
+use crate::parts::replicas::LocalReplica;
 use crate::parts::requests::pending::Client;
 use crate::wire::Work;
 
@@ -47,16 +47,14 @@ impl Node {
         if self.map().is_none() {
             return;
         }
-        let led = self.replicas.values().filter(|replica| replica.leads());
-        let led: Vec<GroupId> = led.map(|replica| replica.id).collect();
-        for group in led {
+        for group in self.replicas.groups_where(LocalReplica::leads) {
             self.place(group);
         }
     }
 
     /// Starts to move a group led here to its nodes in the map, unless it is moving already.
     pub(crate) fn place(&mut self, id: GroupId) {
-        let Some(replica) = self.replicas.get(&id).filter(|replica| replica.leads()) else {
+        let Some(replica) = self.replicas.led(id) else {
             return;
         };
         let under_way = &self.map.placing.groups;

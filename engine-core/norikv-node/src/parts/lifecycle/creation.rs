@@ -4,21 +4,19 @@
 //! start the Raft. Each write is durable before the next step.
 
 use nori_raft as raft;
-use norikv_types::{GroupId, LogIndex, NodeId, Term, Version};
+use norikv_types::{GroupId, NodeId, Term, Version};
 
 use super::Transition;
-use crate::driver::mark_missing_up_to;
 use crate::node::Node;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
-use crate::parts::replicas::local_replica::LocalReplica;
 use crate::wire::Item;
 use crate::{Lane, Origin, Output};
 
 impl Node {
     /// Whether there is a replica here whose vote is not in doubt.
     pub(crate) fn has_intact_replica(&self, group: GroupId) -> bool {
-        let replica = self.replicas.get(&group);
+        let replica = self.replicas.get(group);
         replica.is_some_and(|replica| !replica.is_in_doubt())
     }
 
@@ -48,7 +46,7 @@ impl Node {
         if outdated || self.has_intact_replica(group) || self.lifecycle.is_in_transition(group) {
             return;
         }
-        if self.replicas.contains_key(&group) {
+        if self.replicas.contains(group) {
             return self.remove_replica(group);
         }
         self.lifecycle
@@ -77,31 +75,7 @@ impl Node {
 
     /// Begins a replica without history.
     pub(crate) fn start_empty(&mut self, id: GroupId, since: Version) {
-        // The replica is not marked as fresh, because it must not vote immediately.
-        let mut restored = raft::Restored {
-            fresh: false,
-            ..raft::Restored::fresh()
-        };
-        if since.term > Term(0) {
-            mark_missing_up_to(&mut restored, since);
-        }
-        match LocalReplica::new(
-            &self.cx.config,
-            &self.common,
-            id,
-            &[],
-            restored,
-            self.cx.now,
-        ) {
-            Ok(mut replica) => {
-                replica.bookkeeping_mut().member_since = since.index;
-                self.replicas.insert(id, replica.into());
-                self.dirty.insert(id);
-                self.leader_hints.remove(&id);
-                self.cx.metrics.starts_at(id, LogIndex(0));
-                self.schedule_member_queries();
-            }
-            Err(error) => unreachable!("a replica begins like any other: {error}"),
-        }
+        self.replicas.start_empty(&mut self.cx, id, since);
+        self.schedule_member_queries();
     }
 }

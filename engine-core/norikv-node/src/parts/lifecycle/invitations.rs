@@ -38,14 +38,15 @@ impl Node {
     /// two reports without an acknowledgement in between. A single report may be a late frame from
     /// before the replica began.
     pub(crate) fn handle_no_replica(&mut self, from: NodeId, group: GroupId, boot: u64) {
-        let Some(replica) = self.replicas.get(&group).filter(|replica| replica.leads()) else {
+        let Some(replica) = self.replicas.led(group) else {
             return;
         };
         let Some(configuration) = replica.raft.configuration().cloned() else {
             return;
         };
         let is_configuration_applied = replica.is_configuration_applied();
-        self.raft_input(group, raft::Input::PeerForgot(from));
+        self.replicas
+            .input(&mut self.cx, group, raft::Input::PeerForgot(from));
         if configuration.is_learner(from) && is_configuration_applied {
             let invitation = Invitation {
                 group,
@@ -60,7 +61,8 @@ impl Node {
             self.lifecycle.invitations.next += 1;
             self.lifecycle.invitations.by_read.insert(read, invitation);
             let mode = raft::ReadMode::Linearizable;
-            self.raft_input(group, raft::Input::Read { read, mode });
+            self.replicas
+                .input(&mut self.cx, group, raft::Input::Read { read, mode });
         } else if configuration.is_voter(from)
             && is_configuration_applied
             && !configuration.is_joint()
@@ -69,7 +71,11 @@ impl Node {
             self.cx.emit_event(Event::ReplicaLost { group, node: from });
             let change = MembershipChange::Auto(vec![Change::AddLearner(from)]);
             let proposal = raft::ProposalId(INTERNAL);
-            self.raft_input(group, raft::Input::ChangeMembership { proposal, change });
+            self.replicas.input(
+                &mut self.cx,
+                group,
+                raft::Input::ChangeMembership { proposal, change },
+            );
         }
     }
 
@@ -77,7 +83,7 @@ impl Node {
     /// earlier, and has acknowledged nothing since. [`raft::Input::PeerForgot`] sets `last_contact`
     /// at the first such report, and again only after an acknowledgement.
     fn reported_before(&self, group: GroupId, node: NodeId) -> bool {
-        let Some(replica) = self.replicas.get(&group) else {
+        let Some(replica) = self.replicas.get(group) else {
             return false;
         };
         let peers = replica.raft.status().peers;
@@ -96,7 +102,7 @@ impl Node {
         else {
             return read.0 & INTERNAL != 0;
         };
-        let Some(replica) = self.replicas.get(&group).filter(|replica| replica.leads()) else {
+        let Some(replica) = self.replicas.led(group) else {
             return true;
         };
         let configuration = replica.raft.configuration();

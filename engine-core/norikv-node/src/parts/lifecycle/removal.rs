@@ -59,9 +59,7 @@ impl Node {
         let own = self.cx.config.id;
         let leaderless = self
             .replicas
-            .values()
-            .filter(|replica| replica.leader.is_none());
-        let leaderless: Vec<GroupId> = leaderless.map(|replica| replica.id).collect();
+            .groups_where(|replica| replica.leader.is_none());
         if !leaderless.is_empty() {
             self.schedule_member_queries();
         }
@@ -75,7 +73,7 @@ impl Node {
 
     /// Tells a node that it is not a member of a group, if that is certain.
     pub(crate) fn answer_member_query(&mut self, from: NodeId, id: GroupId) {
-        let Some(replica) = self.replicas.get(&id) else {
+        let Some(replica) = self.replicas.get(id) else {
             return;
         };
         let in_force = replica.raft.configuration();
@@ -90,7 +88,7 @@ impl Node {
     /// Handles a report that the configuration committed at `index` does not contain this node.
     pub(crate) fn handle_not_member(&mut self, id: GroupId, index: LogIndex) {
         let own = self.cx.config.id;
-        let Some(replica) = self.replicas.get(&id) else {
+        let Some(replica) = self.replicas.get(id) else {
             return;
         };
         let bookkeeping = replica.bookkeeping();
@@ -112,20 +110,12 @@ impl Node {
         let installing = self.abandon_inbound(id);
         self.abandon_offers(id);
         self.abandon_exports(id);
-        let Some(replica) = self.replicas.remove(&id) else {
+        let Some(replica) = self.replicas.remove(&self.cx, id) else {
             return;
         };
-        self.dirty.remove(&id);
         let term = replica.raft.status().term;
         self.lifecycle.removed_terms.insert(id, term);
-        self.remove_timers(&replica);
-        self.unflushed_bytes -= replica.unflushed_bytes;
-        if replica.leads() {
-            self.cx.metrics.groups_led.add(-1);
-        }
-        if let Some(leader) = replica.leader.filter(|leader| *leader != self.cx.config.id) {
-            self.leader_hints.insert(id, leader);
-        }
+        self.liveness.unwatch_leader(&replica);
         self.lifecycle.transitions.insert(
             id,
             Transition::Draining(Draining {

@@ -12,10 +12,11 @@ use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version, WallMs};
 
 use self::bookkeeping::Bookkeeping;
 use super::retention::Retention;
-use crate::parts::requests::pending::PendingId;
+use crate::parts::context::metrics::NodeMetrics;
+use crate::parts::ids::PendingId;
 use crate::parts::time::history::TimeHistory;
 use crate::parts::time::{GroupTime, newest_stamp};
-use crate::{Error, NodeConfig};
+use crate::{Error, NodeConfig, Replicas};
 
 /// A replica of a group on this node.
 #[derive(Debug)]
@@ -200,6 +201,51 @@ impl LocalReplica {
             _ => BTreeMap::new(),
         };
         core::mem::replace(&mut self.proposals, rest)
+    }
+
+    /// The members and the leader of its group.
+    pub(crate) fn members(&self) -> Replicas {
+        let Some(configuration) = self.raft.configuration() else {
+            return Replicas::default();
+        };
+        Replicas {
+            voters: configuration.voters().to_vec(),
+            outgoing: configuration.outgoing().to_vec(),
+            learners: configuration.learners().to_vec(),
+            // Ask Raft itself: `self.leader` may not have the newest leader yet.
+            leader: self.raft.leader(),
+        }
+    }
+
+    /// Whether its configuration has `node`.
+    pub(crate) fn has_member(&self, node: NodeId) -> bool {
+        let configuration = self.raft.configuration();
+        configuration.is_some_and(|members| members.contains(node))
+    }
+
+    /// Copies what an event of its Raft has changed.
+    pub(crate) fn note_event(&mut self, metrics: &NodeMetrics, event: raft::Event) {
+        match event {
+            raft::Event::RoleChanged { role, term } => {
+                let led = self.leads();
+                (self.role, self.term) = (role, term);
+                if self.leads() {
+                    self.time.step();
+                    self.bookkeeping_mut().led_since = self.retention.last_index();
+                }
+                if led != self.leads() {
+                    metrics.groups_led.add(if led { -1 } else { 1 });
+                }
+            }
+            raft::Event::TermChanged { term } => self.term = term,
+            raft::Event::LeaderChanged { leader, term } => {
+                (self.leader, self.term) = (leader, term);
+            }
+            raft::Event::ConfigurationChanged { index } => {
+                self.bookkeeping_mut().in_force_index = index;
+            }
+            _ => {}
+        }
     }
 }
 

@@ -5,47 +5,54 @@ use alloc::format;
 use nori_raft as raft;
 use norikv_types::{ErrorKind, GroupId, LogIndex};
 
-use crate::node::Node;
-use crate::parts::changes::replicas_of;
+use super::LocalReplicas;
+use crate::parts::context::Context;
 use crate::{Answer, Event, Failure, Output};
 
-impl Node {
+impl LocalReplicas {
     pub(crate) fn handle_flushed(&mut self, id: GroupId, index: LogIndex) {
         self.flush_asked = false;
-        if let Some(replica) = self.replicas.get_mut(&id) {
+        if let Some(replica) = self.get_mut(id) {
             replica.retention.flush(index);
         }
         self.count_unflushed(id);
-        self.release(id);
     }
 
     /// Releases entries that are applied and flushed, except those kept for followers and snapshot
-    /// transfers.
-    pub(crate) fn release(&mut self, id: GroupId) {
-        self.release_keeping(
-            id,
-            self.cx.config.keep_log_bytes,
-            self.cx.config.keep_log_entries,
-        );
+    /// transfers. The transfers need the entries after `hold`.
+    pub(crate) fn release(&mut self, cx: &mut Context, id: GroupId, hold: Option<LogIndex>) {
+        let (bytes, entries) = (cx.config.keep_log_bytes, cx.config.keep_log_entries);
+        self.release_keeping(cx, id, bytes, entries, hold);
     }
 
     /// Releases damaged entries that cannot be repaired because the peers have released them. As
     /// after a restart, they must be applied and flushed first. Until they are released, a leader
     /// would apply nothing more.
-    pub(crate) fn release_unrepaired(&mut self, id: GroupId) {
-        let Some(replica) = self.replicas.get(&id) else {
+    pub(crate) fn release_unrepaired(
+        &mut self,
+        cx: &mut Context,
+        id: GroupId,
+        hold: Option<LogIndex>,
+    ) {
+        let Some(replica) = self.get(id) else {
             return;
         };
         if replica.retention.flushed() < replica.applied.index && !self.flush_asked {
             self.flush_asked = true;
-            self.cx.outbox.push_back(Output::Flush);
+            cx.outbox.push_back(Output::Flush);
         }
-        self.release_keeping(id, 0, 0);
+        self.release_keeping(cx, id, 0, 0, hold);
     }
 
-    fn release_keeping(&mut self, id: GroupId, keep_bytes: u64, keep_entries: u64) {
-        let hold = self.snapshots.oldest_needed(id, self.cx.now);
-        let Some(replica) = self.replicas.get_mut(&id) else {
+    fn release_keeping(
+        &mut self,
+        cx: &mut Context,
+        id: GroupId,
+        keep_bytes: u64,
+        keep_entries: u64,
+        hold: Option<LogIndex>,
+    ) {
+        let Some(replica) = self.get_mut(id) else {
             return;
         };
         let Some(index) =
@@ -56,17 +63,17 @@ impl Node {
             return;
         };
         replica.retention.release(index);
-        self.raft_input(id, raft::Input::Compact(index));
-        self.cx.outbox.push_back(Output::ReleaseLog {
+        self.input(cx, id, raft::Input::Compact(index));
+        cx.outbox.push_back(Output::ReleaseLog {
             group: id,
             up_to: index,
         });
-        self.cx.emit_event(Event::Released { group: id, index });
+        cx.emit_event(Event::Released { group: id, index });
     }
 
     /// Updates the group's share of the node's unflushed bytes.
     pub(crate) fn count_unflushed(&mut self, id: GroupId) {
-        let Some(replica) = self.replicas.get_mut(&id) else {
+        let Some(replica) = self.get_mut(id) else {
             return;
         };
         let bytes = replica.retention.unflushed_bytes();
@@ -75,24 +82,29 @@ impl Node {
     }
 
     /// Requests a flush if the unflushed log exceeds its limit.
-    pub(crate) fn ask_for_flush(&mut self) {
+    pub(crate) fn ask_for_flush(&mut self, cx: &mut Context) {
         if self.flush_asked {
             return;
         }
-        if self.unflushed_bytes > self.cx.config.unflushed_bytes_max {
+        if self.unflushed_bytes > cx.config.unflushed_bytes_max {
             self.flush_asked = true;
-            self.cx.outbox.push_back(Output::Flush);
+            cx.outbox.push_back(Output::Flush);
         }
     }
+
     /// Begins a flush, since a client asks for one.
-    pub(crate) fn flush_for_client(&mut self, group: GroupId) -> Result<Answer, Failure> {
-        let Some(replica) = self.replicas.get(&group) else {
-            let message = format!("{} has no replica of {group}", self.cx.config.id);
+    pub(crate) fn flush_for_client(
+        &self,
+        cx: &mut Context,
+        group: GroupId,
+    ) -> Result<Answer, Failure> {
+        let Some(replica) = self.get(group) else {
+            let message = format!("{} has no replica of {group}", cx.config.id);
             return Err(Failure::refused(ErrorKind::Invalid, message));
         };
         // `flush_asked` stays as it is: if nothing is in memory, no completion of the flush is
         // reported.
-        self.cx.outbox.push_back(Output::Flush);
-        Ok(Answer::Replicas(replicas_of(replica)))
+        cx.outbox.push_back(Output::Flush);
+        Ok(Answer::Replicas(replica.members()))
     }
 }

@@ -9,8 +9,9 @@ use core::time::Duration;
 use nori_raft as raft;
 use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Term, Version};
 
-use super::pending::{Client, PendingId, PendingRequest, Stage};
+use super::pending::{Client, PendingRequest, Stage};
 use crate::node::Node;
+use crate::parts::ids::PendingId;
 use crate::wire::{FrameReader, Item, Reply, Request, Work};
 use crate::{Command, Event, Failure, FrameRefusal, Lane};
 
@@ -121,7 +122,8 @@ impl Node {
                     self.report_no_replica(from, group, &message);
                 }
                 self.tell_removed_candidate(from, group, &message);
-                self.raft_input(group, raft::Input::Receive { from, message });
+                self.replicas
+                    .input(&mut self.cx, group, raft::Input::Receive { from, message });
             }
             Item::Request(request) => self.handle_request(from, request),
             Item::Reply(reply) => self.handle_reply(from, reply),
@@ -252,7 +254,7 @@ impl Node {
             let item = Item::Reply(Reply {
                 token,
                 boot,
-                leader: self.leader_of(group),
+                leader: self.replicas.leader_of(group),
                 result: Err(failure),
             });
             self.cx.frames.push(from, Lane::Forward, &item);
@@ -283,12 +285,7 @@ impl Node {
             return;
         }
         let group = pending.group;
-        if !self.replicas.contains_key(&group) {
-            match reply.leader {
-                Some(leader) => self.leader_hints.insert(group, leader),
-                None => self.leader_hints.remove(&group),
-            };
-        }
+        self.replicas.note_leader(group, reply.leader);
         self.note_relay(group, from, reply.leader);
         match reply.result {
             Err(failure)

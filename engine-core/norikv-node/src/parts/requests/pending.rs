@@ -10,17 +10,8 @@ use norikv_types::{GroupId, Mono, NodeId, Version};
 
 use crate::RequestId;
 use crate::parts::context::metrics::CallKind;
-use crate::parts::map_tasks::MapTaskId;
-use crate::parts::watches::WatchId;
+use crate::parts::ids::{MapTaskId, PendingId, ScanId, WatchId};
 use crate::wire::Work;
-
-/// The id of a pending request. Its number is also its Raft proposal id, read id and read token.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct PendingId(pub(crate) u64);
-
-/// The id of a scan over all groups.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct ScanId(pub(crate) u64);
 
 /// One piece of work for one group.
 #[derive(Debug)]

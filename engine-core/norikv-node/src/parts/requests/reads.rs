@@ -7,12 +7,12 @@
 use nori_raft as raft;
 use norikv_types::{ErrorKind, LogIndex, Mono};
 
-use super::pending::{PendingId, Stage};
+use super::pending::Stage;
 use crate::node::Node;
+use crate::parts::ids::{PendingId, WatchId};
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
 use crate::parts::scans::share_bytes;
-use crate::parts::watches::WatchId;
 use crate::wire::Work;
 use crate::{Answer, Failure, Output, PortError, Query, ReadToken};
 
@@ -34,7 +34,7 @@ impl Node {
         let Some(pending) = self.requests.get(id) else {
             return;
         };
-        let Some(replica) = self.replicas.get_mut(&pending.group) else {
+        let Some(replica) = self.replicas.get_mut(pending.group) else {
             return;
         };
         #[cfg(feature = "mutants")]
@@ -137,7 +137,7 @@ impl Node {
             raft::Refusal::Transferring | raft::Refusal::Witness => self.retry_later(id),
             _ => {
                 if let Some(pending) = self.requests.get(id)
-                    && let Some(replica) = self.replicas.get_mut(&pending.group)
+                    && let Some(replica) = self.replicas.get_mut(pending.group)
                 {
                     replica.refresh();
                 }

@@ -12,8 +12,9 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use norikv_types::{GroupId, Mono, NodeId};
 
-use super::pending::{Client, PendingId, PendingRequest};
+use super::pending::{Client, PendingRequest};
 use crate::node::Node;
+use crate::parts::ids::PendingId;
 use crate::wire::Work;
 
 /// Groups whose replica here has no leader that can be reached.
@@ -46,7 +47,7 @@ impl Node {
 
     /// Passes a parked request to a node that knows the leader, or looks for such a node.
     pub(crate) fn forward_by_relay(&mut self, id: PendingId, group: GroupId) {
-        if !self.replicas.contains_key(&group) {
+        if !self.replicas.contains(group) {
             // Without a local replica, every reachable node was already considered.
             return;
         }
@@ -86,7 +87,7 @@ impl Node {
 
     /// Asks the other members for their position in the group, since every answer names the leader.
     fn ask_who_leads(&mut self, group: GroupId, deadline: Mono) {
-        let replica = self.replicas.get(&group);
+        let replica = self.replicas.get(group);
         let configuration = replica.and_then(|replica| replica.raft.configuration());
         let members = configuration.map_or_else(Vec::new, |members| members.members());
         for node in members {

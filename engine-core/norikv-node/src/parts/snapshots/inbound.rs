@@ -124,7 +124,7 @@ impl Node {
     /// Starts or updates a transfer when the leader offers a snapshot.
     pub(crate) fn handle_offer(&mut self, from: NodeId, offer: SnapshotOffer) {
         let group = offer.group;
-        let term = self.replicas.get(&group).map(|replica| replica.term);
+        let term = self.replicas.get(group).map(|replica| replica.term);
         if term.is_none_or(|term| offer.term < term) || offer.source == self.cx.config.id {
             return;
         }

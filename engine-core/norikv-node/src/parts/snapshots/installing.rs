@@ -18,7 +18,7 @@ impl Node {
         let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
             return;
         };
-        let term = self.replicas.get(&group).map(|replica| replica.term);
+        let term = self.replicas.get(group).map(|replica| replica.term);
         let fits = term.is_some_and(|term| inbound.term >= term);
         if inbound.phase != Phase::Complete || !fits || inbound.at().term > inbound.term {
             return;
@@ -29,7 +29,7 @@ impl Node {
             term: inbound.term,
             snapshot: inbound.meta(),
         };
-        self.raft_input(group, input);
+        self.replicas.input(&mut self.cx, group, input);
         self.report_progress(group, SnapshotState::Received);
     }
 
@@ -48,7 +48,7 @@ impl Node {
 
     /// Installs an accepted snapshot once no apply of the group is in flight.
     pub(crate) fn install_if_drained(&mut self, group: GroupId) {
-        let Some(replica) = self.replicas.get(&group) else {
+        let Some(replica) = self.replicas.get(group) else {
             return;
         };
         let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
@@ -85,26 +85,32 @@ impl Node {
             return;
         }
         let at = inbound.at();
-        if let Some(replica) = self.replicas.get_mut(&group) {
-            replica.retention.flush(at.index);
-            replica.time.note(time, self.cx.now);
-            replica.time_history.note(time, self.cx.now);
-            let own = self.cx.config.id;
-            let members = configuration.as_ref();
-            replica.note_snapshot(at.index, members.map(|members| members.contains(own)));
-        }
-        self.count_unflushed(group);
+        let is_member = configuration
+            .as_ref()
+            .map(|members| members.contains(self.cx.config.id));
+        let (proposals, reads) = self
+            .replicas
+            .skip_to_snapshot(&self.cx, group, at, time, is_member);
         self.cx.emit_event(Event::SnapshotInstalled {
             group,
             from: inbound.source,
             version: at,
         });
-        self.skip_to_snapshot(group, at);
+        for request in proposals {
+            self.handle_lost_attempt(
+                request,
+                "a snapshot took the place of the write's log position",
+            );
+        }
+        for request in reads {
+            self.start_read(request);
+        }
+        self.wake_watches(group);
         let input = raft::Input::SnapshotInstalled {
             snapshot: inbound.meta(),
             configuration,
         };
-        self.raft_input(group, input);
+        self.replicas.input(&mut self.cx, group, input);
     }
 
     /// Drops a snapshot that Raft has refused. Call it after draining Raft's outputs.

@@ -89,7 +89,7 @@ impl Node {
     /// Offers a snapshot to a follower. This replaces an earlier offer: Raft asks again only after
     /// it has abandoned the earlier offer.
     pub(crate) fn offer_snapshot(&mut self, group: GroupId, to: NodeId) {
-        let Some(replica) = self.replicas.get(&group) else {
+        let Some(replica) = self.replicas.get(group) else {
             return;
         };
         let offer = Offer {
@@ -114,7 +114,7 @@ impl Node {
         let own = self.cx.config.id;
         let ended = self.snapshots.ended_offers.get(&(group, to));
         let blamed = ended.and_then(|ended| ended.blamed);
-        let Some(replica) = self.replicas.get(&group) else {
+        let Some(replica) = self.replicas.get(group) else {
             return own;
         };
         if blamed.is_some_and(|node| node != own) {
@@ -172,7 +172,7 @@ impl Node {
 
     fn announce_offer(&mut self, key: (GroupId, NodeId)) {
         let (group, to) = key;
-        let applied = self.replicas.get(&group).map(|replica| replica.applied);
+        let applied = self.replicas.get(group).map(|replica| replica.applied);
         let Some(offer) = self.snapshots.offers.get_mut(&key) else {
             return;
         };
@@ -186,7 +186,11 @@ impl Node {
                 index: at.index,
                 term: at.term,
             });
-            self.raft_input(group, raft::Input::SnapshotExported { to, snapshot });
+            self.replicas.input(
+                &mut self.cx,
+                group,
+                raft::Input::SnapshotExported { to, snapshot },
+            );
         } else if !offer.announced {
             return;
         }
@@ -226,7 +230,7 @@ impl Node {
             },
             false => raft::Input::SnapshotExported { to, snapshot: None },
         };
-        self.raft_input(group, input);
+        self.replicas.input(&mut self.cx, group, input);
     }
 
     pub(crate) fn tick_offers(&mut self) {
@@ -274,7 +278,7 @@ impl Node {
         }
         let status = self
             .replicas
-            .get(&group)
+            .get(group)
             .map(|replica| replica.raft.status());
         let goes_on = status.is_some_and(|status| {
             let start = status.log_start.index;

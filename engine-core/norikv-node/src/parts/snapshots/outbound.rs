@@ -102,7 +102,7 @@ impl Node {
                     }
                     self.forget_export(session);
                 }
-                let replica = self.replicas.get(&fetch.group);
+                let replica = self.replicas.get(fetch.group);
                 let applied = replica.map_or(LogIndex(0), |replica| replica.applied.index);
                 if applied < fetch.at_least.max(LogIndex(1)) {
                     return self.refuse_fetch(from, fetch.group, fetch.stream);

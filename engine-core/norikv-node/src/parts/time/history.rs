@@ -13,7 +13,7 @@ use core::time::Duration;
 use norikv_types::{Mono, WallMs};
 
 use crate::node::Node;
-use crate::parts::requests::pending::PendingId;
+use crate::parts::ids::PendingId;
 
 /// Samples of the highest committed stamp, by this node's monotonic clock.
 #[derive(Debug)]
@@ -122,7 +122,7 @@ impl Node {
             // No other attempt can have come before this one.
             return Some(WallMs(u64::MAX));
         }
-        let replica = self.replicas.get(&pending.group)?;
+        let replica = self.replicas.get(pending.group)?;
         // The client's clock may be slower than this one.
         let drift = age_ms.saturating_mul(self.cx.config.raft.clock_drift_ppm.into());
         let age = Duration::from_millis(age_ms.saturating_add(drift.div_ceil(1_000_000)));

@@ -10,8 +10,8 @@ use bytes::Bytes;
 use nori_raft::{Entry, Payload};
 use norikv_types::GroupId;
 
-use super::WatchId;
 use crate::Command;
+use crate::parts::ids::WatchId;
 
 /// Watches by their group, `None` for those of all groups, and by their prefix.
 #[derive(Debug, Default)]
