@@ -40,24 +40,30 @@
 //! | asleep | quiescent: an idle group sends no heartbeats and has no timers |
 //! | in doubt | damage in the log may have destroyed the replica's latest term or vote |
 
+mod map;
 mod members;
 mod raft_io;
+mod status;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 
 use nori_observe::Meter;
 use nori_raft as raft;
-use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
+use norikv_types::{ErrorKind, GroupId, Mono};
 
 use crate::adapters::{PlacementRouter, SwimMembership};
 use crate::driver::Stored;
+use crate::parts::changes::placing::Changes;
 use crate::parts::context::{Context, all_groups};
 use crate::parts::founding::Founding;
 use crate::parts::ids::{PendingId, ScanId};
 use crate::parts::lifecycle::{Completed, Lifecycle};
+use crate::parts::liveness;
 use crate::parts::liveness::Liveness;
 use crate::parts::map::MapCopy;
+use crate::parts::map_tasks::MapTasks;
+use crate::parts::planner::Planner;
 use crate::parts::replicas::LocalReplicas;
 use crate::parts::requests::forwarding::SeenRequests;
 use crate::parts::requests::pending::PendingRequests;
@@ -89,7 +95,6 @@ use crate::{Error, Event, Input, Membership, NodeConfig, Output, PortError, Rout
 #[derive(Debug)]
 pub struct Node {
     pub(crate) cx: Context,
-    pub(crate) membership: Box<dyn Membership>,
     pub(crate) replicas: LocalReplicas,
     pub(crate) requests: PendingRequests,
     pub(crate) scans: BTreeMap<ScanId, ScatterGather>,
@@ -98,8 +103,6 @@ pub struct Node {
     /// Reads that wait for a tick, which advances their group's replicated time.
     pub(crate) ticks: BTreeMap<GroupId, alloc::vec::Vec<PendingId>>,
     pub(crate) relays: Relays,
-    /// Peers to which there is no connection.
-    pub(crate) down: BTreeSet<NodeId>,
     pub(crate) seen: SeenRequests,
     pub(crate) snapshots: Snapshots,
     pub(crate) liveness: Liveness,
@@ -107,6 +110,9 @@ pub struct Node {
     pub(crate) lifecycle: Lifecycle,
     pub(crate) founding: Founding,
     pub(crate) map: MapCopy,
+    pub(crate) map_tasks: MapTasks,
+    pub(crate) planner: Planner,
+    pub(crate) changes: Changes,
     pub(crate) halted: Option<PortError>,
 }
 
@@ -148,8 +154,8 @@ impl Node {
         let mut cx = Context::new(config, router, meter, now)?;
         let replicas = LocalReplicas::restore(&mut cx, restored)?;
         let config = &cx.config;
+        let map = MapCopy::new(config, now);
         let mut node = Self {
-            membership,
             replicas,
             requests: PendingRequests::default(),
             scans: BTreeMap::new(),
@@ -157,25 +163,25 @@ impl Node {
             watches: Watches::default(),
             ticks: BTreeMap::new(),
             relays: Relays::default(),
-            down: BTreeSet::new(),
             seen: SeenRequests::default(),
             snapshots: Snapshots::default(),
-            liveness: Liveness::new(&config.raft, now),
+            liveness: Liveness::new(&cx, membership, map.nodes()),
             scrub: Scrub::new(&config.scrub, now),
             lifecycle: Lifecycle::default(),
             founding: Founding::new(config, now),
-            map: MapCopy::new(config, now),
+            map,
+            map_tasks: MapTasks::default(),
+            planner: Planner::default(),
+            changes: Changes::default(),
             halted: None,
             cx,
         };
-        let others = node.map.nodes.iter().filter(|id| **id != node.cx.config.id);
-        node.down = others.copied().collect();
         if node.replicas.iter().next().is_some() {
             node.schedule_member_queries();
         }
-        node.cx.metrics.members(&node.members());
+        node.cx.metrics.members(&node.liveness.members(&node.map));
         node.drain_membership();
-        node.decide();
+        node.founding.decide(&mut node.cx);
         Ok(node)
     }
 
@@ -206,19 +212,21 @@ impl Node {
         }
         match input {
             Input::Call { request, .. } if self.cx.is_undecided() => {
-                let result = Err(self.undecided_failure(ErrorKind::NoLeader));
+                let result = Err(self
+                    .founding
+                    .undecided_failure(&self.cx, ErrorKind::NoLeader));
                 self.cx.outbox.push_back(Output::Reply { request, result });
             }
-            Input::Call { request, .. } if self.map.dismissed => self.refuse_call(request),
+            Input::Call { request, .. } if self.map.is_dismissed() => self.refuse_call(request),
             Input::Call {
                 request,
                 call,
                 deadline,
             } => self.handle_call(request, call, deadline),
             Input::Frame { from, bytes, .. } => self.handle_frame(from, &bytes),
-            Input::Datagram { from, .. } if !self.accepts_peer(from) => {}
+            Input::Datagram { from, .. } if !self.founding.accepts(from) => {}
             Input::Datagram { from, bytes } => {
-                self.membership.handle_packet(self.cx.now, from, bytes);
+                self.liveness.handle_packet(self.cx.now, from, bytes);
                 self.drain_membership();
             }
             Input::PeerUp { peer, introduction } => self.peer_up(peer, introduction.as_ref()),
@@ -266,11 +274,17 @@ impl Node {
                 result,
                 time,
             } => self.handle_installed(session, result, time),
-            Input::Settled => self.handle_settled(),
+            Input::Settled => {
+                self.founding
+                    .handle_settled(&mut self.cx, &mut self.replicas);
+                if self.cx.config.directory.has_map() {
+                    self.map.poll_soon(self.cx.now);
+                }
+            }
             Input::Pressure(pressure) => self.replicas.set_pressure(pressure),
             Input::LogFailed(error) | Input::StorageFailed(error) => self.halt(error),
             Input::Leave => {
-                self.membership.leave(self.cx.now);
+                self.liveness.leave(self.cx.now);
                 self.drain_membership();
                 self.hand_over_all();
             }
@@ -300,7 +314,6 @@ impl Node {
         [
             self.replicas.poll_timeout(),
             self.liveness.poll_timeout(&self.cx.config.raft),
-            self.membership.poll_timeout(),
             self.requests.poll_timeout(),
             self.watches.poll_timeout(),
             self.snapshots.poll_timeout(&self.cx.config.snapshot),
@@ -315,20 +328,19 @@ impl Node {
     }
 
     fn handle_timeout(&mut self) {
-        self.tick_groups();
-        if self
-            .membership
-            .poll_timeout()
-            .is_some_and(|at| at <= self.cx.now)
-        {
-            self.membership.handle_timeout(self.cx.now);
+        self.replicas.handle_timeout(&mut self.cx);
+        for (node, heard) in self.liveness.handle_timeout(&self.cx) {
+            liveness::wake_groups_led_by(&mut self.cx, &mut self.replicas, node, heard);
+            self.reroute_from(node);
+        }
+        if self.liveness.time_out_membership(self.cx.now) {
             self.drain_membership();
         }
         self.expire_requests();
         self.expire_watches();
         self.tick_snapshots();
         self.send_member_queries();
-        self.ask_whether_cluster_exists();
+        self.founding.handle_timeout(&mut self.cx);
         self.poll_map();
         self.scrub();
     }
@@ -339,7 +351,7 @@ impl Node {
             while let Some(group) = self.replicas.pop_dirty() {
                 self.drain_raft(group);
             }
-            self.send_alive();
+            self.liveness.send_alive(&mut self.cx, &self.map);
         }
         for (to, lane, frame) in self.cx.frames.take() {
             if !self.founding.refuses(to) {

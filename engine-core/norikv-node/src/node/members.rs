@@ -1,54 +1,54 @@
 //! Tracks which peers are reachable, by SWIM and by the state of their connections.
 
 use bytes::Bytes;
-use nori_raft as raft;
 use norikv_types::NodeId;
 
 use super::Node;
-use crate::{Event, Member, MemberState, MembershipOutput, Output};
+use crate::{Event, Member, MemberState};
 
 impl Node {
     pub(crate) fn drain_membership(&mut self) {
-        while let Some(output) = self.membership.poll_output() {
-            match output {
-                MembershipOutput::Send { to, .. } if self.founding.refuses(to) => {}
-                MembershipOutput::Send { to, packet } => {
-                    self.cx.outbox.push_back(Output::Datagram { to, packet });
-                }
-                MembershipOutput::Changed(member) => self.member_changed(member),
-            }
+        while let Some(member) = self.liveness.poll_change(&mut self.cx, &self.founding) {
+            self.member_changed(member);
         }
     }
 
     fn member_changed(&mut self, member: Member) {
         let node = member.node;
         match member.state {
-            MemberState::Faulty | MemberState::Left => self.mark_unreachable(node),
+            MemberState::Faulty | MemberState::Left => {
+                self.liveness
+                    .mark_unreachable(&mut self.cx, &mut self.replicas, node);
+            }
             MemberState::Alive => self.resume_all_parked(),
             MemberState::Suspect | MemberState::Unknown => {}
         }
         self.cx.emit_event(Event::Member(member));
-        let members = self.members();
+        let members = self.liveness.members(&self.map);
         self.cx.metrics.members(&members);
     }
 
     pub(crate) fn peer_up(&mut self, peer: NodeId, introduction: Option<&Bytes>) {
-        if !self.handle_introduction(peer, introduction) {
-            self.down.insert(peer);
+        if !self
+            .founding
+            .handle_introduction(&mut self.cx, self.map.version(), peer, introduction)
+        {
+            self.liveness.disconnect(peer);
             return;
         }
-        if self.down.remove(&peer) {
+        if self.liveness.connect(peer) {
             self.resume_all_parked();
         }
-        self.map_peer_up(peer);
+        self.map.peer_up(&mut self.cx, &self.founding, peer);
         self.peer_back_for_snapshots(peer);
     }
 
     /// The connection is lost: requests that were forwarded to that node may never be answered.
     pub(crate) fn peer_down(&mut self, peer: NodeId) {
-        self.down.insert(peer);
-        self.map_peer_down(peer);
-        self.mark_unreachable(peer);
+        self.liveness.disconnect(peer);
+        self.map.peer_down(peer);
+        self.liveness
+            .mark_unreachable(&mut self.cx, &mut self.replicas, peer);
         for id in self.requests.forwarded_to(peer) {
             self.handle_lost_attempt(
                 id,
@@ -56,13 +56,6 @@ impl Node {
             );
         }
         self.peer_lost_for_snapshots(peer);
-    }
-
-    fn mark_unreachable(&mut self, peer: NodeId) {
-        self.leader_lost(peer);
-        let input = raft::Input::Unreachable(peer);
-        self.replicas
-            .input_where(&mut self.cx, &input, |replica| replica.has_member(peer));
     }
 
     pub(crate) fn resume_all_parked(&mut self) {

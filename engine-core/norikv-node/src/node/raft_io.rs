@@ -172,7 +172,7 @@ impl Node {
             return self.remove_replica(id);
         }
         if id == GroupId::MAP {
-            self.poll_map_soon();
+            self.map.poll_soon(self.cx.now);
         }
         self.install_if_drained(id);
         self.announce_offers(id);

@@ -63,7 +63,7 @@ impl Node {
                 .cx
                 .reply_to_host(request, kind, self.cx.now, Err(failure));
         }
-        if self.map().is_some() {
+        if self.map.get().is_some() {
             return self.place_by_hand(request, group, work, deadline);
         }
         self.start_request(group, work, Client::Host(request, kind), deadline);
@@ -90,7 +90,7 @@ impl Node {
             Work::Transfer { to } => vec![*to],
             _ => Vec::new(),
         };
-        match named.iter().find(|node| !self.map.nodes.contains(node)) {
+        match named.iter().find(|node| !self.map.nodes().contains(node)) {
             Some(stranger) => refuse(format!("{stranger} is no node of this cluster")),
             None => Ok(()),
         }
@@ -135,13 +135,15 @@ impl Node {
             }
             Work::Change { add, .. } if own => self.next_promotion(replica, add),
             Work::Change { add, remove } => match next_step(replica, add, remove) {
-                Step::Propose(_) if self.map().is_some() => {
+                Step::Propose(_) if self.map.get().is_some() => {
                     Step::Wait(String::from("the group's leader is about to begin"))
                 }
                 step => step,
             },
             Work::Transfer { to } if *to == self.cx.config.id => Step::Done,
-            Work::Transfer { to } if self.map().is_some_and(|map| !leads_by(map, group, *to)) => {
+            Work::Transfer { to }
+                if self.map.get().is_some_and(|map| !leads_by(map, group, *to)) =>
+            {
                 Step::Wait(String::from("the group's leader is about to hear of it"))
             }
             Work::Transfer { to } => Step::HandOver(*to),
@@ -183,7 +185,7 @@ impl Node {
     /// node is a learner only because it lost its replica, or because an operator added it and did
     /// not wait. If there is a map, the map decides which nodes vote.
     pub(crate) fn promote_learners(&mut self, group: GroupId) {
-        if self.map().is_some() {
+        if self.map.get().is_some() {
             return self.place(group);
         }
         let leads = self.replicas.led(group);

@@ -6,11 +6,13 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 
 use nori_observe::Meter;
-use norikv_types::{GroupId, Mono, WallMs};
+use norikv_types::{GroupId, Mono, NodeId, WallMs};
 
 use self::metrics::{CallKind, NodeMetrics};
-use crate::wire::FrameWriter;
-use crate::{Answer, Error, Event, Failure, FoundingRole, NodeConfig, Output, RequestId, Router};
+use crate::wire::{FrameWriter, Item, Reply, Request};
+use crate::{
+    Answer, Error, Event, Failure, FoundingRole, Lane, NodeConfig, Output, RequestId, Router,
+};
 
 /// The surroundings of the parts. It holds no part.
 #[derive(Debug)]
@@ -97,6 +99,31 @@ impl Context {
     /// Whether this node has yet to decide between founding a cluster and joining one.
     pub(crate) fn is_undecided(&self) -> bool {
         self.config.directory.standing == FoundingRole::Undecided
+    }
+
+    /// Answers a request that `peer` forwarded.
+    pub(crate) fn reply_to_peer(&mut self, peer: NodeId, reply: Reply) {
+        self.frames.push(peer, Lane::Forward, &Item::Reply(reply));
+    }
+
+    /// Refuses a request that `peer` forwarded, and names the group's `leader`.
+    pub(crate) fn refuse_request(
+        &mut self,
+        peer: NodeId,
+        request: &Request,
+        leader: Option<NodeId>,
+        failure: Failure,
+    ) {
+        let (token, boot, result) = (request.token, request.boot, Err(failure));
+        self.reply_to_peer(
+            peer,
+            Reply {
+                token,
+                boot,
+                leader,
+                result,
+            },
+        );
     }
 }
 

@@ -32,12 +32,13 @@ use core::time::Duration;
 use bytes::Bytes;
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
+use super::context::Context;
 #[cfg(feature = "mutants")]
 use super::mutants;
+use super::replicas::LocalReplicas;
 use crate::config::VERSION;
 use crate::mismatch::Ids;
-use crate::node::Node;
-use crate::wire::{Introduction, Item, Reply, Request};
+use crate::wire::{Introduction, Item};
 use crate::{
     Directory, DirectoryId, Event, Failure, FoundingRole, InitialCluster, Lane, Mismatch,
     NodeConfig, Output, Setting,
@@ -125,182 +126,112 @@ impl Founding {
     pub(crate) fn refuses(&self, peer: NodeId) -> bool {
         matches!(self.peers.get(&peer), Some(Peer::Refused(_)))
     }
-}
 
-impl Node {
     /// A peer introduced itself; `None`: it runs the first release. Returns whether it is accepted.
+    /// `version` is the cluster's.
     pub(crate) fn handle_introduction(
         &mut self,
+        cx: &mut Context,
+        version: u16,
         from: NodeId,
         introduction: Option<&Bytes>,
     ) -> bool {
         let peer = match introduction.map(|bytes| Introduction::decode(bytes)) {
-            None => match self.too_old(1) {
-                Some(setting) => Peer::Refused(self.refusal(from, setting, None)),
+            None => match too_old(1, version) {
+                Some(setting) => Peer::Refused(refusal(cx, from, setting, None)),
                 None => Peer::Legacy,
             },
-            Some(introduction) => match self.mismatch(from, introduction.as_ref()) {
+            Some(introduction) => match mismatch(cx, version, from, introduction.as_ref()) {
                 Some(mismatch) => Peer::Refused(mismatch),
                 None => introduction.map_or(Peer::Legacy, Peer::Known),
             },
         };
-        let before = self.founding.peers.insert(from, peer.clone());
+        let before = self.peers.insert(from, peer.clone());
         match peer {
             Peer::Refused(mismatch) => {
                 if before != Some(Peer::Refused(mismatch.clone())) {
-                    self.cx.emit_event(Event::PeerRefused(mismatch));
+                    cx.emit_event(Event::PeerRefused(mismatch));
                 }
                 false
             }
             Peer::Legacy | Peer::Known(_) => {
-                self.decide();
+                self.decide(cx);
                 true
             }
         }
     }
 
-    /// The first setting in which a peer differs from this node.
-    fn mismatch(&self, from: NodeId, theirs: Option<&Introduction>) -> Option<Mismatch> {
-        #[cfg(feature = "mutants")]
-        if mutants::hears_other_clusters() {
-            return None;
-        }
-        let ours = Introduction::of(&self.cx.config);
-        let setting = match theirs {
-            None => Setting::Unreadable,
-            Some(theirs) if theirs.nodes != ours.nodes => Setting::Nodes {
-                theirs: theirs.nodes.clone(),
-                ours: ours.nodes,
-            },
-            Some(theirs) if theirs.groups != ours.groups => Setting::Groups {
-                theirs: theirs.groups,
-                ours: ours.groups,
-            },
-            Some(theirs) if theirs.replication != ours.replication => Setting::Replication {
-                theirs: theirs.replication,
-                ours: ours.replication,
-            },
-            Some(theirs) if self.begins_elsewhere(from, theirs) => Setting::Beginning {
-                theirs: theirs.beginning,
-                ours: ours.beginning,
-            },
-            Some(theirs) if self.founded_another(from, &theirs.directory) => Setting::Founding,
-            Some(theirs) => self.too_old(theirs.version_max)?,
-        };
-        let undecided = theirs.map(|own| own.directory.standing == FoundingRole::Undecided);
-        let wrong = match (undecided, self.cx.is_undecided()) {
-            (Some(true), false) => Some(from),
-            (Some(false), true) => Some(self.cx.config.id),
-            _ => None,
-        };
-        Some(self.refusal(from, setting, wrong))
-    }
-
-    const fn refusal(&self, peer: NodeId, setting: Setting, wrong: Option<NodeId>) -> Mismatch {
-        Mismatch {
-            peer,
-            node: self.cx.config.id,
-            setting,
-            wrong,
-        }
-    }
-
-    /// The mismatch if the cluster's version is above `theirs`, the highest that a peer supports.
-    fn too_old(&self, theirs: u16) -> Option<Setting> {
-        let cluster = self.version();
-        (theirs < cluster).then_some(Setting::Version { theirs, cluster })
-    }
-
-    /// Whether a peer and this node are both initial nodes and have different [`Beginning`]s. Nodes
-    /// that join later need none.
-    fn begins_elsewhere(&self, from: NodeId, theirs: &Introduction) -> bool {
-        let made_with = |node| self.cx.config.nodes.contains(&node);
-        made_with(from)
-            && made_with(self.cx.config.id)
-            && theirs.beginning != self.cx.config.beginning
-    }
-
-    /// Whether a peer and this node are founders, and one of them has recorded another directory
-    /// for its counterpart.
-    fn founded_another(&self, from: NodeId, theirs: &Directory) -> bool {
-        let ours = &self.cx.config.directory;
-        let founders = [ours, theirs].map(|directory| directory.standing == FoundingRole::Founder);
-        let contradicts = |of: &Directory, node, id| {
-            let mut named = of.founders.iter();
-            named.any(|(other, named)| *other == node && *named != id)
-        };
-        founders == [true; 2]
-            && (contradicts(ours, from, theirs.id)
-                || contradicts(theirs, self.cx.config.id, ours.id))
-    }
-
     /// Whether this node accepts frames and packets from a peer.
-    pub(crate) fn accepts_peer(&self, from: NodeId) -> bool {
-        let peer = self.founding.peers.get(&from);
+    pub(crate) fn accepts(&self, from: NodeId) -> bool {
+        let peer = self.peers.get(&from);
         matches!(peer, Some(Peer::Legacy | Peer::Known(_)))
     }
 
     /// Handles an item while this node is undecided. Peers that have decided may send any kind.
-    pub(crate) fn item_while_undecided(&mut self, from: NodeId, item: Item) {
+    pub(crate) fn handle_item_while_undecided(
+        &mut self,
+        cx: &mut Context,
+        version: u16,
+        from: NodeId,
+        item: Item,
+    ) {
         match item {
-            Item::Introduction { bytes, asks } => self.handle_reintroduction(from, &bytes, asks),
-            Item::Request(Request { token, boot, .. }) => {
-                let item = Item::Reply(Reply {
-                    token,
-                    boot,
-                    leader: None,
-                    result: Err(self.undecided_failure(ErrorKind::NotLeader)),
-                });
-                self.cx.frames.push(from, Lane::Forward, &item);
+            Item::Introduction { bytes, asks } => {
+                self.handle_reintroduction(cx, version, from, &bytes, asks);
+            }
+            Item::Request(request) => {
+                let failure = self.undecided_failure(cx, ErrorKind::NotLeader);
+                cx.refuse_request(from, &request, None, failure);
             }
             _ => {}
         }
     }
 
     /// A peer introduces itself again, with its present state.
-    pub(crate) fn handle_reintroduction(&mut self, from: NodeId, bytes: &Bytes, asks: bool) {
-        if self.handle_introduction(from, Some(bytes)) && asks {
-            self.introduce_to(from, false);
+    pub(crate) fn handle_reintroduction(
+        &mut self,
+        cx: &mut Context,
+        version: u16,
+        from: NodeId,
+        bytes: &Bytes,
+        asks: bool,
+    ) {
+        if self.handle_introduction(cx, version, from, Some(bytes)) && asks {
+            introduce_to(cx, from, false);
         }
-    }
-
-    fn introduce_to(&mut self, to: NodeId, asks: bool) {
-        let bytes = self.cx.config.introduction();
-        let item = Item::Introduction { bytes, asks };
-        self.cx.frames.push(to, Lane::Control, &item);
     }
 
     /// Decides whether this node founds the cluster or joins it, if enough peers have answered.
     /// Then decides the same for the map's group.
-    pub(crate) fn decide(&mut self) {
-        if self.founding.settling.is_some() {
+    pub(crate) fn decide(&mut self, cx: &mut Context) {
+        if self.settling.is_some() {
             return;
         }
-        let mut directory = self.cx.config.directory.clone();
-        if self.cx.is_undecided() {
-            let Some((role, founders)) = self.decision() else {
+        let mut directory = cx.config.directory.clone();
+        if cx.is_undecided() {
+            let Some((role, founders)) = self.decision(cx) else {
                 return;
             };
             directory.standing = role;
             directory.founders = founders;
         }
-        directory.map_founders = match self.map_founders() {
+        directory.map_founders = match self.map_founders(cx) {
             Some(founders) => founders,
-            None if self.cx.is_undecided() => Vec::new(),
+            None if cx.is_undecided() => Vec::new(),
             None => return,
         };
-        self.founding.settling = Some(directory.clone());
-        self.cx.outbox.push_back(Output::Settle(directory));
+        self.settling = Some(directory.clone());
+        cx.outbox.push_back(Output::Settle(directory));
     }
 
-    fn decision(&self) -> Option<(FoundingRole, Vec<(NodeId, DirectoryId)>)> {
-        let (own, id) = (self.cx.config.id, self.cx.config.directory.id);
-        let mut heard = BTreeMap::from([(own, id)]);
+    fn decision(&self, cx: &Context) -> Option<(FoundingRole, Vec<(NodeId, DirectoryId)>)> {
+        let (own, id) = (cx.config.id, cx.config.directory.id);
+        let mut answered = BTreeMap::from([(own, id)]);
         // The list of founders from the first peer that reports a non-empty one.
-        let mut told = Vec::new();
-        let mut exists_without = self.cx.config.initial_cluster == InitialCluster::Existing;
-        for (peer, said) in &self.founding.peers {
-            let directory = match said {
+        let mut reported = Vec::new();
+        let mut exists_without = cx.config.initial_cluster == InitialCluster::Existing;
+        for (peer, state) in &self.peers {
+            let directory = match state {
                 Peer::Refused(_) => continue,
                 Peer::Legacy => {
                     exists_without = true;
@@ -309,45 +240,46 @@ impl Node {
                 Peer::Known(introduction) => &introduction.directory,
             };
             // The answers of nodes that joined later show only that the cluster exists.
-            if self.cx.config.nodes.contains(peer) {
-                heard.insert(*peer, directory.id);
+            if cx.config.nodes.contains(peer) {
+                answered.insert(*peer, directory.id);
             }
             let decided = directory.standing != FoundingRole::Undecided;
             exists_without |= decided && !directory.names(own, id);
-            if told.is_empty() {
-                told.clone_from(&directory.founders);
+            if reported.is_empty() {
+                reported.clone_from(&directory.founders);
             }
         }
-        let nodes = self.cx.config.nodes.len();
-        let enough = match self.cx.config.initial_cluster {
-            InitialCluster::New => heard.len() > nodes / 2,
-            InitialCluster::Unknown | InitialCluster::Existing => heard.len() == nodes,
+        let nodes = cx.config.nodes.len();
+        let enough = match cx.config.initial_cluster {
+            InitialCluster::New => answered.len() > nodes / 2,
+            InitialCluster::Unknown | InitialCluster::Existing => answered.len() == nodes,
         };
         #[cfg(feature = "mutants")]
         if mutants::founds_unasked() {
-            return Some((FoundingRole::Founder, heard.into_iter().collect()));
+            return Some((FoundingRole::Founder, answered.into_iter().collect()));
         }
         if exists_without {
-            return Some((FoundingRole::Joined, told));
+            return Some((FoundingRole::Joined, reported));
         }
-        let founders = match told.is_empty() {
-            true => heard.into_iter().collect(),
-            false => told,
+        let founders = if reported.is_empty() {
+            answered.into_iter().collect()
+        } else {
+            reported
         };
         enough.then_some((FoundingRole::Founder, founders))
     }
 
     /// The founding directories of the map's group, once they are known for certain.
-    fn map_founders(&self) -> Option<Vec<(NodeId, DirectoryId)>> {
-        let Directory { id, .. } = self.cx.config.directory;
-        if self.cx.config.version_max < VERSION || self.cx.config.directory.has_map() {
+    fn map_founders(&self, cx: &Context) -> Option<Vec<(NodeId, DirectoryId)>> {
+        let Directory { id, .. } = cx.config.directory;
+        if cx.config.version_max < VERSION || cx.config.directory.has_map() {
             return None;
         }
-        let own = (self.cx.config.id, id);
-        let mut heard = BTreeMap::from([own]);
-        let mut told = &Vec::new();
-        for (peer, said) in &self.founding.peers {
-            let Peer::Known(introduction) = said else {
+        let own = (cx.config.id, id);
+        let mut answered = BTreeMap::from([own]);
+        let mut reported = &Vec::new();
+        for (peer, state) in &self.peers {
+            let Peer::Known(introduction) = state else {
                 continue;
             };
             let directory = &introduction.directory;
@@ -355,111 +287,110 @@ impl Node {
                 return Some(directory.map_founders.clone());
             }
             if introduction.version_max >= VERSION {
-                heard.insert(*peer, directory.id);
+                answered.insert(*peer, directory.id);
             }
-            if told.is_empty() {
-                told = &directory.map_founders;
+            if reported.is_empty() {
+                reported = &directory.map_founders;
             }
         }
-        if !self
-            .cx
+        if !cx
             .config
             .nodes
             .iter()
-            .all(|node| heard.contains_key(node))
+            .all(|node| answered.contains_key(node))
         {
             return None;
         }
-        Some(match told.is_empty() {
-            true => heard.into_iter().collect(),
-            false => told.clone(),
+        Some(if reported.is_empty() {
+            answered.into_iter().collect()
+        } else {
+            reported.clone()
         })
     }
 
     /// Puts the decision into effect once it is durable. A founder starts its replicas.
-    pub(crate) fn handle_settled(&mut self) {
-        let Some(directory) = self.founding.settling.take() else {
+    pub(crate) fn handle_settled(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
+        let Some(directory) = self.settling.take() else {
             unreachable!("nothing was to be settled");
         };
         let role = directory.standing;
-        let before = core::mem::replace(&mut self.cx.config.directory, directory);
+        let before = core::mem::replace(&mut cx.config.directory, directory);
         if before.standing == FoundingRole::Undecided {
-            self.founding.ask_at = None;
-            self.cx.emit_event(Event::Settled(role));
+            self.ask_at = None;
+            cx.emit_event(Event::Settled(role));
             if role == FoundingRole::Founder {
-                self.begin_founding_replicas((0..self.cx.router.groups()).map(GroupId));
+                self.begin_founding_replicas(cx, replicas, (0..cx.router.groups()).map(GroupId));
             }
         }
-        if self.cx.config.directory.has_map() {
-            self.begin_map();
+        if cx.config.directory.has_map() {
+            self.begin_map(cx, replicas);
         }
-        self.decide();
+        self.decide(cx);
     }
 
     /// Starts this node's replica of the map's group, if the node is one of the group's founders.
-    fn begin_map(&mut self) {
+    fn begin_map(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
         let Directory {
             id, map_founders, ..
-        } = &self.cx.config.directory;
-        if map_founders.contains(&(self.cx.config.id, *id)) {
-            self.founding.founded_map = true;
-            self.cx.emit_event(Event::MapFounded);
-            self.begin_founding_replicas([GroupId::MAP]);
+        } = &cx.config.directory;
+        if map_founders.contains(&(cx.config.id, *id)) {
+            self.founded_map = true;
+            cx.emit_event(Event::MapFounded);
+            self.begin_founding_replicas(cx, replicas, [GroupId::MAP]);
         }
-        self.poll_map_soon();
     }
 
-    fn begin_founding_replicas(&mut self, groups: impl IntoIterator<Item = GroupId>) {
+    fn begin_founding_replicas(
+        &self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        groups: impl IntoIterator<Item = GroupId>,
+    ) {
         // If all nodes start together, the first election timeout counts from the start, as later
         // ones count from the leader's last message.
-        let soon =
-            self.cx.now.since(self.founding.since) < self.cx.config.raft.election_timeout_min;
-        let now = if soon {
-            self.founding.since
-        } else {
-            self.cx.now
-        };
+        let soon = cx.now.since(self.since) < cx.config.raft.election_timeout_min;
+        let now = if soon { self.since } else { cx.now };
         for id in groups {
-            if self.cx.router.replicas(id).contains(&self.cx.config.id) {
-                self.replicas.found(&mut self.cx, id, now);
+            if cx.router.replicas(id).contains(&cx.config.id) {
+                replicas.found(cx, id, now);
             }
         }
     }
 
     /// Asks the other nodes again, and reports those that have not answered.
-    pub(crate) fn ask_whether_cluster_exists(&mut self) {
-        if self.founding.ask_at.is_none_or(|at| self.cx.now < at) {
+    pub(crate) fn handle_timeout(&mut self, cx: &mut Context) {
+        if self.ask_at.is_none_or(|at| cx.now < at) {
             return;
         }
-        self.founding.ask_at = Some(self.cx.now + ASK_AGAIN);
+        self.ask_at = Some(cx.now + ASK_AGAIN);
         let known = |peer: &Peer| matches!(peer, Peer::Known(_));
-        let peers = self.founding.peers.iter();
+        let peers = self.peers.iter();
         let peers: Vec<NodeId> = peers
             .filter(|(_, peer)| known(peer))
             .map(|(id, _)| *id)
             .collect();
         for peer in peers {
-            self.introduce_to(peer, true);
+            introduce_to(cx, peer, true);
         }
-        let awaited = self.awaited();
-        let patient = self.cx.now.since(self.founding.since) < TELL_AFTER;
-        if !patient && awaited != self.founding.awaited {
-            self.founding.awaited.clone_from(&awaited);
-            self.cx.emit_event(Event::AwaitsPeers(awaited));
+        let awaited = self.awaited(cx);
+        let is_early = cx.now.since(self.since) < REPORT_AFTER;
+        if !is_early && awaited != self.awaited {
+            self.awaited.clone_from(&awaited);
+            cx.emit_event(Event::AwaitsPeers(awaited));
         }
     }
 
     /// The nodes whose answers are missing.
-    fn awaited(&self) -> Vec<NodeId> {
-        let nodes = self.cx.config.nodes.iter().copied();
-        let answers = |node: &NodeId| *node == self.cx.config.id || self.accepts_peer(*node);
+    fn awaited(&self, cx: &Context) -> Vec<NodeId> {
+        let nodes = cx.config.nodes.iter().copied();
+        let answers = |node: &NodeId| *node == cx.config.id || self.accepts(*node);
         nodes.filter(|node| !answers(node)).collect()
     }
 
     /// The failure of a call that comes before the decision.
-    pub(crate) fn undecided_failure(&self, kind: ErrorKind) -> Failure {
-        let own = self.cx.config.id;
-        let message = match self.awaited().as_slice() {
+    pub(crate) fn undecided_failure(&self, cx: &Context, kind: ErrorKind) -> Failure {
+        let own = cx.config.id;
+        let message = match self.awaited(cx).as_slice() {
             [] => format!("{own} is just about to begin"),
             awaited => {
                 let awaited = Ids(awaited);
@@ -472,7 +403,89 @@ impl Node {
     }
 }
 
+/// The first setting in which a peer differs from this node.
+fn mismatch(
+    cx: &Context,
+    version: u16,
+    from: NodeId,
+    theirs: Option<&Introduction>,
+) -> Option<Mismatch> {
+    #[cfg(feature = "mutants")]
+    if mutants::hears_other_clusters() {
+        return None;
+    }
+    let ours = Introduction::of(&cx.config);
+    let setting = match theirs {
+        None => Setting::Unreadable,
+        Some(theirs) if theirs.nodes != ours.nodes => Setting::Nodes {
+            theirs: theirs.nodes.clone(),
+            ours: ours.nodes,
+        },
+        Some(theirs) if theirs.groups != ours.groups => Setting::Groups {
+            theirs: theirs.groups,
+            ours: ours.groups,
+        },
+        Some(theirs) if theirs.replication != ours.replication => Setting::Replication {
+            theirs: theirs.replication,
+            ours: ours.replication,
+        },
+        Some(theirs) if begins_elsewhere(cx, from, theirs) => Setting::Beginning {
+            theirs: theirs.beginning,
+            ours: ours.beginning,
+        },
+        Some(theirs) if founded_another(cx, from, &theirs.directory) => Setting::Founding,
+        Some(theirs) => too_old(theirs.version_max, version)?,
+    };
+    let undecided = theirs.map(|own| own.directory.standing == FoundingRole::Undecided);
+    let wrong = match (undecided, cx.is_undecided()) {
+        (Some(true), false) => Some(from),
+        (Some(false), true) => Some(cx.config.id),
+        _ => None,
+    };
+    Some(refusal(cx, from, setting, wrong))
+}
+
+const fn refusal(cx: &Context, peer: NodeId, setting: Setting, wrong: Option<NodeId>) -> Mismatch {
+    Mismatch {
+        peer,
+        node: cx.config.id,
+        setting,
+        wrong,
+    }
+}
+
+/// Whether a peer and this node are both initial nodes and have different [`Beginning`]s. Nodes
+/// that join later need none.
+fn begins_elsewhere(cx: &Context, from: NodeId, theirs: &Introduction) -> bool {
+    let is_initial = |node| cx.config.nodes.contains(&node);
+    is_initial(from) && is_initial(cx.config.id) && theirs.beginning != cx.config.beginning
+}
+
+/// Whether a peer and this node are founders, and one of them has recorded another directory
+/// for its counterpart.
+fn founded_another(cx: &Context, from: NodeId, theirs: &Directory) -> bool {
+    let ours = &cx.config.directory;
+    let founders = [ours, theirs].map(|directory| directory.standing == FoundingRole::Founder);
+    let contradicts = |of: &Directory, node, id| {
+        let mut named = of.founders.iter();
+        named.any(|(other, named)| *other == node && *named != id)
+    };
+    founders == [true; 2]
+        && (contradicts(ours, from, theirs.id) || contradicts(theirs, cx.config.id, ours.id))
+}
+
+fn introduce_to(cx: &mut Context, to: NodeId, asks: bool) {
+    let bytes = cx.config.introduction();
+    let item = Item::Introduction { bytes, asks };
+    cx.frames.push(to, Lane::Control, &item);
+}
+
+/// The mismatch if the `cluster`'s version is above `theirs`, the highest that a peer supports.
+fn too_old(theirs: u16, cluster: u16) -> Option<Setting> {
+    (theirs < cluster).then_some(Setting::Version { theirs, cluster })
+}
+
 /// How often an undecided node asks again.
 const ASK_AGAIN: Duration = Duration::from_millis(500);
 /// After this time without a decision the operator is told which answers are missing.
-const TELL_AFTER: Duration = Duration::from_secs(2);
+const REPORT_AFTER: Duration = Duration::from_secs(2);

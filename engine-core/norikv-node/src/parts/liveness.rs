@@ -1,4 +1,4 @@
-//! Detects silent nodes.
+//! Tracks which peers are reachable: by their connections, by their `Alive` items, and by SWIM.
 //!
 //! **Invariant: a sleeping replica is woken when its leader's node is silent for the shortest
 //! election timeout, has restarted, or loses its connection to this node.** For this each node
@@ -8,23 +8,29 @@
 //! Requests that were forwarded to a silent node go to another one if repeating them is harmless:
 //! the connection to a dead machine is given up only seconds later.
 
-use alloc::collections::BTreeMap;
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use nori_raft as raft;
 use norikv_types::{Mono, NodeId};
 
 use super::context::Context;
+use super::founding::Founding;
+use super::map::MapCopy;
 #[cfg(feature = "mutants")]
 use super::mutants;
-use super::replicas::LocalReplica;
-use crate::node::Node;
+use super::replicas::{LocalReplica, LocalReplicas};
 use crate::wire::Item;
-use crate::{Lane, RaftOptions};
+use crate::{Lane, Member, MemberState, Membership, MembershipOutput, Output, RaftOptions};
 
-/// When this node last heard from each peer, and when it next sends `Alive`.
+/// What this node knows of its peers' health, and when it next sends `Alive`.
 #[derive(Debug)]
 pub(crate) struct Liveness {
+    membership: Box<dyn Membership>,
+    /// Peers to which there is no connection.
+    down: BTreeSet<NodeId>,
     heard: BTreeMap<NodeId, PeerLiveness>,
     /// When to send the next `Alive`; `None` if groups never sleep.
     beat_at: Option<Mono>,
@@ -76,19 +82,89 @@ impl PeerLiveness {
 }
 
 impl Liveness {
-    pub(crate) fn new(options: &RaftOptions, now: Mono) -> Self {
+    /// At first no node among `nodes` is connected.
+    pub(crate) fn new(cx: &Context, membership: Box<dyn Membership>, nodes: &[NodeId]) -> Self {
+        let options = &cx.config.raft;
+        let first_beat = raft::next_beat(options.heartbeat_interval, cx.now);
         Self {
+            membership,
+            down: nodes
+                .iter()
+                .copied()
+                .filter(|node| *node != cx.config.id)
+                .collect(),
             heard: BTreeMap::new(),
-            beat_at: (options.quiesce_after)
-                .map(|_| raft::next_beat(options.heartbeat_interval, now)),
+            beat_at: options.quiesce_after.map(|_| first_beat),
             beat_due: false,
         }
     }
 
+    /// Notes a new connection. Returns whether the peer had none.
+    pub(crate) fn connect(&mut self, peer: NodeId) -> bool {
+        self.down.remove(&peer)
+    }
+
+    pub(crate) fn disconnect(&mut self, peer: NodeId) {
+        self.down.insert(peer);
+    }
+
+    /// Introduces the cluster's `nodes` to SWIM. There is no connection to the `unconnected` ones.
+    pub(crate) fn meet(&mut self, now: Mono, nodes: &[NodeId], unconnected: Vec<NodeId>) {
+        self.down.extend(unconnected);
+        self.membership.meet(now, nodes);
+    }
+
+    pub(crate) fn handle_packet(&mut self, now: Mono, from: NodeId, bytes: Bytes) {
+        self.membership.handle_packet(now, from, bytes);
+    }
+
+    pub(crate) fn leave(&mut self, now: Mono) {
+        self.membership.leave(now);
+    }
+
+    /// Times SWIM out if its deadline has come. Returns whether it has.
+    pub(crate) fn time_out_membership(&mut self, now: Mono) -> bool {
+        let is_due = self.membership.poll_timeout().is_some_and(|at| at <= now);
+        if is_due {
+            self.membership.handle_timeout(now);
+        }
+        is_due
+    }
+
+    /// Sends SWIM's packets, up to the next change of a member. Returns that member.
+    pub(crate) fn poll_change(&mut self, cx: &mut Context, founding: &Founding) -> Option<Member> {
+        loop {
+            match self.membership.poll_output()? {
+                MembershipOutput::Send { to, .. } if founding.refuses(to) => {}
+                MembershipOutput::Send { to, packet } => {
+                    cx.outbox.push_back(Output::Datagram { to, packet });
+                }
+                MembershipOutput::Changed(member) => return Some(member),
+            }
+        }
+    }
+
     pub(crate) fn poll_timeout(&self, options: &RaftOptions) -> Option<Mono> {
-        let silences = self.heard.values();
-        let silences = silences.filter_map(|heard| heard.deadline(options));
-        silences.chain(self.beat_at).min()
+        let silences = self
+            .heard
+            .values()
+            .filter_map(|peer| peer.deadline(options));
+        silences
+            .chain(self.beat_at)
+            .chain(self.membership.poll_timeout())
+            .min()
+    }
+
+    /// Whether there is no connection to a peer.
+    pub(crate) fn is_down(&self, peer: NodeId) -> bool {
+        self.down.contains(&peer)
+    }
+
+    /// The nodes that are in one of these states, according to SWIM.
+    pub(crate) fn nodes_in(&self, states: &[MemberState]) -> BTreeSet<NodeId> {
+        let members = self.membership.members().into_iter();
+        let members = members.filter(|member| states.contains(&member.state));
+        members.map(|member| member.node).collect()
     }
 
     /// Whether a peer has exceeded the silence timeout.
@@ -144,20 +220,17 @@ impl Liveness {
             peer.sleeping -= 1;
         }
     }
-}
 
-/// How long a node may be silent before the groups that it leads are woken. Their election timeouts
-/// then count from its last message, so sleep delays no election.
-const fn silence_timeout(options: &RaftOptions) -> core::time::Duration {
-    options.election_timeout_min
-}
-
-impl Node {
     /// Handles a peer's `Alive`. A new boot number means that the peer has restarted.
-    pub(crate) fn handle_alive(&mut self, from: NodeId, boot: u64) {
-        let now = self.cx.now;
+    pub(crate) fn handle_alive(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        from: NodeId,
+        boot: u64,
+    ) {
+        let now = cx.now;
         let heard = self
-            .liveness
             .heard
             .entry(from)
             .or_insert_with(|| PeerLiveness::new(now));
@@ -166,60 +239,92 @@ impl Node {
         #[cfg(feature = "mutants")]
         let restarted = restarted && !mutants::new_start_unnoticed();
         if restarted {
-            self.wake_groups_with(from);
+            wake_groups_with(cx, replicas, from);
         }
     }
 
-    /// Times out every Raft whose deadline has come, and wakes groups whose leader is silent.
-    pub(crate) fn tick_groups(&mut self) {
-        self.replicas.handle_timeout(&mut self.cx);
-        if self.liveness.beat_at.is_some_and(|at| at <= self.cx.now) {
-            let interval = self.cx.config.raft.heartbeat_interval;
-            self.liveness.beat_at = Some(raft::next_beat(interval, self.cx.now));
-            self.liveness.beat_due = true;
+    /// Schedules `Alive`. Returns the peers that have just become silent, each with the time of its
+    /// last message.
+    pub(crate) fn handle_timeout(&mut self, cx: &Context) -> Vec<(NodeId, Mono)> {
+        if self.beat_at.is_some_and(|at| at <= cx.now) {
+            let interval = cx.config.raft.heartbeat_interval;
+            self.beat_at = Some(raft::next_beat(interval, cx.now));
+            self.beat_due = true;
         }
-        for (node, heard) in self.liveness.fall_silent(&self.cx.config.raft, self.cx.now) {
-            self.wake_groups_led_by(node, heard);
-            self.reroute_from(node);
-        }
+        self.fall_silent(&cx.config.raft, cx.now)
     }
 
     /// Appends `Alive` to the control frame of every connected peer, if it is due.
-    pub(crate) fn send_alive(&mut self) {
-        if !core::mem::take(&mut self.liveness.beat_due) {
+    pub(crate) fn send_alive(&mut self, cx: &mut Context, map: &MapCopy) {
+        if !core::mem::take(&mut self.beat_due) {
             return;
         }
-        let boot = self.cx.config.boot;
-        for node in &self.map.nodes {
-            if *node != self.cx.config.id && !self.down.contains(node) {
-                self.cx
-                    .frames
-                    .push(*node, Lane::Control, &Item::Alive { boot });
+        let boot = cx.config.boot;
+        for node in map.nodes() {
+            if *node != cx.config.id && !self.is_down(*node) {
+                cx.frames.push(*node, Lane::Control, &Item::Alive { boot });
             }
         }
     }
 
-    /// Wakes the groups led by a node that is disconnected or considered dead.
-    pub(crate) fn leader_lost(&mut self, node: NodeId) {
-        if let Some(heard) = self.liveness.heard.get(&node).map(|heard| heard.at) {
-            self.wake_groups_led_by(node, heard);
+    /// Tells the Rafts of a node that is disconnected or considered dead, and wakes its groups.
+    pub(crate) fn mark_unreachable(
+        &self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        node: NodeId,
+    ) {
+        if let Some(peer) = self.heard.get(&node) {
+            wake_groups_led_by(cx, replicas, node, peer.at);
         }
+        let input = raft::Input::Unreachable(node);
+        replicas.input_where(cx, &input, |replica| replica.has_member(node));
     }
 
-    fn wake_groups_led_by(&mut self, node: NodeId, heard: Mono) {
-        let wake = raft::Input::Wake { heard };
-        self.replicas.input_where(&mut self.cx, &wake, |replica| {
-            replica.watched_leader == node
-        });
+    /// Every node of the cluster, in order of ids.
+    pub(crate) fn members(&self, map: &MapCopy) -> Vec<Member> {
+        let mut members = self.membership.members();
+        if map.get().is_some() {
+            members.retain(|member| map.nodes().contains(&member.node));
+        }
+        for node in map.nodes() {
+            if !members.iter().any(|member| member.node == *node) {
+                members.push(Member {
+                    node: *node,
+                    state: MemberState::Unknown,
+                    incarnation: 0,
+                    metadata: Bytes::new(),
+                });
+            }
+        }
+        members.sort_by_key(|member| member.node);
+        members
     }
+}
 
-    /// A node restarted: groups that it led need a leader, and sleeping groups led here must wake
-    /// before it campaigns in them.
-    fn wake_groups_with(&mut self, node: NodeId) {
-        let wake = raft::Input::Wake { heard: self.cx.now };
-        self.replicas.input_where(&mut self.cx, &wake, |replica| {
-            let is_led_here = replica.asleep && replica.leads() && replica.has_member(node);
-            replica.watched_leader == node || is_led_here
-        });
-    }
+/// How long a node may be silent before the groups that it leads are woken. Their election timeouts
+/// then count from its last message, so sleep delays no election.
+const fn silence_timeout(options: &RaftOptions) -> core::time::Duration {
+    options.election_timeout_min
+}
+
+/// Wakes the groups that sleep under `node`, whose last message came at `heard`.
+pub(crate) fn wake_groups_led_by(
+    cx: &mut Context,
+    replicas: &mut LocalReplicas,
+    node: NodeId,
+    heard: Mono,
+) {
+    let wake = raft::Input::Wake { heard };
+    replicas.input_where(cx, &wake, |replica| replica.watched_leader == node);
+}
+
+/// A node restarted: groups that it led need a leader, and sleeping groups led here must wake
+/// before it campaigns in them.
+fn wake_groups_with(cx: &mut Context, replicas: &mut LocalReplicas, node: NodeId) {
+    let wake = raft::Input::Wake { heard: cx.now };
+    replicas.input_where(cx, &wake, |replica| {
+        let is_led_here = replica.asleep && replica.leads() && replica.has_member(node);
+        replica.watched_leader == node || is_led_here
+    });
 }

@@ -5,13 +5,6 @@
 //! exchange the revisions of their copies, and the node with the newer copy sends it. So every node
 //! knows the members and the places of the replicas without asking a quorum. Its copy may be a
 //! moment behind.
-//!
-//! | file | concern |
-//! |---|---|
-//! | `changes` | changes the map by compare-and-set |
-//! | `planner` | the leader of the map's group replaces missing nodes and rebalances |
-//! | `survey` | collects the current members of all groups |
-//! | `placing` | leaders of groups move replicas to the nodes in the map |
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -20,88 +13,158 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use bytes::Bytes;
-use norikv_placement::{ClusterMap, NodeEntry};
-use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId};
+use norikv_placement::ClusterMap;
+use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
-use super::changes::placing::Placing;
-use super::map_tasks::{MapGoal, MapTasks, Requester};
-use super::planner::{PlanCache, Planner};
+use super::context::Context;
+use super::founding::Founding;
 use crate::mismatch::Ids;
-use crate::node::Node;
 use crate::wire::Item;
-use crate::{Answer, Event, Failure, KnownAccess, Lane, MapStatus, NodeConfig, Output};
+use crate::{Answer, Event, Failure, KnownAccess, Lane, NodeConfig, Output};
 
-/// This node's copy of the map, and its work on the map.
+/// This node's copy of the map, and the revisions of its peers' copies.
 #[derive(Debug)]
 pub(crate) struct MapCopy {
-    pub(crate) map: Option<Box<ClusterMap>>,
+    map: Option<Box<ClusterMap>>,
     /// The members of the cluster; without a map, its initial nodes.
-    pub(crate) nodes: Vec<NodeId>,
+    nodes: Vec<NodeId>,
     /// The revisions that connected peers have.
     known: BTreeMap<NodeId, Option<u64>>,
-    /// When to run [`Node::poll_map`] next; `None` while the cluster has no map.
+    /// When the regular work on the map is due; `None` while the cluster has no map.
     poll_at: Option<Mono>,
-    /// The applied index of the map's group when the map was last looked up here.
-    pub(crate) seen: LogIndex,
     /// This node was removed from the cluster: it refuses all calls.
-    pub(crate) dismissed: bool,
-    /// A survey has shown that only groups whose plan has this node list it as a member.
-    pub(crate) is_only_where_planned: bool,
-    pub(crate) tasks: MapTasks,
-    pub(crate) planner: Planner,
-    pub(crate) placing: Placing,
+    is_dismissed: bool,
 }
 
 impl MapCopy {
     pub(crate) fn new(config: &NodeConfig, now: Mono) -> Self {
-        let mut copy = Self {
-            map: None,
-            nodes: config.nodes.clone(),
+        Self {
+            map: config.map.clone().map(Box::new),
+            nodes: config
+                .map
+                .as_ref()
+                .map_or_else(|| config.nodes.clone(), nodes_of),
             known: BTreeMap::new(),
             poll_at: config.directory.has_map().then_some(now),
-            seen: LogIndex(0),
-            dismissed: false,
-            is_only_where_planned: false,
-            tasks: MapTasks::default(),
-            planner: Planner::default(),
-            placing: Placing::default(),
-        };
-        copy.put(config.map.clone().map(Box::new));
-        copy
-    }
-
-    pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
-        self.poll_at
-    }
-
-    fn put(&mut self, map: Option<Box<ClusterMap>>) {
-        if let Some(map) = &map {
-            self.nodes = map.members.iter().map(|member| member.node).collect();
+            is_dismissed: false,
         }
-        self.map = map;
-        self.is_only_where_planned = false;
-        self.planner.cache = PlanCache::default();
     }
 
-    fn revision(&self) -> Option<u64> {
-        self.map.as_ref().map(|map| map.revision)
+    /// Replaces the copy if `map` is newer. Returns whether it is.
+    pub(crate) fn adopt(&mut self, cx: &mut Context, map: ClusterMap) -> bool {
+        if self.revision() >= Some(map.revision) {
+            return false;
+        }
+        cx.outbox.push_back(Output::Map(Box::new(map.clone())));
+        self.nodes = nodes_of(&map);
+        self.map = Some(Box::new(map));
+        self.poll_soon(cx.now);
+        true
     }
-}
 
-impl Node {
-    /// The newest map of the cluster that this node knows.
-    #[must_use]
-    pub fn map(&self) -> Option<&ClusterMap> {
-        self.map.map.as_deref()
+    /// Decodes the map that a peer sent, and notes its revision.
+    pub(crate) fn receive(
+        &mut self,
+        cx: &mut Context,
+        from: NodeId,
+        bytes: &[u8],
+    ) -> Option<ClusterMap> {
+        match ClusterMap::try_decode(bytes) {
+            Ok(map) => {
+                self.known.insert(from, Some(map.revision));
+                Some(map)
+            }
+            Err(error) => {
+                let (group, detail) = (GroupId::MAP, format!("{error}"));
+                cx.emit_event(Event::Misuse {
+                    group,
+                    from,
+                    detail,
+                });
+                None
+            }
+        }
     }
 
-    /// The clients' access rules. Once the node has a map, they change only with [`Output::Map`].
-    #[must_use]
-    pub fn access(&self) -> KnownAccess {
-        match (self.map(), &self.cx.config.access) {
+    /// Schedules the next poll. Returns whether the regular work on the map is due now.
+    pub(crate) fn start_poll(&mut self, cx: &mut Context) -> bool {
+        if self.poll_at.is_none_or(|at| cx.now < at) {
+            return false;
+        }
+        if !cx.config.directory.has_map() {
+            self.stop_polling();
+            return false;
+        }
+        self.poll_at = Some(cx.now + POLL_INTERVAL);
+        if self.map.is_none() {
+            // A connected member answers with its map.
+            for peer in self.known.keys() {
+                self.send_revision(cx, *peer);
+            }
+        }
+        true
+    }
+
+    pub(crate) const fn poll_soon(&mut self, now: Mono) {
+        self.poll_at = Some(now);
+    }
+
+    pub(crate) const fn stop_polling(&mut self) {
+        self.poll_at = None;
+    }
+
+    /// Dismisses this node if the map says that it was removed. Returns whether that is news.
+    pub(crate) fn check_dismissal(&mut self, cx: &mut Context) -> bool {
+        let own = cx.config.id;
+        // A map from before this node's invitation has no entry for it either.
+        let is_removed = |map: &ClusterMap| map.member(own).is_none() && map.was_removed(own);
+        let is_news = !self.is_dismissed && self.get().is_some_and(is_removed);
+        if is_news {
+            self.is_dismissed = true;
+            cx.emit_event(Event::Dismissed);
+        }
+        is_news
+    }
+
+    pub(crate) fn get(&self) -> Option<&ClusterMap> {
+        self.map.as_deref()
+    }
+
+    /// The members of the cluster; without a map, its initial nodes.
+    pub(crate) fn nodes(&self) -> &[NodeId] {
+        &self.nodes
+    }
+
+    /// The members that have neither sent a revision nor been accepted by `founding`.
+    pub(crate) fn unconnected(&self, cx: &Context, founding: &Founding) -> Vec<NodeId> {
+        let others = self
+            .nodes
+            .iter()
+            .copied()
+            .filter(|node| *node != cx.config.id);
+        others
+            .filter(|node| !self.known.contains_key(node) && !founding.accepts(*node))
+            .collect()
+    }
+
+    /// The cluster version, which every member supports, as far as this node knows.
+    pub(crate) fn version(&self) -> u16 {
+        self.get().map_or(1, |map| map.version)
+    }
+
+    /// The nodes that should hold a group. The first of them should lead it.
+    pub(crate) fn plan_of<'a>(&'a self, cx: &'a Context, group: GroupId) -> &'a [NodeId] {
+        match self.get() {
+            Some(map) => map.replicas(group),
+            None => cx.router.replicas(group),
+        }
+    }
+
+    /// The clients' access rules.
+    pub(crate) fn access(&self, cx: &Context, founding: &Founding) -> KnownAccess {
+        match (self.get(), &cx.config.access) {
             (Some(map), _) => KnownAccess::Map(map.access.clone()),
-            (None, Some(initial)) if self.founding.precedes_map(&self.cx.config.directory) => {
+            (None, Some(initial)) if founding.precedes_map(&cx.config.directory) => {
                 KnownAccess::Founding(initial.clone())
             }
             // A map may exist, and may have revoked the initial rules.
@@ -109,241 +172,108 @@ impl Node {
         }
     }
 
-    /// The cluster version, which every member supports, as far as this node knows.
-    pub(crate) fn version(&self) -> u16 {
-        self.map().map_or(1, |map| map.version)
+    pub(crate) const fn is_dismissed(&self) -> bool {
+        self.is_dismissed
     }
 
-    /// The nodes that should hold a group. The first of them should lead it.
-    pub(crate) fn plan_of(&self, group: GroupId) -> &[NodeId] {
-        match self.map() {
-            Some(map) => map.replicas(group),
-            None => self.cx.router.replicas(group),
-        }
+    pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
+        self.poll_at
     }
 
-    pub(crate) const fn poll_map_soon(&mut self) {
-        self.map.poll_at = Some(self.cx.now);
-    }
-
-    /// Does the regular work on the map.
-    pub(crate) fn poll_map(&mut self) {
-        if self.map.poll_at.is_none_or(|at| self.cx.now < at) {
-            return;
-        }
-        if !self.cx.config.directory.has_map() {
-            self.map.poll_at = None;
-            return;
-        }
-        self.map.poll_at = Some(self.cx.now + POLL_INTERVAL);
-        if self.map().is_none() {
-            // A connected member answers with its map.
-            let peers: Vec<NodeId> = self.map.known.keys().copied().collect();
-            peers.into_iter().for_each(|peer| self.send_revision(peer));
-        }
-        self.look_up_map();
-        self.note_gone();
-        self.update_own_entry();
-        if self.map.dismissed {
-            self.map.poll_at = None;
-            return;
-        }
-        if self.leads_map() {
-            self.broadcast_map();
-            self.plan_map();
-        }
-        if self.map().is_some() && self.may_be_leaving_groups() && self.is_regaining_votes() {
-            self.start_survey();
-        }
-        self.place_all();
-    }
-
-    pub(crate) fn leads_map(&self) -> bool {
-        self.replicas.led(GroupId::MAP).is_some()
-    }
-
-    /// Reads the map from the local replica if that has applied new entries.
-    fn look_up_map(&mut self) {
-        let Some(own) = self.replicas.get(GroupId::MAP) else {
-            return;
-        };
-        if own.applied.index != self.map.seen {
-            self.map.seen = own.applied.index;
-            self.start_map_task(
-                MapGoal::Look,
-                Requester::Internal,
-                self.cx.now + MAP_TIMEOUT,
-            );
-        }
-    }
-
-    /// Updates this node's map entry: the node may be new, or have another directory or address.
-    fn update_own_entry(&mut self) {
-        let Some(map) = self.map() else { return };
-        let own = self.cx.config.id;
-        let Some(known) = map.member(own) else {
-            // A map from before this node's invitation has no entry for it either, so check whether
-            // the node was removed.
-            if map.was_removed(own) && !core::mem::replace(&mut self.map.dismissed, true) {
-                self.cx.emit_event(Event::Dismissed);
-                self.fail_all();
-            }
-            return;
-        };
-        // The new id ends the wait of a node that lost its disk: see `readiness`.
-        let directory = if self.is_regaining_votes() {
-            known.directory
-        } else {
-            self.cx.config.directory.id.0
-        };
-        let entry = NodeEntry {
-            node: own,
-            role: known.role,
-            directory,
-            ..self.cx.config.entry.clone()
-        };
-        let invited = matches!(known.role, norikv_placement::NodeRole::Invited { .. });
-        if invited || entry != *known {
-            let change = norikv_placement::MapChange::Introduce(entry);
-            self.start_map_task_once(MapGoal::Change(change));
-        }
-    }
-
-    /// Replaces the copy here if `map` is newer.
-    pub(crate) fn learn_map(&mut self, map: ClusterMap) {
-        if self.map.revision() >= Some(map.revision) {
-            return;
-        }
-        let revision = map.revision;
-        self.cx.outbox.push_back(Output::Map(Box::new(map.clone())));
-        self.map.put(Some(Box::new(map)));
-        let nodes = self.map.nodes.clone();
-        let own = self.cx.config.id;
-        for node in nodes.iter().filter(|node| **node != own) {
-            if !self.map.known.contains_key(node) && !self.accepts_peer(*node) {
-                self.down.insert(*node);
-            }
-        }
-        self.membership.meet(self.cx.now, &nodes);
-        self.drain_membership();
-        self.cx.emit_event(Event::MapLearnt { revision });
-        self.poll_map_soon();
-        self.resume_all_parked();
+    fn revision(&self) -> Option<u64> {
+        self.get().map(|map| map.revision)
     }
 
     /// Sends the revision of the local copy to a newly connected peer that supports maps.
-    pub(crate) fn map_peer_up(&mut self, peer: NodeId) {
-        if self.cx.config.version_max > 1 && self.founding.understands_maps(peer) {
-            self.map.known.insert(peer, None);
-            if self.map().is_some() {
-                self.send_revision(peer);
+    pub(crate) fn peer_up(&mut self, cx: &mut Context, founding: &Founding, peer: NodeId) {
+        if cx.config.version_max > 1 && founding.understands_maps(peer) {
+            self.known.insert(peer, None);
+            if self.get().is_some() {
+                self.send_revision(cx, peer);
             }
         }
     }
 
-    pub(crate) fn map_peer_down(&mut self, peer: NodeId) {
-        self.map.known.remove(&peer);
+    pub(crate) fn peer_down(&mut self, peer: NodeId) {
+        self.known.remove(&peer);
     }
 
-    fn send_revision(&mut self, to: NodeId) {
-        let revision = self.map.revision();
+    pub(crate) fn send_revision(&self, cx: &mut Context, to: NodeId) {
+        let revision = self.revision();
         let item = Item::MapRevision { revision };
-        self.cx.frames.push(to, Lane::Control, &item);
+        cx.frames.push(to, Lane::Control, &item);
     }
 
     /// Sends the map to a peer with an older revision, or asks a peer with a newer one for its map.
-    pub(crate) fn handle_map_revision(&mut self, from: NodeId, revision: Option<u64>) {
-        self.map.known.insert(from, revision);
-        let own = self.map.revision();
+    pub(crate) fn handle_revision(
+        &mut self,
+        cx: &mut Context,
+        from: NodeId,
+        revision: Option<u64>,
+    ) {
+        self.known.insert(from, revision);
+        let own = self.revision();
         if own > revision {
-            self.send_map(from);
+            self.send(cx, from);
         } else if own < revision {
-            self.send_revision(from);
-        }
-    }
-
-    /// A peer sends its map.
-    pub(crate) fn handle_map(&mut self, from: NodeId, bytes: &Bytes) {
-        match ClusterMap::try_decode(bytes) {
-            Ok(map) => {
-                self.map.known.insert(from, Some(map.revision));
-                self.learn_map(map);
-                self.send_revision(from);
-            }
-            Err(error) => self.cx.emit_event(Event::Misuse {
-                group: GroupId::MAP,
-                from,
-                detail: format!("{error}"),
-            }),
+            self.send_revision(cx, from);
         }
     }
 
     /// Sends the map to every peer that is behind.
-    pub(crate) fn broadcast_map(&mut self) {
-        let own = self.map.revision();
-        let known = self.map.known.iter();
-        let behind = known.filter(|(_, revision)| **revision < own);
-        let behind: Vec<NodeId> = behind.map(|(peer, _)| *peer).collect();
-        for peer in behind {
-            self.send_map(peer);
+    pub(crate) fn broadcast(&self, cx: &mut Context) {
+        for (peer, revision) in &self.known {
+            if *revision < self.revision() {
+                self.send(cx, *peer);
+            }
         }
     }
 
-    fn send_map(&mut self, to: NodeId) {
-        if let Some(map) = self.map() {
+    fn send(&self, cx: &mut Context, to: NodeId) {
+        if let Some(map) = self.get() {
             let bytes = map.encode().into();
-            self.cx.frames.push(to, Lane::Control, &Item::Map { bytes });
+            cx.frames.push(to, Lane::Control, &Item::Map { bytes });
         }
     }
 
     /// Answers a request for the map.
-    pub(crate) fn map_answer(&self) -> Result<Answer, Failure> {
-        match self.map() {
+    pub(crate) fn answer(&self, cx: &Context, founding: &Founding) -> Result<Answer, Failure> {
+        match self.get() {
             Some(map) => Ok(Answer::Map(Box::new(map.clone()))),
-            None => Err(self.no_map()),
+            None => Err(no_map(cx, founding)),
         }
     }
+}
 
-    /// Why there is no map.
-    pub(crate) fn no_map(&self) -> Failure {
-        let lacking =
-            self.cx.config.nodes.iter().filter(|node| {
-                **node != self.cx.config.id && !self.founding.understands_maps(**node)
-            });
-        let lacking: Vec<NodeId> = lacking.copied().collect();
-        let message = match lacking.as_slice() {
-            _ if self.cx.config.directory.has_map() => {
-                format!(
-                    "{} has not learnt the cluster's map yet; ask again in a moment",
-                    self.cx.config.id
-                )
-            }
-            [] => String::from("the cluster's map is being made; ask again in a moment"),
-            nodes => {
-                let nodes = Ids(nodes);
-                format!(
-                    "the cluster has no map: it is made once nodes {nodes} run this release, too; start or upgrade them"
-                )
-            }
-        };
-        Failure::refused(ErrorKind::NoLeader, message)
-    }
+/// Why there is no map.
+pub(crate) fn no_map(cx: &Context, founding: &Founding) -> Failure {
+    let lacking = cx
+        .config
+        .nodes
+        .iter()
+        .filter(|node| **node != cx.config.id && !founding.understands_maps(**node));
+    let lacking: Vec<NodeId> = lacking.copied().collect();
+    let message = match lacking.as_slice() {
+        _ if cx.config.directory.has_map() => {
+            format!(
+                "{} has not learnt the cluster's map yet; ask again in a moment",
+                cx.config.id
+            )
+        }
+        [] => String::from("the cluster's map is being made; ask again in a moment"),
+        nodes => {
+            let nodes = Ids(nodes);
+            format!(
+                "the cluster has no map: it is made once nodes {nodes} run this release, too; start or upgrade them"
+            )
+        }
+    };
+    Failure::refused(ErrorKind::NoLeader, message)
+}
 
-    pub(crate) fn map_status(&self) -> Option<MapStatus> {
-        let map = self.map()?;
-        Some(MapStatus {
-            revision: map.revision,
-            version: map.version,
-            awaited: self.awaited_by_planner(map),
-            removed: self.map.dismissed,
-            group: self.group_status(GroupId::MAP),
-        })
-    }
+fn nodes_of(map: &ClusterMap) -> Vec<NodeId> {
+    map.members.iter().map(|member| member.node).collect()
 }
 
 /// How often a node checks for work on the map.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The timeout of the node's own reads and changes of the map.
-pub(crate) const MAP_TIMEOUT: Duration = Duration::from_secs(5);
-/// The key that holds the map, in the map's group.
-pub(crate) const MAP_KEY: &[u8] = b"map";

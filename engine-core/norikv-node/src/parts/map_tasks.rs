@@ -6,6 +6,7 @@
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
+use core::time::Duration;
 
 use bytes::Bytes;
 use norikv_placement::{ClusterMap, MapChange};
@@ -13,7 +14,7 @@ use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, Version};
 
 use super::context::metrics::CallKind;
 use super::ids::MapTaskId;
-use super::map::{MAP_KEY, MAP_TIMEOUT};
+use super::map;
 use super::requests::pending::Client;
 use crate::node::Node;
 use crate::wire::Work;
@@ -24,6 +25,8 @@ use crate::{Answer, Command, Consistency, Expect, Failure, Operation, RequestId}
 pub(crate) struct MapTasks {
     next: u64,
     by_id: BTreeMap<MapTaskId, MapTask>,
+    /// The applied index of the map's group when the map was last looked up here.
+    pub(crate) seen: LogIndex,
 }
 
 #[derive(Debug)]
@@ -65,7 +68,7 @@ impl Node {
     /// Starts a client's change of the map.
     pub(crate) fn change_map(&mut self, request: RequestId, change: MapChange, deadline: Mono) {
         if !self.cx.config.directory.has_map() {
-            let failure = self.no_map();
+            let failure = map::no_map(&self.cx, &self.founding);
             return self
                 .cx
                 .reply_to_host(request, CallKind::Admin, self.cx.now, Err(failure));
@@ -101,14 +104,14 @@ impl Node {
 
     /// Begins a task of the node itself, unless the same one is under way.
     pub(crate) fn start_map_task_once(&mut self, goal: MapGoal) {
-        let mut tasks = self.map.tasks.by_id.values();
+        let mut tasks = self.map_tasks.by_id.values();
         if !tasks.any(|task| task.goal == goal && matches!(task.requester, Requester::Internal)) {
             self.start_map_task(goal, Requester::Internal, self.cx.now + MAP_TIMEOUT);
         }
     }
 
     pub(crate) fn start_map_task(&mut self, goal: MapGoal, requester: Requester, deadline: Mono) {
-        let tasks = &mut self.map.tasks;
+        let tasks = &mut self.map_tasks;
         tasks.next += 1;
         let id = MapTaskId(tasks.next);
         let task = MapTask {
@@ -124,14 +127,14 @@ impl Node {
     }
 
     fn read_map(&mut self, id: MapTaskId) {
-        let Some(task) = self.map.tasks.by_id.get_mut(&id) else {
+        let Some(task) = self.map_tasks.by_id.get_mut(&id) else {
             return;
         };
         task.proposed = None;
         let deadline = task.deadline;
         let consistency = match task.goal {
             // A replica that replays its log passes through old maps, whose access rules are revoked.
-            MapGoal::Look if self.map.map.is_some() => Consistency::StaleOk,
+            MapGoal::Look if self.map.get().is_some() => Consistency::StaleOk,
             _ => Consistency::Linearizable,
         };
         let key = Bytes::from_static(MAP_KEY);
@@ -141,7 +144,7 @@ impl Node {
 
     /// The map's group answered.
     pub(crate) fn handle_map_answer(&mut self, id: MapTaskId, result: Result<Answer, Failure>) {
-        let Some(task) = self.map.tasks.by_id.get_mut(&id) else {
+        let Some(task) = self.map_tasks.by_id.get_mut(&id) else {
             return;
         };
         match (result, task.proposed.take()) {
@@ -154,14 +157,14 @@ impl Node {
                     let map = map.clone();
                     self.propose_map(id, map, Expect::Absent);
                 } else if let (MapGoal::Change(MapChange::GiveUp(_)), Some(copy)) =
-                    (&task.goal, self.map.map.as_deref())
+                    (&task.goal, self.map.get())
                 {
                     // The map's group lost every replica and is empty now. This node's copy becomes
                     // the map.
                     let copy = copy.clone();
                     self.apply_map_goal(id, &copy, Expect::Absent);
                 } else {
-                    let failure = self.no_map();
+                    let failure = map::no_map(&self.cx, &self.founding);
                     self.end_map_task(id, Err(failure));
                 }
             }
@@ -192,7 +195,7 @@ impl Node {
 
     /// Applies the task's change to `map`, and stores the result if `map` is still the newest one.
     fn apply_map_goal(&mut self, id: MapTaskId, map: &ClusterMap, expect: Expect) {
-        let Some(task) = self.map.tasks.by_id.get(&id) else {
+        let Some(task) = self.map_tasks.by_id.get(&id) else {
             return;
         };
         let next = match &task.goal {
@@ -214,7 +217,7 @@ impl Node {
 
     fn propose_map(&mut self, id: MapTaskId, map: Box<ClusterMap>, expect: Expect) {
         let boot = self.cx.config.boot;
-        let Some(task) = self.map.tasks.by_id.get_mut(&id) else {
+        let Some(task) = self.map_tasks.by_id.get_mut(&id) else {
             return;
         };
         task.attempts += 1;
@@ -237,13 +240,13 @@ impl Node {
     }
 
     fn end_map_task(&mut self, id: MapTaskId, result: Result<ClusterMap, Failure>) {
-        let Some(task) = self.map.tasks.by_id.remove(&id) else {
+        let Some(task) = self.map_tasks.by_id.remove(&id) else {
             return;
         };
         match &result {
             Ok(map) => self.learn_map(map.clone()),
             // Make the next poll read the map again.
-            Err(_) if task.goal == MapGoal::Look => self.map.seen = LogIndex(0),
+            Err(_) if task.goal == MapGoal::Look => self.map_tasks.seen = LogIndex(0),
             Err(_) => {}
         }
         if let MapGoal::Change(
@@ -251,7 +254,7 @@ impl Node {
         ) = task.goal
         {
             // Tell the peers now: until then they refuse a new token and accept a revoked one.
-            self.broadcast_map();
+            self.map.broadcast(&mut self.cx);
         }
         match (task.requester, result) {
             (Requester::Internal, _) => {}
@@ -271,3 +274,8 @@ impl Node {
         }
     }
 }
+
+/// The timeout of the node's own reads and changes of the map.
+pub(crate) const MAP_TIMEOUT: Duration = Duration::from_secs(5);
+/// The key that holds the map, in the map's group.
+const MAP_KEY: &[u8] = b"map";

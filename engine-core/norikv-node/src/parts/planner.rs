@@ -13,8 +13,7 @@ use norikv_placement::{ClusterMap, NodeRole};
 use norikv_types::{GroupId, Mono, NodeId};
 
 use self::survey::Survey;
-use super::map::MAP_TIMEOUT;
-use super::map_tasks::{MapGoal, Requester};
+use super::map_tasks::{MAP_TIMEOUT, MapGoal, Requester};
 use crate::MemberState;
 use crate::config::VERSION;
 use crate::node::Node;
@@ -28,6 +27,8 @@ pub(crate) struct Planner {
     pub(crate) empty: BTreeSet<NodeId>,
     pub(crate) survey: Survey,
     pub(crate) cache: PlanCache,
+    /// A survey has shown that only groups whose plan has this node list it as a member.
+    pub(crate) is_only_where_planned: bool,
 }
 
 /// Remembers that the current map needs no moves. Planning a thousand groups takes tens of
@@ -49,28 +50,31 @@ impl PlanCache {
     }
 }
 
+impl Planner {
+    /// Drops the conclusions about the previous map.
+    pub(crate) fn map_changed(&mut self) {
+        self.cache = PlanCache::default();
+        self.is_only_where_planned = false;
+    }
+}
+
 impl Node {
     /// Updates the set of members that SWIM considers gone.
     pub(crate) fn note_gone(&mut self) {
-        let members = self.membership.members();
-        let there = |node: &NodeId| {
-            let mut members = members.iter();
-            let member = members.find(|member| member.node == *node);
-            member.is_some_and(|member| {
-                matches!(member.state, MemberState::Alive | MemberState::Suspect)
-            })
-        };
+        let present = self
+            .liveness
+            .nodes_in(&[MemberState::Alive, MemberState::Suspect]);
         let (own, now) = (self.cx.config.id, self.cx.now);
-        let gone = self.map.nodes.iter();
-        let gone = gone.filter(|node| **node != own && !there(node));
-        let before = core::mem::take(&mut self.map.planner.gone);
+        let gone = self.map.nodes().iter();
+        let gone = gone.filter(|node| **node != own && !present.contains(node));
+        let before = core::mem::take(&mut self.planner.gone);
         let since = |node: &NodeId| (*node, before.get(node).copied().unwrap_or(now));
-        self.map.planner.gone = gone.map(since).collect();
+        self.planner.gone = gone.map(since).collect();
     }
 
     /// Changes the map if it is not as planned.
     pub(crate) fn plan_map(&mut self) {
-        let Some(map) = self.map() else {
+        let Some(map) = self.map.get() else {
             return self.start_survey();
         };
         let leaving = |member: &norikv_placement::NodeEntry| member.role == NodeRole::Leaving;
@@ -85,8 +89,8 @@ impl Node {
 
     /// Whether [`planned`](Self::planned) would leave this node's map as it is.
     fn is_as_planned(&mut self) -> bool {
-        let mut cache = core::mem::take(&mut self.map.planner.cache);
-        let is_as_planned = self.map().is_some_and(|map| {
+        let mut cache = core::mem::take(&mut self.planner.cache);
+        let is_as_planned = self.map.get().is_some_and(|map| {
             let is_placed = || self.planned(map) == *map;
             if self.pruned(map) == *map && self.awaited_by_planner(map).is_empty() {
                 cache.holds(self.away(map), is_placed)
@@ -94,14 +98,14 @@ impl Node {
                 is_placed()
             }
         });
-        self.map.planner.cache = cache;
+        self.planner.cache = cache;
         is_as_planned
     }
 
     /// The map without expired and dismissed entries, and with the version that all members
     /// support.
     fn pruned(&self, map: &ClusterMap) -> ClusterMap {
-        let mut next = map.expire(self.cx.wall()).dismiss(&self.map.planner.empty);
+        let mut next = map.expire(self.cx.wall()).dismiss(&self.planner.empty);
         next.version = next.version.max(self.common_version(map));
         next
     }
@@ -148,7 +152,7 @@ impl Node {
             let member = map.member(*node);
             member.is_some_and(|member| member.role == NodeRole::Active)
         };
-        let gone = self.map.planner.gone.keys();
+        let gone = self.planner.gone.keys();
         gone.copied()
             .filter(|node| active(node) && map.places_on(*node))
             .collect()
@@ -157,7 +161,7 @@ impl Node {
     /// Missing members that must get no replica: they hold none, or have been gone for too long.
     fn away(&self, map: &ClusterMap) -> BTreeSet<NodeId> {
         let missing_with_replicas = self.missing_with_replicas(map);
-        let gone = self.map.planner.gone.iter();
+        let gone = self.planner.gone.iter();
         let away = gone.filter(|(node, since)| {
             let long = self.cx.now.since(**since) >= self.cx.config.replace_after;
             long || !missing_with_replicas.contains(node)
@@ -167,11 +171,11 @@ impl Node {
 
     /// Uses a complete survey: `held` has the members of every group.
     pub(crate) fn finish_survey(&mut self, held: &BTreeMap<GroupId, Vec<NodeId>>) {
-        match self.map() {
+        match self.map.get() {
             Some(map) => {
                 let members = map.members.iter().map(|member| member.node);
                 let holds = |node: &NodeId| held.values().any(|nodes| nodes.contains(node));
-                self.map.planner.empty = members.filter(|node| !holds(node)).collect();
+                self.planner.empty = members.filter(|node| !holds(node)).collect();
                 self.start_map_task_once(MapGoal::Plan);
             }
             None => {

@@ -21,7 +21,8 @@ impl Node {
     /// in doubt. A node that lost its disk must also vote again in every group of its plan.
     #[must_use]
     pub fn ready(&self) -> bool {
-        let takes_part = self.halted.is_none() && !self.cx.is_undecided() && !self.map.dismissed;
+        let takes_part =
+            self.halted.is_none() && !self.cx.is_undecided() && !self.map.is_dismissed();
         let mut replicas = self.replicas.iter();
         takes_part
             && !self.is_regaining_votes()
@@ -32,7 +33,7 @@ impl Node {
     /// was lost with its disk.
     pub(crate) fn is_regaining_votes(&self) -> bool {
         let (own, directory) = (self.cx.config.id, &self.cx.config.directory);
-        let entry = self.map().and_then(|map| map.member(own));
+        let entry = self.map.get().and_then(|map| map.member(own));
         let is_recorded = entry.map_or(0, |entry| entry.directory) == directory.id.0;
         let is_invited = entry.is_some_and(|entry| matches!(entry.role, NodeRole::Invited { .. }));
         if directory.standing != FoundingRole::Joined || is_recorded || is_invited {
@@ -40,14 +41,14 @@ impl Node {
         }
         // The initial placement is the plan only for the initial nodes of a cluster without a map.
         let lacks_plan = directory.has_map() || !self.cx.config.nodes.contains(&own);
-        if self.map().is_none() && lacks_plan {
+        if self.map.get().is_none() && lacks_plan {
             return true;
         }
         let groups = self
             .cx
             .all_groups()
             .filter(|group| self.cx.has_group(*group));
-        let mut planned = groups.filter(|group| self.plan_of(*group).contains(&own));
+        let mut planned = groups.filter(|group| self.map.plan_of(&self.cx, *group).contains(&own));
         let lacks_vote = planned.any(|group| {
             let replica = self.replicas.get(group);
             replica.is_none_or(|replica| !replica.votes(own))
@@ -58,9 +59,14 @@ impl Node {
     /// Whether a group may still list this node although its plan does not, as during a drain. Such
     /// a group removes this node in the change that promotes its successor.
     pub(crate) fn may_be_leaving_groups(&self) -> bool {
-        let is_unplanned = |group| !self.plan_of(group).contains(&self.cx.config.id);
-        self.map().is_some()
-            && !self.map.is_only_where_planned
+        let is_unplanned = |group| {
+            !self
+                .map
+                .plan_of(&self.cx, group)
+                .contains(&self.cx.config.id)
+        };
+        self.map.get().is_some()
+            && !self.planner.is_only_where_planned
             && self.cx.all_groups().any(is_unplanned)
     }
 }

@@ -45,7 +45,7 @@ impl Node {
         empty: bool,
     ) -> Result<(), Failure> {
         let own = self.cx.config.id;
-        if self.map().is_none() {
+        if self.map.get().is_none() {
             let message = format!(
                 "{own} knows no map of the cluster, and a cluster without one cannot go on without a majority; restore a backup"
             );
@@ -115,13 +115,8 @@ impl Node {
     }
 
     fn check_gone(&self, gone: &[NodeId]) -> Result<(), Failure> {
-        let members = self.membership.members();
-        let answers = |node: &NodeId| {
-            let mut members = members.iter();
-            let alive =
-                members.any(|member| member.node == *node && member.state == MemberState::Alive);
-            alive || *node == self.cx.config.id
-        };
+        let alive = self.liveness.nodes_in(&[MemberState::Alive]);
+        let answers = |node: &NodeId| alive.contains(node) || *node == self.cx.config.id;
         let Some(node) = gone.iter().find(|node| answers(node)) else {
             return Ok(());
         };

@@ -2,12 +2,11 @@
 
 use alloc::vec::Vec;
 
-use bytes::Bytes;
 use norikv_types::{GroupId, NodeId};
 
 use super::replicas::LocalReplica;
 use crate::node::Node;
-use crate::{GroupStatus, Member, MemberState, NodeConfig, NodeStatus, ReplicaStatus};
+use crate::{GroupStatus, NodeConfig, NodeStatus, ReplicaStatus};
 
 impl Node {
     /// Whether it has a replica of a group.
@@ -29,7 +28,7 @@ impl Node {
             halted: self.halted.is_some(),
             calls: u32::try_from(self.requests.len()).unwrap_or(u32::MAX),
             groups,
-            members: self.members(),
+            members: self.liveness.members(&self.map),
             map: self.map_status(),
             stored_bytes: 0,
         }
@@ -50,7 +49,7 @@ impl Node {
         let replica = self.replicas.get(group);
         match replica.and_then(|replica| replica.raft.configuration()) {
             Some(configuration) => configuration.members(),
-            None => self.plan_of(group).to_vec(),
+            None => self.map.plan_of(&self.cx, group).to_vec(),
         }
     }
 
@@ -58,26 +57,6 @@ impl Node {
     #[must_use]
     pub const fn config(&self) -> &NodeConfig {
         &self.cx.config
-    }
-
-    /// Every node of the cluster, in order of ids.
-    pub(crate) fn members(&self) -> Vec<Member> {
-        let mut members = self.membership.members();
-        if self.map().is_some() {
-            members.retain(|member| self.map.nodes.contains(&member.node));
-        }
-        for node in &self.map.nodes {
-            if !members.iter().any(|member| member.node == *node) {
-                members.push(Member {
-                    node: *node,
-                    state: MemberState::Unknown,
-                    incarnation: 0,
-                    metadata: Bytes::new(),
-                });
-            }
-        }
-        members.sort_by_key(|member| member.node);
-        members
     }
 }
 

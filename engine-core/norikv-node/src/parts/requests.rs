@@ -8,7 +8,6 @@ pub(crate) mod pending;
 mod reads;
 pub(crate) mod relays;
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -49,7 +48,7 @@ impl Node {
             Call::Aged { .. } => unreachable!("a checked age is that of a write"),
             Call::Admin(admin) => self.handle_admin(request, admin, deadline),
             Call::Map => {
-                let map = self.map_answer();
+                let map = self.map.answer(&self.cx, &self.founding);
                 self.cx.reply_to_host(request, kind, self.cx.now, map);
             }
             Call::ChangeMap(change) => self.change_map(request, change, deadline),
@@ -174,7 +173,7 @@ impl Node {
         };
         let work = Work::Write {
             // Older members cannot read commands that carry an age.
-            command: command.encode_since(age_ms.filter(|_| self.version() >= AGES_SINCE)),
+            command: command.encode_since(age_ms.filter(|_| self.map.version() >= AGES_SINCE)),
             repeatable: command.idempotency.is_some(),
         };
         self.start_request(group, work, Client::Host(request, kind), deadline);
@@ -457,23 +456,21 @@ impl Node {
     /// last. If any replica will do, this node's id decides which one is asked first, so that not
     /// all nodes ask the same one.
     fn pick_replica(&self, group: GroupId, attempts: u32, any: bool) -> Option<NodeId> {
-        let up = |node: &NodeId| *node != self.cx.config.id && !self.down.contains(node);
+        let up = |node: &NodeId| *node != self.cx.config.id && !self.liveness.is_down(*node);
         let hint = if any { attempts == 1 } else { attempts < 2 };
         let speaks = |node: &NodeId| !self.liveness.is_silent(*node);
         let leader = self.replicas.leader_of(group);
         if hint && let Some(hint) = leader.filter(up).filter(speaks) {
             return Some(hint);
         }
-        let mut plan = self.plan_of(group).to_vec();
+        let mut plan = self.map.plan_of(&self.cx, group).to_vec();
         let first = self.cx.config.id.0.checked_rem(plan.len() as u64);
         if let Some(first) = first.filter(|_| any) {
             plan.rotate_left(usize::try_from(first).unwrap_or(0));
         }
-        let others = self.map.nodes.iter().filter(|node| !plan.contains(node));
+        let others = self.map.nodes().iter().filter(|node| !plan.contains(node));
         let reachable: Vec<NodeId> = plan.iter().chain(others).copied().filter(up).collect();
-        let members = self.membership.members().into_iter();
-        let alive = members.filter(|member| member.state == MemberState::Alive);
-        let alive: BTreeSet<NodeId> = alive.map(|member| member.node).collect();
+        let alive = self.liveness.nodes_in(&[MemberState::Alive]);
         let (heard, silent): (Vec<NodeId>, Vec<NodeId>) =
             (reachable.into_iter()).partition(|node| alive.contains(node) && speaks(node));
         let asked = usize::try_from(attempts).unwrap_or(0);

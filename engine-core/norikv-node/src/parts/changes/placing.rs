@@ -20,7 +20,7 @@ use crate::wire::Work;
 
 /// The moves and leadership transfers that this node has started.
 #[derive(Debug, Default)]
-pub(crate) struct Placing {
+pub(crate) struct Changes {
     groups: BTreeSet<GroupId>,
     /// Groups whose leadership this node has transferred, and when a transfer may be tried again.
     handed: BTreeMap<GroupId, Mono>,
@@ -31,20 +31,20 @@ pub(crate) struct Placing {
 impl Node {
     /// Hands all groups over to other nodes, now and whenever this node becomes their leader again.
     pub(crate) fn hand_over_all(&mut self) {
-        self.map.placing.leaves = true;
+        self.changes.leaves = true;
         self.place_all();
     }
 
     /// Hands a group over again if this node became its leader while it is about to stop.
     pub(crate) fn hand_over_if_leaving(&mut self, group: GroupId) {
-        if self.map.placing.leaves {
+        if self.changes.leaves {
             self.place(group);
         }
     }
 
     /// Starts to move the groups led here to their nodes in the map, a few at a time.
     pub(crate) fn place_all(&mut self) {
-        if self.map().is_none() {
+        if self.map.get().is_none() {
             return;
         }
         for group in self.replicas.groups_where(LocalReplica::leads) {
@@ -57,7 +57,7 @@ impl Node {
         let Some(replica) = self.replicas.led(id) else {
             return;
         };
-        let under_way = &self.map.placing.groups;
+        let under_way = &self.changes.groups;
         if under_way.contains(&id) {
             return;
         }
@@ -68,21 +68,21 @@ impl Node {
             Step::Wait(_) | Step::Propose(_) if under_way.len() >= MOVES_MAX => return,
             Step::Wait(_) | Step::Propose(_) => {}
         }
-        self.map.placing.groups.insert(id);
+        self.changes.groups.insert(id);
         let deadline = self.cx.now + FOREVER;
         self.start_request(id, Work::no_change(), Client::Placing, deadline);
     }
 
     /// The next step that moves a group led here to its nodes in the map.
     pub(crate) fn next_placement(&self, replica: &LocalReplica) -> Step {
-        let (own, plan) = (self.cx.config.id, self.plan_of(replica.id));
+        let (own, plan) = (self.cx.config.id, self.map.plan_of(&self.cx, replica.id));
         let Some(configuration) = replica.raft.configuration() else {
             return Step::Done;
         };
         if plan.is_empty() {
             return Step::Done;
         }
-        if self.map.placing.leaves {
+        if self.changes.leaves {
             let mut others = plan.iter().filter(|node| **node != own);
             let next = others.find(|node| self.can_lead(replica, **node));
             return next.map_or(Step::Done, |node| Step::HandOver(*node));
@@ -95,7 +95,7 @@ impl Node {
             step => return step,
         }
         let leads_best = plan.first() == Some(&own);
-        let tried = self.map.placing.handed.get(&replica.id);
+        let tried = self.changes.handed.get(&replica.id);
         if leads_best || tried.is_some_and(|until| self.cx.now < *until) {
             return Step::Done;
         }
@@ -109,10 +109,10 @@ impl Node {
 
     /// Ends a move: the group matches the map, or this node no longer leads it.
     pub(crate) fn finish_placement(&mut self, group: GroupId, done: bool) {
-        self.map.placing.groups.remove(&group);
+        self.changes.groups.remove(&group);
         if done {
             // Another move can start.
-            self.poll_map_soon();
+            self.map.poll_soon(self.cx.now);
         }
     }
 
@@ -124,17 +124,17 @@ impl Node {
             let behind = status.last.index.0.saturating_sub(peer.match_index.0);
             peer.state == nori_raft::PeerState::Replicate && behind <= LAG_MAX
         });
-        let members = self.membership.members();
-        let alive = members
-            .iter()
-            .any(|member| member.node == node && member.state == MemberState::Alive);
-        caught_up && alive && !self.down.contains(&node)
+        let alive = self
+            .liveness
+            .nodes_in(&[MemberState::Alive])
+            .contains(&node);
+        caught_up && alive && !self.liveness.is_down(node)
     }
 
     /// Notes that a group is handed over, so that this is not tried again too soon.
     pub(crate) fn note_hand_over(&mut self, group: GroupId) {
         let again = self.cx.now + HAND_OVER_AGAIN;
-        self.map.placing.handed.insert(group, again);
+        self.changes.handed.insert(group, again);
     }
 }
 

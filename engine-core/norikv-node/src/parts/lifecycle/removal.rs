@@ -64,7 +64,7 @@ impl Node {
             self.schedule_member_queries();
         }
         for group in leaderless {
-            for node in self.map.nodes.iter().filter(|node| **node != own) {
+            for node in self.map.nodes().iter().filter(|node| **node != own) {
                 let item = Item::MemberQuery { group };
                 self.cx.frames.push(*node, Lane::Control, &item);
             }

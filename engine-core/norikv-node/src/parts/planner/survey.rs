@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use norikv_types::{GroupId, NodeId};
 
 use crate::node::Node;
-use crate::parts::map::MAP_TIMEOUT;
+use crate::parts::map_tasks::MAP_TIMEOUT;
 use crate::parts::requests::pending::Client;
 use crate::wire::Work;
 use crate::{Answer, Failure, Replicas};
@@ -21,12 +21,12 @@ pub(crate) struct Survey(BTreeMap<GroupId, Option<Vec<NodeId>>>);
 impl Node {
     /// Begins a survey unless one is under way.
     pub(crate) fn start_survey(&mut self) {
-        if !self.map.planner.survey.0.is_empty() {
+        if !self.planner.survey.0.is_empty() {
             return;
         }
         let groups = (0..self.cx.router.groups()).map(GroupId);
         let groups: Vec<GroupId> = groups.chain([GroupId::MAP]).collect();
-        self.map.planner.survey.0 = groups.iter().map(|group| (*group, None)).collect();
+        self.planner.survey.0 = groups.iter().map(|group| (*group, None)).collect();
         for group in groups {
             let deadline = self.cx.now + MAP_TIMEOUT;
             self.start_request(group, Work::no_change(), Client::Survey, deadline);
@@ -35,7 +35,7 @@ impl Node {
 
     /// Records a group's answer. A failure ends the survey; the planner starts another later.
     pub(crate) fn handle_survey_answer(&mut self, group: GroupId, result: Result<Answer, Failure>) {
-        let answers = &mut self.map.planner.survey.0;
+        let answers = &mut self.planner.survey.0;
         let Ok(Answer::Replicas(replicas)) = result else {
             return answers.clear();
         };
@@ -49,8 +49,8 @@ impl Node {
             let held: BTreeMap<GroupId, Vec<NodeId>> = held.collect();
             let own = self.cx.config.id;
             let mut listing = held.iter().filter(|(_, nodes)| nodes.contains(&own));
-            self.map.is_only_where_planned =
-                listing.all(|(group, _)| self.plan_of(*group).contains(&own));
+            self.planner.is_only_where_planned =
+                listing.all(|(group, _)| self.map.plan_of(&self.cx, *group).contains(&own));
             if self.leads_map() {
                 self.finish_survey(&held);
             }

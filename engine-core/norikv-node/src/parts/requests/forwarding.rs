@@ -60,7 +60,7 @@ const TOKENS_MAX: usize = 16_384;
 
 impl Node {
     pub(crate) fn handle_frame(&mut self, from: NodeId, bytes: &[u8]) {
-        if !self.accepts_peer(from) {
+        if !self.founding.accepts(from) {
             if !self.founding.refuses(from) {
                 self.refuse_frame(from, FrameRefusal::Stranger);
             }
@@ -72,7 +72,7 @@ impl Node {
                 Err(reason) => return self.refuse_frame(from, reason),
             };
         // Accept only `MapRevision` from a removed node: the answer tells it of its removal.
-        let removed = self.map().is_some_and(|map| map.was_removed(from));
+        let removed = self.map.get().is_some_and(|map| map.was_removed(from));
         loop {
             match reader.next() {
                 Ok(Some(item)) if removed && !matches!(item, Item::MapRevision { .. }) => {}
@@ -112,7 +112,12 @@ impl Node {
 
     fn handle_item(&mut self, from: NodeId, item: Item) {
         if self.cx.is_undecided() {
-            return self.item_while_undecided(from, item);
+            return self.founding.handle_item_while_undecided(
+                &mut self.cx,
+                self.map.version(),
+                from,
+                item,
+            );
         }
         match item {
             Item::Raft { group, message }
@@ -129,7 +134,10 @@ impl Node {
             Item::Reply(reply) => self.handle_reply(from, reply),
             Item::Chunk(chunk) => self.handle_chunk(from, chunk),
             Item::Fetch(fetch) => self.handle_fetch(from, &fetch),
-            Item::Alive { boot } => self.handle_alive(from, boot),
+            Item::Alive { boot } => {
+                self.liveness
+                    .handle_alive(&mut self.cx, &mut self.replicas, from, boot);
+            }
             Item::NoReplica { group, boot } => self.handle_no_replica(from, group, boot),
             Item::Join { group, index, boot } => {
                 let term = Term(0);
@@ -141,8 +149,16 @@ impl Node {
             Item::NoExport(refusal) => self.handle_no_export(from, refusal),
             Item::Progress(progress) => self.handle_progress(from, progress),
             Item::MemberQuery { group } => self.answer_member_query(from, group),
-            Item::Introduction { bytes, asks } => self.handle_reintroduction(from, &bytes, asks),
-            Item::MapRevision { revision } => self.handle_map_revision(from, revision),
+            Item::Introduction { bytes, asks } => self.founding.handle_reintroduction(
+                &mut self.cx,
+                self.map.version(),
+                from,
+                &bytes,
+                asks,
+            ),
+            Item::MapRevision { revision } => {
+                self.map.handle_revision(&mut self.cx, from, revision);
+            }
             Item::Map { bytes } => self.handle_map(from, &bytes),
         }
     }
@@ -152,7 +168,7 @@ impl Node {
         let Some(pending) = self.requests.get_mut(id) else {
             return;
         };
-        if self.down.contains(&to) {
+        if self.liveness.is_down(to) {
             return self.park(id);
         }
         if matches!(pending.client, Client::Peer { node, .. } if node == to) {

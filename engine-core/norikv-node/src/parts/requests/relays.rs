@@ -57,7 +57,7 @@ impl Node {
             .0
             .entry(group)
             .or_insert_with(|| Relay::new(next));
-        if let Some(via) = relay.via.filter(|via| !self.down.contains(via)) {
+        if let Some(via) = relay.via.filter(|via| !self.liveness.is_down(*via)) {
             return self.forward(id, via);
         }
         let asks = relay.ask_at <= self.cx.now;
@@ -91,7 +91,7 @@ impl Node {
         let configuration = replica.and_then(|replica| replica.raft.configuration());
         let members = configuration.map_or_else(Vec::new, |members| members.members());
         for node in members {
-            if node == self.cx.config.id || self.down.contains(&node) {
+            if node == self.cx.config.id || self.liveness.is_down(node) {
                 continue;
             }
             let work = Work::Watch {

@@ -126,7 +126,7 @@ impl Node {
             let reached = peer.match_index >= status.log_start.index;
             let has_data = members.is_some_and(|members| !members.is_witness(peer.id));
             let streams = peer.state == raft::PeerState::Replicate;
-            peer.id != to && streams && reached && has_data && !self.down.contains(&peer.id)
+            peer.id != to && streams && reached && has_data && !self.liveness.is_down(peer.id)
         };
         let load = |node: NodeId| {
             let offers = self.snapshots.offers.values();
