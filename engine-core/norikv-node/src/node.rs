@@ -177,7 +177,7 @@ impl Node {
             cx,
         };
         if node.replicas.iter().next().is_some() {
-            node.schedule_member_queries();
+            node.lifecycle.schedule_member_queries(&node.cx);
         }
         node.cx.metrics.members(&node.liveness.members(&node.map));
         node.drain_membership();
@@ -232,11 +232,21 @@ impl Node {
             Input::PeerUp { peer, introduction } => self.peer_up(peer, introduction.as_ref()),
             Input::PeerDown(peer) => self.peer_down(peer),
             Input::Durable { group, write } => {
-                if !self.note_completed(group, Completed::Persist) {
+                if !self.lifecycle.note_completed(
+                    &mut self.cx,
+                    &mut self.replicas,
+                    group,
+                    Completed::Persist,
+                ) {
                     self.replicas.handle_durable(&mut self.cx, group, write);
                 }
             }
-            Input::Cleared { group, result } => self.handle_cleared(group, result),
+            Input::Cleared { group, result } => match result {
+                Ok(()) => self
+                    .lifecycle
+                    .handle_cleared(&mut self.cx, &mut self.replicas, group),
+                Err(error) => self.halt(error),
+            },
             Input::Applied { group, results } => self.handle_applied(group, &results),
             Input::EntriesFetched {
                 group,
@@ -260,15 +270,26 @@ impl Node {
                 group,
                 from,
                 result,
-            } => self.handle_scrubbed(group, from, result),
+            } => self
+                .scrub
+                .handle_scrubbed(&mut self.cx, &mut self.replicas, group, from, result),
             Input::ReadDone { read, result } => self.handle_read_done(read, result),
             Input::Flushed { group, index } => {
                 self.replicas.handle_flushed(group, index);
                 self.release_log(group);
             }
-            Input::Exported { session, result } => self.handle_exported(session, result),
-            Input::ExportedChunk { session, result } => self.handle_exported_chunk(session, result),
-            Input::Staged { session, result } => self.handle_staged(session, result),
+            Input::Exported { session, result } => {
+                self.snapshots
+                    .handle_exported(&mut self.cx, session, result);
+            }
+            Input::ExportedChunk { session, result } => {
+                self.snapshots
+                    .handle_exported_chunk(&mut self.cx, session, result);
+            }
+            Input::Staged { session, result } => {
+                self.snapshots
+                    .handle_staged(&mut self.cx, &mut self.replicas, session, result);
+            }
             Input::Installed {
                 session,
                 result,
@@ -338,11 +359,13 @@ impl Node {
         }
         self.expire_requests();
         self.expire_watches();
-        self.tick_snapshots();
-        self.send_member_queries();
+        self.snapshots
+            .handle_timeout(&mut self.cx, &mut self.replicas);
+        self.lifecycle
+            .handle_timeout(&mut self.cx, &self.replicas, &self.map);
         self.founding.handle_timeout(&mut self.cx);
         self.poll_map();
-        self.scrub();
+        self.scrub.handle_timeout(&mut self.cx, &self.replicas);
     }
 
     /// Drains the outputs of every Raft, then finishes the outgoing frames.

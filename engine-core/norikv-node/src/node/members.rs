@@ -40,7 +40,7 @@ impl Node {
             self.resume_all_parked();
         }
         self.map.peer_up(&mut self.cx, &self.founding, peer);
-        self.peer_back_for_snapshots(peer);
+        self.snapshots.peer_up(&mut self.cx, peer);
     }
 
     /// The connection is lost: requests that were forwarded to that node may never be answered.
@@ -55,7 +55,8 @@ impl Node {
                 "the connection to the node that carried out the write was lost",
             );
         }
-        self.peer_lost_for_snapshots(peer);
+        self.snapshots
+            .peer_down(&mut self.cx, &mut self.replicas, peer);
     }
 
     pub(crate) fn resume_all_parked(&mut self) {

@@ -6,23 +6,27 @@
 use alloc::string::ToString;
 
 use nori_raft::{self as raft, Body};
-use norikv_types::{Applied, ErrorKind, GroupId, Version};
+use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Version, WallMs};
 
 use super::Node;
 use crate::parts::ids::PendingId;
+use crate::parts::lifecycle;
 use crate::parts::lifecycle::Completed;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
 use crate::parts::requests::pending::Stage;
+use crate::parts::snapshots::Installed;
 use crate::wire::{Item, Work};
-use crate::{Answer, Decided, Event, Failure, Lane, Outcome, Output};
+use crate::{
+    Answer, Decided, Event, Failure, Lane, Outcome, Output, PortError, ReadToken, SessionId,
+};
 
 impl Node {
     pub(crate) fn drain_raft(&mut self, group: GroupId) {
         while let Some(output) = self.replicas.poll_output(group) {
             self.raft_output(group, output);
         }
-        self.drop_refused_snapshot(group);
+        self.snapshots.drop_refused(&mut self.cx, group);
         if let Some(replica) = self.replicas.update_timers(&self.cx, group) {
             self.liveness.watch_leader(&self.cx, replica);
         }
@@ -62,17 +66,28 @@ impl Node {
             // The transfer is done once this replica hears of the new leader.
             raft::Output::Transferred { proposal } => self.advance_change(PendingId(proposal.0)),
             raft::Output::ReadReady { read, index } => {
-                if !self.leadership_confirmed(read) {
+                if !self.lifecycle.leadership_confirmed(
+                    &mut self.cx,
+                    &self.replicas,
+                    &self.founding,
+                    read,
+                ) {
                     self.read_ready(read, index);
                 }
             }
             raft::Output::ReadRefused { read, reason, .. } => {
-                if !self.leadership_unconfirmed(read) {
+                if !self.lifecycle.leadership_unconfirmed(read) {
                     self.read_refused(read, reason);
                 }
             }
-            raft::Output::ExportSnapshot { to } => self.offer_snapshot(id, to),
-            raft::Output::InstallSnapshot { snapshot } => self.install_snapshot(id, snapshot),
+            raft::Output::ExportSnapshot { to } => {
+                self.snapshots
+                    .offer(&mut self.cx, &self.replicas, &self.liveness, id, to);
+            }
+            raft::Output::InstallSnapshot { snapshot } => {
+                self.snapshots
+                    .install(&mut self.cx, &self.replicas, id, snapshot);
+            }
             raft::Output::Event(event) => self.raft_event(id, event),
         }
     }
@@ -105,7 +120,7 @@ impl Node {
         match event {
             raft::Event::RoleChanged { role, .. } => {
                 if led && role != raft::Role::Leader {
-                    self.abandon_offers(id);
+                    self.snapshots.abandon_offers(id);
                 }
                 self.resume_parked(id);
                 self.promote_learners(id);
@@ -121,13 +136,13 @@ impl Node {
                         self.advance_change(change);
                     }
                 } else {
-                    self.schedule_member_queries();
+                    self.lifecycle.schedule_member_queries(&self.cx);
                 }
             }
             raft::Event::PeerStateChanged {
                 peer,
                 state: raft::PeerState::Replicate,
-            } => self.caught_up(id, peer),
+            } => self.snapshots.caught_up(&self.replicas, id, peer),
             raft::Event::RepairStalled => {
                 let hold = self.snapshots.oldest_needed(id, self.cx.now);
                 self.replicas.release_unrepaired(&mut self.cx, id, hold);
@@ -138,7 +153,10 @@ impl Node {
 
     pub(crate) fn handle_applied(&mut self, id: GroupId, results: &[Decided]) {
         let entries = self.watches.end_apply(id);
-        if self.note_completed(id, Completed::Apply) {
+        if self
+            .lifecycle
+            .note_completed(&mut self.cx, &mut self.replicas, id, Completed::Apply)
+        {
             return;
         }
         let Some(batch) = self.replicas.handle_applied(&mut self.cx, id, results) else {
@@ -174,8 +192,10 @@ impl Node {
         if id == GroupId::MAP {
             self.map.poll_soon(self.cx.now);
         }
-        self.install_if_drained(id);
-        self.announce_offers(id);
+        self.snapshots
+            .install_if_drained(&mut self.cx, &self.replicas, id);
+        self.snapshots
+            .announce_offers(&mut self.cx, &mut self.replicas, id);
         self.release_log(id);
     }
 
@@ -211,6 +231,127 @@ impl Node {
     pub(crate) fn release_log(&mut self, group: GroupId) {
         let hold = self.snapshots.oldest_needed(group, self.cx.now);
         self.replicas.release(&mut self.cx, group, hold);
+    }
+
+    pub(crate) fn handle_installed(
+        &mut self,
+        session: SessionId,
+        result: Result<Option<raft::Configuration>, PortError>,
+        time: WallMs,
+    ) {
+        let Some(Installed {
+            group,
+            source,
+            snapshot,
+        }) = self.snapshots.finish_install(session)
+        else {
+            return;
+        };
+        let configuration = match result {
+            Ok(configuration) => configuration,
+            // Raft waits for this snapshot and cannot request another one.
+            Err(error) => return self.halt(error),
+        };
+        if self.lifecycle.note_completed(
+            &mut self.cx,
+            &mut self.replicas,
+            group,
+            Completed::Install,
+        ) {
+            return;
+        }
+        let (own, version) = (self.cx.config.id, snapshot.version());
+        let is_member = configuration.as_ref().map(|members| members.contains(own));
+        let (proposals, reads) = self
+            .replicas
+            .skip_to_snapshot(&self.cx, group, version, time, is_member);
+        self.cx.emit_event(Event::SnapshotInstalled {
+            group,
+            from: source,
+            version,
+        });
+        for request in proposals {
+            self.handle_lost_attempt(
+                request,
+                "a snapshot took the place of the write's log position",
+            );
+        }
+        for request in reads {
+            self.start_read(request);
+        }
+        self.wake_watches(group);
+        let input = raft::Input::SnapshotInstalled {
+            snapshot,
+            configuration,
+        };
+        self.replicas.input(&mut self.cx, group, input);
+    }
+
+    /// Stops the local replica at once, and starts to erase its data.
+    pub(crate) fn remove_replica(&mut self, group: GroupId) {
+        let is_installing = self.snapshots.abandon(&mut self.cx, group);
+        let Some(replica) = self.replicas.remove(&self.cx, group) else {
+            return;
+        };
+        self.liveness.unwatch_leader(&replica);
+        let reads = self
+            .requests
+            .reading(group)
+            .map(|id| ReadToken(id.0))
+            .collect();
+        self.lifecycle
+            .start_draining(&replica, is_installing, reads);
+        self.wake_watches(group);
+        for request in self.requests.of_group_here(group) {
+            self.handle_lost_attempt(request, "the replica that had it was removed");
+        }
+        self.cx.emit_event(Event::ReplicaRemoved { group });
+        self.lifecycle.erase_if_drained(&mut self.cx, group);
+    }
+
+    /// Starts to create an empty replica on the invitation of a confirmed leader. A replica whose
+    /// vote is in doubt is erased first; then the leader hears that there is none, and invites
+    /// again.
+    pub(crate) fn handle_invitation(&mut self, group: GroupId, since: Version, boot: u64) {
+        if boot != self.cx.config.boot
+            || !self
+                .lifecycle
+                .awaits_invitation(&self.cx, &self.replicas, group)
+        {
+            return;
+        }
+        if self.replicas.contains(group) {
+            self.remove_replica(group);
+        } else {
+            self.lifecycle.create_empty(&mut self.cx, group, since);
+        }
+    }
+
+    pub(crate) fn handle_raft_message(
+        &mut self,
+        from: NodeId,
+        group: GroupId,
+        message: raft::Message,
+    ) {
+        if self.lifecycle.is_vote_for_earlier(group, &message) {
+            return;
+        }
+        if self
+            .lifecycle
+            .must_report(&self.cx, &self.replicas, group, &message)
+        {
+            let boot = self.cx.config.boot;
+            self.cx
+                .frames
+                .push(from, Lane::Control, &Item::NoReplica { group, boot });
+            #[cfg(feature = "mutants")]
+            if mutants::erases_voter_in_doubt() {
+                self.remove_replica(group);
+            }
+        }
+        lifecycle::tell_removed_candidate(&mut self.cx, &self.replicas, from, group, &message);
+        self.replicas
+            .input(&mut self.cx, group, raft::Input::Receive { from, message });
     }
 }
 

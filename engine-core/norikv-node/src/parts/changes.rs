@@ -296,9 +296,10 @@ pub(crate) fn next_step(replica: &LocalReplica, add: &[NodeId], remove: &[NodeId
         .filter(|node| configuration.contains(**node))
         .map(|node| Change::Remove(*node));
     let changes: Vec<Change> = promoted.chain(removed).collect();
-    match changes.is_empty() {
-        true => Step::Done,
-        false => Step::Propose(MembershipChange::Auto(changes)),
+    if changes.is_empty() {
+        Step::Done
+    } else {
+        Step::Propose(MembershipChange::Auto(changes))
     }
 }
 

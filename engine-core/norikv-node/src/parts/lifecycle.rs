@@ -37,11 +37,13 @@ use norikv_types::{GroupId, Mono, Term, Version};
 
 use self::invitations::Invitations;
 use self::removal::Draining;
+pub(crate) use self::removal::{answer_member_query, is_removed_at, tell_removed_candidate};
+use super::context::Context;
 #[cfg(feature = "mutants")]
 use super::mutants;
+use super::replicas::LocalReplicas;
 use crate::driver::empty_log_state;
-use crate::node::Node;
-use crate::{Event, Origin, Output, PortError};
+use crate::{Event, Origin, Output};
 
 /// Replicas that are being created or removed.
 #[derive(Debug, Default)]
@@ -90,17 +92,16 @@ impl Lifecycle {
             && removed.is_some_and(|term| message.term <= *term)
     }
 
-    /// Whether a replica of the group is being created or removed here.
-    fn is_in_transition(&self, group: GroupId) -> bool {
-        self.transitions.contains_key(&group)
-    }
-}
-
-impl Node {
     /// Notes that the host completed a persist, an apply or an install. Returns whether it belongs
     /// to a replica that is being created or removed.
-    pub(crate) fn note_completed(&mut self, id: GroupId, what: Completed) -> bool {
-        let Some(transition) = self.lifecycle.transitions.get_mut(&id) else {
+    pub(crate) fn note_completed(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        id: GroupId,
+        what: Completed,
+    ) -> bool {
+        let Some(transition) = self.transitions.get_mut(&id) else {
             return false;
         };
         match (transition, what) {
@@ -109,66 +110,65 @@ impl Node {
             (Transition::Draining(draining), Completed::Install) => draining.installing = false,
             (Transition::Starting { since }, Completed::Persist) => {
                 let since = *since;
-                self.lifecycle.transitions.remove(&id);
-                self.start_empty(id, since);
+                self.transitions.remove(&id);
+                self.start_empty(cx, replicas, id, since);
             }
             (transition @ Transition::Forgetting, Completed::Persist) => {
                 *transition = Transition::Finishing;
                 let origin = Origin::Invited;
-                self.cx
-                    .outbox
-                    .push_back(Output::Clear { group: id, origin });
+                cx.outbox.push_back(Output::Clear { group: id, origin });
             }
             _ => return false,
         }
-        self.erase_if_drained(id);
+        self.erase_if_drained(cx, id);
         true
     }
 
-    pub(crate) fn handle_cleared(&mut self, id: GroupId, result: Result<(), PortError>) {
-        if let Err(error) = result {
-            return self.halt(error);
-        }
-        match self.lifecycle.transitions.remove(&id) {
+    /// Takes the next step after the storage has cleared a group.
+    pub(crate) fn handle_cleared(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        id: GroupId,
+    ) {
+        match self.transitions.remove(&id) {
             Some(Transition::Clearing) => {
-                self.lifecycle
-                    .transitions
-                    .insert(id, Transition::Forgetting);
+                self.transitions.insert(id, Transition::Forgetting);
                 let (hard_state, _) = empty_log_state();
-                self.persist_state(id, hard_state, Some(raft::SnapshotMeta::default()));
+                persist_state(cx, id, hard_state, Some(raft::SnapshotMeta::default()));
             }
             Some(Transition::Finishing) => {}
             Some(Transition::Joining { since }) => {
-                self.cx.emit_event(Event::ReplicaBegun { group: id });
+                cx.emit_event(Event::ReplicaBegun { group: id });
                 match since.term {
-                    Term(0) => self.start_empty(id, since),
-                    term => self.persist_invitation_term(id, term, since),
+                    Term(0) => self.start_empty(cx, replicas, id, since),
+                    term => self.persist_invitation_term(cx, id, term, since),
                 }
             }
             Some(other) => unreachable!("nothing is cleared while {other:?}"),
             None => unreachable!("{id} was not asked to be cleared"),
         }
     }
+}
 
-    /// Writes a hard state for a group that has no Raft here.
-    fn persist_state(
-        &mut self,
-        group: GroupId,
-        hard_state: raft::HardState,
-        reset: Option<raft::SnapshotMeta>,
-    ) {
-        let persist = raft::Persist {
-            write: raft::WriteId {
-                number: 0,
-                term: Term(0),
-            },
-            hard_state: Some(hard_state),
-            reset,
-            rewrites: vec![].into(),
-            entries: vec![].into(),
-        };
-        self.cx.outbox.push_back(Output::Persist { group, persist });
-    }
+/// Writes a hard state for a group that has no Raft here.
+fn persist_state(
+    cx: &mut Context,
+    group: GroupId,
+    hard_state: raft::HardState,
+    reset: Option<raft::SnapshotMeta>,
+) {
+    let persist = raft::Persist {
+        write: raft::WriteId {
+            number: 0,
+            term: Term(0),
+        },
+        hard_state: Some(hard_state),
+        reset,
+        rewrites: vec![].into(),
+        entries: vec![].into(),
+    };
+    cx.outbox.push_back(Output::Persist { group, persist });
 }
 
 /// The kind of output that the host has completed.

@@ -2,10 +2,9 @@
 //!
 //! Each hook changes nothing unless its [`Mutant`] is planted.
 
-use norikv_types::{GroupId, LogIndex, Mutant, Term, breaks};
+use norikv_types::{LogIndex, Mutant, Term, breaks};
 
 use crate::Decided;
-use crate::node::Node;
 
 /// Moves a watch's cursor past events that the watch has not read.
 pub(crate) fn watch_skips_unread() -> bool {
@@ -53,10 +52,8 @@ pub(crate) fn proposes_lost_write_again() -> bool {
 }
 
 /// Erases a replica whose vote is in doubt without waiting for a confirmed leader.
-pub(crate) fn erase_voter_in_doubt(node: &mut Node, group: GroupId) {
-    if breaks(Mutant::ErasesVoterInDoubt) {
-        node.remove_replica(group);
-    }
+pub(crate) fn erases_voter_in_doubt() -> bool {
+    breaks(Mutant::ErasesVoterInDoubt)
 }
 
 /// Releases the log up to the applied index, flushed or not.

@@ -133,9 +133,12 @@ impl Node {
     fn common_version(&self, map: &ClusterMap) -> u16 {
         let joined = |role: &NodeRole| !matches!(role, NodeRole::Invited { .. });
         let members = map.members.iter().filter(|member| joined(&member.role));
-        let versions = members.map(|member| match member.node == self.cx.config.id {
-            true => self.cx.config.version_max,
-            false => self.founding.version_of(member.node),
+        let versions = members.map(|member| {
+            if member.node == self.cx.config.id {
+                self.cx.config.version_max
+            } else {
+                self.founding.version_of(member.node)
+            }
         });
         versions.min().unwrap_or(0)
     }

@@ -70,7 +70,12 @@ impl Node {
                 term: Term(recovery.term.0.max(1)),
                 index: LogIndex(0),
             };
-            self.create_replica(group, since, self.cx.config.boot);
+            if self
+                .lifecycle
+                .awaits_invitation(&self.cx, &self.replicas, group)
+            {
+                self.lifecycle.create_empty(&mut self.cx, group, since);
+            }
             let message = format!("an empty replica of {group} begins on {own}");
             return Err(Failure::refused(ErrorKind::NoLeader, message));
         };

@@ -7,7 +7,8 @@
 use nori_raft::{self as raft, Stretch};
 use norikv_types::{GroupId, LogIndex, Mono};
 
-use crate::node::Node;
+use super::context::Context;
+use super::replicas::LocalReplicas;
 use crate::{Output, PortError, ScrubOptions};
 
 /// The position of the scrub.
@@ -38,68 +39,64 @@ impl Scrub {
         self.group = GroupId(group.0.saturating_add(1));
         self.next = LogIndex(0);
     }
-}
 
-impl Node {
     /// Requests the next piece of the log, if it is due.
-    pub(crate) fn scrub(&mut self) {
-        if self.scrub.due.is_none_or(|due| due > self.cx.now) {
+    pub(crate) fn handle_timeout(&mut self, cx: &mut Context, replicas: &LocalReplicas) {
+        if self.due.is_none_or(|due| due > cx.now) {
             return;
         }
-        while let Some(replica) = self.replicas.at_or_after(self.scrub.group) {
+        while let Some(replica) = replicas.at_or_after(self.group) {
             let (id, first) = (replica.id, replica.retention.released().next());
-            let from = if id == self.scrub.group {
-                self.scrub.next.max(first)
+            let from = if id == self.group {
+                self.next.max(first)
             } else {
                 first
             };
             let up_to = replica.raft.commit_index();
             // Skip a log with known damage: it is being repaired.
             if from > up_to || replica.raft.is_damaged() {
-                self.scrub.pass(id);
+                self.pass(id);
                 continue;
             }
-            self.scrub.due = None;
-            self.cx.outbox.push_back(Output::ScrubLog {
+            self.due = None;
+            cx.outbox.push_back(Output::ScrubLog {
                 group: id,
                 from,
                 up_to,
-                bytes_max: self.cx.config.scrub.bytes,
+                bytes_max: cx.config.scrub.bytes,
             });
             return;
         }
-        self.cx.metrics.scrub_rounds.add(1);
-        (self.scrub.group, self.scrub.next) = (GroupId(0), LogIndex(0));
-        self.scrub_later();
+        cx.metrics.scrub_rounds.add(1);
+        (self.group, self.next) = (GroupId(0), LogIndex(0));
+        self.schedule(cx);
     }
 
     /// Advances the scrub past a piece, or reports its first entry as damaged.
     pub(crate) fn handle_scrubbed(
         &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
         group: GroupId,
         from: LogIndex,
         result: Result<Option<LogIndex>, PortError>,
     ) {
-        self.scrub.group = group;
+        self.group = group;
         match result {
-            Ok(Some(last)) => self.scrub.next = last.next(),
+            Ok(Some(last)) => self.next = last.next(),
             // Released meanwhile, or not durable yet.
-            Ok(None) => self.scrub.pass(group),
+            Ok(None) => self.pass(group),
             Err(_unreadable) => {
-                self.scrub.next = from.next();
+                self.next = from.next();
                 let up_to = from;
-                self.replicas.input(
-                    &mut self.cx,
-                    group,
-                    raft::Input::Damaged(Stretch { from, up_to }),
-                );
+                replicas.input(cx, group, raft::Input::Damaged(Stretch { from, up_to }));
             }
         }
-        self.scrub_later();
+        self.schedule(cx);
     }
 
-    fn scrub_later(&mut self) {
-        let interval = self.cx.config.scrub.interval;
-        self.scrub.due = interval.map(|interval| self.cx.now + interval);
+    fn schedule(&mut self, cx: &Context) {
+        let interval = cx.config.scrub.interval;
+        self.due = interval.map(|interval| cx.now + interval);
     }
 }

@@ -31,11 +31,13 @@ use alloc::collections::BTreeMap;
 use norikv_types::{GroupId, Mono, NodeId};
 
 use self::inbound::Inbound;
+pub(crate) use self::installing::Installed;
 use self::offers::{EndedOffer, Offer};
 use self::outbound::Outbound;
 use self::queue::TransferQueue;
 use self::rate_limit::RateLimiter;
-use crate::node::Node;
+use super::context::Context;
+use super::replicas::LocalReplicas;
 use crate::{SessionId, SnapshotOptions};
 
 /// Every transfer of this node.
@@ -75,23 +77,34 @@ impl Snapshots {
             .chain(rate_limiter)
             .min()
     }
-}
 
-impl Node {
-    pub(crate) fn tick_snapshots(&mut self) {
-        self.tick_offers();
-        self.tick_inbound();
-        self.tick_outbound();
+    pub(crate) fn handle_timeout(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
+        self.tick_offers(cx, replicas);
+        self.tick_inbound(cx);
+        self.tick_outbound(cx);
     }
 
     /// The connection to a peer is lost.
-    pub(crate) fn peer_lost_for_snapshots(&mut self, peer: NodeId) {
-        self.peer_lost_for_offers(peer);
-        self.park_outbound(peer);
+    pub(crate) fn peer_down(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        peer: NodeId,
+    ) {
+        self.peer_lost_for_offers(cx, replicas, peer);
+        self.park_outbound(cx, peer);
     }
 
     /// Resumes the transfers from a peer that is connected again.
-    pub(crate) fn peer_back_for_snapshots(&mut self, peer: NodeId) {
-        self.fetch_again(peer);
+    pub(crate) fn peer_up(&mut self, cx: &mut Context, peer: NodeId) {
+        self.fetch_again(cx, peer);
+    }
+
+    /// Ends the transfers of a removed replica. Returns whether the storage is installing one.
+    pub(crate) fn abandon(&mut self, cx: &mut Context, group: GroupId) -> bool {
+        let is_installing = self.abandon_inbound(cx, group);
+        self.abandon_offers(group);
+        self.abandon_exports(cx, group);
+        is_installing
     }
 }

@@ -339,9 +339,10 @@ impl Node {
                     let known = watch.cursor.entry(group).or_default();
                     *known = (*known).max(Some(seen));
                 }
-                match page.events.is_empty() {
-                    true => self.poll_watch(id),
-                    false => self.answer_watch(id, page.events),
+                if page.events.is_empty() {
+                    self.poll_watch(id);
+                } else {
+                    self.answer_watch(id, page.events);
                 }
             }
             Ok(Answer::Compacted { group, oldest }) => {
@@ -404,9 +405,10 @@ impl Node {
             && at <= self.cx.now
         {
             self.catch_up(id);
-            match self.watches.by_id.get(&id).is_some_and(Watch::knows_all) {
-                true => self.answer_watch(id, Vec::new()),
-                false => {
+            if self.watches.by_id.get(&id).is_some_and(Watch::knows_all) {
+                self.answer_watch(id, Vec::new());
+            } else {
+                {
                     let message = "not every group has said where it is";
                     let failure = Failure::refused(ErrorKind::TimedOut, message);
                     self.end_watch(id, Err(failure));

@@ -100,9 +100,10 @@ impl Node {
             return Step::Done;
         }
         let mut stay = plan.iter();
-        let next = match plan.contains(&own) {
-            true => stay.next().filter(|node| self.can_lead(replica, **node)),
-            false => stay.find(|node| self.can_lead(replica, **node)),
+        let next = if plan.contains(&own) {
+            stay.next().filter(|node| self.can_lead(replica, **node))
+        } else {
+            stay.find(|node| self.can_lead(replica, **node))
         };
         next.map_or(Step::Done, |node| Step::HandOver(*node))
     }

@@ -9,7 +9,10 @@ use alloc::vec;
 use nori_raft::{self as raft, Change, MembershipChange};
 use norikv_types::{GroupId, LogIndex, NodeId, Version};
 
-use crate::node::Node;
+use super::Lifecycle;
+use crate::parts::context::Context;
+use crate::parts::founding::Founding;
+use crate::parts::replicas::LocalReplicas;
 use crate::wire::Item;
 use crate::{Event, Lane};
 
@@ -28,7 +31,7 @@ struct Invitation {
     boot: u64,
 }
 
-impl Node {
+impl Lifecycle {
     /// Handles a peer's report that it has no replica, or one whose vote is in doubt.
     ///
     /// A learner by a committed configuration is invited once a quorum confirms this leader. Before
@@ -37,72 +40,66 @@ impl Node {
     /// A voter has lost its votes and acknowledgements, so it is made a learner first. That takes
     /// two reports without an acknowledgement in between. A single report may be a late frame from
     /// before the replica began.
-    pub(crate) fn handle_no_replica(&mut self, from: NodeId, group: GroupId, boot: u64) {
-        let Some(replica) = self.replicas.led(group) else {
+    pub(crate) fn handle_no_replica(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        from: NodeId,
+        group: GroupId,
+        boot: u64,
+    ) {
+        let Some(replica) = replicas.led(group) else {
             return;
         };
         let Some(configuration) = replica.raft.configuration().cloned() else {
             return;
         };
         let is_configuration_applied = replica.is_configuration_applied();
-        self.replicas
-            .input(&mut self.cx, group, raft::Input::PeerForgot(from));
+        replicas.input(cx, group, raft::Input::PeerForgot(from));
         if configuration.is_learner(from) && is_configuration_applied {
             let invitation = Invitation {
                 group,
                 node: from,
                 boot,
             };
-            let mut under_way = self.lifecycle.invitations.by_read.values();
+            let mut under_way = self.invitations.by_read.values();
             if under_way.any(|other| *other == invitation) {
                 return;
             }
-            let read = raft::ReadId(INTERNAL | self.lifecycle.invitations.next);
-            self.lifecycle.invitations.next += 1;
-            self.lifecycle.invitations.by_read.insert(read, invitation);
+            let read = raft::ReadId(INTERNAL | self.invitations.next);
+            self.invitations.next += 1;
+            self.invitations.by_read.insert(read, invitation);
             let mode = raft::ReadMode::Linearizable;
-            self.replicas
-                .input(&mut self.cx, group, raft::Input::Read { read, mode });
+            replicas.input(cx, group, raft::Input::Read { read, mode });
         } else if configuration.is_voter(from)
             && is_configuration_applied
             && !configuration.is_joint()
-            && self.reported_before(group, from)
+            && reported_before(cx, replicas, group, from)
         {
-            self.cx.emit_event(Event::ReplicaLost { group, node: from });
+            cx.emit_event(Event::ReplicaLost { group, node: from });
             let change = MembershipChange::Auto(vec![Change::AddLearner(from)]);
             let proposal = raft::ProposalId(INTERNAL);
-            self.replicas.input(
-                &mut self.cx,
+            replicas.input(
+                cx,
                 group,
                 raft::Input::ChangeMembership { proposal, change },
             );
         }
     }
 
-    /// Whether a peer that now reports no replica already did so a heartbeat interval ago or
-    /// earlier, and has acknowledged nothing since. [`raft::Input::PeerForgot`] sets `last_contact`
-    /// at the first such report, and again only after an acknowledgement.
-    fn reported_before(&self, group: GroupId, node: NodeId) -> bool {
-        let Some(replica) = self.replicas.get(group) else {
-            return false;
-        };
-        let peers = replica.raft.status().peers;
-        let mut peer = peers.iter().filter(|peer| peer.id == node);
-        peer.any(|peer| {
-            let silence = self.cx.now.since(peer.last_contact);
-            peer.match_index == LogIndex(0) && silence >= self.cx.config.raft.heartbeat_interval
-        })
-    }
-
     /// Sends the invitation that waited for this confirmed read. Returns `false` for a client's
     /// read.
-    pub(crate) fn leadership_confirmed(&mut self, read: raft::ReadId) -> bool {
-        let Some(Invitation { group, node, boot }) =
-            self.lifecycle.invitations.by_read.remove(&read)
-        else {
+    pub(crate) fn leadership_confirmed(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        founding: &Founding,
+        read: raft::ReadId,
+    ) -> bool {
+        let Some(Invitation { group, node, boot }) = self.invitations.by_read.remove(&read) else {
             return read.0 & INTERNAL != 0;
         };
-        let Some(replica) = self.replicas.led(group) else {
+        let Some(replica) = replicas.led(group) else {
             return true;
         };
         let configuration = replica.raft.configuration();
@@ -110,25 +107,41 @@ impl Node {
         if learns && replica.is_configuration_applied() {
             let status = replica.raft.status();
             let (term, index) = (status.term, status.last.index);
-            let knows = self.founding.understands_maps(node) && self.cx.config.directory.has_map();
-            let item = match knows {
-                true => Item::Invite {
+            let has_maps = founding.understands_maps(node) && cx.config.directory.has_map();
+            let item = if has_maps {
+                Item::Invite {
                     group,
                     at: Version { term, index },
                     boot,
-                },
-                false => Item::Join { group, index, boot },
+                }
+            } else {
+                Item::Join { group, index, boot }
             };
-            self.cx.frames.push(node, Lane::Control, &item);
+            cx.frames.push(node, Lane::Control, &item);
         }
         true
     }
 
     /// Drops the invitation that waited for this refused read. Returns `false` for a client's read.
     pub(crate) fn leadership_unconfirmed(&mut self, read: raft::ReadId) -> bool {
-        self.lifecycle.invitations.by_read.remove(&read);
+        self.invitations.by_read.remove(&read);
         read.0 & INTERNAL != 0
     }
+}
+
+/// Whether a peer that now reports no replica already did so a heartbeat interval ago or
+/// earlier, and has acknowledged nothing since. [`raft::Input::PeerForgot`] sets `last_contact`
+/// at the first such report, and again only after an acknowledgement.
+fn reported_before(cx: &Context, replicas: &LocalReplicas, group: GroupId, node: NodeId) -> bool {
+    let Some(replica) = replicas.get(group) else {
+        return false;
+    };
+    let peers = replica.raft.status().peers;
+    let mut peer = peers.iter().filter(|peer| peer.id == node);
+    peer.any(|peer| {
+        let silence = cx.now.since(peer.last_contact);
+        peer.match_index == LogIndex(0) && silence >= cx.config.raft.heartbeat_interval
+    })
 }
 
 /// Set in the ids of proposals and reads that belong to no pending request.

@@ -9,10 +9,12 @@ use alloc::vec::Vec;
 use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, NodeId};
 
-use super::Transition;
-use crate::node::Node;
+use super::{Lifecycle, Transition};
+use crate::parts::context::Context;
+use crate::parts::map::MapCopy;
+use crate::parts::replicas::{LocalReplica, LocalReplicas};
 use crate::wire::Item;
-use crate::{Event, Lane, Origin, Output, ReadToken};
+use crate::{Lane, Origin, Output, ReadToken};
 
 /// The outputs of a removed replica that the host has not completed yet.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -24,142 +26,139 @@ pub(crate) struct Draining {
     reading: BTreeSet<ReadToken>,
 }
 
-impl Node {
-    /// Tells a node that campaigns in a group if it is no longer a member.
-    pub(crate) fn tell_removed_candidate(
-        &mut self,
-        from: NodeId,
-        id: GroupId,
-        message: &raft::Message,
-    ) {
-        let campaigns = matches!(
-            message.body,
-            raft::Body::PreVote { .. } | raft::Body::Vote { .. }
-        );
-        if campaigns {
-            self.answer_member_query(from, id);
-        }
-    }
-
-    /// Schedules [`send_member_queries`](Self::send_member_queries), unless it is scheduled
-    /// already.
-    pub(crate) fn schedule_member_queries(&mut self) {
-        let at = self.cx.now + QUERY_INTERVAL;
-        self.lifecycle.query_at.get_or_insert(at);
+impl Lifecycle {
+    /// Schedules the queries of leaderless replicas, unless they are scheduled already.
+    pub(crate) fn schedule_member_queries(&mut self, cx: &Context) {
+        let at = cx.now + QUERY_INTERVAL;
+        self.query_at.get_or_insert(at);
     }
 
     /// Asks all nodes whether the leaderless local replicas are still members. Such a replica may
     /// have been removed while this node was down. Its campaigns do not find that out if the
     /// members that it knows have left too.
-    pub(crate) fn send_member_queries(&mut self) {
-        if self.lifecycle.query_at.is_none_or(|at| self.cx.now < at) {
+    pub(crate) fn handle_timeout(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        map: &MapCopy,
+    ) {
+        if self.query_at.is_none_or(|at| cx.now < at) {
             return;
         }
-        self.lifecycle.query_at = None;
-        let own = self.cx.config.id;
-        let leaderless = self
-            .replicas
-            .groups_where(|replica| replica.leader.is_none());
+        self.query_at = None;
+        let own = cx.config.id;
+        let leaderless = replicas.groups_where(|replica| replica.leader.is_none());
         if !leaderless.is_empty() {
-            self.schedule_member_queries();
+            self.schedule_member_queries(cx);
         }
         for group in leaderless {
-            for node in self.map.nodes().iter().filter(|node| **node != own) {
+            for node in map.nodes().iter().filter(|node| **node != own) {
                 let item = Item::MemberQuery { group };
-                self.cx.frames.push(*node, Lane::Control, &item);
+                cx.frames.push(*node, Lane::Control, &item);
             }
         }
-    }
-
-    /// Tells a node that it is not a member of a group, if that is certain.
-    pub(crate) fn answer_member_query(&mut self, from: NodeId, id: GroupId) {
-        let Some(replica) = self.replicas.get(id) else {
-            return;
-        };
-        let in_force = replica.raft.configuration();
-        let known = in_force.is_none_or(|configuration| configuration.contains(from));
-        if !known && replica.is_configuration_applied() {
-            let index = replica.bookkeeping().configuration_index;
-            let item = Item::NotMember { group: id, index };
-            self.cx.frames.push(from, Lane::Control, &item);
-        }
-    }
-
-    /// Handles a report that the configuration committed at `index` does not contain this node.
-    pub(crate) fn handle_not_member(&mut self, id: GroupId, index: LogIndex) {
-        let own = self.cx.config.id;
-        let Some(replica) = self.replicas.get(id) else {
-            return;
-        };
-        let bookkeeping = replica.bookkeeping();
-        let known_until = match bookkeeping.member {
-            true => replica.applied.index.max(bookkeeping.member_since),
-            false => bookkeeping.member_since,
-        };
-        // A newer configuration in the log may have added this node again.
-        let in_force = replica.raft.configuration();
-        let newer = in_force.is_some_and(|configuration| configuration.contains(own))
-            && bookkeeping.in_force_index > index;
-        if index > known_until && !newer {
-            self.remove_replica(id);
-        }
-    }
-
-    /// Stops the local replica at once, and starts to erase its data.
-    pub(crate) fn remove_replica(&mut self, id: GroupId) {
-        let installing = self.abandon_inbound(id);
-        self.abandon_offers(id);
-        self.abandon_exports(id);
-        let Some(replica) = self.replicas.remove(&self.cx, id) else {
-            return;
-        };
-        let term = replica.raft.status().term;
-        self.lifecycle.removed_terms.insert(id, term);
-        self.liveness.unwatch_leader(&replica);
-        self.lifecycle.transitions.insert(
-            id,
-            Transition::Draining(Draining {
-                persisting: replica.bookkeeping().persisting,
-                applying: replica.bookkeeping().applying,
-                installing,
-                reading: self
-                    .requests
-                    .reading(id)
-                    .map(|id| ReadToken(id.0))
-                    .collect(),
-            }),
-        );
-        self.wake_watches(id);
-        for request in self.requests.of_group_here(id) {
-            self.handle_lost_attempt(request, "the replica that had it was removed");
-        }
-        self.cx.emit_event(Event::ReplicaRemoved { group: id });
-        self.erase_if_drained(id);
     }
 
     /// Notes a completed read, which a removed replica may be waiting for.
-    pub(crate) fn note_read_completed(&mut self, read: ReadToken) {
-        let groups: Vec<GroupId> = self.lifecycle.transitions.keys().copied().collect();
+    pub(crate) fn note_read_completed(&mut self, cx: &mut Context, read: ReadToken) {
+        let groups: Vec<GroupId> = self.transitions.keys().copied().collect();
         for id in groups {
-            if let Some(Transition::Draining(draining)) = self.lifecycle.transitions.get_mut(&id)
+            if let Some(Transition::Draining(draining)) = self.transitions.get_mut(&id)
                 && draining.reading.remove(&read)
             {
-                self.erase_if_drained(id);
+                self.erase_if_drained(cx, id);
             }
         }
     }
 
-    pub(crate) fn erase_if_drained(&mut self, id: GroupId) {
-        if let Some(transition) = self.lifecycle.transitions.get_mut(&id)
+    pub(crate) fn erase_if_drained(&mut self, cx: &mut Context, id: GroupId) {
+        if let Some(transition) = self.transitions.get_mut(&id)
             && matches!(transition, Transition::Draining(draining) if *draining == Draining::default())
         {
             *transition = Transition::Clearing;
             let origin = Origin::Cleared;
-            self.cx
-                .outbox
-                .push_back(Output::Clear { group: id, origin });
+            cx.outbox.push_back(Output::Clear { group: id, origin });
         }
     }
+
+    /// Waits for the outputs of a removed replica that are in flight, and for its `reads`.
+    pub(crate) fn start_draining(
+        &mut self,
+        replica: &LocalReplica,
+        installing: bool,
+        reads: BTreeSet<ReadToken>,
+    ) {
+        let bookkeeping = replica.bookkeeping();
+        let draining = Draining {
+            persisting: bookkeeping.persisting,
+            applying: bookkeeping.applying,
+            installing,
+            reading: reads,
+        };
+        self.removed_terms
+            .insert(replica.id, replica.raft.status().term);
+        self.transitions
+            .insert(replica.id, Transition::Draining(draining));
+    }
+}
+
+/// Tells a node that campaigns in a group if it is no longer a member.
+pub(crate) fn tell_removed_candidate(
+    cx: &mut Context,
+    replicas: &LocalReplicas,
+    from: NodeId,
+    id: GroupId,
+    message: &raft::Message,
+) {
+    let campaigns = matches!(
+        message.body,
+        raft::Body::PreVote { .. } | raft::Body::Vote { .. }
+    );
+    if campaigns {
+        answer_member_query(cx, replicas, from, id);
+    }
+}
+
+/// Tells a node that it is not a member of a group, if that is certain.
+pub(crate) fn answer_member_query(
+    cx: &mut Context,
+    replicas: &LocalReplicas,
+    from: NodeId,
+    id: GroupId,
+) {
+    let Some(replica) = replicas.get(id) else {
+        return;
+    };
+    let in_force = replica.raft.configuration();
+    let known = in_force.is_none_or(|configuration| configuration.contains(from));
+    if !known && replica.is_configuration_applied() {
+        let index = replica.bookkeeping().configuration_index;
+        let item = Item::NotMember { group: id, index };
+        cx.frames.push(from, Lane::Control, &item);
+    }
+}
+
+/// Whether the local replica is removed, given that the configuration committed at `index` does
+/// not contain this node.
+pub(crate) fn is_removed_at(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    id: GroupId,
+    index: LogIndex,
+) -> bool {
+    let own = cx.config.id;
+    let Some(replica) = replicas.get(id) else {
+        return false;
+    };
+    let bookkeeping = replica.bookkeeping();
+    let known_until = if bookkeeping.member {
+        replica.applied.index.max(bookkeeping.member_since)
+    } else {
+        bookkeeping.member_since
+    };
+    // A newer configuration in the log may have added this node again.
+    let is_added_again = replica.has_member(own) && bookkeeping.in_force_index > index;
+    index > known_until && !is_added_again
 }
 
 /// How often a replica without a leader asks whether it was removed. Elections take less time.

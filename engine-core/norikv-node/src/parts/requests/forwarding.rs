@@ -6,12 +6,12 @@
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use core::time::Duration;
 
-use nori_raft as raft;
 use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Term, Version};
 
 use super::pending::{Client, PendingRequest, Stage};
 use crate::node::Node;
 use crate::parts::ids::PendingId;
+use crate::parts::lifecycle;
 use crate::wire::{FrameReader, Item, Reply, Request, Work};
 use crate::{Command, Event, Failure, FrameRefusal, Lane};
 
@@ -120,35 +120,47 @@ impl Node {
             );
         }
         match item {
-            Item::Raft { group, message }
-                if self.lifecycle.is_vote_for_earlier(group, &message) => {}
-            Item::Raft { group, message } => {
-                if !self.has_intact_replica(group) {
-                    self.report_no_replica(from, group, &message);
-                }
-                self.tell_removed_candidate(from, group, &message);
-                self.replicas
-                    .input(&mut self.cx, group, raft::Input::Receive { from, message });
-            }
+            Item::Raft { group, message } => self.handle_raft_message(from, group, message),
             Item::Request(request) => self.handle_request(from, request),
             Item::Reply(reply) => self.handle_reply(from, reply),
-            Item::Chunk(chunk) => self.handle_chunk(from, chunk),
-            Item::Fetch(fetch) => self.handle_fetch(from, &fetch),
+            Item::Chunk(chunk) => self.snapshots.handle_chunk(&mut self.cx, from, chunk),
+            Item::Fetch(fetch) => {
+                self.snapshots
+                    .handle_fetch(&mut self.cx, &self.replicas, from, &fetch);
+            }
             Item::Alive { boot } => {
                 self.liveness
                     .handle_alive(&mut self.cx, &mut self.replicas, from, boot);
             }
-            Item::NoReplica { group, boot } => self.handle_no_replica(from, group, boot),
+            Item::NoReplica { group, boot } => self.lifecycle.handle_no_replica(
+                &mut self.cx,
+                &mut self.replicas,
+                from,
+                group,
+                boot,
+            ),
             Item::Join { group, index, boot } => {
                 let term = Term(0);
-                self.create_replica(group, Version { term, index }, boot);
+                self.handle_invitation(group, Version { term, index }, boot);
             }
-            Item::Invite { group, at, boot } => self.create_replica(group, at, boot),
-            Item::NotMember { group, index } => self.handle_not_member(group, index),
-            Item::Offer(offer) => self.handle_offer(from, offer),
-            Item::NoExport(refusal) => self.handle_no_export(from, refusal),
-            Item::Progress(progress) => self.handle_progress(from, progress),
-            Item::MemberQuery { group } => self.answer_member_query(from, group),
+            Item::Invite { group, at, boot } => self.handle_invitation(group, at, boot),
+            Item::NotMember { group, index } => {
+                if lifecycle::is_removed_at(&self.cx, &self.replicas, group, index) {
+                    self.remove_replica(group);
+                }
+            }
+            Item::Offer(offer) => {
+                self.snapshots
+                    .handle_offer(&mut self.cx, &mut self.replicas, from, offer);
+            }
+            Item::NoExport(refusal) => self.snapshots.handle_no_export(&mut self.cx, from, refusal),
+            Item::Progress(progress) => {
+                self.snapshots
+                    .handle_progress(&mut self.cx, &mut self.replicas, from, progress);
+            }
+            Item::MemberQuery { group } => {
+                lifecycle::answer_member_query(&mut self.cx, &self.replicas, from, group);
+            }
             Item::Introduction { bytes, asks } => self.founding.handle_reintroduction(
                 &mut self.cx,
                 self.map.version(),

@@ -114,7 +114,7 @@ impl Node {
             Failure::refused(error.error_kind(), message)
         });
         self.finish(PendingId(read.0), result);
-        self.note_read_completed(read);
+        self.lifecycle.note_read_completed(&mut self.cx, read);
     }
 
     pub(crate) fn read_refused(&mut self, read: raft::ReadId, reason: raft::Refusal) {

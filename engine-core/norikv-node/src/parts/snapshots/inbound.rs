@@ -10,7 +10,9 @@ use alloc::vec::Vec;
 use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version};
 
-use crate::node::Node;
+use super::Snapshots;
+use crate::parts::context::Context;
+use crate::parts::replicas::LocalReplicas;
 use crate::wire::{
     Item, NoExport, SnapshotChunk, SnapshotFetch, SnapshotOffer, SnapshotProgress, SnapshotState,
     StreamId,
@@ -120,43 +122,49 @@ impl Inbound {
     }
 }
 
-impl Node {
+impl Snapshots {
     /// Starts or updates a transfer when the leader offers a snapshot.
-    pub(crate) fn handle_offer(&mut self, from: NodeId, offer: SnapshotOffer) {
+    pub(crate) fn handle_offer(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        from: NodeId,
+        offer: SnapshotOffer,
+    ) {
         let group = offer.group;
-        let term = self.replicas.get(group).map(|replica| replica.term);
-        if term.is_none_or(|term| offer.term < term) || offer.source == self.cx.config.id {
+        let term = replicas.get(group).map(|replica| replica.term);
+        if term.is_none_or(|term| offer.term < term) || offer.source == cx.config.id {
             return;
         }
-        let stalled = self.cx.now - self.cx.config.snapshot.stall_after;
-        if let Some(inbound) = self.snapshots.inbound.get_mut(&group) {
+        let stalled = cx.now - cx.config.snapshot.stall_after;
+        if let Some(inbound) = self.inbound.get_mut(&group) {
             inbound.leader = from;
             inbound.term = offer.term;
             if !matches!(inbound.phase, Phase::Coming | Phase::Complete) {
                 // A snapshot that was offered to Raft cannot be withdrawn.
-                return self.report_progress(group, SnapshotState::Received);
+                return self.report_progress(cx, group, SnapshotState::Received);
             }
             inbound.at_least = offer.at_least;
             inbound.other = (offer.source != inbound.source).then_some(offer.source);
             let useless = inbound.export.is_some() && inbound.at().index < offer.at_least;
             if useless || (inbound.other.is_some() && inbound.progressed <= stalled) {
-                self.restart_inbound(group, offer.source);
+                self.restart_inbound(cx, group, offer.source);
             }
         } else {
-            let session = self.snapshots.next_session();
-            let inbound = Inbound::new(session, from, &offer, self.cx.now);
-            self.snapshots.inbound.insert(group, inbound);
-            self.snapshots.queue_in.enter(group);
+            let session = self.next_session();
+            let inbound = Inbound::new(session, from, &offer, cx.now);
+            self.inbound.insert(group, inbound);
+            self.queue_in.enter(group);
         }
-        self.admit_inbound();
-        self.report_progress(group, SnapshotState::Coming);
-        self.offer_to_raft(group);
+        self.admit_inbound(cx);
+        self.report_progress(cx, group, SnapshotState::Coming);
+        self.offer_to_raft(cx, replicas, group);
     }
 
     /// Drops the chunks that have come and fetches another snapshot.
-    fn restart_inbound(&mut self, group: GroupId, source: NodeId) {
-        let session = self.snapshots.next_session();
-        let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
+    fn restart_inbound(&mut self, cx: &mut Context, group: GroupId, source: NodeId) {
+        let session = self.next_session();
+        let Some(inbound) = self.inbound.get_mut(&group) else {
             return;
         };
         let before = inbound.session;
@@ -166,42 +174,40 @@ impl Node {
             source,
             at_least: inbound.at_least,
         };
-        *inbound = Inbound::new(session, inbound.leader, &offer, self.cx.now);
-        self.cx
-            .outbox
-            .push_back(Output::Abandon { session: before });
-        self.snapshots.queue_in.enter(group);
-        if self.snapshots.queue_in.is_streaming(group) {
-            self.request_chunks(group, false);
+        *inbound = Inbound::new(session, inbound.leader, &offer, cx.now);
+        cx.outbox.push_back(Output::Abandon { session: before });
+        self.queue_in.enter(group);
+        if self.queue_in.is_streaming(group) {
+            self.request_chunks(cx, group, false);
         }
     }
 
     /// Starts queued transfers, up to the limit.
-    fn admit_inbound(&mut self) {
-        let max = self.cx.config.snapshot.streams_max;
-        while let Some(group) = self.snapshots.queue_in.admit(max) {
-            if let Some(inbound) = self.snapshots.inbound.get_mut(&group) {
-                (inbound.progressed, inbound.stall_checked) = (self.cx.now, self.cx.now);
+    fn admit_inbound(&mut self, cx: &mut Context) {
+        let max = cx.config.snapshot.streams_max;
+        while let Some(group) = self.queue_in.admit(max) {
+            if let Some(inbound) = self.inbound.get_mut(&group) {
+                (inbound.progressed, inbound.stall_checked) = (cx.now, cx.now);
                 let again = inbound.next > 0;
-                self.request_chunks(group, again);
+                self.request_chunks(cx, group, again);
             } else {
-                self.snapshots.queue_in.leave(group);
+                self.queue_in.leave(group);
             }
         }
     }
 
     /// Asks the source for as many chunks as the window allows.
-    fn request_chunks(&mut self, group: GroupId, again: bool) {
-        let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
+    fn request_chunks(&mut self, cx: &mut Context, group: GroupId, again: bool) {
+        let Some(inbound) = self.inbound.get_mut(&group) else {
             return;
         };
-        inbound.asked = self.cx.now;
+        inbound.asked = cx.now;
         inbound.again += u32::from(again);
-        inbound.up_to = inbound.kept + self.cx.config.snapshot.window.max(1);
+        inbound.up_to = inbound.kept + cx.config.snapshot.window.max(1);
         let item = Item::Fetch(SnapshotFetch {
             group,
             stream: StreamId {
-                boot: self.cx.config.boot,
+                boot: cx.config.boot,
                 session: inbound.session,
             },
             export: inbound.export.map(|(export, _)| export),
@@ -210,32 +216,32 @@ impl Node {
             again,
             at_least: inbound.at_least,
         });
-        self.cx.frames.push(inbound.source, Lane::Snapshot, &item);
+        cx.frames.push(inbound.source, Lane::Snapshot, &item);
     }
 
     /// Asks a reconnected peer again for the missing chunks.
-    pub(crate) fn fetch_again(&mut self, peer: NodeId) {
-        let from_it: Vec<GroupId> = (self.snapshots.inbound.iter())
+    pub(crate) fn fetch_again(&mut self, cx: &mut Context, peer: NodeId) {
+        let from_it: Vec<GroupId> = (self.inbound.iter())
             .filter(|(group, inbound)| {
                 inbound.source == peer
                     && inbound.phase == Phase::Coming
-                    && self.snapshots.queue_in.is_streaming(**group)
+                    && self.queue_in.is_streaming(**group)
             })
             .map(|(group, _)| *group)
             .collect();
         for group in from_it {
-            self.request_chunks(group, true);
+            self.request_chunks(cx, group, true);
         }
     }
 
     /// Stages a chunk if it is the next one of the transfer.
-    pub(crate) fn handle_chunk(&mut self, from: NodeId, chunk: SnapshotChunk) {
+    pub(crate) fn handle_chunk(&mut self, cx: &mut Context, from: NodeId, chunk: SnapshotChunk) {
         let group = chunk.group;
-        let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
+        let Some(inbound) = self.inbound.get_mut(&group) else {
             return;
         };
         let own = StreamId {
-            boot: self.cx.config.boot,
+            boot: cx.config.boot,
             session: inbound.session,
         };
         if inbound.source != from || chunk.stream != own || inbound.phase != Phase::Coming {
@@ -252,16 +258,15 @@ impl Node {
         inbound.export = Some((chunk.export, chunk.at));
         inbound.next += 1;
         inbound.count = chunk.last.then_some(inbound.next);
-        (inbound.asked, inbound.progressed, inbound.stall_checked) =
-            (self.cx.now, self.cx.now, self.cx.now);
+        (inbound.asked, inbound.progressed, inbound.stall_checked) = (cx.now, cx.now, cx.now);
         let resumed = core::mem::take(&mut inbound.again) > 0 && chunk.seq > 0;
-        self.cx.outbox.push_back(Output::Stage {
+        cx.outbox.push_back(Output::Stage {
             session: inbound.session,
             group,
             bytes: chunk.bytes,
         });
         if resumed {
-            self.cx.emit_event(Event::SnapshotResumed {
+            cx.emit_event(Event::SnapshotResumed {
                 group,
                 from,
                 chunk: chunk.seq,
@@ -270,13 +275,19 @@ impl Node {
     }
 
     /// Requests more chunks after the storage has staged one; fails the transfer on an error.
-    pub(crate) fn handle_staged(&mut self, session: SessionId, result: Result<(), PortError>) {
-        let now = self.cx.now;
+    pub(crate) fn handle_staged(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        session: SessionId,
+        result: Result<(), PortError>,
+    ) {
+        let now = cx.now;
         let Some((group, inbound)) = self.inbound_of(session) else {
             return;
         };
         if result.is_err() {
-            return self.fail_inbound(group);
+            return self.fail_inbound(cx, group);
         }
         inbound.kept += 1;
         (inbound.progressed, inbound.stall_checked) = (now, now);
@@ -284,34 +295,34 @@ impl Node {
             inbound.phase = Phase::Complete;
         }
         let is_complete = inbound.phase == Phase::Complete;
-        if is_complete || self.snapshots.queue_in.is_streaming(group) {
+        if is_complete || self.queue_in.is_streaming(group) {
             // The last of these requests tells the source that it may forget the export.
-            self.request_chunks(group, false);
+            self.request_chunks(cx, group, false);
         }
         if is_complete {
-            self.snapshots.queue_in.leave(group);
-            self.admit_inbound();
+            self.queue_in.leave(group);
+            self.admit_inbound(cx);
         }
-        self.report_progress(group, SnapshotState::Coming);
-        self.offer_to_raft(group);
+        self.report_progress(cx, group, SnapshotState::Coming);
+        self.offer_to_raft(cx, replicas, group);
     }
 
-    pub(crate) fn report_progress(&mut self, group: GroupId, state: SnapshotState) {
-        if let Some(inbound) = self.snapshots.inbound.get(&group) {
+    pub(crate) fn report_progress(&self, cx: &mut Context, group: GroupId, state: SnapshotState) {
+        if let Some(inbound) = self.inbound.get(&group) {
             let item = Item::Progress(SnapshotProgress {
                 group,
                 term: inbound.term,
                 at: inbound.export.map(|(_, at)| at),
                 state,
             });
-            self.cx.frames.push(inbound.leader, Lane::Snapshot, &item);
+            cx.frames.push(inbound.leader, Lane::Snapshot, &item);
         }
     }
 
     /// The source does not have the export, or no longer has it.
-    pub(crate) fn handle_no_export(&mut self, from: NodeId, refusal: NoExport) {
-        let own = self.cx.config.boot;
-        let Some(inbound) = self.snapshots.inbound.get_mut(&refusal.group) else {
+    pub(crate) fn handle_no_export(&mut self, cx: &mut Context, from: NodeId, refusal: NoExport) {
+        let own = cx.config.boot;
+        let Some(inbound) = self.inbound.get_mut(&refusal.group) else {
             return;
         };
         let named = refusal.stream.session == inbound.session && refusal.stream.boot == own;
@@ -319,61 +330,61 @@ impl Node {
             return;
         }
         match (inbound.other, inbound.export) {
-            (Some(other), _) => self.restart_inbound(refusal.group, other),
+            (Some(other), _) => self.restart_inbound(cx, refusal.group, other),
             // Ask the same source for a new export.
-            (None, Some(_)) => self.restart_inbound(refusal.group, from),
-            (None, None) => self.fail_inbound(refusal.group),
+            (None, Some(_)) => self.restart_inbound(cx, refusal.group, from),
+            (None, None) => self.fail_inbound(cx, refusal.group),
         }
     }
 
-    pub(crate) fn tick_inbound(&mut self) {
-        let options = self.cx.config.snapshot.clone();
-        let due: Vec<GroupId> = (self.snapshots.inbound.iter())
+    pub(crate) fn tick_inbound(&mut self, cx: &mut Context) {
+        let options = cx.config.snapshot.clone();
+        let due: Vec<GroupId> = (self.inbound.iter())
             .filter(|(group, inbound)| {
-                let is_streaming = self.snapshots.queue_in.is_streaming(**group);
+                let is_streaming = self.queue_in.is_streaming(**group);
                 let deadline = inbound.deadline(&options, is_streaming);
-                deadline.is_some_and(|at| at <= self.cx.now)
+                deadline.is_some_and(|at| at <= cx.now)
             })
             .map(|(group, _)| *group)
             .collect();
         for group in due {
-            let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
+            let Some(inbound) = self.inbound.get_mut(&group) else {
                 continue;
             };
-            if self.cx.now >= inbound.progressed + options.keep_for {
-                self.fail_inbound(group);
-            } else if self.cx.now < inbound.stall_checked + options.stall_after {
-                self.request_chunks(group, true);
+            if cx.now >= inbound.progressed + options.keep_for {
+                self.fail_inbound(cx, group);
+            } else if cx.now < inbound.stall_checked + options.stall_after {
+                self.request_chunks(cx, group, true);
             } else if let Some(other) = inbound.other {
-                self.restart_inbound(group, other);
+                self.restart_inbound(cx, group, other);
             } else {
-                inbound.stall_checked = self.cx.now;
-                if self.snapshots.queue_in.has_waiting() {
-                    self.snapshots.queue_in.leave(group);
-                    self.snapshots.queue_in.enter(group);
+                inbound.stall_checked = cx.now;
+                if self.queue_in.has_waiting() {
+                    self.queue_in.leave(group);
+                    self.queue_in.enter(group);
                 }
             }
         }
-        self.admit_inbound();
+        self.admit_inbound(cx);
     }
 
     /// Fails a transfer and tells the leader, which chooses another source.
-    fn fail_inbound(&mut self, group: GroupId) {
-        self.report_progress(group, SnapshotState::Failed);
-        self.drop_inbound(group);
+    fn fail_inbound(&mut self, cx: &mut Context, group: GroupId) {
+        self.report_progress(cx, group, SnapshotState::Failed);
+        self.drop_inbound(cx, group);
     }
 
-    pub(crate) fn drop_inbound(&mut self, group: GroupId) {
-        if let Some(inbound) = self.snapshots.inbound.remove(&group) {
+    pub(crate) fn drop_inbound(&mut self, cx: &mut Context, group: GroupId) {
+        if let Some(inbound) = self.inbound.remove(&group) {
             let session = inbound.session;
-            self.cx.outbox.push_back(Output::Abandon { session });
-            self.snapshots.queue_in.leave(group);
-            self.admit_inbound();
+            cx.outbox.push_back(Output::Abandon { session });
+            self.queue_in.leave(group);
+            self.admit_inbound(cx);
         }
     }
 
     pub(crate) fn inbound_of(&mut self, session: SessionId) -> Option<(GroupId, &mut Inbound)> {
-        let mut all = self.snapshots.inbound.iter_mut();
+        let mut all = self.inbound.iter_mut();
         let (group, inbound) = all.find(|(_, inbound)| inbound.session == session)?;
         Some((*group, inbound))
     }

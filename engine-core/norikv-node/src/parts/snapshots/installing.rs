@@ -4,21 +4,35 @@
 //! decided on it**, and is installed after every entry that was handed out before.
 
 use nori_raft as raft;
-use norikv_types::{GroupId, WallMs};
+use norikv_types::{GroupId, NodeId};
 
+use super::Snapshots;
 use super::inbound::Phase;
-use crate::node::Node;
-use crate::parts::lifecycle::Completed;
+use crate::parts::context::Context;
+use crate::parts::replicas::LocalReplicas;
 use crate::wire::SnapshotState;
-use crate::{Event, Output, PortError, SessionId};
+use crate::{Output, SessionId};
 
-impl Node {
+/// A snapshot whose transfer has ended with its install.
+#[derive(Debug)]
+pub(crate) struct Installed {
+    pub(crate) group: GroupId,
+    pub(crate) source: NodeId,
+    pub(crate) snapshot: raft::SnapshotMeta,
+}
+
+impl Snapshots {
     /// Offers Raft a complete snapshot, in the name of a leader whose term Raft accepts.
-    pub(crate) fn offer_to_raft(&mut self, group: GroupId) {
-        let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
+    pub(crate) fn offer_to_raft(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        group: GroupId,
+    ) {
+        let Some(inbound) = self.inbound.get_mut(&group) else {
             return;
         };
-        let term = self.replicas.get(group).map(|replica| replica.term);
+        let term = replicas.get(group).map(|replica| replica.term);
         let fits = term.is_some_and(|term| inbound.term >= term);
         if inbound.phase != Phase::Complete || !fits || inbound.at().term > inbound.term {
             return;
@@ -29,13 +43,19 @@ impl Node {
             term: inbound.term,
             snapshot: inbound.meta(),
         };
-        self.replicas.input(&mut self.cx, group, input);
-        self.report_progress(group, SnapshotState::Received);
+        replicas.input(cx, group, input);
+        self.report_progress(cx, group, SnapshotState::Received);
     }
 
     /// Starts to install the snapshot that Raft has accepted.
-    pub(crate) fn install_snapshot(&mut self, group: GroupId, snapshot: raft::SnapshotMeta) {
-        let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
+    pub(crate) fn install(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+        snapshot: raft::SnapshotMeta,
+    ) {
+        let Some(inbound) = self.inbound.get_mut(&group) else {
             unreachable!("Raft installs only what it was offered");
         };
         assert!(
@@ -43,20 +63,25 @@ impl Node {
             "Raft installs what it was offered last"
         );
         inbound.phase = Phase::Wanted;
-        self.install_if_drained(group);
+        self.install_if_drained(cx, replicas, group);
     }
 
     /// Installs an accepted snapshot once no apply of the group is in flight.
-    pub(crate) fn install_if_drained(&mut self, group: GroupId) {
-        let Some(replica) = self.replicas.get(group) else {
+    pub(crate) fn install_if_drained(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+    ) {
+        let Some(replica) = replicas.get(group) else {
             return;
         };
-        let Some(inbound) = self.snapshots.inbound.get_mut(&group) else {
+        let Some(inbound) = self.inbound.get_mut(&group) else {
             return;
         };
         if inbound.phase == Phase::Wanted && replica.bookkeeping().applying == 0 {
             inbound.phase = Phase::Installing;
-            self.cx.outbox.push_back(Output::Install {
+            cx.outbox.push_back(Output::Install {
                 session: inbound.session,
                 group,
                 at: inbound.at(),
@@ -64,70 +89,32 @@ impl Node {
         }
     }
 
-    pub(crate) fn handle_installed(
-        &mut self,
-        session: SessionId,
-        result: Result<Option<raft::Configuration>, PortError>,
-        time: WallMs,
-    ) {
-        let Some((group, _)) = self.inbound_of(session) else {
-            return;
-        };
-        let Some(inbound) = self.snapshots.inbound.remove(&group) else {
-            return;
-        };
-        let configuration = match result {
-            Ok(configuration) => configuration,
-            // Raft waits for this snapshot and cannot request another one.
-            Err(error) => return self.halt(error),
-        };
-        if self.note_completed(group, Completed::Install) {
-            return;
-        }
-        let at = inbound.at();
-        let is_member = configuration
-            .as_ref()
-            .map(|members| members.contains(self.cx.config.id));
-        let (proposals, reads) = self
-            .replicas
-            .skip_to_snapshot(&self.cx, group, at, time, is_member);
-        self.cx.emit_event(Event::SnapshotInstalled {
-            group,
-            from: inbound.source,
-            version: at,
-        });
-        for request in proposals {
-            self.handle_lost_attempt(
-                request,
-                "a snapshot took the place of the write's log position",
-            );
-        }
-        for request in reads {
-            self.start_read(request);
-        }
-        self.wake_watches(group);
-        let input = raft::Input::SnapshotInstalled {
-            snapshot: inbound.meta(),
-            configuration,
-        };
-        self.replicas.input(&mut self.cx, group, input);
-    }
-
     /// Drops a snapshot that Raft has refused. Call it after draining Raft's outputs.
-    pub(crate) fn drop_refused_snapshot(&mut self, group: GroupId) {
-        let inbound = self.snapshots.inbound.get(&group);
+    pub(crate) fn drop_refused(&mut self, cx: &mut Context, group: GroupId) {
+        let inbound = self.inbound.get(&group);
         if inbound.is_some_and(|inbound| inbound.phase == Phase::Offered) {
-            self.drop_inbound(group);
+            self.drop_inbound(cx, group);
         }
     }
 
     /// Drops a removed replica's snapshot unless it is being installed. Returns whether it is.
-    pub(crate) fn abandon_inbound(&mut self, group: GroupId) -> bool {
-        let inbound = self.snapshots.inbound.get(&group);
+    pub(crate) fn abandon_inbound(&mut self, cx: &mut Context, group: GroupId) -> bool {
+        let inbound = self.inbound.get(&group);
         if inbound.is_some_and(|inbound| inbound.phase == Phase::Installing) {
             return true;
         }
-        self.drop_inbound(group);
+        self.drop_inbound(cx, group);
         false
+    }
+
+    /// Ends the transfer that the storage has installed, or has failed to install.
+    pub(crate) fn finish_install(&mut self, session: SessionId) -> Option<Installed> {
+        let (group, _) = self.inbound_of(session)?;
+        let inbound = self.inbound.remove(&group)?;
+        Some(Installed {
+            group,
+            source: inbound.source,
+            snapshot: inbound.meta(),
+        })
     }
 }

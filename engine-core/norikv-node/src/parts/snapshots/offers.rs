@@ -10,7 +10,9 @@ use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version};
 
 use super::Snapshots;
-use crate::node::Node;
+use crate::parts::context::Context;
+use crate::parts::liveness::Liveness;
+use crate::parts::replicas::LocalReplicas;
 use crate::wire::{Item, SnapshotOffer, SnapshotProgress, SnapshotState};
 use crate::{Lane, SnapshotOptions};
 
@@ -57,9 +59,10 @@ enum Ending {
 impl Offer {
     pub(crate) fn deadline(&self, options: &SnapshotOptions) -> Mono {
         let give_up = self.heard + options.stall_after;
-        match self.answered {
-            true => give_up,
-            false => give_up.min(self.sent + options.resend_after),
+        if self.answered {
+            give_up
+        } else {
+            give_up.min(self.sent + options.resend_after)
         }
     }
 
@@ -83,38 +86,50 @@ impl Snapshots {
         let ended = ended.filter_map(|(_, ended)| ended.index);
         sending.map(|at| at.index).chain(ended).min()
     }
-}
 
-impl Node {
     /// Offers a snapshot to a follower. This replaces an earlier offer: Raft asks again only after
     /// it has abandoned the earlier offer.
-    pub(crate) fn offer_snapshot(&mut self, group: GroupId, to: NodeId) {
-        let Some(replica) = self.replicas.get(group) else {
+    pub(crate) fn offer(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        liveness: &Liveness,
+        group: GroupId,
+        to: NodeId,
+    ) {
+        let Some(replica) = replicas.get(group) else {
             return;
         };
         let offer = Offer {
             term: replica.term,
-            source: self.choose_source(group, to),
+            source: self.choose_source(cx, replicas, liveness, group, to),
             at_least: replica.raft.status().log_start.index,
             at: None,
             announced: false,
             received: false,
             answered: false,
-            sent: self.cx.now,
-            heard: self.cx.now,
+            sent: cx.now,
+            heard: cx.now,
         };
-        self.cx.frames.push(to, Lane::Snapshot, &offer.item(group));
-        self.snapshots.offers.insert((group, to), offer);
+        cx.frames.push(to, Lane::Snapshot, &offer.item(group));
+        self.offers.insert((group, to), offer);
     }
 
     /// Chooses the replica that is sending the fewest snapshots. The leader chooses itself only if
     /// no other replica can be the source, if the others have more to send, or if the previous
     /// source failed.
-    fn choose_source(&self, group: GroupId, to: NodeId) -> NodeId {
-        let own = self.cx.config.id;
-        let ended = self.snapshots.ended_offers.get(&(group, to));
+    fn choose_source(
+        &self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        liveness: &Liveness,
+        group: GroupId,
+        to: NodeId,
+    ) -> NodeId {
+        let own = cx.config.id;
+        let ended = self.ended_offers.get(&(group, to));
         let blamed = ended.and_then(|ended| ended.blamed);
-        let Some(replica) = self.replicas.get(group) else {
+        let Some(replica) = replicas.get(group) else {
             return own;
         };
         if blamed.is_some_and(|node| node != own) {
@@ -126,10 +141,10 @@ impl Node {
             let reached = peer.match_index >= status.log_start.index;
             let has_data = members.is_some_and(|members| !members.is_witness(peer.id));
             let streams = peer.state == raft::PeerState::Replicate;
-            peer.id != to && streams && reached && has_data && !self.liveness.is_down(peer.id)
+            peer.id != to && streams && reached && has_data && !liveness.is_down(peer.id)
         };
         let load = |node: NodeId| {
-            let offers = self.snapshots.offers.values();
+            let offers = self.offers.values();
             offers.filter(|offer| offer.source == node).count()
         };
         let others = status.peers.iter().filter(able).map(|peer| peer.id);
@@ -138,13 +153,19 @@ impl Node {
     }
 
     /// Handles a follower's report on its transfer.
-    pub(crate) fn handle_progress(&mut self, from: NodeId, progress: SnapshotProgress) {
+    pub(crate) fn handle_progress(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        from: NodeId,
+        progress: SnapshotProgress,
+    ) {
         let key = (progress.group, from);
-        let offer = self.snapshots.offers.get_mut(&key);
+        let offer = self.offers.get_mut(&key);
         let Some(offer) = offer.filter(|offer| offer.term == progress.term) else {
             return;
         };
-        offer.heard = self.cx.now;
+        offer.heard = cx.now;
         offer.answered = true;
         if progress.at.is_some() {
             offer.at = progress.at;
@@ -152,28 +173,38 @@ impl Node {
         match progress.state {
             SnapshotState::Coming => {}
             SnapshotState::Received => offer.received = true,
-            SnapshotState::Failed => return self.end_offer(key, Ending::Failed),
+            SnapshotState::Failed => return self.end_offer(cx, replicas, key, Ending::Failed),
         }
-        self.announce_offer(key);
+        self.announce_offer(cx, replicas, key);
     }
 
     /// Tells Raft of the offered snapshots that end at or below its applied index. The local
     /// storage or another source may be ahead of that index.
-    pub(crate) fn announce_offers(&mut self, group: GroupId) {
-        let waiting: Vec<_> = (self.snapshots.offers)
+    pub(crate) fn announce_offers(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        group: GroupId,
+    ) {
+        let waiting: Vec<_> = (self.offers)
             .range((group, NodeId(0))..=(group, NodeId(u64::MAX)))
             .filter(|(_, offer)| offer.at.is_some())
             .map(|(key, _)| *key)
             .collect();
         for key in waiting {
-            self.announce_offer(key);
+            self.announce_offer(cx, replicas, key);
         }
     }
 
-    fn announce_offer(&mut self, key: (GroupId, NodeId)) {
+    fn announce_offer(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        key: (GroupId, NodeId),
+    ) {
         let (group, to) = key;
-        let applied = self.replicas.get(group).map(|replica| replica.applied);
-        let Some(offer) = self.snapshots.offers.get_mut(&key) else {
+        let applied = replicas.get(group).map(|replica| replica.applied);
+        let Some(offer) = self.offers.get_mut(&key) else {
             return;
         };
         let Some(at) = offer.at else {
@@ -186,115 +217,113 @@ impl Node {
                 index: at.index,
                 term: at.term,
             });
-            self.replicas.input(
-                &mut self.cx,
-                group,
-                raft::Input::SnapshotExported { to, snapshot },
-            );
+            replicas.input(cx, group, raft::Input::SnapshotExported { to, snapshot });
         } else if !offer.announced {
             return;
         }
         if received {
-            self.end_offer(key, Ending::Received);
+            self.end_offer(cx, replicas, key, Ending::Received);
         }
     }
 
     /// Ends an offer and tells Raft, which requests another snapshot if the follower still needs
     /// one.
-    fn end_offer(&mut self, key: (GroupId, NodeId), ending: Ending) {
-        let Some(offer) = self.snapshots.offers.remove(&key) else {
+    fn end_offer(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        key: (GroupId, NodeId),
+        ending: Ending,
+    ) {
+        let Some(offer) = self.offers.remove(&key) else {
             return;
         };
         let (group, to) = key;
         let blamed = match ending {
             Ending::Received => None,
             Ending::Failed => Some(offer.source),
-            Ending::Lost => self
-                .snapshots
-                .ended_offers
-                .get(&key)
-                .and_then(|ended| ended.blamed),
+            Ending::Lost => self.ended_offers.get(&key).and_then(|ended| ended.blamed),
         };
-        self.snapshots.ended_offers.insert(
+        self.ended_offers.insert(
             key,
             EndedOffer {
                 index: offer.at.map(|at| at.index),
-                until: self.cx.now + self.cx.config.snapshot.keep_for,
+                until: cx.now + cx.config.snapshot.keep_for,
                 blamed,
             },
         );
-        let input = match offer.announced {
-            true => raft::Input::SnapshotSent {
+        let input = if offer.announced {
+            raft::Input::SnapshotSent {
                 to,
                 ok: ending == Ending::Received,
-            },
-            false => raft::Input::SnapshotExported { to, snapshot: None },
+            }
+        } else {
+            raft::Input::SnapshotExported { to, snapshot: None }
         };
-        self.replicas.input(&mut self.cx, group, input);
+        replicas.input(cx, group, input);
     }
 
-    pub(crate) fn tick_offers(&mut self) {
-        let options = self.cx.config.snapshot.clone();
-        let due: Vec<_> = (self.snapshots.offers.iter())
-            .filter(|(_, offer)| offer.deadline(&options) <= self.cx.now)
+    pub(crate) fn tick_offers(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
+        let options = cx.config.snapshot.clone();
+        let due: Vec<_> = (self.offers.iter())
+            .filter(|(_, offer)| offer.deadline(&options) <= cx.now)
             .map(|(key, _)| *key)
             .collect();
         for key in due {
-            let Some(offer) = self.snapshots.offers.get_mut(&key) else {
+            let Some(offer) = self.offers.get_mut(&key) else {
                 continue;
             };
-            if self.cx.now >= offer.heard + options.stall_after {
-                self.end_offer(key, Ending::Failed);
+            if cx.now >= offer.heard + options.stall_after {
+                self.end_offer(cx, replicas, key, Ending::Failed);
                 continue;
             }
-            offer.sent = self.cx.now;
+            offer.sent = cx.now;
             let (group, to) = key;
-            self.cx.frames.push(to, Lane::Snapshot, &offer.item(group));
+            cx.frames.push(to, Lane::Snapshot, &offer.item(group));
         }
-        self.snapshots
-            .ended_offers
-            .retain(|_, ended| ended.until > self.cx.now);
+        self.ended_offers.retain(|_, ended| ended.until > cx.now);
     }
 
-    pub(crate) fn peer_lost_for_offers(&mut self, peer: NodeId) {
-        let lost: Vec<_> = (self.snapshots.offers.iter())
+    pub(crate) fn peer_lost_for_offers(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        peer: NodeId,
+    ) {
+        let lost: Vec<_> = (self.offers.iter())
             .filter(|((_, to), offer)| *to == peer || offer.source == peer)
             .map(|(key, _)| *key)
             .collect();
         for key in lost {
-            let ending = match key.1 == peer {
-                true => Ending::Lost,
-                false => Ending::Failed,
+            let ending = if key.1 == peer {
+                Ending::Lost
+            } else {
+                Ending::Failed
             };
-            self.end_offer(key, ending);
+            self.end_offer(cx, replicas, key, ending);
         }
     }
 
     /// Stops keeping the log for a follower that replicates again, if its match index is within the
     /// log. Raft also starts to replicate to followers that turn out to need a snapshot.
-    pub(crate) fn caught_up(&mut self, group: GroupId, peer: NodeId) {
-        if !self.snapshots.ended_offers.contains_key(&(group, peer)) {
+    pub(crate) fn caught_up(&mut self, replicas: &LocalReplicas, group: GroupId, peer: NodeId) {
+        if !self.ended_offers.contains_key(&(group, peer)) {
             return;
         }
-        let status = self
-            .replicas
-            .get(group)
-            .map(|replica| replica.raft.status());
+        let status = replicas.get(group).map(|replica| replica.raft.status());
         let goes_on = status.is_some_and(|status| {
             let start = status.log_start.index;
             let mut peers = status.peers.iter();
             peers.any(|of| of.id == peer && of.match_index >= start)
         });
         if goes_on {
-            self.snapshots.ended_offers.remove(&(group, peer));
+            self.ended_offers.remove(&(group, peer));
         }
     }
 
     /// This replica no longer leads. The new leader makes its own offers.
     pub(crate) fn abandon_offers(&mut self, group: GroupId) {
-        self.snapshots.offers.retain(|(of, _), _| *of != group);
-        self.snapshots
-            .ended_offers
-            .retain(|(of, _), _| *of != group);
+        self.offers.retain(|(of, _), _| *of != group);
+        self.ended_offers.retain(|(of, _), _| *of != group);
     }
 }

@@ -8,7 +8,9 @@ use alloc::vec::Vec;
 
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Version};
 
-use crate::node::Node;
+use super::Snapshots;
+use crate::parts::context::Context;
+use crate::parts::replicas::LocalReplicas;
 use crate::wire::{Item, NoExport, SnapshotChunk, SnapshotFetch, StreamId};
 use crate::{Chunk, Event, Lane, Output, PortError, SessionId, SnapshotOptions};
 
@@ -52,9 +54,10 @@ enum State {
 impl Outbound {
     pub(crate) fn deadline(&self, options: &SnapshotOptions, is_streaming: bool) -> Mono {
         let forget = self.heard + options.keep_for;
-        match is_streaming {
-            true => forget.min(self.stall_checked + options.stall_after),
-            false => forget,
+        if is_streaming {
+            forget.min(self.stall_checked + options.stall_after)
+        } else {
+            forget
         }
     }
 
@@ -76,46 +79,52 @@ impl Outbound {
     }
 }
 
-impl Node {
+impl Snapshots {
     /// A receiver asks for chunks.
-    pub(crate) fn handle_fetch(&mut self, from: NodeId, fetch: &SnapshotFetch) {
-        let known = (self.snapshots.outbound.iter())
+    pub(crate) fn handle_fetch(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        from: NodeId,
+        fetch: &SnapshotFetch,
+    ) {
+        let known = (self.outbound.iter())
             .find(|(_, outbound)| outbound.to == from && outbound.group == fetch.group)
             .map(|(session, outbound)| (*session, outbound.stream));
         let session = match (known, fetch.export) {
             (Some((session, stream)), export) if stream == fetch.stream => {
                 let own = StreamId {
-                    boot: self.cx.config.boot,
+                    boot: cx.config.boot,
                     session,
                 };
                 if export.is_some_and(|export| export != own) {
-                    return self.refuse_fetch(from, fetch.group, fetch.stream);
+                    return refuse_fetch(cx, from, fetch.group, fetch.stream);
                 }
                 session
             }
-            (_, Some(_)) => return self.refuse_fetch(from, fetch.group, fetch.stream),
+            (_, Some(_)) => return refuse_fetch(cx, from, fetch.group, fetch.stream),
             (known, None) => {
                 if let Some((session, stream)) = known {
                     if stream.boot == fetch.stream.boot && stream > fetch.stream {
                         // A delayed request: the receiver has started a newer transfer since.
                         return;
                     }
-                    self.forget_export(session);
+                    self.forget_export(cx, session);
                 }
-                let replica = self.replicas.get(fetch.group);
+                let replica = replicas.get(fetch.group);
                 let applied = replica.map_or(LogIndex(0), |replica| replica.applied.index);
                 if applied < fetch.at_least.max(LogIndex(1)) {
-                    return self.refuse_fetch(from, fetch.group, fetch.stream);
+                    return refuse_fetch(cx, from, fetch.group, fetch.stream);
                 }
-                self.begin_export(from, fetch)
+                self.begin_export(cx, from, fetch)
             }
         };
-        self.grant_credit(session, fetch);
+        self.grant_credit(cx, session, fetch);
     }
 
-    fn begin_export(&mut self, to: NodeId, fetch: &SnapshotFetch) -> SessionId {
-        let session = self.snapshots.next_session();
-        self.snapshots.outbound.insert(
+    fn begin_export(&mut self, cx: &Context, to: NodeId, fetch: &SnapshotFetch) -> SessionId {
+        let session = self.next_session();
+        self.outbound.insert(
             session,
             Outbound {
                 group: fetch.group,
@@ -128,8 +137,8 @@ impl Node {
                 sent: 0,
                 up_to: 0,
                 ended: false,
-                heard: self.cx.now,
-                stall_checked: self.cx.now,
+                heard: cx.now,
+                stall_checked: cx.now,
             },
         );
         session
@@ -137,89 +146,91 @@ impl Node {
 
     /// Drops the chunks before `fetch.next`, which the receiver has, and sends those before
     /// `fetch.up_to`.
-    fn grant_credit(&mut self, session: SessionId, fetch: &SnapshotFetch) {
-        let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
+    fn grant_credit(&mut self, cx: &mut Context, session: SessionId, fetch: &SnapshotFetch) {
+        let Some(outbound) = self.outbound.get_mut(&session) else {
             return;
         };
         if fetch.next < outbound.kept {
             // A delayed request.
             return;
         }
-        outbound.heard = self.cx.now;
+        outbound.heard = cx.now;
         if fetch.next > outbound.kept {
-            outbound.stall_checked = self.cx.now;
+            outbound.stall_checked = cx.now;
         }
         outbound.at_least = outbound.at_least.max(fetch.at_least);
         let useless = (outbound.at()).is_some_and(|at| at.index < outbound.at_least);
         if useless || fetch.next > outbound.read_to() {
-            return self.fail_export(session);
+            return self.fail_export(cx, session);
         }
         while outbound.kept < fetch.next && outbound.chunks.pop_front().is_some() {
             outbound.kept += 1;
         }
-        outbound.sent = match fetch.again {
-            true => outbound.kept,
-            false => outbound.sent.max(outbound.kept),
+        outbound.sent = if fetch.again {
+            outbound.kept
+        } else {
+            outbound.sent.max(outbound.kept)
         };
         outbound.up_to = outbound.up_to.max(fetch.up_to);
         if outbound.ended && outbound.chunks.is_empty() {
-            return self.end_export(session, true);
+            return self.end_export(cx, session, true);
         }
-        self.snapshots.queue_out.enter(session);
-        self.admit_outbound();
-        self.send_chunks(session);
+        self.queue_out.enter(session);
+        self.admit_outbound(cx);
+        self.send_chunks(cx, session);
     }
 
     /// Starts queued transfers, up to the limit.
-    fn admit_outbound(&mut self) {
-        let max = self.cx.config.snapshot.streams_max;
-        while let Some(session) = self.snapshots.queue_out.admit(max) {
-            let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
-                self.snapshots.queue_out.leave(session);
+    fn admit_outbound(&mut self, cx: &mut Context) {
+        let max = cx.config.snapshot.streams_max;
+        while let Some(session) = self.queue_out.admit(max) {
+            let Some(outbound) = self.outbound.get_mut(&session) else {
+                self.queue_out.leave(session);
                 continue;
             };
-            if self.cx.now >= outbound.heard + self.cx.config.snapshot.stall_after {
+            if cx.now >= outbound.heard + cx.config.snapshot.stall_after {
                 // The receiver is gone, or busy with others. It will ask again.
-                self.snapshots.queue_out.leave(session);
+                self.queue_out.leave(session);
                 continue;
             }
-            outbound.stall_checked = self.cx.now;
+            outbound.stall_checked = cx.now;
             if outbound.state == State::New {
                 outbound.state = State::Opening;
                 let group = outbound.group;
-                self.cx.outbox.push_back(Output::Export { session, group });
+                cx.outbox.push_back(Output::Export { session, group });
             } else {
-                self.send_chunks(session);
+                self.send_chunks(cx, session);
             }
         }
     }
 
     pub(crate) fn handle_exported(
         &mut self,
+        cx: &mut Context,
         session: SessionId,
         result: Result<Version, PortError>,
     ) {
-        let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
-            self.cx.outbox.push_back(Output::Abandon { session });
+        let Some(outbound) = self.outbound.get_mut(&session) else {
+            cx.outbox.push_back(Output::Abandon { session });
             return;
         };
         match result {
             Ok(at) if at.index >= outbound.at_least => {
                 outbound.state = State::Open(at);
-                self.send_chunks(session);
+                self.send_chunks(cx, session);
             }
-            Ok(_) | Err(_) => self.fail_export(session),
+            Ok(_) | Err(_) => self.fail_export(cx, session),
         }
     }
 
     /// Sends the buffered chunks that the receiver has room for, and requests the next chunk from
     /// the storage.
-    fn send_chunks(&mut self, session: SessionId) {
-        let options = &self.cx.config.snapshot;
-        if !self.snapshots.queue_out.is_streaming(session) {
+    fn send_chunks(&mut self, cx: &mut Context, session: SessionId) {
+        let options = &cx.config.snapshot;
+        if !self.queue_out.is_streaming(session) {
             return;
         }
-        let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
+        let Some(outbound) = self.outbound.get_mut(&session) else {
             return;
         };
         let Some(at) = outbound.at() else {
@@ -235,7 +246,7 @@ impl Node {
                 group: outbound.group,
                 stream: outbound.stream,
                 export: StreamId {
-                    boot: self.cx.config.boot,
+                    boot: cx.config.boot,
                     session,
                 },
                 at,
@@ -244,18 +255,18 @@ impl Node {
                 bytes: chunk.bytes.clone(),
             });
             outbound.sent += 1;
-            self.cx.frames.push(outbound.to, Lane::Snapshot, &item);
+            cx.frames.push(outbound.to, Lane::Snapshot, &item);
         }
-        self.snapshots.rate_limiter.enter(session);
-        self.read_chunks();
+        self.rate_limiter.enter(session);
+        self.read_chunks(cx);
     }
 
     /// Reads the next chunk of each transfer that has room for it, as far as the rate limit allows.
-    pub(crate) fn read_chunks(&mut self) {
-        let options = &self.cx.config.snapshot;
-        while let Some(session) = self.snapshots.rate_limiter.turn(self.cx.now) {
-            let is_streaming = self.snapshots.queue_out.is_streaming(session);
-            let outbound = self.snapshots.outbound.get_mut(&session);
+    pub(crate) fn read_chunks(&mut self, cx: &mut Context) {
+        let options = &cx.config.snapshot;
+        while let Some(session) = self.rate_limiter.turn(cx.now) {
+            let is_streaming = self.queue_out.is_streaming(session);
+            let outbound = self.outbound.get_mut(&session);
             let Some(outbound) = outbound.filter(|_| is_streaming) else {
                 continue;
             };
@@ -269,98 +280,96 @@ impl Node {
             outbound.state = State::Reading(at);
             let bytes_max = options.chunk_bytes;
             let rate = options.bytes_per_second;
-            self.snapshots
-                .rate_limiter
-                .count(self.cx.now, bytes_max, rate);
-            self.cx
-                .outbox
+            self.rate_limiter.count(cx.now, bytes_max, rate);
+            cx.outbox
                 .push_back(Output::ExportChunk { session, bytes_max });
         }
     }
 
     pub(crate) fn handle_exported_chunk(
         &mut self,
+        cx: &mut Context,
         session: SessionId,
         result: Result<Chunk, PortError>,
     ) {
-        let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
+        let Some(outbound) = self.outbound.get_mut(&session) else {
             return;
         };
         let (Ok(chunk), Some(at)) = (result, outbound.at()) else {
-            return self.fail_export(session);
+            return self.fail_export(cx, session);
         };
         outbound.state = State::Open(at);
         outbound.ended = chunk.last;
         outbound.chunks.push_back(chunk);
-        self.send_chunks(session);
+        self.send_chunks(cx, session);
     }
 
-    pub(crate) fn tick_outbound(&mut self) {
-        let options = self.cx.config.snapshot.clone();
+    pub(crate) fn tick_outbound(&mut self, cx: &mut Context) {
+        let options = cx.config.snapshot.clone();
         for session in self.exports_of(|_| true) {
-            let is_streaming = self.snapshots.queue_out.is_streaming(session);
-            let Some(outbound) = self.snapshots.outbound.get_mut(&session) else {
+            let is_streaming = self.queue_out.is_streaming(session);
+            let Some(outbound) = self.outbound.get_mut(&session) else {
                 continue;
             };
-            if self.cx.now >= outbound.heard + options.keep_for {
-                self.end_export(session, false);
-            } else if is_streaming && self.cx.now >= outbound.stall_checked + options.stall_after {
-                outbound.stall_checked = self.cx.now;
-                if self.snapshots.queue_out.has_waiting() {
-                    self.snapshots.queue_out.leave(session);
+            if cx.now >= outbound.heard + options.keep_for {
+                self.end_export(cx, session, false);
+            } else if is_streaming && cx.now >= outbound.stall_checked + options.stall_after {
+                outbound.stall_checked = cx.now;
+                if self.queue_out.has_waiting() {
+                    self.queue_out.leave(session);
                 }
             }
         }
-        self.admit_outbound();
-        self.read_chunks();
+        self.admit_outbound(cx);
+        self.read_chunks(cx);
     }
 
     /// Pauses the transfers to an unreachable peer until it asks again.
-    pub(crate) fn park_outbound(&mut self, peer: NodeId) {
+    pub(crate) fn park_outbound(&mut self, cx: &mut Context, peer: NodeId) {
         for session in self.exports_of(|outbound| outbound.to == peer) {
-            self.snapshots.queue_out.leave(session);
+            self.queue_out.leave(session);
         }
-        self.admit_outbound();
+        self.admit_outbound(cx);
     }
 
     /// Fails all exports of a group whose local replica is removed.
-    pub(crate) fn abandon_exports(&mut self, group: GroupId) {
+    pub(crate) fn abandon_exports(&mut self, cx: &mut Context, group: GroupId) {
         for session in self.exports_of(|outbound| outbound.group == group) {
-            self.fail_export(session);
+            self.fail_export(cx, session);
         }
     }
 
-    fn end_export(&mut self, session: SessionId, ok: bool) {
-        if let Some(Outbound { group, to, .. }) = self.forget_export(session) {
-            self.cx.emit_event(Event::SnapshotSent { group, to, ok });
+    fn end_export(&mut self, cx: &mut Context, session: SessionId, ok: bool) {
+        if let Some(Outbound { group, to, .. }) = self.forget_export(cx, session) {
+            cx.emit_event(Event::SnapshotSent { group, to, ok });
         }
-        self.admit_outbound();
+        self.admit_outbound(cx);
     }
 
     /// Ends a transfer and sends `NoExport` to the receiver.
-    fn fail_export(&mut self, session: SessionId) {
-        if let Some(outbound) = self.snapshots.outbound.get(&session) {
-            self.refuse_fetch(outbound.to, outbound.group, outbound.stream);
+    fn fail_export(&mut self, cx: &mut Context, session: SessionId) {
+        if let Some(outbound) = self.outbound.get(&session) {
+            refuse_fetch(cx, outbound.to, outbound.group, outbound.stream);
         }
-        self.end_export(session, false);
+        self.end_export(cx, session, false);
     }
 
-    fn refuse_fetch(&mut self, to: NodeId, group: GroupId, stream: StreamId) {
-        let item = Item::NoExport(NoExport { group, stream });
-        self.cx.frames.push(to, Lane::Snapshot, &item);
-    }
-
-    fn forget_export(&mut self, session: SessionId) -> Option<Outbound> {
-        let outbound = self.snapshots.outbound.remove(&session)?;
-        self.snapshots.queue_out.leave(session);
-        self.cx.outbox.push_back(Output::Abandon { session });
+    fn forget_export(&mut self, cx: &mut Context, session: SessionId) -> Option<Outbound> {
+        let outbound = self.outbound.remove(&session)?;
+        self.queue_out.leave(session);
+        cx.outbox.push_back(Output::Abandon { session });
         Some(outbound)
     }
 
     fn exports_of(&self, wanted: impl Fn(&Outbound) -> bool) -> Vec<SessionId> {
-        (self.snapshots.outbound.iter())
+        (self.outbound.iter())
             .filter(|(_, outbound)| wanted(outbound))
             .map(|(session, _)| *session)
             .collect()
     }
+}
+
+fn refuse_fetch(cx: &mut Context, to: NodeId, group: GroupId, stream: StreamId) {
+    let item = Item::NoExport(NoExport { group, stream });
+    cx.frames.push(to, Lane::Snapshot, &item);
 }
