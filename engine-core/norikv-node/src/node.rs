@@ -40,6 +40,7 @@
 //! | asleep | quiescent: an idle group sends no heartbeats and has no timers |
 //! | in doubt | damage in the log may have destroyed the replica's latest term or vote |
 
+mod calls;
 mod map;
 mod members;
 mod raft_io;
@@ -57,7 +58,7 @@ use crate::driver::Stored;
 use crate::parts::changes::placing::Changes;
 use crate::parts::context::{Context, all_groups};
 use crate::parts::founding::Founding;
-use crate::parts::ids::{PendingId, ScanId};
+use crate::parts::ids::ScanId;
 use crate::parts::lifecycle::{Completed, Lifecycle};
 use crate::parts::liveness;
 use crate::parts::liveness::Liveness;
@@ -65,9 +66,7 @@ use crate::parts::map::MapCopy;
 use crate::parts::map_tasks::MapTasks;
 use crate::parts::planner::Planner;
 use crate::parts::replicas::LocalReplicas;
-use crate::parts::requests::forwarding::SeenRequests;
-use crate::parts::requests::pending::PendingRequests;
-use crate::parts::requests::relays::Relays;
+use crate::parts::requests::{Action, Requests};
 use crate::parts::scans::ScatterGather;
 use crate::parts::scrub::Scrub;
 use crate::parts::snapshots::Snapshots;
@@ -96,14 +95,10 @@ use crate::{Error, Event, Input, Membership, NodeConfig, Output, PortError, Rout
 pub struct Node {
     pub(crate) cx: Context,
     pub(crate) replicas: LocalReplicas,
-    pub(crate) requests: PendingRequests,
+    pub(crate) requests: Requests,
     pub(crate) scans: BTreeMap<ScanId, ScatterGather>,
     pub(crate) scans_next: u64,
     pub(crate) watches: Watches,
-    /// Reads that wait for a tick, which advances their group's replicated time.
-    pub(crate) ticks: BTreeMap<GroupId, alloc::vec::Vec<PendingId>>,
-    pub(crate) relays: Relays,
-    pub(crate) seen: SeenRequests,
     pub(crate) snapshots: Snapshots,
     pub(crate) liveness: Liveness,
     pub(crate) scrub: Scrub,
@@ -157,13 +152,10 @@ impl Node {
         let map = MapCopy::new(config, now);
         let mut node = Self {
             replicas,
-            requests: PendingRequests::default(),
+            requests: Requests::default(),
             scans: BTreeMap::new(),
             scans_next: 0,
             watches: Watches::default(),
-            ticks: BTreeMap::new(),
-            relays: Relays::default(),
-            seen: SeenRequests::default(),
             snapshots: Snapshots::default(),
             liveness: Liveness::new(&cx, membership, map.nodes()),
             scrub: Scrub::new(&config.scrub, now),
@@ -335,7 +327,7 @@ impl Node {
         [
             self.replicas.poll_timeout(),
             self.liveness.poll_timeout(&self.cx.config.raft),
-            self.requests.poll_timeout(),
+            self.requests.table().poll_timeout(),
             self.watches.poll_timeout(),
             self.snapshots.poll_timeout(&self.cx.config.snapshot),
             self.lifecycle.poll_timeout(),
@@ -352,7 +344,11 @@ impl Node {
         self.replicas.handle_timeout(&mut self.cx);
         for (node, heard) in self.liveness.handle_timeout(&self.cx) {
             liveness::wake_groups_led_by(&mut self.cx, &mut self.replicas, node, heard);
-            self.reroute_from(node);
+            let forwarded = self.requests.table().repeatable_at(node);
+            self.advance_all(
+                forwarded,
+                &Action::RetryIfSafe("the node that had it is silent"),
+            );
         }
         if self.liveness.time_out_membership(self.cx.now) {
             self.drain_membership();
@@ -384,7 +380,7 @@ impl Node {
         self.cx
             .metrics
             .calls
-            .set(i64::try_from(self.requests.len()).unwrap_or(i64::MAX));
+            .set(i64::try_from(self.requests.table().len()).unwrap_or(i64::MAX));
     }
 
     /// Stops the node permanently, so that it never acknowledges a write that is not durable.

@@ -1,5 +1,6 @@
 //! The parts of a node.
 
+pub(crate) mod calls;
 pub(crate) mod changes;
 pub(crate) mod context;
 pub(crate) mod founding;

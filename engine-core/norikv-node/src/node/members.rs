@@ -1,10 +1,13 @@
 //! Tracks which peers are reachable, by SWIM and by the state of their connections.
 
 use bytes::Bytes;
-use norikv_types::NodeId;
+use norikv_types::{ErrorKind, NodeId, Term, Version};
 
 use super::Node;
-use crate::{Event, Member, MemberState};
+use crate::parts::lifecycle;
+use crate::parts::requests::Action;
+use crate::wire::{FrameReader, Item, Reply, Request};
+use crate::{Event, Failure, FrameRefusal, Member, MemberState};
 
 impl Node {
     pub(crate) fn drain_membership(&mut self) {
@@ -49,12 +52,11 @@ impl Node {
         self.map.peer_down(peer);
         self.liveness
             .mark_unreachable(&mut self.cx, &mut self.replicas, peer);
-        for id in self.requests.forwarded_to(peer) {
-            self.handle_lost_attempt(
-                id,
-                "the connection to the node that carried out the write was lost",
-            );
-        }
+        let why = "the connection to the node that carried out the write was lost";
+        self.advance_all(
+            self.requests.table().forwarded_to(peer),
+            &Action::RetryIfSafe(why),
+        );
         self.snapshots
             .peer_down(&mut self.cx, &mut self.replicas, peer);
     }
@@ -63,5 +65,149 @@ impl Node {
         for group in self.cx.all_groups() {
             self.resume_parked(group);
         }
+    }
+
+    pub(crate) fn handle_frame(&mut self, from: NodeId, bytes: &[u8]) {
+        if !self.founding.accepts(from) {
+            if !self.founding.refuses(from) {
+                self.refuse_frame(from, FrameRefusal::Stranger);
+            }
+            return;
+        }
+        let mut reader =
+            match FrameReader::open(bytes, self.cx.config.cluster, from, self.cx.config.id) {
+                Ok(reader) => reader,
+                Err(reason) => return self.refuse_frame(from, reason),
+            };
+        // Accept only `MapRevision` from a removed node: the answer tells it of its removal.
+        let removed = self.map.get().is_some_and(|map| map.was_removed(from));
+        loop {
+            match reader.next() {
+                Ok(Some(item)) if removed && !matches!(item, Item::MapRevision { .. }) => {}
+                Ok(Some(item)) => self.handle_item(from, item),
+                Ok(None) => return,
+                Err(reason) => return self.refuse_frame(from, reason),
+            }
+        }
+    }
+
+    fn refuse_frame(&mut self, from: NodeId, reason: FrameRefusal) {
+        self.cx.emit_event(Event::FrameRefused { from, reason });
+    }
+
+    fn handle_item(&mut self, from: NodeId, item: Item) {
+        if self.cx.is_undecided() {
+            return self.founding.handle_item_while_undecided(
+                &mut self.cx,
+                self.map.version(),
+                from,
+                item,
+            );
+        }
+        match item {
+            Item::Raft { group, message } => self.handle_raft_message(from, group, message),
+            Item::Request(request) => self.handle_request(from, request),
+            Item::Reply(reply) => self.handle_reply(from, reply),
+            Item::Chunk(chunk) => self.snapshots.handle_chunk(&mut self.cx, from, chunk),
+            Item::Fetch(fetch) => {
+                self.snapshots
+                    .handle_fetch(&mut self.cx, &self.replicas, from, &fetch);
+            }
+            Item::Alive { boot } => {
+                self.liveness
+                    .handle_alive(&mut self.cx, &mut self.replicas, from, boot);
+            }
+            Item::NoReplica { group, boot } => self.lifecycle.handle_no_replica(
+                &mut self.cx,
+                &mut self.replicas,
+                from,
+                group,
+                boot,
+            ),
+            Item::Join { group, index, boot } => {
+                let term = Term(0);
+                self.handle_invitation(group, Version { term, index }, boot);
+            }
+            Item::Invite { group, at, boot } => self.handle_invitation(group, at, boot),
+            Item::NotMember { group, index } => {
+                if lifecycle::is_removed_at(&self.cx, &self.replicas, group, index) {
+                    self.remove_replica(group);
+                }
+            }
+            Item::Offer(offer) => {
+                self.snapshots
+                    .handle_offer(&mut self.cx, &mut self.replicas, from, offer);
+            }
+            Item::NoExport(refusal) => self.snapshots.handle_no_export(&mut self.cx, from, refusal),
+            Item::Progress(progress) => {
+                self.snapshots
+                    .handle_progress(&mut self.cx, &mut self.replicas, from, progress);
+            }
+            Item::MemberQuery { group } => {
+                lifecycle::answer_member_query(&mut self.cx, &self.replicas, from, group);
+            }
+            Item::Introduction { bytes, asks } => self.founding.handle_reintroduction(
+                &mut self.cx,
+                self.map.version(),
+                from,
+                &bytes,
+                asks,
+            ),
+            Item::MapRevision { revision } => {
+                self.map.handle_revision(&mut self.cx, from, revision);
+            }
+            Item::Map { bytes } => self.handle_map(from, &bytes),
+        }
+    }
+
+    /// Refuses requests at a halted node, so that the sender asks another one.
+    pub(crate) fn refuse_requests(&mut self, from: NodeId, bytes: &[u8]) {
+        let config = &self.cx.config;
+        let Ok(mut reader) = FrameReader::open(bytes, config.cluster, from, config.id) else {
+            return;
+        };
+        while let Ok(Some(item)) = reader.next() {
+            if let Item::Request(request) = item
+                && self.requests.is_new(from, &request)
+            {
+                let message = "this node stopped for a failure of its disk";
+                let failure = Failure::refused(ErrorKind::NotLeader, message);
+                self.cx.refuse_request(from, &request, None, failure);
+            }
+        }
+    }
+
+    fn handle_request(&mut self, from: NodeId, request: Request) {
+        if !self.requests.is_new(from, &request) {
+            return;
+        }
+        let admitted = if self.cx.has_group(request.group) {
+            self.check_load()
+        } else {
+            Err(Failure::refused(
+                ErrorKind::Internal,
+                "the group does not exist here",
+            ))
+        };
+        if let Err(failure) = admitted {
+            let leader = self.replicas.leader_of(request.group);
+            return self.cx.refuse_request(from, &request, leader, failure);
+        }
+        let id = self.requests.accept(self.cx.now, from, request);
+        self.advance(id, Action::Dispatch);
+    }
+
+    fn handle_reply(&mut self, from: NodeId, reply: Reply) {
+        let Some((id, group)) = self.requests.awaiting(&self.cx, from, &reply) else {
+            return;
+        };
+        self.replicas.note_leader(group, reply.leader);
+        if self
+            .requests
+            .note_relay(&self.cx, group, from, reply.leader)
+        {
+            self.resume_parked(group);
+        }
+        self.advance(id, Action::after_reply(reply.result));
     }
 }

@@ -1,12 +1,7 @@
 //! Inputs and outputs of the groups' Rafts, and the results of applied entries.
-//!
-//! **Invariant: a proposal was applied if and only if the entry applied at its index has its
-//! term.** Nothing else decides its answer.
-
-use alloc::string::ToString;
 
 use nori_raft::{self as raft, Body};
-use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Version, WallMs};
+use norikv_types::{GroupId, NodeId, Version, WallMs};
 
 use super::Node;
 use crate::parts::ids::PendingId;
@@ -14,12 +9,10 @@ use crate::parts::lifecycle;
 use crate::parts::lifecycle::Completed;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
-use crate::parts::requests::pending::Stage;
+use crate::parts::requests::Action;
 use crate::parts::snapshots::Installed;
-use crate::wire::{Item, Work};
-use crate::{
-    Answer, Decided, Event, Failure, Lane, Outcome, Output, PortError, ReadToken, SessionId,
-};
+use crate::wire::Item;
+use crate::{Decided, Event, Lane, Output, PortError, ReadToken, SessionId};
 
 impl Node {
     pub(crate) fn drain_raft(&mut self, group: GroupId) {
@@ -58,7 +51,8 @@ impl Node {
                 bytes_max,
             }),
             raft::Output::Appended { proposal, version } => {
-                self.handle_appended(id, proposal, version);
+                self.requests
+                    .handle_appended(&mut self.replicas, PendingId(proposal.0), version);
             }
             raft::Output::Dropped {
                 proposal, reason, ..
@@ -72,12 +66,14 @@ impl Node {
                     &self.founding,
                     read,
                 ) {
-                    self.read_ready(read, index);
+                    let request = PendingId(read.0);
+                    let action = self.requests.read_ready(&mut self.replicas, request, index);
+                    self.advance(request, action);
                 }
             }
             raft::Output::ReadRefused { read, reason, .. } => {
                 if !self.lifecycle.leadership_unconfirmed(read) {
-                    self.read_refused(read, reason);
+                    self.handle_refusal(PendingId(read.0), reason);
                 }
             }
             raft::Output::ExportSnapshot { to } => {
@@ -89,24 +85,6 @@ impl Node {
                     .install(&mut self.cx, &self.replicas, id, snapshot);
             }
             raft::Output::Event(event) => self.raft_event(id, event),
-        }
-    }
-
-    fn handle_appended(&mut self, id: GroupId, proposal: raft::ProposalId, version: Version) {
-        let request = PendingId(proposal.0);
-        let Some(pending) = self.requests.get(request) else {
-            return;
-        };
-        if pending.work.is_admin() {
-            // The change continues once its configuration is applied.
-            return;
-        }
-        if let Some(replica) = self.replicas.get_mut(id) {
-            self.requests.set_stage(request, Stage::Appended(version));
-            let before = replica
-                .proposals
-                .insert((version.index, version.term), request);
-            assert!(before.is_none(), "one (term, index) holds one proposal");
         }
     }
 
@@ -127,14 +105,16 @@ impl Node {
                 self.hand_over_if_leaving(id);
             }
             raft::Event::LeaderChanged { leader, .. } => {
-                self.leader_changed(id, leader);
+                self.requests.leader_changed(&self.cx, id, leader);
                 if let Some(leader) = leader {
                     self.resume_parked(id);
-                    self.reroute_to_leader(id, leader);
+                    let misdirected = self.requests.table().forwarded_elsewhere(id, leader);
+                    self.advance_all(
+                        misdirected,
+                        &Action::RetryIfSafe("the leader that had it leads no more"),
+                    );
                     // Transfers may be done now; other changes continue at the new leader.
-                    for change in self.requests.changing(id) {
-                        self.advance_change(change);
-                    }
+                    self.advance_all(self.requests.table().changing(id), &Action::Change);
                 } else {
                     self.lifecycle.schedule_member_queries(&self.cx);
                 }
@@ -163,25 +143,9 @@ impl Node {
             return;
         };
         for ((index, term), request) in batch.proposals {
-            let offset = index.0.checked_sub(results[0].version.index.0);
-            let decided = offset
-                .and_then(|offset| results.get(usize::try_from(offset).unwrap_or(usize::MAX)));
-            #[cfg(feature = "mutants")]
-            let term = mutants::term_of_other_entry(decided).unwrap_or(term);
-            match decided {
-                Some(decided) if decided.version.term == term => {
-                    self.finish(request, outcome_of(&decided.outcome));
-                }
-                Some(_) => self.retry(request),
-                None => self.handle_lost_attempt(
-                    request,
-                    "a snapshot took the place of the write's log position",
-                ),
-            }
+            self.advance(request, Action::after_apply(index, term, results));
         }
-        for request in batch.reads {
-            self.start_read(request);
-        }
+        self.advance_all(batch.reads, &Action::Read);
         self.wake_watchers_of(id, &entries);
         if batch.is_reconfigured {
             self.advance_changes(id);
@@ -197,34 +161,6 @@ impl Node {
         self.snapshots
             .announce_offers(&mut self.cx, &mut self.replicas, id);
         self.release_log(id);
-    }
-
-    /// Handles an attempt whose outcome will never be known: retries the request if that is safe,
-    /// and fails it otherwise.
-    pub(crate) fn handle_lost_attempt(&mut self, id: PendingId, why: &str) {
-        let Some(pending) = self.requests.get_mut(id) else {
-            return;
-        };
-        let again = match &pending.work {
-            Work::Write { repeatable, .. } => {
-                pending.uncertain = true;
-                *repeatable
-            }
-            Work::Get { .. }
-            | Work::Scan { .. }
-            | Work::ScanShards { .. }
-            | Work::Watch { .. }
-            | Work::Change { .. }
-            | Work::Transfer { .. } => true,
-        };
-        #[cfg(feature = "mutants")]
-        let again = again || mutants::proposes_lost_write_again();
-        if again {
-            self.retry(id);
-        } else {
-            let failure = Failure::new(ErrorKind::TimedOut, Applied::Unknown, why);
-            self.finish(id, Err(failure));
-        }
     }
 
     /// Releases the entries that neither a follower nor a snapshot transfer needs.
@@ -270,15 +206,8 @@ impl Node {
             from: source,
             version,
         });
-        for request in proposals {
-            self.handle_lost_attempt(
-                request,
-                "a snapshot took the place of the write's log position",
-            );
-        }
-        for request in reads {
-            self.start_read(request);
-        }
+        self.advance_all(proposals, &Action::OVERTAKEN);
+        self.advance_all(reads, &Action::Read);
         self.wake_watches(group);
         let input = raft::Input::SnapshotInstalled {
             snapshot,
@@ -296,15 +225,18 @@ impl Node {
         self.liveness.unwatch_leader(&replica);
         let reads = self
             .requests
+            .table()
             .reading(group)
             .map(|id| ReadToken(id.0))
             .collect();
         self.lifecycle
             .start_draining(&replica, is_installing, reads);
         self.wake_watches(group);
-        for request in self.requests.of_group_here(group) {
-            self.handle_lost_attempt(request, "the replica that had it was removed");
-        }
+        let waiting = self.requests.table().of_group_here(group);
+        self.advance_all(
+            waiting,
+            &Action::RetryIfSafe("the replica that had it was removed"),
+        );
         self.cx.emit_event(Event::ReplicaRemoved { group });
         self.lifecycle.erase_if_drained(&mut self.cx, group);
     }
@@ -353,67 +285,19 @@ impl Node {
         self.replicas
             .input(&mut self.cx, group, raft::Input::Receive { from, message });
     }
-}
 
-fn outcome_of(outcome: &Outcome) -> Result<Answer, Failure> {
-    match outcome {
-        Outcome::Written { version } => Ok(Answer::Written { version: *version }),
-        Outcome::PreconditionFailed { actual } => {
-            let message = match actual {
-                Some(actual) => alloc::format!("the key has version {actual}"),
-                None => "the key is absent".to_string(),
-            };
-            let mut failure = Failure::refused(ErrorKind::PreconditionFailed, message);
-            failure.actual = *actual;
-            Err(failure)
+    /// Handles a proposal or a read that Raft refused.
+    fn handle_refusal(&mut self, id: PendingId, reason: raft::Refusal) {
+        if self
+            .requests
+            .table()
+            .get(id)
+            .is_some_and(|pending| pending.work.is_admin())
+        {
+            return self.change_refused(id, reason);
         }
-        Outcome::Counted { version, value } => Ok(Answer::Counted {
-            version: *version,
-            value: *value,
-        }),
-        Outcome::Transacted {
-            version,
-            succeeded,
-            answers,
-        } => Ok(Answer::Transacted {
-            version: *version,
-            succeeded: *succeeded,
-            answers: answers.clone(),
-        }),
-        Outcome::NotANumber { actual } => {
-            let message = alloc::format!("the value of version {actual} is no decimal number");
-            let mut failure = Failure::refused(ErrorKind::NotANumber, message);
-            failure.actual = Some(*actual);
-            Err(failure)
-        }
-        Outcome::Overflow { actual } => {
-            let message = "the sum is beyond the numbers of 64 bits";
-            let mut failure = Failure::refused(ErrorKind::Overflow, message);
-            failure.actual = Some(*actual);
-            Err(failure)
-        }
-        Outcome::AnswerTooLarge { bytes } => {
-            let message = alloc::format!("the transaction reads {bytes} bytes, which is too much");
-            Err(Failure::refused(ErrorKind::TooLarge, message))
-        }
-        Outcome::IdempotencyMismatch => Err(Failure::refused(
-            ErrorKind::IdempotencyMismatch,
-            "the idempotency key was used with another request",
-        )),
-        Outcome::IdempotencyExpired => Err(Failure::new(
-            ErrorKind::IdempotencyExpired,
-            Applied::Unknown,
-            "the group has forgotten idempotency keys that are younger than this one",
-        )),
-        Outcome::Malformed => Err(Failure::refused(
-            ErrorKind::Internal,
-            "the replicas cannot read the command",
-        )),
-        Outcome::Noop | Outcome::Skipped => Err(Failure::new(
-            ErrorKind::Internal,
-            Applied::Unknown,
-            "the entry held no command",
-        )),
+        let action = self.requests.handle_refusal(&mut self.replicas, id, reason);
+        self.advance(id, action);
     }
 }
 

@@ -1,10 +1,11 @@
 //! What a host can ask a node.
 
 use norikv_placement::ClusterMap;
-use norikv_types::GroupId;
+use norikv_types::{GroupId, Mono};
 
 use super::Node;
-use crate::{KnownAccess, MapStatus};
+use crate::parts::ids::{PendingId, WatchId};
+use crate::{KnownAccess, MapStatus, ReadToken};
 
 impl Node {
     pub(crate) fn map_status(&self) -> Option<MapStatus> {
@@ -29,5 +30,17 @@ impl Node {
     #[must_use]
     pub fn access(&self) -> KnownAccess {
         self.map.access(&self.cx, &self.founding)
+    }
+
+    /// When the request behind an [`Output::Read`](crate::Output::Read) times out; `None` if it
+    /// has no deadline of its own. After that time a host may skip the lookup: it feeds
+    /// [`Input::Timeout`](crate::Input::Timeout), and then reports the read as failed.
+    #[must_use]
+    pub fn read_deadline(&self, read: ReadToken) -> Option<Mono> {
+        if WatchId::of(read).is_some() {
+            return None;
+        }
+        let pending = self.requests.table().get(PendingId(read.0));
+        Some(pending.map_or(self.cx.now, |pending| pending.deadline))
     }
 }

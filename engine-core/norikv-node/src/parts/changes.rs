@@ -19,7 +19,7 @@ use norikv_types::{ErrorKind, GroupId, NodeId};
 use super::context::metrics::CallKind;
 use super::ids::PendingId;
 use super::replicas::LocalReplica;
-use super::requests::pending::{Client, PendingRequest, Stage};
+use super::requests::{Action, Client, NewRequest, Stage};
 use crate::node::Node;
 use crate::wire::Work;
 use crate::{Admin, Answer, Failure, RequestId};
@@ -66,7 +66,12 @@ impl Node {
         if self.map.get().is_some() {
             return self.place_by_hand(request, group, work, deadline);
         }
-        self.start_request(group, work, Client::Host(request, kind), deadline);
+        self.start(NewRequest::new(
+            group,
+            work,
+            Client::Host(request, kind),
+            deadline,
+        ));
     }
 
     fn check_admin(&self, group: GroupId, work: &Work) -> Result<(), Failure> {
@@ -98,12 +103,12 @@ impl Node {
 
     /// Takes the next step of a change at the leader, or waits for the one under way.
     pub(crate) fn advance_change(&mut self, id: PendingId) {
-        let Some(pending) = self.requests.get(id) else {
+        let Some(pending) = self.requests.table().get(id) else {
             return;
         };
         let group = pending.group;
         let Some(replica) = self.replicas.get(group) else {
-            return self.retry(id);
+            return self.advance(id, Action::Retry);
         };
         let leader = replica.raft.leader();
         if leader != Some(self.cx.config.id) {
@@ -115,12 +120,14 @@ impl Node {
                     self.finish(id, Ok(Answer::Replicas(replicas)));
                 }
                 Work::Transfer { .. } if leader.is_none() => {
-                    self.requests.set_stage(id, Stage::Changing);
-                    self.requests.set_timer(self.cx.now + POLL_INTERVAL, id);
+                    self.requests.table_mut().set_stage(id, Stage::Changing);
+                    self.requests
+                        .table_mut()
+                        .set_timer(self.cx.now + POLL_INTERVAL, id);
                 }
                 // Raft has stepped down since its last event.
-                _ if replica.leads() => self.retry_later(id),
-                _ => self.retry(id),
+                _ if replica.leads() => self.advance(id, Action::RetryLater),
+                _ => self.advance(id, Action::Retry),
             };
         }
         let own = pending.client == Client::Internal;
@@ -155,13 +162,17 @@ impl Node {
                 self.finish(id, Ok(Answer::Replicas(replicas)));
             }
             Step::Wait(how_far) => {
-                self.requests.set_stage(id, Stage::Changing);
-                self.requests.set_progress(id, how_far);
-                self.requests.set_timer(self.cx.now + poll_interval, id);
+                self.requests.table_mut().set_stage(id, Stage::Changing);
+                self.requests.table_mut().set_progress(id, how_far);
+                self.requests
+                    .table_mut()
+                    .set_timer(self.cx.now + poll_interval, id);
             }
             Step::Propose(change) => {
-                self.requests.set_stage(id, Stage::Changing);
-                self.requests.set_timer(self.cx.now + POLL_INTERVAL, id);
+                self.requests.table_mut().set_stage(id, Stage::Changing);
+                self.requests
+                    .table_mut()
+                    .set_timer(self.cx.now + POLL_INTERVAL, id);
                 let proposal = raft::ProposalId(id.0);
                 self.replicas.input(
                     &mut self.cx,
@@ -173,7 +184,7 @@ impl Node {
                 if pending.client == Client::Placing {
                     self.note_hand_over(group);
                 }
-                self.requests.set_stage(id, Stage::Changing);
+                self.requests.table_mut().set_stage(id, Stage::Changing);
                 let proposal = raft::ProposalId(id.0);
                 self.replicas
                     .input(&mut self.cx, group, raft::Input::Transfer { proposal, to });
@@ -201,13 +212,11 @@ impl Node {
             add: vec![node],
             remove: vec![],
         };
-        if self.requests.has_internal(group, &work) {
+        if self.requests.table().has_internal(group, &work) {
             return;
         }
         let deadline = self.cx.now + FOREVER;
-        let pending = PendingRequest::new(group, work, Client::Internal, self.cx.now, deadline, 1);
-        let id = self.requests.insert(pending);
-        self.dispatch(id);
+        self.start(NewRequest::new(group, work, Client::Internal, deadline));
     }
 
     /// The next step in promoting learners to voters. Skips nodes that an operator has since
@@ -218,7 +227,7 @@ impl Node {
         if !nodes.iter().all(learns) {
             return Step::Done;
         }
-        if self.requests.is_added_by_client(replica.id, nodes) {
+        if self.requests.table().is_added_by_client(replica.id, nodes) {
             return Step::Wait(String::from("an operator's change has the same node"));
         }
         next_step(replica, nodes, &[])
@@ -227,7 +236,7 @@ impl Node {
     /// Continues the changes of a group after it has applied a configuration.
     pub(crate) fn advance_changes(&mut self, group: GroupId) {
         self.promote_learners(group);
-        for id in self.requests.changing(group) {
+        for id in self.requests.table().changing(group) {
             self.advance_change(id);
         }
     }
@@ -239,7 +248,7 @@ impl Node {
                 let message = format!("there is no such configuration: {fault}");
                 self.finish(id, Err(Failure::refused(ErrorKind::Invalid, message)));
             }
-            raft::Refusal::NotLeader => self.retry_later(id),
+            raft::Refusal::NotLeader => self.advance(id, Action::RetryLater),
             raft::Refusal::BadTarget => {
                 let message = "the node does not vote in this group";
                 self.finish(id, Err(Failure::refused(ErrorKind::Invalid, message)));
@@ -248,7 +257,10 @@ impl Node {
                 let message = "the node did not take over in time; the leader leads on";
                 self.finish(id, Err(Failure::refused(ErrorKind::TimedOut, message)));
             }
-            raft::Refusal::Transferring => self.requests.set_timer(self.cx.now + POLL_INTERVAL, id),
+            raft::Refusal::Transferring => self
+                .requests
+                .table_mut()
+                .set_timer(self.cx.now + POLL_INTERVAL, id),
             // `advance_change` has already set a timer for the next attempt.
             _ => {}
         }

@@ -15,7 +15,7 @@ use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, Version};
 use super::context::metrics::CallKind;
 use super::ids::MapTaskId;
 use super::map;
-use super::requests::pending::Client;
+use super::requests::{Client, NewRequest};
 use crate::node::Node;
 use crate::wire::Work;
 use crate::{Answer, Command, Consistency, Expect, Failure, Operation, RequestId};
@@ -139,7 +139,12 @@ impl Node {
         };
         let key = Bytes::from_static(MAP_KEY);
         let work = Work::Get { key, consistency };
-        self.start_request(GroupId::MAP, work, Client::Map(id), deadline);
+        self.start(NewRequest::new(
+            GroupId::MAP,
+            work,
+            Client::Map(id),
+            deadline,
+        ));
     }
 
     /// The map's group answered.
@@ -236,7 +241,12 @@ impl Node {
             repeatable: true,
         };
         let deadline = task.deadline;
-        self.start_request(GroupId::MAP, work, Client::Map(id), deadline);
+        self.start(NewRequest::new(
+            GroupId::MAP,
+            work,
+            Client::Map(id),
+            deadline,
+        ));
     }
 
     fn end_map_task(&mut self, id: MapTaskId, result: Result<ClusterMap, Failure>) {
@@ -265,7 +275,7 @@ impl Node {
             }
             (Requester::Admin(request, group, work), Ok(_)) => {
                 let client = Client::Host(request, CallKind::Admin);
-                self.start_request(group, work, client, task.deadline);
+                self.start(NewRequest::new(group, work, client, task.deadline));
             }
             (Requester::Admin(request, ..), Err(failure)) => {
                 self.cx

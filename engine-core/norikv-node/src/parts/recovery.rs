@@ -13,7 +13,7 @@ use norikv_placement::MapChange;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, Version};
 
 use super::context::metrics::CallKind;
-use super::requests::pending::Client;
+use super::requests::{Client, NewRequest};
 use crate::node::Node;
 use crate::wire::Work;
 use crate::{Failure, MemberState, RequestId};
@@ -35,7 +35,7 @@ impl Node {
                 .reply_to_host(request, CallKind::Admin, self.cx.now, Err(failure));
         }
         let client = Client::Host(request, CallKind::Admin);
-        self.start_request(group, Work::no_change(), client, deadline);
+        self.start(NewRequest::new(group, Work::no_change(), client, deadline));
     }
 
     fn begin_recovery(

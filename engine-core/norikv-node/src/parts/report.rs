@@ -26,7 +26,7 @@ impl Node {
             boot: self.cx.config.boot,
             ready: self.ready(),
             halted: self.halted.is_some(),
-            calls: u32::try_from(self.requests.len()).unwrap_or(u32::MAX),
+            calls: u32::try_from(self.requests.table().len()).unwrap_or(u32::MAX),
             groups,
             members: self.liveness.members(&self.map),
             map: self.map_status(),

@@ -13,7 +13,8 @@ use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
 use super::context::metrics::CallKind;
 use super::ids::ScanId;
-use super::requests::pending::Client;
+use super::limits::PARTS_PER_PAGE;
+use super::requests::{Client, NewRequest};
 use crate::node::Node;
 use crate::wire::Work;
 use crate::{Answer, Failure, Item, Page, RequestId};
@@ -60,7 +61,7 @@ impl Node {
         );
         for group in (0..groups).map(GroupId) {
             let work = part(share(limit, groups));
-            self.start_request(group, work, Client::Scan(id), deadline);
+            self.start(NewRequest::new(group, work, Client::Scan(id), deadline));
         }
     }
 
@@ -107,13 +108,6 @@ impl Node {
 pub(crate) const fn share(limit: u32, groups: u32) -> u32 {
     let fair = limit / groups * 2 + 16;
     if fair < limit { fair } else { limit }
-}
-
-/// The limit in bytes for the page of each of `groups` groups.
-pub(crate) fn share_bytes(bytes_max: u32, groups: u32) -> u32 {
-    (bytes_max / groups)
-        .saturating_mul(PARTS_PER_PAGE)
-        .clamp(bytes_max.min(64 << 10), bytes_max)
 }
 
 /// Merges the pages and returns the first `limit` items, up to `bytes_max`; the first item always
@@ -170,9 +164,6 @@ fn lower(cursor: &mut [(GroupId, LogIndex)], before: &[(GroupId, LogIndex)]) {
         }
     }
 }
-
-/// A merged page holds at most this many times [`Limits::scan_bytes_max`](crate::Limits).
-const PARTS_PER_PAGE: u32 = 8;
 
 #[cfg(test)]
 mod tests;

@@ -1,27 +1,17 @@
-//! The replicated time of a group, and reads that find a value which should have expired.
+//! The replicated time of a group.
 //!
 //! **Invariant: the replicated time alone decides which values have expired.** It is the highest
 //! stamp of all applied entries. **It never goes back, and advances with every write**: a leader
 //! stamps with its wall clock, but with no less than the highest stamp in its log plus the time
 //! since that stamp came in. So no value lives longer because a wall clock is set back or the next
 //! leader's clock is behind.
-//!
-//! A read may find a value that has expired by this node's estimate of the group's time, but not
-//! yet by the replicated time. The read then proposes one *tick*, a command that only advances the
-//! replicated time, and reads again.
 
 pub(crate) mod history;
 
-use alloc::vec::Vec;
-
 use nori_raft::{Entry, Payload};
-use norikv_types::{GroupId, Mono, WallMs};
+use norikv_types::{Mono, WallMs};
 
-use super::ids::PendingId;
-use super::requests::pending::{Client, Stage};
-use crate::node::Node;
-use crate::wire::Work;
-use crate::{Answer, Command, Consistency, Failure, Operation};
+use crate::Command;
 
 /// An estimate of a group's time: the highest stamp in its log, advanced by this node's monotonic
 /// clock.
@@ -84,59 +74,6 @@ fn signed(millis: u64) -> i64 {
 
 /// A sentinel that is lower than any real stamp.
 const UNKNOWN: i64 = i64::MIN;
-
-impl Node {
-    /// Makes a read wait for a tick if `answer` has a value that should have expired. Returns
-    /// whether it waits.
-    pub(crate) fn awaits_tick(&mut self, id: PendingId, answer: &Answer) -> bool {
-        let ends = match answer {
-            Answer::Value { expires_at, .. } => *expires_at,
-            Answer::Page(page) => page.items.iter().filter_map(|item| item.expires_at).min(),
-            _ => None,
-        };
-        let Some(ends) = ends else {
-            return false;
-        };
-        let group = self.requests.get(id).map(|pending| pending.group);
-        if group.is_none_or(|group| ends > self.replicas.time_of(&self.cx, group)) {
-            return false;
-        }
-        let Some(pending) = self.requests.get_mut(id) else {
-            return false;
-        };
-        if pending.ticked || pending.work.consistency() == Some(Consistency::StaleOk) {
-            return false;
-        }
-        pending.ticked = true;
-        let (group, deadline) = (pending.group, pending.deadline);
-        self.requests.set_stage(id, Stage::AwaitsTick);
-        let waiting = self.ticks.entry(group).or_default();
-        waiting.push(id);
-        if waiting.len() == 1 {
-            let work = Work::Write {
-                command: Command::new(Operation::Tick, None).encode(),
-                repeatable: true,
-            };
-            self.start_request(group, work, Client::Tick, deadline);
-        }
-        true
-    }
-
-    /// Retries the reads that waited for a tick, or fails them if the tick failed.
-    pub(crate) fn finish_tick(&mut self, group: GroupId, result: Result<Answer, Failure>) {
-        let waiting: Vec<PendingId> = self.ticks.remove(&group).unwrap_or_default();
-        for id in waiting {
-            let waits = self.requests.get(id).map(|pending| pending.stage);
-            if waits != Some(Stage::AwaitsTick) {
-                continue;
-            }
-            match &result {
-                Ok(_) => self.retry(id),
-                Err(failure) => self.finish(id, Err(failure.clone())),
-            }
-        }
-    }
-}
 
 #[cfg(test)]
 mod tests;

@@ -27,10 +27,10 @@ use super::context::metrics::CallKind;
 use super::ids::{PendingId, WatchId};
 #[cfg(feature = "mutants")]
 use super::mutants;
-use super::requests::pending::Client;
+use super::requests::{Client, NewRequest};
 use crate::node::Node;
 use crate::wire::Work;
-use crate::{Answer, Failure, Output, PortError, Query, RequestId, WatchEvent, WatchPage};
+use crate::{Answer, Failure, Output, Query, RequestId, WatchEvent, WatchPage};
 
 /// Watches under way.
 #[derive(Debug, Default)]
@@ -172,7 +172,7 @@ impl Node {
 
     /// Starts a peer's watch on one group that has a local replica.
     pub(crate) fn watch_for_peer(&mut self, id: PendingId) {
-        let Some(pending) = self.requests.get(id) else {
+        let Some(pending) = self.requests.table().get(id) else {
             return;
         };
         let Work::Watch {
@@ -242,7 +242,7 @@ impl Node {
             limit: watch.limit,
         };
         let deadline = watch.deadline.min(self.cx.now + REMOTE_WAIT);
-        self.start_request(group, work, Client::Watch(id), deadline);
+        self.start(NewRequest::new(group, work, Client::Watch(id), deadline));
     }
 
     /// Answers a watch that only asks for positions, or reads the groups that may have new events.
@@ -316,14 +316,10 @@ impl Node {
     }
 
     /// Handles the storage's answer to a watch's query.
-    pub(crate) fn watch_read(&mut self, id: WatchId, result: Result<Answer, PortError>) {
+    pub(crate) fn watch_read(&mut self, id: WatchId, result: Result<Answer, Failure>) {
         self.catch_up(id);
         if let Some(watch) = self.watches.by_id.get_mut(&id) {
             watch.reading.clear();
-            let result = result.map_err(|error| {
-                let message = format!("reading failed: {error}");
-                Failure::refused(error.error_kind(), message)
-            });
             self.handle_watch_answer(id, result);
         }
     }

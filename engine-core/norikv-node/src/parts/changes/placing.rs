@@ -15,7 +15,7 @@ use super::{FOREVER, Step, next_step};
 use crate::MemberState;
 use crate::node::Node;
 use crate::parts::replicas::LocalReplica;
-use crate::parts::requests::pending::Client;
+use crate::parts::requests::{Client, NewRequest};
 use crate::wire::Work;
 
 /// The moves and leadership transfers that this node has started.
@@ -70,7 +70,12 @@ impl Node {
         }
         self.changes.groups.insert(id);
         let deadline = self.cx.now + FOREVER;
-        self.start_request(id, Work::no_change(), Client::Placing, deadline);
+        self.start(NewRequest::new(
+            id,
+            Work::no_change(),
+            Client::Placing,
+            deadline,
+        ));
     }
 
     /// The next step that moves a group led here to its nodes in the map.

@@ -10,7 +10,7 @@ use norikv_types::{GroupId, NodeId};
 
 use crate::node::Node;
 use crate::parts::map_tasks::MAP_TIMEOUT;
-use crate::parts::requests::pending::Client;
+use crate::parts::requests::{Client, NewRequest};
 use crate::wire::Work;
 use crate::{Answer, Failure, Replicas};
 
@@ -29,7 +29,12 @@ impl Node {
         self.planner.survey.0 = groups.iter().map(|group| (*group, None)).collect();
         for group in groups {
             let deadline = self.cx.now + MAP_TIMEOUT;
-            self.start_request(group, Work::no_change(), Client::Survey, deadline);
+            self.start(NewRequest::new(
+                group,
+                Work::no_change(),
+                Client::Survey,
+                deadline,
+            ));
         }
     }
 

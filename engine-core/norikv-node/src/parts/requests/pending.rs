@@ -5,9 +5,11 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
+use alloc::vec::Vec;
 
-use norikv_types::{GroupId, Mono, NodeId, Version};
+use norikv_types::{Applied, GroupId, LogIndex, Mono, NodeId, Version};
 
+use super::NewRequest;
 use crate::RequestId;
 use crate::parts::context::metrics::CallKind;
 use crate::parts::ids::{MapTaskId, PendingId, ScanId, WatchId};
@@ -37,14 +39,13 @@ pub(crate) struct PendingRequest {
 
 impl PendingRequest {
     /// A new request that may be forwarded `hops` times.
-    pub(crate) fn new(
-        group: GroupId,
-        work: Work,
-        client: Client,
-        started: Mono,
-        deadline: Mono,
-        hops: u8,
-    ) -> Self {
+    pub(crate) fn new(request: NewRequest, started: Mono, hops: u8) -> Self {
+        let NewRequest {
+            group,
+            work,
+            client,
+            deadline,
+        } = request;
         Self {
             group,
             key_age_ms: work.key_age_ms(),
@@ -65,6 +66,36 @@ impl PendingRequest {
         let waited = now.since(self.started).as_nanos().div_ceil(1_000_000);
         let waited = u64::try_from(waited).unwrap_or(u64::MAX);
         Some(self.key_age_ms?.saturating_add(waited))
+    }
+
+    /// Whether the request's write was applied, as far as this node knows.
+    pub(crate) const fn applied_so_far(&self) -> Applied {
+        if !self.work.is_write() {
+            return Applied::No;
+        }
+        match self.stage {
+            Stage::Proposed | Stage::Appended(_) | Stage::Forwarded { .. } => Applied::Unknown,
+            _ if self.uncertain => Applied::Unknown,
+            _ => Applied::No,
+        }
+    }
+
+    /// Whether a second attempt has no further effect.
+    pub(crate) const fn is_repeatable(&self) -> bool {
+        !matches!(
+            self.work,
+            Work::Write {
+                repeatable: false,
+                ..
+            }
+        )
+    }
+
+    pub(crate) const fn is_watch_of_peer(&self) -> bool {
+        matches!(
+            (&self.work, self.client),
+            (Work::Watch { .. }, Client::Peer { .. })
+        )
     }
 }
 
@@ -107,7 +138,7 @@ pub(crate) enum Stage {
     /// Waits for the local Raft to confirm a read index.
     AwaitsReadIndex,
     /// Waits until this index is applied.
-    AwaitsApply(norikv_types::LogIndex),
+    AwaitsApply(LogIndex),
     /// Being looked up in the storage, or waiting as a watch.
     Reading,
     /// Waits for a tick, which advances the replicated time.
@@ -246,24 +277,18 @@ impl PendingRequests {
         [deadline, timer].into_iter().flatten().min()
     }
 
-    pub(crate) fn parked(&self, group: GroupId) -> alloc::vec::Vec<PendingId> {
-        self.parked
-            .range((group, PendingId(0))..=(group, PendingId(u64::MAX)))
-            .map(|(_, id)| *id)
-            .collect()
+    pub(crate) fn parked(&self, group: GroupId) -> Vec<PendingId> {
+        of_group(&self.parked, group)
     }
 
     /// Changes of a group under way here.
-    pub(crate) fn changing(&self, group: GroupId) -> alloc::vec::Vec<PendingId> {
-        self.changing
-            .range((group, PendingId(0))..=(group, PendingId(u64::MAX)))
-            .map(|(_, id)| *id)
-            .collect()
+    pub(crate) fn changing(&self, group: GroupId) -> Vec<PendingId> {
+        of_group(&self.changing, group)
     }
 
     /// Sets the text that describes a change's progress.
-    pub(crate) fn set_progress(&mut self, id: PendingId, how_far: String) {
-        self.progress.insert(id, how_far);
+    pub(crate) fn set_progress(&mut self, id: PendingId, progress: String) {
+        self.progress.insert(id, progress);
     }
 
     /// The text that describes a change's progress.
@@ -290,7 +315,7 @@ impl PendingRequests {
     }
 
     /// A group's requests that wait for the local replica, except those with a lookup in flight.
-    pub(crate) fn of_group_here(&self, group: GroupId) -> alloc::vec::Vec<PendingId> {
+    pub(crate) fn of_group_here(&self, group: GroupId) -> Vec<PendingId> {
         let here = |pending: &PendingRequest| {
             pending.group == group
                 && !matches!(pending.stage, Stage::Forwarded { .. } | Stage::Reading)
@@ -314,26 +339,22 @@ impl PendingRequests {
             .map(|(id, _)| *id)
     }
 
-    /// Requests of a group that were forwarded to a node other than `leader`.
-    pub(crate) fn forwarded_elsewhere(
-        &self,
-        group: GroupId,
-        leader: NodeId,
-    ) -> alloc::vec::Vec<PendingId> {
-        let elsewhere = |id: &PendingId| {
-            self.by_id.get(id).is_some_and(
-                |pending| matches!(pending.stage, Stage::Forwarded { to, .. } if to != leader),
-            )
+    /// Requests of a group that were forwarded to a node other than `leader`, and may be sent to
+    /// `leader` instead. That node may be dead, and its connection times out much later.
+    pub(crate) fn forwarded_elsewhere(&self, group: GroupId, leader: NodeId) -> Vec<PendingId> {
+        let is_elsewhere = |pending: &PendingRequest| {
+            // Any replica can serve a watch.
+            let needs_leader = !matches!(pending.work, Work::Watch { .. });
+            let is_elsewhere = matches!(pending.stage, Stage::Forwarded { to, .. } if to != leader);
+            is_elsewhere && needs_leader && pending.is_repeatable()
         };
-        self.forwarded
-            .range((group, PendingId(0))..=(group, PendingId(u64::MAX)))
-            .map(|(_, id)| *id)
-            .filter(elsewhere)
-            .collect()
+        let mut ids = of_group(&self.forwarded, group);
+        ids.retain(|id| self.get(*id).is_some_and(is_elsewhere));
+        ids
     }
 
     /// Requests that were forwarded to `node`.
-    pub(crate) fn forwarded_to(&self, node: NodeId) -> alloc::vec::Vec<PendingId> {
+    pub(crate) fn forwarded_to(&self, node: NodeId) -> Vec<PendingId> {
         self.tokens
             .values()
             .copied()
@@ -345,7 +366,19 @@ impl PendingRequests {
             .collect()
     }
 
-    pub(crate) fn ids(&self) -> alloc::vec::Vec<PendingId> {
+    pub(crate) fn ids(&self) -> Vec<PendingId> {
         self.by_id.keys().copied().collect()
     }
+
+    /// Requests that were forwarded to `node`, and are safe to repeat.
+    pub(crate) fn repeatable_at(&self, node: NodeId) -> Vec<PendingId> {
+        let mut ids = self.forwarded_to(node);
+        ids.retain(|id| self.get(*id).is_some_and(PendingRequest::is_repeatable));
+        ids
+    }
+}
+
+fn of_group(index: &BTreeSet<(GroupId, PendingId)>, group: GroupId) -> Vec<PendingId> {
+    let range = index.range((group, PendingId(0))..=(group, PendingId(u64::MAX)));
+    range.map(|(_, id)| *id).collect()
 }

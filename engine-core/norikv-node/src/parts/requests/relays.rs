@@ -6,23 +6,22 @@
 //! leader, and forwards parked requests to a member that knows it. If none does, the requests wait
 //! for an election. A request that stays parked until its deadline is not applied.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_types::{GroupId, Mono, NodeId};
 
 use super::pending::{Client, PendingRequest};
-use crate::node::Node;
+use super::{NewRequest, Requests};
+use crate::parts::context::Context;
 use crate::parts::ids::PendingId;
+use crate::parts::liveness::Liveness;
+use crate::parts::replicas::LocalReplica;
 use crate::wire::Work;
 
-/// Groups whose replica here has no leader that can be reached.
-#[derive(Debug, Default)]
-pub(crate) struct Relays(BTreeMap<GroupId, Relay>);
-
+/// The search for a way to a group's leader.
 #[derive(Debug, Clone, Copy)]
-struct Relay {
+pub(crate) struct Relay {
     /// When to ask the other members for the leader.
     ask_at: Mono,
     /// A node that knows the leader, as last heard.
@@ -30,68 +29,78 @@ struct Relay {
 }
 
 impl Relay {
-    const fn new(ask_at: Mono) -> Self {
+    fn new(cx: &Context) -> Self {
+        let ask_at = cx.now + cx.config.raft.election_timeout_max;
         Self { ask_at, via: None }
     }
 }
 
-impl Node {
+impl Requests {
     /// Notes that the local replica has a new leader, or has lost its leader.
-    pub(crate) fn leader_changed(&mut self, group: GroupId, leader: Option<NodeId>) {
-        let ask_at = self.cx.now + self.cx.config.raft.election_timeout_max;
+    pub(crate) fn leader_changed(&mut self, cx: &Context, group: GroupId, leader: Option<NodeId>) {
         match leader {
-            Some(_) => self.relays.0.remove(&group),
-            None => self.relays.0.insert(group, Relay::new(ask_at)),
+            Some(_) => self.relays.remove(&group),
+            None => self.relays.insert(group, Relay::new(cx)),
         };
-    }
-
-    /// Passes a parked request to a node that knows the leader, or looks for such a node.
-    pub(crate) fn forward_by_relay(&mut self, id: PendingId, group: GroupId) {
-        if !self.replicas.contains(group) {
-            // Without a local replica, every reachable node was already considered.
-            return;
-        }
-        let next = self.cx.now + self.cx.config.raft.election_timeout_max;
-        let relay = self
-            .relays
-            .0
-            .entry(group)
-            .or_insert_with(|| Relay::new(next));
-        if let Some(via) = relay.via.filter(|via| !self.liveness.is_down(*via)) {
-            return self.forward(id, via);
-        }
-        let asks = relay.ask_at <= self.cx.now;
-        if asks {
-            relay.ask_at = next;
-        }
-        self.requests.set_timer(relay.ask_at, id);
-        if asks {
-            self.ask_who_leads(group, next);
-        }
     }
 
     /// Notes the leader that `via` named in a reply. A node that knows the leader becomes the
-    /// relay.
-    pub(crate) fn note_relay(&mut self, group: GroupId, via: NodeId, leader: Option<NodeId>) {
-        let Some(relay) = self.relays.0.get_mut(&group) else {
-            return;
+    /// relay. Returns whether `via` did, so that the group's parked requests can resume.
+    pub(crate) fn note_relay(
+        &mut self,
+        cx: &Context,
+        group: GroupId,
+        via: NodeId,
+        leader: Option<NodeId>,
+    ) -> bool {
+        let Some(relay) = self.relays.get_mut(&group) else {
+            return false;
         };
-        let knows = leader.is_some_and(|leader| leader != self.cx.config.id);
-        if knows && relay.via.is_none() {
+        let knows_leader = leader.is_some_and(|leader| leader != cx.config.id);
+        let is_new = knows_leader && relay.via.is_none();
+        if is_new {
             relay.via = Some(via);
-            self.resume_parked(group);
-        } else if !knows && relay.via == Some(via) {
+        } else if !knows_leader && relay.via == Some(via) {
             relay.via = None;
         }
+        is_new
+    }
+
+    /// A node that knows the leader of a parked request's group. If there is none, looks for one.
+    pub(super) fn find_relay(
+        &mut self,
+        cx: &mut Context,
+        replica: &LocalReplica,
+        liveness: &Liveness,
+        id: PendingId,
+    ) -> Option<NodeId> {
+        let next = Relay::new(cx);
+        let relay = self.relays.entry(replica.id).or_insert(next);
+        if let Some(via) = relay.via.filter(|via| !liveness.is_down(*via)) {
+            return Some(via);
+        }
+        let asks = relay.ask_at <= cx.now;
+        if asks {
+            relay.ask_at = next.ask_at;
+        }
+        self.table.set_timer(relay.ask_at, id);
+        if asks {
+            self.ask_who_leads(cx, replica, liveness, next.ask_at);
+        }
+        None
     }
 
     /// Asks the other members for their position in the group, since every answer names the leader.
-    fn ask_who_leads(&mut self, group: GroupId, deadline: Mono) {
-        let replica = self.replicas.get(group);
-        let configuration = replica.and_then(|replica| replica.raft.configuration());
-        let members = configuration.map_or_else(Vec::new, |members| members.members());
-        for node in members {
-            if node == self.cx.config.id || self.liveness.is_down(node) {
+    fn ask_who_leads(
+        &mut self,
+        cx: &mut Context,
+        replica: &LocalReplica,
+        liveness: &Liveness,
+        deadline: Mono,
+    ) {
+        let configuration = replica.raft.configuration();
+        for node in configuration.map_or_else(Vec::new, |members| members.members()) {
+            if node == cx.config.id || liveness.is_down(node) {
                 continue;
             }
             let work = Work::Watch {
@@ -99,10 +108,9 @@ impl Node {
                 after: None,
                 limit: 1,
             };
-            let pending =
-                PendingRequest::new(group, work, Client::Internal, self.cx.now, deadline, 1);
-            let id = self.requests.insert(pending);
-            self.forward(id, node);
+            let request = NewRequest::new(replica.id, work, Client::Internal, deadline);
+            let id = self.table.insert(PendingRequest::new(request, cx.now, 1));
+            self.send(cx, id, node);
         }
     }
 }

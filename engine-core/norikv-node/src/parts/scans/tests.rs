@@ -3,6 +3,7 @@ use alloc::vec;
 use norikv_types::Version;
 
 use super::*;
+use crate::parts::limits::share_bytes;
 
 fn page(keys: &[&'static str], more: bool) -> Page {
     let items = keys

@@ -12,9 +12,6 @@ use core::time::Duration;
 
 use norikv_types::{Mono, WallMs};
 
-use crate::node::Node;
-use crate::parts::ids::PendingId;
-
 /// Samples of the highest committed stamp, by this node's monotonic clock.
 #[derive(Debug)]
 pub(crate) struct TimeHistory {
@@ -69,6 +66,18 @@ impl TimeHistory {
         WallMs(stamp.saturating_add(1))
     }
 
+    /// A lower bound on the replicated time at which an idempotency key of this age was created: no
+    /// write with that key has a lower stamp.
+    pub(crate) fn before(&self, now: Mono, age_ms: u64, drift_ppm: u32) -> WallMs {
+        if age_ms == 0 {
+            // No other attempt can have come before this one.
+            return WallMs(u64::MAX);
+        }
+        // The client's clock may be slower than this one.
+        let drift = age_ms.saturating_mul(drift_ppm.into()).div_ceil(1_000_000);
+        self.at(now - Duration::from_millis(age_ms.saturating_add(drift)))
+    }
+
     /// Frees the samples that a sleeping group does not need.
     pub(crate) fn trim(&mut self) {
         if let Some(earlier) = self.earlier.take() {
@@ -109,24 +118,6 @@ impl Earlier {
             self.0[last] = sample;
         }
         self.0.truncate(last + 1);
-    }
-}
-
-impl Node {
-    /// A lower bound on the replicated time at which a write's idempotency key was created: no
-    /// write with this key has a lower stamp. `None`: the client did not supply the key's age.
-    pub(crate) fn idempotency_key_since(&self, id: PendingId) -> Option<WallMs> {
-        let pending = self.requests.get(id)?;
-        let age_ms = pending.key_age_ms(self.cx.now)?;
-        if age_ms == 0 {
-            // No other attempt can have come before this one.
-            return Some(WallMs(u64::MAX));
-        }
-        let replica = self.replicas.get(pending.group)?;
-        // The client's clock may be slower than this one.
-        let drift = age_ms.saturating_mul(self.cx.config.raft.clock_drift_ppm.into());
-        let age = Duration::from_millis(age_ms.saturating_add(drift.div_ceil(1_000_000)));
-        Some(replica.time_history.at(self.cx.now - age))
     }
 }
 

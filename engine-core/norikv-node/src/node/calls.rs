@@ -1,0 +1,219 @@
+//! Passes calls to the parts, and runs each pending request until it waits or ends.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use norikv_types::{Applied, ErrorKind, GroupId, Mono};
+
+use super::Node;
+use crate::parts::context::metrics::CallKind;
+use crate::parts::ids::{PendingId, WatchId};
+use crate::parts::requests::{Action, Client, NewRequest};
+use crate::parts::{calls, limits};
+use crate::wire::{Reply, Work};
+use crate::{Answer, Call, Failure, Output, PortError, ReadToken, RequestId};
+
+impl Node {
+    pub(crate) fn handle_call(&mut self, request: RequestId, call: Call, deadline: Mono) {
+        let (kind, now) = (CallKind::of(&call), self.cx.now);
+        if let Err(failure) = limits::check(&self.cx, &call).and_then(|()| self.check_load()) {
+            return self.cx.reply_to_host(request, kind, now, Err(failure));
+        }
+        match limits::clamp(&self.cx, call) {
+            Call::Admin(admin) => self.handle_admin(request, admin, deadline),
+            Call::Map => {
+                let map = self.map.answer(&self.cx, &self.founding);
+                self.cx.reply_to_host(request, kind, now, map);
+            }
+            Call::ChangeMap(change) => self.change_map(request, change, deadline),
+            Call::Watch {
+                prefix,
+                cursor,
+                limit,
+            } => self.start_watch(request, deadline, prefix, &cursor, limit),
+            Call::Scan {
+                prefix,
+                after,
+                limit,
+                consistency,
+                cursor,
+            } => {
+                let work = |limit| Work::Scan {
+                    prefix: prefix.clone(),
+                    after: after.clone(),
+                    limit,
+                    consistency,
+                };
+                self.scatter_scan(request, deadline, limit, cursor, work);
+            }
+            call => {
+                let (group, work) = calls::work_of(&self.cx, self.map.version(), call);
+                self.start(NewRequest::new(
+                    group,
+                    work,
+                    Client::Host(request, kind),
+                    deadline,
+                ));
+            }
+        }
+    }
+
+    pub(crate) fn check_load(&self) -> Result<(), Failure> {
+        limits::check_load(&self.cx, self.requests.table().len() + self.watches.len())
+    }
+
+    pub(crate) fn start(&mut self, request: impl Into<Option<NewRequest>>) {
+        if let Some(request) = request.into() {
+            let id = self.requests.insert(self.cx.now, request);
+            self.advance(id, Action::Dispatch);
+        }
+    }
+
+    /// Runs a request, from `action` on, until it waits or ends.
+    pub(crate) fn advance(&mut self, id: PendingId, action: impl Into<Option<Action>>) {
+        let mut next = action.into();
+        while let Some(action) = next {
+            let Self {
+                cx,
+                replicas,
+                founding,
+                liveness,
+                map,
+                requests,
+                ..
+            } = self;
+            next = match action {
+                Action::Dispatch => requests.dispatch(cx, replicas, id),
+                Action::Resume => Some(requests.resume(id)),
+                Action::Retry => requests.retry(id),
+                Action::RetryLater => requests.retry_later(cx, id),
+                Action::RetryIfSafe(why) => requests.retry_if_safe(id, why),
+                Action::FindReplica => requests.find_replica(cx, replicas, liveness, map, id),
+                Action::Forward(to) => requests.forward(cx, founding, liveness, id, to),
+                Action::Park => requests.park(cx, replicas, liveness, id),
+                Action::Read => requests.read(cx, id),
+                Action::Change => return self.advance_change(id),
+                Action::Watch => return self.watch_for_peer(id),
+                Action::Expire => self.expire(id),
+                Action::Finish(result) => return self.finish(id, result),
+            };
+        }
+    }
+
+    /// Runs each of the requests from `action` on.
+    pub(crate) fn advance_all(&mut self, ids: Vec<PendingId>, action: &Action) {
+        for id in ids {
+            self.advance(id, action.clone());
+        }
+    }
+
+    /// Resumes parked requests: the group has a leader, or a peer can be reached again.
+    pub(crate) fn resume_parked(&mut self, group: GroupId) {
+        self.advance_all(self.requests.table().parked(group), &Action::Resume);
+    }
+
+    pub(crate) fn expire_requests(&mut self) {
+        while let Some(id) = self.requests.table().expired(self.cx.now) {
+            self.advance(id, Action::Expire);
+        }
+        while let Some((id, action)) = self.requests.pop_due_timer(self.cx.now) {
+            self.advance(id, action);
+        }
+    }
+
+    fn expire(&mut self, id: PendingId) -> Option<Action> {
+        if self.requests.table().get(id)?.is_watch_of_peer() {
+            // If the watch has started, it answers with its cursor instead of a timeout.
+            self.expire_watches();
+        }
+        self.requests.time_out(self.cx.now, id)
+    }
+
+    /// Removes a request and passes its result to its client.
+    pub(crate) fn finish(&mut self, id: PendingId, result: Result<Answer, Failure>) {
+        let Some((pending, result)) = self.requests.finish(&mut self.replicas, id, result) else {
+            return;
+        };
+        let group = pending.group;
+        match pending.client {
+            Client::Host(request, kind) => {
+                self.cx
+                    .reply_to_host(request, kind, pending.started, result);
+            }
+            Client::Peer { node, boot, token } => {
+                let leader = self.replicas.leader_of(group);
+                self.cx.reply_to_peer(
+                    node,
+                    Reply {
+                        token,
+                        boot,
+                        leader,
+                        result,
+                    },
+                );
+            }
+            Client::Scan(scan) => self.gather_scan(scan, result),
+            Client::Tick => {
+                let waiting = self.requests.finish_tick(group);
+                self.advance_all(waiting, &Action::after_tick(result));
+            }
+            Client::Watch(watch) => self.handle_remote_watch_answer(watch, group, result),
+            Client::Map(task) => self.handle_map_answer(task, result),
+            Client::Survey => self.handle_survey_answer(group, result),
+            Client::Placing => self.finish_placement(group, result.is_ok()),
+            Client::Internal => {}
+        }
+    }
+
+    pub(crate) fn handle_read_done(&mut self, read: ReadToken, result: Result<Answer, PortError>) {
+        let result = result.map_err(|error| {
+            Failure::refused(error.error_kind(), format!("reading failed: {error}"))
+        });
+        if let Some(watch) = WatchId::of(read) {
+            return self.watch_read(watch, result);
+        }
+        let id = PendingId(read.0);
+        if let Ok(answer) = &result
+            && self
+                .requests
+                .needs_tick(&self.cx, &self.replicas, id, answer)
+        {
+            let tick = self.requests.await_tick(id);
+            return self.start(tick);
+        }
+        self.finish(id, result);
+        self.lifecycle.note_read_completed(&mut self.cx, read);
+    }
+
+    /// Refuses a call because this node has halted or was removed from the cluster.
+    pub(crate) fn refuse_call(&mut self, request: RequestId) {
+        let failure = self.final_failure(Applied::No);
+        self.cx.outbox.push_back(Output::Reply {
+            request,
+            result: Err(failure),
+        });
+    }
+
+    pub(crate) fn fail_all(&mut self) {
+        for id in self.requests.table().ids() {
+            if let Some(pending) = self.requests.table().get(id) {
+                let failure = self.final_failure(pending.applied_so_far());
+                self.finish(id, Err(failure));
+            }
+        }
+        self.fail_watches();
+    }
+
+    /// The failure of every call after this node has halted or was removed from the cluster.
+    pub(crate) fn final_failure(&self, applied: Applied) -> Failure {
+        let own = self.cx.config.id;
+        let (kind, message) = match &self.halted {
+            Some(error) => (error.error_kind(), format!("{own} stopped: {error}")),
+            None => (
+                ErrorKind::NoLeader,
+                format!("{own} was removed from the cluster"),
+            ),
+        };
+        Failure::new(kind, applied, message)
+    }
+}

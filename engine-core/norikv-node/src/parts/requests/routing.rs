@@ -1,0 +1,185 @@
+//! Serves a request at the local replica, or picks the node to which it is forwarded.
+
+use alloc::vec::Vec;
+
+use nori_raft as raft;
+use norikv_types::{ErrorKind, NodeId};
+
+use super::pending::{Client, PendingRequest, Stage};
+use super::{Action, Requests};
+use crate::parts::context::Context;
+use crate::parts::ids::PendingId;
+use crate::parts::liveness::Liveness;
+use crate::parts::map::MapCopy;
+use crate::parts::replicas::{LocalReplica, LocalReplicas};
+use crate::wire::Work;
+use crate::{Command, Consistency, MemberState};
+
+impl Requests {
+    pub(crate) fn dispatch(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        id: PendingId,
+    ) -> Option<Action> {
+        let pending = self.table.get(id)?;
+        if pending.deadline <= cx.now {
+            return Some(Action::Expire);
+        }
+        let replica = replicas.get(pending.group);
+        let leads = replica.is_some_and(LocalReplica::leads);
+        if matches!(pending.client, Client::Internal | Client::Placing) && !leads {
+            // The next leader starts the same request itself.
+            return Some(Action::refuse(ErrorKind::NotLeader, ""));
+        }
+        let Some(replica) = replica else {
+            return Some(Action::FindReplica);
+        };
+        match (pending.work.consistency(), replica.leader) {
+            (Some(Consistency::StaleOk), _) => Some(Action::Read),
+            _ if leads => self.submit(cx, replicas, id),
+            (Some(Consistency::Follower), Some(_)) => self.submit(cx, replicas, id),
+            (_, Some(leader)) if leader != cx.config.id => Some(Action::Forward(leader)),
+            _ => Some(Action::Park),
+        }
+    }
+
+    /// Picks a node to ask about a group that has no replica here: the last known leader, then the
+    /// replicas of the plan in turn, then all other nodes, since replicas move. Silent nodes come
+    /// last. If any replica will do, this node's id decides which one is asked first, so that not
+    /// all nodes ask the same one.
+    pub(crate) fn find_replica(
+        &self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        liveness: &Liveness,
+        map: &MapCopy,
+        id: PendingId,
+    ) -> Option<Action> {
+        let PendingRequest {
+            group,
+            attempts,
+            work,
+            ..
+        } = self.table.get(id)?;
+        let any_will_do = work.consistency() == Some(Consistency::Follower);
+        let is_up = |node: &NodeId| *node != cx.config.id && !liveness.is_down(*node);
+        let speaks = |node: &NodeId| !liveness.is_silent(*node);
+        let uses_hint = if any_will_do {
+            *attempts == 1
+        } else {
+            *attempts < 2
+        };
+        if uses_hint && let Some(hint) = replicas.leader_of(*group).filter(is_up).filter(speaks) {
+            return Some(Action::Forward(hint));
+        }
+        let mut plan = map.plan_of(cx, *group).to_vec();
+        let first = cx.config.id.0.checked_rem(plan.len() as u64);
+        if let Some(first) = first.filter(|_| any_will_do) {
+            plan.rotate_left(usize::try_from(first).unwrap_or(0));
+        }
+        let others = map.nodes().iter().filter(|node| !plan.contains(node));
+        let reachable = plan.iter().chain(others).copied().filter(is_up);
+        let alive = liveness.nodes_in(&[MemberState::Alive]);
+        let (mut nodes, silent): (Vec<NodeId>, Vec<NodeId>) =
+            reachable.partition(|node| alive.contains(node) && speaks(node));
+        nodes.extend(silent);
+        let nth = usize::try_from(*attempts)
+            .unwrap_or(0)
+            .checked_rem(nodes.len());
+        Some(nth.map_or(Action::Park, |nth| Action::Forward(nodes[nth])))
+    }
+
+    pub(crate) fn park(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        liveness: &Liveness,
+        id: PendingId,
+    ) -> Option<Action> {
+        self.table.set_stage(id, Stage::Parked);
+        let pending = self.table.get(id)?;
+        if matches!(pending.client, Client::Peer { .. }) {
+            // The forwarding node can ask other replicas, so do not wait here until the deadline.
+            self.table
+                .set_timer(cx.now + cx.config.raft.election_timeout_max * 2, id);
+            return None;
+        }
+        // Without a local replica, every reachable node was already considered.
+        let replica = replicas.get(pending.group)?;
+        self.find_relay(cx, replica, liveness, id)
+            .map(Action::Forward)
+    }
+
+    /// Submits a request to the local replica.
+    fn submit(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        id: PendingId,
+    ) -> Option<Action> {
+        let pending = self.table.get(id)?;
+        let consistency = match pending.work {
+            Work::Write { .. } => return self.propose(cx, replicas, id),
+            Work::Change { .. } | Work::Transfer { .. } => return Some(Action::Change),
+            Work::Watch { .. } => return Some(Action::Read),
+            Work::Get { consistency, .. }
+            | Work::Scan { consistency, .. }
+            | Work::ScanShards { consistency, .. } => consistency,
+        };
+        let mode = match consistency {
+            Consistency::Lease if cx.config.raft.lease_reads => raft::ReadMode::Lease,
+            Consistency::Follower => raft::ReadMode::Follower { lease: false },
+            Consistency::Lease | Consistency::Linearizable | Consistency::StaleOk => {
+                raft::ReadMode::Linearizable
+            }
+        };
+        let (group, read) = (pending.group, raft::ReadId(id.0));
+        self.table.set_stage(id, Stage::AwaitsReadIndex);
+        replicas.input(cx, group, raft::Input::Read { read, mode });
+        None
+    }
+
+    /// Stamps a write, and proposes it.
+    fn propose(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        id: PendingId,
+    ) -> Option<Action> {
+        let pending = self.table.get_mut(id)?;
+        let group = pending.group;
+        if let Err(failure) = replicas.check_storage(cx, group) {
+            return Some(Action::Finish(Err(failure)));
+        }
+        let time = replicas.time_of(cx, group);
+        let replica = replicas.get_mut(group)?;
+        let since = pending.key_age_ms(cx.now).map(|age_ms| {
+            replica
+                .time_history
+                .before(cx.now, age_ms, cx.config.raft.clock_drift_ppm)
+        });
+        let Work::Write { command, .. } = &mut pending.work else {
+            unreachable!("only a write is proposed");
+        };
+        let stamped = |command| match since {
+            Some(since) => Command::with_since(Command::stamped(command, time), since.0),
+            None => Command::stamped(command, time),
+        };
+        let command = if Command::end(command).is_some() {
+            // Another attempt needs the unstamped command, which holds the expiry time.
+            stamped(command.clone())
+        } else {
+            // Move the command out, so that an unshared buffer is stamped in place.
+            *command = stamped(core::mem::take(command));
+            command.clone()
+        };
+        // Note the stamp now: the next command may be stamped before this one is in the log.
+        replica.time.note(time, cx.now);
+        cx.metrics.proposals.add(1);
+        self.table.set_stage(id, Stage::Proposed);
+        let proposal = raft::ProposalId(id.0);
+        replicas.input(cx, group, raft::Input::Propose { proposal, command });
+        None
+    }
+}

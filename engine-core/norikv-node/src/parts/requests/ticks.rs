@@ -1,0 +1,80 @@
+//! Reads that find a value which should have expired.
+//!
+//! A value may have expired by this node's estimate of the group's time, but not yet by the
+//! replicated time. The read then proposes one *tick*, a command that only advances the replicated
+//! time, and reads again.
+
+use alloc::vec::Vec;
+
+use norikv_types::GroupId;
+
+use super::pending::{Client, Stage};
+use super::{Action, NewRequest, Requests};
+use crate::parts::context::Context;
+use crate::parts::ids::PendingId;
+use crate::parts::replicas::LocalReplicas;
+use crate::wire::Work;
+use crate::{Answer, Command, Consistency, Failure, Operation};
+
+impl Requests {
+    /// Whether a read must wait for a tick, because `answer` has a value that should have expired.
+    pub(crate) fn needs_tick(
+        &self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        id: PendingId,
+        answer: &Answer,
+    ) -> bool {
+        let expires_at = match answer {
+            Answer::Value { expires_at, .. } => *expires_at,
+            Answer::Page(page) => page.items.iter().filter_map(|item| item.expires_at).min(),
+            _ => None,
+        };
+        expires_at.is_some_and(|expires_at| {
+            self.table.get(id).is_some_and(|pending| {
+                let may_wait =
+                    !pending.ticked && pending.work.consistency() != Some(Consistency::StaleOk);
+                may_wait && expires_at <= replicas.time_of(cx, pending.group)
+            })
+        })
+    }
+
+    /// Makes a read wait for a tick. Returns the tick, unless the group has one in progress.
+    pub(crate) fn await_tick(&mut self, id: PendingId) -> Option<NewRequest> {
+        let pending = self.table.get_mut(id)?;
+        pending.ticked = true;
+        let (group, deadline) = (pending.group, pending.deadline);
+        self.table.set_stage(id, Stage::AwaitsTick);
+        let waiting = self.ticks.entry(group).or_default();
+        waiting.push(id);
+        (waiting.len() == 1).then(|| {
+            let command = Command::new(Operation::Tick, None).encode();
+            let work = Work::Write {
+                command,
+                repeatable: true,
+            };
+            NewRequest::new(group, work, Client::Tick, deadline)
+        })
+    }
+
+    /// Returns the reads that still wait for the group's tick, which has ended.
+    pub(crate) fn finish_tick(&mut self, group: GroupId) -> Vec<PendingId> {
+        let mut waiting = self.ticks.remove(&group).unwrap_or_default();
+        waiting.retain(|id| {
+            self.table
+                .get(*id)
+                .is_some_and(|pending| pending.stage == Stage::AwaitsTick)
+        });
+        waiting
+    }
+}
+
+impl Action {
+    /// The action for the reads that waited for a tick with this `result`.
+    pub(crate) fn after_tick(result: Result<Answer, Failure>) -> Self {
+        match result {
+            Ok(_) => Self::Retry,
+            failed => Self::Finish(failed),
+        }
+    }
+}
