@@ -45,6 +45,7 @@ mod map;
 mod members;
 mod raft_io;
 mod status;
+mod watches;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -58,7 +59,6 @@ use crate::driver::Stored;
 use crate::parts::changes::placing::Changes;
 use crate::parts::context::{Context, all_groups};
 use crate::parts::founding::Founding;
-use crate::parts::ids::ScanId;
 use crate::parts::lifecycle::{Completed, Lifecycle};
 use crate::parts::liveness;
 use crate::parts::liveness::Liveness;
@@ -67,7 +67,7 @@ use crate::parts::map_tasks::MapTasks;
 use crate::parts::planner::Planner;
 use crate::parts::replicas::LocalReplicas;
 use crate::parts::requests::{Action, Requests};
-use crate::parts::scans::ScatterGather;
+use crate::parts::scans::Scans;
 use crate::parts::scrub::Scrub;
 use crate::parts::snapshots::Snapshots;
 use crate::parts::watches::Watches;
@@ -96,8 +96,7 @@ pub struct Node {
     pub(crate) cx: Context,
     pub(crate) replicas: LocalReplicas,
     pub(crate) requests: Requests,
-    pub(crate) scans: BTreeMap<ScanId, ScatterGather>,
-    pub(crate) scans_next: u64,
+    pub(crate) scans: Scans,
     pub(crate) watches: Watches,
     pub(crate) snapshots: Snapshots,
     pub(crate) liveness: Liveness,
@@ -153,8 +152,7 @@ impl Node {
         let mut node = Self {
             replicas,
             requests: Requests::default(),
-            scans: BTreeMap::new(),
-            scans_next: 0,
+            scans: Scans::default(),
             watches: Watches::default(),
             snapshots: Snapshots::default(),
             liveness: Liveness::new(&cx, membership, map.nodes()),

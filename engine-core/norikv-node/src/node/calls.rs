@@ -9,6 +9,7 @@ use super::Node;
 use crate::parts::context::metrics::CallKind;
 use crate::parts::ids::{PendingId, WatchId};
 use crate::parts::requests::{Action, Client, NewRequest};
+use crate::parts::watches::Watch;
 use crate::parts::{calls, limits};
 use crate::wire::{Reply, Work};
 use crate::{Answer, Call, Failure, Output, PortError, ReadToken, RequestId};
@@ -30,7 +31,10 @@ impl Node {
                 prefix,
                 cursor,
                 limit,
-            } => self.start_watch(request, deadline, prefix, &cursor, limit),
+            } => {
+                let watch = Watch::of_host(&self.cx, request, deadline, prefix, &cursor, limit);
+                self.start_watch(watch);
+            }
             Call::Scan {
                 prefix,
                 after,
@@ -38,13 +42,21 @@ impl Node {
                 consistency,
                 cursor,
             } => {
-                let work = |limit| Work::Scan {
-                    prefix: prefix.clone(),
-                    after: after.clone(),
+                let (scan, limit) = self.scans.start(&self.cx, request, limit, cursor);
+                let work = Work::Scan {
+                    prefix,
+                    after,
                     limit,
                     consistency,
                 };
-                self.scatter_scan(request, deadline, limit, cursor, work);
+                for group in (0..self.cx.router.groups()).map(GroupId) {
+                    self.start(NewRequest::new(
+                        group,
+                        work.clone(),
+                        Client::Scan(scan),
+                        deadline,
+                    ));
+                }
             }
             call => {
                 let (group, work) = calls::work_of(&self.cx, self.map.version(), call);
@@ -152,7 +164,7 @@ impl Node {
                     },
                 );
             }
-            Client::Scan(scan) => self.gather_scan(scan, result),
+            Client::Scan(scan) => self.scans.gather(&mut self.cx, scan, result),
             Client::Tick => {
                 let waiting = self.requests.finish_tick(group);
                 self.advance_all(waiting, &Action::after_tick(result));
@@ -170,7 +182,10 @@ impl Node {
             Failure::refused(error.error_kind(), format!("reading failed: {error}"))
         });
         if let Some(watch) = WatchId::of(read) {
-            return self.watch_read(watch, result);
+            let effect = self
+                .watches
+                .handle_read(&mut self.cx, &self.replicas, watch, result);
+            return self.run_watch(watch, effect);
         }
         let id = PendingId(read.0);
         if let Ok(answer) = &result

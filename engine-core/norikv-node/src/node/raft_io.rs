@@ -146,7 +146,7 @@ impl Node {
             self.advance(request, Action::after_apply(index, term, results));
         }
         self.advance_all(batch.reads, &Action::Read);
-        self.wake_watchers_of(id, &entries);
+        self.wake_watches(self.watches.interested_in(id, &entries), id);
         if batch.is_reconfigured {
             self.advance_changes(id);
         }
@@ -208,7 +208,7 @@ impl Node {
         });
         self.advance_all(proposals, &Action::OVERTAKEN);
         self.advance_all(reads, &Action::Read);
-        self.wake_watches(group);
+        self.wake_watches(self.watches.ids(), group);
         let input = raft::Input::SnapshotInstalled {
             snapshot,
             configuration,
@@ -231,7 +231,7 @@ impl Node {
             .collect();
         self.lifecycle
             .start_draining(&replica, is_installing, reads);
-        self.wake_watches(group);
+        self.wake_watches(self.watches.ids(), group);
         let waiting = self.requests.table().of_group_here(group);
         self.advance_all(
             waiting,

@@ -11,17 +11,22 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
+use super::context::Context;
 use super::context::metrics::CallKind;
 use super::ids::ScanId;
 use super::limits::PARTS_PER_PAGE;
-use super::requests::{Client, NewRequest};
-use crate::node::Node;
-use crate::wire::Work;
 use crate::{Answer, Failure, Item, Page, RequestId};
+
+/// The scans in progress.
+#[derive(Debug, Default)]
+pub(crate) struct Scans {
+    next: u64,
+    by_id: BTreeMap<ScanId, ScatterGather>,
+}
 
 /// A scan that waits for its groups.
 #[derive(Debug)]
-pub(crate) struct ScatterGather {
+struct ScatterGather {
     request: RequestId,
     started: Mono,
     limit: u32,
@@ -33,43 +38,38 @@ pub(crate) struct ScatterGather {
     bytes: u64,
 }
 
-impl Node {
-    /// Asks every group for its share of a page of `limit` items.
-    pub(crate) fn scatter_scan(
+impl Scans {
+    /// Registers a scan for a page of `limit` items. Returns its id, and how many items to ask of
+    /// each group.
+    pub(crate) fn start(
         &mut self,
+        cx: &Context,
         request: RequestId,
-        deadline: Mono,
         limit: u32,
         cursor: Vec<(GroupId, LogIndex)>,
-        part: impl Fn(u32) -> Work,
-    ) {
-        self.scans_next += 1;
-        let id = ScanId(self.scans_next);
-        let limit = limit.min(self.cx.config.limits.scan_items_max);
-        let groups = self.cx.router.groups();
-        self.scans.insert(
-            id,
-            ScatterGather {
-                request,
-                started: self.cx.now,
-                limit,
-                missing: groups,
-                cursor,
-                parts: Vec::new(),
-                bytes: 0,
-            },
-        );
-        for group in (0..groups).map(GroupId) {
-            let work = part(share(limit, groups));
-            self.start(NewRequest::new(group, work, Client::Scan(id), deadline));
-        }
+    ) -> (ScanId, u32) {
+        let limit = limit.min(cx.config.limits.scan_items_max);
+        let groups = cx.router.groups();
+        let scan = ScatterGather {
+            request,
+            started: cx.now,
+            limit,
+            missing: groups,
+            cursor,
+            parts: Vec::new(),
+            bytes: 0,
+        };
+        self.next += 1;
+        let id = ScanId(self.next);
+        self.by_id.insert(id, scan);
+        (id, share(limit, groups))
     }
 
     /// Collects a group's page, and answers the scan after the last one. The first failure fails
     /// the scan.
-    pub(crate) fn gather_scan(&mut self, id: ScanId, result: Result<Answer, Failure>) {
-        let bytes_max = u64::from(self.cx.config.limits.scan_bytes_max) * u64::from(PARTS_PER_PAGE);
-        let Some(scan) = self.scans.get_mut(&id) else {
+    pub(crate) fn gather(&mut self, cx: &mut Context, id: ScanId, result: Result<Answer, Failure>) {
+        let bytes_max = u64::from(cx.config.limits.scan_bytes_max) * u64::from(PARTS_PER_PAGE);
+        let Some(scan) = self.by_id.get_mut(&id) else {
             return;
         };
         let result = match result {
@@ -95,9 +95,8 @@ impl Node {
             )),
             Err(failure) => Err(failure),
         };
-        if let Some(scan) = self.scans.remove(&id) {
-            self.cx
-                .reply_to_host(scan.request, CallKind::Scan, scan.started, result);
+        if let Some(scan) = self.by_id.remove(&id) {
+            cx.reply_to_host(scan.request, CallKind::Scan, scan.started, result);
         }
     }
 }
@@ -105,7 +104,7 @@ impl Node {
 /// How many items each of `groups` is asked for. Keys are spread evenly, so a page rarely needs
 /// more than twice a group's share plus 16. If it does, the page ends early and the next page
 /// continues.
-pub(crate) const fn share(limit: u32, groups: u32) -> u32 {
+const fn share(limit: u32, groups: u32) -> u32 {
     let fair = limit / groups * 2 + 16;
     if fair < limit { fair } else { limit }
 }

@@ -20,15 +20,16 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use nori_raft::Entries;
-use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono};
+use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
 use self::interest::Interest;
+use super::context::Context;
 use super::context::metrics::CallKind;
 use super::ids::{PendingId, WatchId};
 #[cfg(feature = "mutants")]
 use super::mutants;
-use super::requests::{Client, NewRequest};
-use crate::node::Node;
+use super::replicas::LocalReplicas;
+use super::requests::{Client, NewRequest, PendingRequest};
 use crate::wire::Work;
 use crate::{Answer, Failure, Output, Query, RequestId, WatchEvent, WatchPage};
 
@@ -43,8 +44,19 @@ pub(crate) struct Watches {
     applying: VecDeque<(GroupId, Entries)>,
 }
 
+/// What a watch needs from the other parts.
 #[derive(Debug)]
-struct Watch {
+#[must_use]
+pub(crate) enum WatchEffect {
+    /// Ask other nodes about these groups.
+    AskRemotely(Vec<GroupId>),
+    /// A peer's watch has ended: finish its request.
+    Finish(PendingId, Result<Answer, Failure>),
+}
+
+/// A call or a peer's request that waits for events.
+#[derive(Debug)]
+pub(crate) struct Watch {
     client: WatchClient,
     started: Mono,
     deadline: Mono,
@@ -70,9 +82,6 @@ enum WatchClient {
     Peer(PendingId),
 }
 
-/// The capacity that `applying` keeps when it is empty.
-const APPLYING_KEPT: usize = 32;
-
 impl Watches {
     pub(crate) fn len(&self) -> usize {
         self.by_id.len()
@@ -80,6 +89,21 @@ impl Watches {
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {
         self.deadlines.first().map(|(at, _)| *at)
+    }
+
+    /// A watch whose deadline has come.
+    pub(crate) fn expired(&self, now: Mono) -> Option<WatchId> {
+        let (deadline, id) = self.deadlines.first()?;
+        (*deadline <= now).then_some(*id)
+    }
+
+    pub(crate) fn ids(&self) -> Vec<WatchId> {
+        self.by_id.keys().copied().collect()
+    }
+
+    /// The watches that may see a key of the entries that were applied to a group.
+    pub(crate) fn interested_in(&self, group: GroupId, entries: &Entries) -> BTreeSet<WatchId> {
+        self.interest.in_entries(group, entries)
     }
 
     fn insert(&mut self, watch: Watch) -> WatchId {
@@ -113,9 +137,275 @@ impl Watches {
         }
         taken.map(|(_, entries)| entries).unwrap_or_default()
     }
+
+    /// Registers a watch. Returns its id, and its groups that have no replica here.
+    pub(crate) fn register(
+        &mut self,
+        replicas: &LocalReplicas,
+        mut watch: Watch,
+    ) -> (WatchId, Vec<GroupId>) {
+        let mut remote = Vec::new();
+        for (group, seen) in &mut watch.cursor {
+            match replicas.get(*group) {
+                Some(replica) => {
+                    seen.get_or_insert(replica.applied.index);
+                    watch.stale.insert(*group);
+                }
+                None => remote.push(*group),
+            }
+        }
+        (self.insert(watch), remote)
+    }
+
+    /// The request that asks a node with a replica of the group.
+    pub(crate) fn ask_remotely(
+        &mut self,
+        cx: &Context,
+        id: WatchId,
+        group: GroupId,
+    ) -> Option<NewRequest> {
+        let watch = self.by_id.get_mut(&id)?;
+        watch.remote.insert(group);
+        if watch.deadline <= cx.now {
+            return None;
+        }
+        let work = Work::Watch {
+            prefix: watch.prefix.clone(),
+            after: watch.cursor.get(&group).copied().flatten(),
+            limit: watch.limit,
+        };
+        let deadline = watch.deadline.min(cx.now + REMOTE_WAIT);
+        Some(NewRequest::new(group, work, Client::Watch(id), deadline))
+    }
+
+    /// Answers a watch that only asks for positions, or reads the groups that may have new events.
+    pub(crate) fn poll(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        id: WatchId,
+    ) -> Option<WatchEffect> {
+        let watch = self.by_id.get_mut(&id)?;
+        if watch.at_once && watch.knows_all() {
+            return self.answer(cx, id, Vec::new());
+        }
+        if !watch.reading.is_empty() {
+            return None;
+        }
+        let mut positions = Vec::new();
+        let mut moved = Vec::new();
+        for group in core::mem::take(&mut watch.stale) {
+            match watch.cursor.get(&group).copied().flatten() {
+                Some(seen) if replicas.contains(group) => positions.push((group, seen)),
+                _ => moved.push(group),
+            }
+        }
+        if !positions.is_empty() {
+            watch.reading = positions.iter().map(|(group, _)| *group).collect();
+            let query = Query::Watch {
+                positions,
+                prefix: watch.prefix.clone(),
+                limit: watch.limit,
+                bytes_max: cx.config.limits.scan_bytes_max,
+            };
+            cx.outbox.push_back(Output::Read {
+                read: id.token(),
+                query,
+            });
+        }
+        Some(WatchEffect::AskRemotely(moved))
+    }
+
+    /// Reads a local group again, which may have new events for the watch.
+    pub(crate) fn wake(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        id: WatchId,
+        group: GroupId,
+    ) -> Option<WatchEffect> {
+        let watch = self.by_id.get_mut(&id)?;
+        if !watch.cursor.contains_key(&group) || watch.remote.contains(&group) {
+            return None;
+        }
+        watch.stale.insert(group);
+        self.poll(cx, replicas, id)
+    }
+
+    /// Handles the storage's answer to a watch's query.
+    pub(crate) fn handle_read(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        id: WatchId,
+        result: Result<Answer, Failure>,
+    ) -> Option<WatchEffect> {
+        let watch = self.by_id.get_mut(&id)?;
+        watch.catch_up(replicas);
+        watch.reading.clear();
+        self.handle_answer(cx, replicas, id, result)
+    }
+
+    /// Handles a remote replica's answer.
+    pub(crate) fn handle_remote_answer(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        id: WatchId,
+        result: Result<Answer, Failure>,
+    ) -> Option<WatchEffect> {
+        self.by_id.get_mut(&id)?.catch_up(replicas);
+        if result.is_err() && is_quiet(&result) {
+            return None;
+        }
+        self.handle_answer(cx, replicas, id, result)
+    }
+
+    /// Ends a watch whose deadline has come.
+    pub(crate) fn expire(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        id: WatchId,
+    ) -> Option<WatchEffect> {
+        let watch = self.by_id.get_mut(&id)?;
+        watch.catch_up(replicas);
+        if watch.knows_all() {
+            return self.answer(cx, id, Vec::new());
+        }
+        let message = "not every group has said where it is";
+        self.end(cx, id, Err(Failure::refused(ErrorKind::TimedOut, message)))
+    }
+
+    pub(crate) fn end(
+        &mut self,
+        cx: &mut Context,
+        id: WatchId,
+        result: Result<Answer, Failure>,
+    ) -> Option<WatchEffect> {
+        let watch = self.remove(id)?;
+        match watch.client {
+            WatchClient::Host(request) => {
+                cx.reply_to_host(request, CallKind::Watch, watch.started, result);
+                None
+            }
+            WatchClient::Peer(request) => Some(WatchEffect::Finish(request, result)),
+        }
+    }
+
+    /// The storage here or another node has answered a watch.
+    fn handle_answer(
+        &mut self,
+        cx: &mut Context,
+        replicas: &LocalReplicas,
+        id: WatchId,
+        result: Result<Answer, Failure>,
+    ) -> Option<WatchEffect> {
+        let watch = self.by_id.get_mut(&id)?;
+        let failure = match result {
+            Ok(Answer::Watched(page)) => {
+                for (group, seen) in page.cursor {
+                    let known = watch.cursor.entry(group).or_default();
+                    *known = (*known).max(Some(seen));
+                }
+                if page.events.is_empty() {
+                    return self.poll(cx, replicas, id);
+                }
+                return self.answer(cx, id, page.events);
+            }
+            Ok(Answer::Compacted { group, oldest }) => {
+                let message = format!("what happened in {group} is known from {oldest} on");
+                let mut failure = Failure::refused(ErrorKind::Compacted, message);
+                failure.oldest = Some((group, oldest));
+                failure
+            }
+            Ok(_) => Failure::refused(
+                ErrorKind::Internal,
+                "a watch was answered with something else",
+            ),
+            Err(failure) => failure,
+        };
+        self.end(cx, id, Err(failure))
+    }
+
+    fn answer(
+        &mut self,
+        cx: &mut Context,
+        id: WatchId,
+        events: Vec<WatchEvent>,
+    ) -> Option<WatchEffect> {
+        let page = self.by_id.get(&id)?.page(events);
+        self.end(cx, id, Ok(Answer::Watched(page)))
+    }
 }
 
 impl Watch {
+    /// A host's caller watches every group.
+    pub(crate) fn of_host(
+        cx: &Context,
+        request: RequestId,
+        deadline: Mono,
+        prefix: Bytes,
+        cursor: &[(GroupId, LogIndex)],
+        limit: u32,
+    ) -> Self {
+        let groups = (0..cx.router.groups()).map(|group| (GroupId(group), None));
+        let known = cursor.iter().map(|(group, index)| (*group, Some(*index)));
+        let mut positions: BTreeMap<_, _> = groups.collect();
+        positions.extend(known);
+        Self::new(
+            cx,
+            WatchClient::Host(request),
+            deadline,
+            prefix,
+            positions,
+            limit,
+        )
+    }
+
+    /// A peer watches the one group of its request.
+    pub(crate) fn of_peer(cx: &Context, id: PendingId, pending: &PendingRequest) -> Option<Self> {
+        let Work::Watch {
+            prefix,
+            after,
+            limit,
+        } = &pending.work
+        else {
+            return None;
+        };
+        let (client, positions) = (WatchClient::Peer(id), [(pending.group, *after)].into());
+        Some(Self::new(
+            cx,
+            client,
+            pending.deadline,
+            prefix.clone(),
+            positions,
+            *limit,
+        ))
+    }
+
+    fn new(
+        cx: &Context,
+        client: WatchClient,
+        deadline: Mono,
+        prefix: Bytes,
+        cursor: BTreeMap<GroupId, Option<LogIndex>>,
+        limit: u32,
+    ) -> Self {
+        Self {
+            client,
+            started: cx.now,
+            deadline,
+            prefix,
+            limit: limit.min(cx.config.limits.scan_items_max),
+            at_once: cursor.values().all(Option::is_none),
+            cursor,
+            stale: BTreeSet::new(),
+            reading: BTreeSet::new(),
+            remote: BTreeSet::new(),
+        }
+    }
+
     fn page(&self, events: Vec<WatchEvent>) -> WatchPage {
         let seen = |(group, seen): (&GroupId, &Option<LogIndex>)| Some((*group, (*seen)?));
         WatchPage {
@@ -136,291 +426,28 @@ impl Watch {
         }
     }
 
-    /// Moves the cursor to the `applied` index in groups without events that the watch may see.
-    fn catch_up(&mut self, applied: impl Fn(GroupId) -> Option<LogIndex>) {
+    /// Moves the cursor to the applied index in groups without events that the watch may see.
+    fn catch_up(&mut self, replicas: &LocalReplicas) {
         for (group, seen) in &mut self.cursor {
             let unread = self.stale.contains(group) || self.reading.contains(group);
             #[cfg(feature = "mutants")]
             let unread = unread && !mutants::watch_skips_unread();
             if !unread && !self.remote.contains(group) {
-                *seen = (*seen).max(applied(*group));
+                *seen = (*seen).max(replicas.get(*group).map(|replica| replica.applied.index));
             }
         }
     }
 }
 
-impl Node {
-    /// A host's caller watches every group.
-    pub(crate) fn start_watch(
-        &mut self,
-        request: RequestId,
-        deadline: Mono,
-        prefix: Bytes,
-        cursor: &[(GroupId, LogIndex)],
-        limit: u32,
-    ) {
-        let mut positions: BTreeMap<GroupId, Option<LogIndex>> = (0..self.cx.router.groups())
-            .map(|group| (GroupId(group), None))
-            .collect();
-        for (group, index) in cursor {
-            positions.insert(*group, Some(*index));
-        }
-        let client = WatchClient::Host(request);
-        let at_once = cursor.is_empty();
-        self.watch_groups(client, deadline, prefix, positions, limit, at_once);
-    }
-
-    /// Starts a peer's watch on one group that has a local replica.
-    pub(crate) fn watch_for_peer(&mut self, id: PendingId) {
-        let Some(pending) = self.requests.table().get(id) else {
-            return;
-        };
-        let Work::Watch {
-            prefix,
-            after,
-            limit,
-        } = &pending.work
-        else {
-            return;
-        };
-        let positions = [(pending.group, *after)].into();
-        let (prefix, limit, at_once) = (prefix.clone(), *limit, after.is_none());
-        let (client, deadline) = (WatchClient::Peer(id), pending.deadline);
-        self.watch_groups(client, deadline, prefix, positions, limit, at_once);
-    }
-
-    fn watch_groups(
-        &mut self,
-        client: WatchClient,
-        deadline: Mono,
-        prefix: Bytes,
-        mut cursor: BTreeMap<GroupId, Option<LogIndex>>,
-        limit: u32,
-        at_once: bool,
-    ) {
-        let mut remote = Vec::new();
-        let mut stale = BTreeSet::new();
-        for (group, seen) in &mut cursor {
-            match self.replicas.get(*group) {
-                Some(replica) => {
-                    seen.get_or_insert(replica.applied.index);
-                    stale.insert(*group);
-                }
-                None => remote.push(*group),
-            }
-        }
-        let id = self.watches.insert(Watch {
-            client,
-            started: self.cx.now,
-            deadline,
-            prefix,
-            limit: limit.min(self.cx.config.limits.scan_items_max),
-            cursor,
-            stale,
-            reading: BTreeSet::new(),
-            remote: BTreeSet::new(),
-            at_once,
-        });
-        for group in remote {
-            self.watch_remotely(id, group);
-        }
-        self.poll_watch(id);
-    }
-
-    /// Asks a node that has a replica of the group.
-    fn watch_remotely(&mut self, id: WatchId, group: GroupId) {
-        let Some(watch) = self.watches.by_id.get_mut(&id) else {
-            return;
-        };
-        watch.remote.insert(group);
-        if watch.deadline <= self.cx.now {
-            return;
-        }
-        let work = Work::Watch {
-            prefix: watch.prefix.clone(),
-            after: watch.cursor.get(&group).copied().flatten(),
-            limit: watch.limit,
-        };
-        let deadline = watch.deadline.min(self.cx.now + REMOTE_WAIT);
-        self.start(NewRequest::new(group, work, Client::Watch(id), deadline));
-    }
-
-    /// Answers a watch that only asks for positions, or reads the groups that may have new events.
-    fn poll_watch(&mut self, id: WatchId) {
-        let Some(watch) = self.watches.by_id.get_mut(&id) else {
-            return;
-        };
-        if watch.at_once && watch.knows_all() {
-            return self.answer_watch(id, Vec::new());
-        }
-        if !watch.reading.is_empty() || watch.stale.is_empty() {
-            return;
-        }
-        let mut positions = Vec::new();
-        let mut moved = Vec::new();
-        for group in core::mem::take(&mut watch.stale) {
-            match watch.cursor.get(&group).copied().flatten() {
-                Some(seen) if self.replicas.contains(group) => positions.push((group, seen)),
-                _ => moved.push(group),
-            }
-        }
-        if !positions.is_empty() {
-            watch.reading = positions.iter().map(|(group, _)| *group).collect();
-            let query = Query::Watch {
-                positions,
-                prefix: watch.prefix.clone(),
-                limit: watch.limit,
-                bytes_max: self.cx.config.limits.scan_bytes_max,
-            };
-            self.cx.outbox.push_back(Output::Read {
-                read: id.token(),
-                query,
-            });
-        }
-        for group in moved {
-            self.watch_remotely(id, group);
-        }
-    }
-
-    /// Entries were applied to a group: wakes the watches that may see their keys.
-    pub(crate) fn wake_watchers_of(&mut self, group: GroupId, entries: &Entries) {
-        for id in self.watches.interest.in_entries(group, entries) {
-            self.wake_watch(id, group);
-        }
-    }
-
-    /// A snapshot replaced a group's content, or its replica here was removed.
-    pub(crate) fn wake_watches(&mut self, group: GroupId) {
-        let ids: Vec<WatchId> = self.watches.by_id.keys().copied().collect();
-        for id in ids {
-            self.wake_watch(id, group);
-        }
-    }
-
-    fn wake_watch(&mut self, id: WatchId, group: GroupId) {
-        if let Some(watch) = self.watches.by_id.get_mut(&id)
-            && watch.cursor.contains_key(&group)
-            && !watch.remote.contains(&group)
-        {
-            watch.stale.insert(group);
-            self.poll_watch(id);
-        }
-    }
-
-    /// Moves the cursor to the applied index in groups without events that the watch may see.
-    fn catch_up(&mut self, id: WatchId) {
-        let replicas = &self.replicas;
-        if let Some(watch) = self.watches.by_id.get_mut(&id) {
-            watch.catch_up(|group| Some(replicas.get(group)?.applied.index));
-        }
-    }
-
-    /// Handles the storage's answer to a watch's query.
-    pub(crate) fn watch_read(&mut self, id: WatchId, result: Result<Answer, Failure>) {
-        self.catch_up(id);
-        if let Some(watch) = self.watches.by_id.get_mut(&id) {
-            watch.reading.clear();
-            self.handle_watch_answer(id, result);
-        }
-    }
-
-    /// The storage here or another node has answered a watch.
-    pub(crate) fn handle_watch_answer(&mut self, id: WatchId, result: Result<Answer, Failure>) {
-        let Some(watch) = self.watches.by_id.get_mut(&id) else {
-            return;
-        };
-        match result {
-            Ok(Answer::Watched(page)) => {
-                for (group, seen) in page.cursor {
-                    let known = watch.cursor.entry(group).or_default();
-                    *known = (*known).max(Some(seen));
-                }
-                if page.events.is_empty() {
-                    self.poll_watch(id);
-                } else {
-                    self.answer_watch(id, page.events);
-                }
-            }
-            Ok(Answer::Compacted { group, oldest }) => {
-                let message = format!("what happened in {group} is known from {oldest} on");
-                let mut failure = Failure::refused(ErrorKind::Compacted, message);
-                failure.oldest = Some((group, oldest));
-                self.end_watch(id, Err(failure));
-            }
-            Ok(_) => {
-                let message = "a watch was answered with something else";
-                self.end_watch(id, Err(Failure::refused(ErrorKind::Internal, message)));
-            }
-            Err(failure) => self.end_watch(id, Err(failure)),
-        }
-    }
-
-    /// Handles a remote replica's answer, and asks again if it had no events.
-    pub(crate) fn handle_remote_watch_answer(
-        &mut self,
-        id: WatchId,
-        group: GroupId,
-        result: Result<Answer, Failure>,
-    ) {
-        self.catch_up(id);
-        let quiet = match &result {
-            Ok(Answer::Watched(page)) => page.events.is_empty(),
-            Err(failure) => failure.kind == ErrorKind::TimedOut,
-            Ok(_) => false,
-        };
-        if result.is_ok() || !quiet {
-            self.handle_watch_answer(id, result);
-        }
-        if quiet {
-            self.watch_remotely(id, group);
-        }
-    }
-
-    fn answer_watch(&mut self, id: WatchId, events: Vec<WatchEvent>) {
-        if let Some(watch) = self.watches.by_id.get(&id) {
-            let page = watch.page(events);
-            self.end_watch(id, Ok(Answer::Watched(page)));
-        }
-    }
-
-    fn end_watch(&mut self, id: WatchId, result: Result<Answer, Failure>) {
-        let Some(watch) = self.watches.remove(id) else {
-            return;
-        };
-        match watch.client {
-            WatchClient::Host(request) => {
-                self.cx
-                    .reply_to_host(request, CallKind::Watch, watch.started, result);
-            }
-            WatchClient::Peer(request) => self.finish(request, result),
-        }
-    }
-
-    pub(crate) fn expire_watches(&mut self) {
-        while let Some(&(at, id)) = self.watches.deadlines.first()
-            && at <= self.cx.now
-        {
-            self.catch_up(id);
-            if self.watches.by_id.get(&id).is_some_and(Watch::knows_all) {
-                self.answer_watch(id, Vec::new());
-            } else {
-                {
-                    let message = "not every group has said where it is";
-                    let failure = Failure::refused(ErrorKind::TimedOut, message);
-                    self.end_watch(id, Err(failure));
-                }
-            }
-        }
-    }
-
-    pub(crate) fn fail_watches(&mut self) {
-        let ids: Vec<WatchId> = self.watches.by_id.keys().copied().collect();
-        for id in ids {
-            let failure = self.final_failure(Applied::No);
-            self.end_watch(id, Err(failure));
-        }
+/// Whether a remote replica had no events in time. The watch then asks again.
+pub(crate) fn is_quiet(result: &Result<Answer, Failure>) -> bool {
+    match result {
+        Ok(answer) => matches!(answer, Answer::Watched(page) if page.events.is_empty()),
+        Err(failure) => failure.kind == ErrorKind::TimedOut,
     }
 }
 
+/// The capacity that `applying` keeps when it is empty.
+const APPLYING_KEPT: usize = 32;
 /// How long a remote replica waits for events before it answers.
 const REMOTE_WAIT: Duration = Duration::from_secs(1);
