@@ -40,6 +40,7 @@
 //! | asleep | quiescent: an idle group sends no heartbeats and has no timers |
 //! | in doubt | damage in the log may have destroyed the replica's latest term or vote |
 
+mod admin;
 mod calls;
 mod map;
 mod members;
@@ -56,7 +57,7 @@ use norikv_types::{ErrorKind, GroupId, Mono};
 
 use crate::adapters::{PlacementRouter, SwimMembership};
 use crate::driver::Stored;
-use crate::parts::changes::placing::Changes;
+use crate::parts::changes::Changes;
 use crate::parts::context::{Context, all_groups};
 use crate::parts::founding::Founding;
 use crate::parts::lifecycle::{Completed, Lifecycle};
@@ -297,7 +298,8 @@ impl Node {
             Input::Leave => {
                 self.liveness.leave(self.cx.now);
                 self.drain_membership();
-                self.hand_over_all();
+                self.changes.leave();
+                self.place_all();
             }
             Input::Timeout => self.handle_timeout(),
             Input::Wall(wall) => self.cx.set_wall(wall),

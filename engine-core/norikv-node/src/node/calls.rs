@@ -16,17 +16,30 @@ use crate::{Answer, Call, Failure, Output, PortError, ReadToken, RequestId};
 
 impl Node {
     pub(crate) fn handle_call(&mut self, request: RequestId, call: Call, deadline: Mono) {
-        let (kind, now) = (CallKind::of(&call), self.cx.now);
-        if let Err(failure) = limits::check(&self.cx, &call).and_then(|()| self.check_load()) {
-            return self.cx.reply_to_host(request, kind, now, Err(failure));
+        let kind = CallKind::of(&call);
+        if let Err(failure) = self.start_call(request, kind, call, deadline) {
+            self.cx
+                .reply_to_host(request, kind, self.cx.now, Err(failure));
         }
+    }
+
+    /// Starts a call, or refuses it at once.
+    fn start_call(
+        &mut self,
+        request: RequestId,
+        kind: CallKind,
+        call: Call,
+        deadline: Mono,
+    ) -> Result<(), Failure> {
+        limits::check(&self.cx, &call)?;
+        self.check_load()?;
         match limits::clamp(&self.cx, call) {
-            Call::Admin(admin) => self.handle_admin(request, admin, deadline),
+            Call::Admin(admin) => self.handle_admin(request, admin, deadline)?,
             Call::Map => {
-                let map = self.map.answer(&self.cx, &self.founding);
-                self.cx.reply_to_host(request, kind, now, map);
+                let map = self.map.answer(&self.cx, &self.founding)?;
+                self.cx.reply_to_host(request, kind, self.cx.now, Ok(map));
             }
-            Call::ChangeMap(change) => self.change_map(request, change, deadline),
+            Call::ChangeMap(change) => self.change_map(request, change, deadline)?,
             Call::Watch {
                 prefix,
                 cursor,
@@ -68,6 +81,7 @@ impl Node {
                 ));
             }
         }
+        Ok(())
     }
 
     pub(crate) fn check_load(&self) -> Result<(), Failure> {
@@ -104,7 +118,14 @@ impl Node {
                 Action::Forward(to) => requests.forward(cx, founding, liveness, id, to),
                 Action::Park => requests.park(cx, replicas, liveness, id),
                 Action::Read => requests.read(cx, id),
-                Action::Change => return self.advance_change(id),
+                Action::Change => self.changes.advance(
+                    &mut self.cx,
+                    &mut self.replicas,
+                    &self.liveness,
+                    &self.map,
+                    &mut self.requests,
+                    id,
+                ),
                 Action::Watch => return self.watch_for_peer(id),
                 Action::Expire => self.expire(id),
                 Action::Finish(result) => return self.finish(id, result),
@@ -172,7 +193,13 @@ impl Node {
             Client::Watch(watch) => self.handle_remote_watch_answer(watch, group, result),
             Client::Map(task) => self.handle_map_answer(task, result),
             Client::Survey => self.handle_survey_answer(group, result),
-            Client::Placing => self.finish_placement(group, result.is_ok()),
+            Client::Placing => {
+                self.changes.finish_placing(group);
+                if result.is_ok() {
+                    // Another move can start.
+                    self.map.poll_soon(self.cx.now);
+                }
+            }
             Client::Internal => {}
         }
     }

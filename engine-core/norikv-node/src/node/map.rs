@@ -1,11 +1,14 @@
-//! Drives the work on the cluster's map, and the changes of replicas that follow from it.
+//! Drives the work on the cluster's map.
 
-use norikv_placement::{ClusterMap, NodeEntry};
-use norikv_types::{GroupId, NodeId};
+use norikv_placement::{ClusterMap, MapChange};
+use norikv_types::{GroupId, Mono, NodeId};
 
 use super::Node;
-use crate::Event;
-use crate::parts::map_tasks::{MAP_TIMEOUT, MapGoal, Requester};
+use crate::parts::ids::MapTaskId;
+use crate::parts::map::no_map;
+use crate::parts::map_tasks::{MAP_TIMEOUT, MapGoal, Requester, TaskStep};
+use crate::parts::{planner, readiness, recovery};
+use crate::{Answer, Event, Failure, RequestId};
 
 impl Node {
     /// Does the regular work on the map.
@@ -13,63 +16,121 @@ impl Node {
         if !self.map.start_poll(&mut self.cx) {
             return;
         }
-        self.look_up_map();
-        self.note_gone();
-        self.update_own_entry();
+        if self.map_tasks.take_lookup(&self.replicas) {
+            self.start_own_task(MapGoal::Look);
+        }
+        self.planner.note_gone(&self.cx, &self.liveness, &self.map);
+        if let Some(change) =
+            readiness::own_entry_update(&self.cx, &self.replicas, &self.map, &self.planner)
+        {
+            self.start_own_task(MapGoal::Change(change));
+        }
         if self.map.check_dismissal(&mut self.cx) {
             self.fail_all();
         }
         if self.map.is_dismissed() {
-            self.map.stop_polling();
-            return;
+            return self.map.stop_polling();
         }
-        if self.leads_map() {
+        if self.replicas.led(GroupId::MAP).is_some() {
             self.map.broadcast(&mut self.cx);
-            self.plan_map();
+            match self.map.get() {
+                Some(map) if !self.planner.is_as_planned(&self.cx, &self.founding, map) => {
+                    self.start_own_task(MapGoal::Plan);
+                }
+                Some(map) if !planner::has_drained_member(map) => {}
+                _ => self.start_survey(),
+            }
         }
-        if self.map.get().is_some() && self.may_be_leaving_groups() && self.is_regaining_votes() {
+        if readiness::may_be_leaving_groups(&self.cx, &self.map, &self.planner)
+            && readiness::is_regaining_votes(&self.cx, &self.replicas, &self.map, &self.planner)
+        {
             self.start_survey();
         }
         self.place_all();
     }
 
-    /// Reads the map from the local replica if that has applied new entries.
-    fn look_up_map(&mut self) {
-        let Some(own) = self.replicas.get(GroupId::MAP) else {
-            return;
-        };
-        if own.applied.index != self.map_tasks.seen {
-            self.map_tasks.seen = own.applied.index;
-            self.start_map_task(
-                MapGoal::Look,
-                Requester::Internal,
-                self.cx.now + MAP_TIMEOUT,
-            );
+    /// Starts a client's change of the map.
+    pub(crate) fn change_map(
+        &mut self,
+        request: RequestId,
+        change: MapChange,
+        deadline: Mono,
+    ) -> Result<(), Failure> {
+        if !self.cx.config.directory.has_map() {
+            return Err(no_map(&self.cx, &self.founding));
+        }
+        recovery::check_map_change(&self.cx, &self.liveness, &change)?;
+        self.start_map_task(MapGoal::Change(change), Requester::Host(request), deadline);
+        Ok(())
+    }
+
+    pub(crate) fn start_map_task(&mut self, goal: MapGoal, requester: Requester, deadline: Mono) {
+        let request = self
+            .map_tasks
+            .insert(&self.cx, &self.map, goal, requester, deadline);
+        self.start(request);
+    }
+
+    /// Runs a task of the map until it waits or ends.
+    pub(crate) fn handle_map_answer(&mut self, id: MapTaskId, result: Result<Answer, Failure>) {
+        let mut next =
+            self.map_tasks
+                .handle_answer(&self.cx, &self.founding, &self.map, id, result);
+        while let Some(step) = next {
+            match step {
+                TaskStep::Request(request) => return self.start(request),
+                TaskStep::End(result) => return self.end_map_task(id, result),
+                TaskStep::Apply(stored, expect) => {
+                    self.learn_map(stored.clone());
+                    let plan =
+                        |map: &ClusterMap| self.planner.planned(&self.cx, &self.founding, map);
+                    next = self
+                        .map_tasks
+                        .apply_goal(&self.cx, id, &stored, expect, plan);
+                }
+            }
         }
     }
 
-    /// Updates this node's map entry: the node may be new, or have another directory or address.
-    fn update_own_entry(&mut self) {
-        let own = self.cx.config.id;
-        let Some(known) = self.map.get().and_then(|map| map.member(own)) else {
+    pub(crate) fn handle_survey_answer(&mut self, group: GroupId, result: Result<Answer, Failure>) {
+        if let Some(members) = self
+            .planner
+            .record_answer(&self.cx, &self.map, group, result)
+            && self.replicas.led(GroupId::MAP).is_some()
+        {
+            let goal = self
+                .planner
+                .conclude(&self.cx, &self.founding, &self.map, &members);
+            self.start_own_task(goal);
+        }
+    }
+
+    /// Starts a task of the node itself. A change is not started while the same one is under way.
+    fn start_own_task(&mut self, goal: MapGoal) {
+        let is_change = matches!(goal, MapGoal::Change(_) | MapGoal::Plan);
+        if !(is_change && self.map_tasks.has_internal(&goal)) {
+            self.start_map_task(goal, Requester::Internal, self.cx.now + MAP_TIMEOUT);
+        }
+    }
+
+    fn end_map_task(&mut self, id: MapTaskId, result: Result<ClusterMap, Failure>) {
+        let Some(task) = self.map_tasks.remove(id, result.is_err()) else {
             return;
         };
-        // The new id ends the wait of a node that lost its disk: see `readiness`.
-        let directory = if self.is_regaining_votes() {
-            known.directory
-        } else {
-            self.cx.config.directory.id.0
-        };
-        let entry = NodeEntry {
-            node: own,
-            role: known.role,
-            directory,
-            ..self.cx.config.entry.clone()
-        };
-        let invited = matches!(known.role, norikv_placement::NodeRole::Invited { .. });
-        if invited || entry != *known {
-            let change = norikv_placement::MapChange::Introduce(entry);
-            self.start_map_task_once(MapGoal::Change(change));
+        if let Ok(map) = &result {
+            self.learn_map(map.clone());
+        }
+        if task.changes_access() {
+            // Tell the peers now: until then they refuse a new token and accept a revoked one.
+            self.map.broadcast(&mut self.cx);
+        }
+        let request = task.answer(&mut self.cx, result);
+        self.start(request);
+    }
+
+    fn start_survey(&mut self) {
+        for request in self.planner.start_survey(&self.cx) {
+            self.start(request);
         }
     }
 
@@ -94,9 +155,5 @@ impl Node {
             self.learn_map(map);
             self.map.send_revision(&mut self.cx, from);
         }
-    }
-
-    pub(crate) fn leads_map(&self) -> bool {
-        self.replicas.led(GroupId::MAP).is_some()
     }
 }

@@ -5,12 +5,12 @@ use norikv_types::{GroupId, NodeId, Version, WallMs};
 
 use super::Node;
 use crate::parts::ids::PendingId;
-use crate::parts::lifecycle;
 use crate::parts::lifecycle::Completed;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
 use crate::parts::requests::Action;
 use crate::parts::snapshots::Installed;
+use crate::parts::{changes, lifecycle};
 use crate::wire::Item;
 use crate::{Decided, Event, Lane, Output, PortError, ReadToken, SessionId};
 
@@ -58,7 +58,9 @@ impl Node {
                 proposal, reason, ..
             } => self.handle_refusal(PendingId(proposal.0), reason),
             // The transfer is done once this replica hears of the new leader.
-            raft::Output::Transferred { proposal } => self.advance_change(PendingId(proposal.0)),
+            raft::Output::Transferred { proposal } => {
+                self.advance(PendingId(proposal.0), Action::Change);
+            }
             raft::Output::ReadReady { read, index } => {
                 if !self.lifecycle.leadership_confirmed(
                     &mut self.cx,
@@ -102,7 +104,9 @@ impl Node {
                 }
                 self.resume_parked(id);
                 self.promote_learners(id);
-                self.hand_over_if_leaving(id);
+                if self.changes.is_leaving() {
+                    self.place(id);
+                }
             }
             raft::Event::LeaderChanged { leader, .. } => {
                 self.requests.leader_changed(&self.cx, id, leader);
@@ -148,7 +152,8 @@ impl Node {
         self.advance_all(batch.reads, &Action::Read);
         self.wake_watches(self.watches.interested_in(id, &entries), id);
         if batch.is_reconfigured {
-            self.advance_changes(id);
+            self.promote_learners(id);
+            self.advance_all(self.requests.table().changing(id), &Action::Change);
         }
         if batch.is_removed {
             return self.remove_replica(id);
@@ -288,15 +293,12 @@ impl Node {
 
     /// Handles a proposal or a read that Raft refused.
     fn handle_refusal(&mut self, id: PendingId, reason: raft::Refusal) {
-        if self
-            .requests
-            .table()
-            .get(id)
-            .is_some_and(|pending| pending.work.is_admin())
-        {
-            return self.change_refused(id, reason);
-        }
-        let action = self.requests.handle_refusal(&mut self.replicas, id, reason);
+        let pending = self.requests.table().get(id);
+        let action = if pending.is_some_and(|pending| pending.work.is_admin()) {
+            changes::handle_refusal(&self.cx, &mut self.requests, id, reason)
+        } else {
+            self.requests.handle_refusal(&mut self.replicas, id, reason)
+        };
         self.advance(id, action);
     }
 }

@@ -5,20 +5,10 @@ use norikv_types::{GroupId, Mono};
 
 use super::Node;
 use crate::parts::ids::{PendingId, WatchId};
-use crate::{KnownAccess, MapStatus, ReadToken};
+use crate::parts::{readiness, report};
+use crate::{KnownAccess, NodeConfig, NodeStatus, ReadToken};
 
 impl Node {
-    pub(crate) fn map_status(&self) -> Option<MapStatus> {
-        let map = self.map.get()?;
-        Some(MapStatus {
-            revision: map.revision,
-            version: map.version,
-            awaited: self.awaited_by_planner(map),
-            removed: self.map.is_dismissed(),
-            group: self.group_status(GroupId::MAP),
-        })
-    }
-
     /// The newest map of the cluster that this node knows.
     #[must_use]
     pub fn map(&self) -> Option<&ClusterMap> {
@@ -42,5 +32,52 @@ impl Node {
         }
         let pending = self.requests.table().get(PendingId(read.0));
         Some(pending.map_or(self.cx.now, |pending| pending.deadline))
+    }
+
+    /// Whether this node can serve. It must be running, and have founded or joined the cluster.
+    /// Each of its replicas, except the map's, must have a leader and have applied an entry of that
+    /// leader's term. So a node in a minority is not ready, nor is one with a replica whose vote is
+    /// in doubt. A node that lost its disk must also vote again in every group of its plan.
+    #[must_use]
+    pub fn ready(&self) -> bool {
+        let takes_part =
+            self.halted.is_none() && !self.cx.is_undecided() && !self.map.is_dismissed();
+        let mut replicas = self.replicas.iter();
+        takes_part
+            && !readiness::is_regaining_votes(&self.cx, &self.replicas, &self.map, &self.planner)
+            && replicas.all(|replica| replica.id == GroupId::MAP || replica.ready())
+    }
+
+    /// Whether it has a replica of a group.
+    #[must_use]
+    pub fn holds(&self, group: GroupId) -> bool {
+        self.replicas.contains(group)
+    }
+
+    /// The node's view of itself and its cluster.
+    #[must_use]
+    pub fn status(&self) -> NodeStatus {
+        let groups = (0..self.cx.router.groups()).map(GroupId);
+        let groups = groups
+            .map(|group| report::group_status(&self.cx, &self.replicas, &self.map, group))
+            .collect();
+        NodeStatus {
+            node: self.cx.config.id,
+            cluster: self.cx.config.cluster,
+            boot: self.cx.config.boot,
+            ready: self.ready(),
+            halted: self.halted.is_some(),
+            calls: u32::try_from(self.requests.table().len()).unwrap_or(u32::MAX),
+            groups,
+            members: self.liveness.members(&self.map),
+            map: report::map_status(&self.cx, &self.replicas, &self.map, &self.planner),
+            stored_bytes: 0,
+        }
+    }
+
+    /// The node's configuration.
+    #[must_use]
+    pub const fn config(&self) -> &NodeConfig {
+        &self.cx.config
     }
 }

@@ -5,8 +5,9 @@
 //! a voter only after it has everything up to the configuration that made it a learner, and almost
 //! everything after that.
 
-pub(crate) mod placing;
+mod placing;
 
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 use alloc::{format, vec};
@@ -14,15 +15,27 @@ use core::time::Duration;
 
 use nori_raft::{self as raft, Change, MembershipChange, PeerState};
 use norikv_placement::ClusterMap;
-use norikv_types::{ErrorKind, GroupId, NodeId};
+use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
-use super::context::metrics::CallKind;
+use super::context::Context;
 use super::ids::PendingId;
-use super::replicas::LocalReplica;
-use super::requests::{Action, Client, NewRequest, Stage};
-use crate::node::Node;
+use super::liveness::Liveness;
+use super::map::MapCopy;
+use super::replicas::{LocalReplica, LocalReplicas};
+use super::requests::{Action, Client, NewRequest, Requests};
 use crate::wire::Work;
-use crate::{Admin, Answer, Failure, RequestId};
+use crate::{Answer, Failure};
+
+/// The moves and leadership transfers that this node has started by the map.
+#[derive(Debug, Default)]
+pub(crate) struct Changes {
+    /// The groups that are being moved.
+    groups: BTreeSet<GroupId>,
+    /// Groups whose leadership this node has transferred, and when a transfer may be tried again.
+    transferred: BTreeMap<GroupId, Mono>,
+    /// This node is about to stop, and hands over every group that another node can lead.
+    is_leaving: bool,
+}
 
 /// The next step of a change.
 #[derive(Debug, PartialEq, Eq)]
@@ -37,234 +50,178 @@ pub(crate) enum Step {
     HandOver(NodeId),
 }
 
-impl Node {
-    pub(crate) fn handle_admin(
-        &mut self,
-        request: RequestId,
-        admin: Admin,
-        deadline: norikv_types::Mono,
-    ) {
-        let kind = CallKind::Admin;
-        let (group, work) = match admin {
-            Admin::ChangeReplicas { group, add, remove } => (group, Work::Change { add, remove }),
-            Admin::Transfer { group, to } => (group, Work::Transfer { to }),
-            Admin::Flush { group } => {
-                let begun = self.replicas.flush_for_client(&mut self.cx, group);
-                return self.cx.reply_to_host(request, kind, self.cx.now, begun);
-            }
-            Admin::Recover {
-                group,
-                recovery,
-                empty,
-            } => return self.recover(request, group, recovery, empty, deadline),
-        };
-        if let Err(failure) = self.check_admin(group, &work) {
-            return self
-                .cx
-                .reply_to_host(request, kind, self.cx.now, Err(failure));
-        }
-        if self.map.get().is_some() {
-            return self.place_by_hand(request, group, work, deadline);
-        }
-        self.start(NewRequest::new(
-            group,
-            work,
-            Client::Host(request, kind),
-            deadline,
-        ));
-    }
-
-    fn check_admin(&self, group: GroupId, work: &Work) -> Result<(), Failure> {
-        let refuse = |message| Err(Failure::refused(ErrorKind::Invalid, message));
-        if group.0 >= self.cx.router.groups() {
-            let groups = self.cx.router.groups();
-            return refuse(format!(
-                "there is no {group}; the cluster has {groups} groups"
-            ));
-        }
-        let named: Vec<NodeId> = match work {
-            Work::Change { add, remove } => {
-                if let Some(both) = add.iter().find(|node| remove.contains(node)) {
-                    return refuse(format!("{both} is both added and removed"));
-                }
-                if add.is_empty() && remove.is_empty() {
-                    return refuse(String::from("nothing is added or removed"));
-                }
-                add.clone()
-            }
-            Work::Transfer { to } => vec![*to],
-            _ => Vec::new(),
-        };
-        match named.iter().find(|node| !self.map.nodes().contains(node)) {
-            Some(stranger) => refuse(format!("{stranger} is no node of this cluster")),
-            None => Ok(()),
-        }
-    }
-
+impl Changes {
     /// Takes the next step of a change at the leader, or waits for the one under way.
-    pub(crate) fn advance_change(&mut self, id: PendingId) {
-        let Some(pending) = self.requests.table().get(id) else {
-            return;
+    pub(crate) fn advance(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        liveness: &Liveness,
+        map: &MapCopy,
+        requests: &mut Requests,
+        id: PendingId,
+    ) -> Option<Action> {
+        let pending = requests.table().get(id)?;
+        let (group, client) = (pending.group, pending.client);
+        let Some(replica) = replicas.get(group) else {
+            return Some(Action::Retry);
         };
-        let group = pending.group;
-        let Some(replica) = self.replicas.get(group) else {
-            return self.advance(id, Action::Retry);
-        };
-        let leader = replica.raft.leader();
-        if leader != Some(self.cx.config.id) {
+        let done = || Some(Action::Finish(Ok(Answer::Replicas(replica.members()))));
+        let (leader, poll_at) = (replica.raft.leader(), cx.now + POLL_INTERVAL);
+        if leader != Some(cx.config.id) {
             return match &pending.work {
                 // Do not forward the transfer: it could take leadership from a node that has become
                 // the leader in the meantime.
-                Work::Transfer { to } if leader == Some(*to) => {
-                    let replicas = replica.members();
-                    self.finish(id, Ok(Answer::Replicas(replicas)));
-                }
+                Work::Transfer { to } if leader == Some(*to) => done(),
                 Work::Transfer { .. } if leader.is_none() => {
-                    self.requests.table_mut().set_stage(id, Stage::Changing);
-                    self.requests
-                        .table_mut()
-                        .set_timer(self.cx.now + POLL_INTERVAL, id);
+                    requests.wait_for_change(id, Some(poll_at), None);
+                    None
                 }
                 // Raft has stepped down since its last event.
-                _ if replica.leads() => self.advance(id, Action::RetryLater),
-                _ => self.advance(id, Action::Retry),
+                _ if replica.leads() => Some(Action::RetryLater),
+                _ => Some(Action::Retry),
             };
         }
-        let own = pending.client == Client::Internal;
-        let poll_interval = if own {
-            POLL_INTERVAL * 10
-        } else {
-            POLL_INTERVAL
-        };
         let step = match &pending.work {
-            Work::Change { .. } if pending.client == Client::Placing => {
-                self.next_placement(replica)
+            Work::Change { .. } if client == Client::Placing => {
+                self.next_placement(cx, liveness, map, replica)
             }
-            Work::Change { add, .. } if own => self.next_promotion(replica, add),
+            Work::Change { add, .. } if client == Client::Internal => {
+                next_promotion(requests, replica, add)
+            }
             Work::Change { add, remove } => match next_step(replica, add, remove) {
-                Step::Propose(_) if self.map.get().is_some() => {
+                Step::Propose(_) if map.get().is_some() => {
                     Step::Wait(String::from("the group's leader is about to begin"))
                 }
                 step => step,
             },
-            Work::Transfer { to } if *to == self.cx.config.id => Step::Done,
-            Work::Transfer { to }
-                if self.map.get().is_some_and(|map| !leads_by(map, group, *to)) =>
-            {
+            Work::Transfer { to } if *to == cx.config.id => Step::Done,
+            Work::Transfer { to } if map.get().is_some_and(|map| !leads_by(map, group, *to)) => {
                 Step::Wait(String::from("the group's leader is about to hear of it"))
             }
             Work::Transfer { to } => Step::HandOver(*to),
-            _ => return,
+            _ => return None,
         };
+        let proposal = raft::ProposalId(id.0);
         match step {
-            Step::Done => {
-                let replicas = replica.members();
-                self.finish(id, Ok(Answer::Replicas(replicas)));
-            }
-            Step::Wait(how_far) => {
-                self.requests.table_mut().set_stage(id, Stage::Changing);
-                self.requests.table_mut().set_progress(id, how_far);
-                self.requests
-                    .table_mut()
-                    .set_timer(self.cx.now + poll_interval, id);
+            Step::Done => return done(),
+            Step::Wait(progress) => {
+                // Nobody waits for the node's own promotions.
+                let intervals = if client == Client::Internal { 10 } else { 1 };
+                let poll_at = cx.now + POLL_INTERVAL * intervals;
+                requests.wait_for_change(id, Some(poll_at), Some(progress));
             }
             Step::Propose(change) => {
-                self.requests.table_mut().set_stage(id, Stage::Changing);
-                self.requests
-                    .table_mut()
-                    .set_timer(self.cx.now + POLL_INTERVAL, id);
-                let proposal = raft::ProposalId(id.0);
-                self.replicas.input(
-                    &mut self.cx,
+                requests.wait_for_change(id, Some(poll_at), None);
+                replicas.input(
+                    cx,
                     group,
                     raft::Input::ChangeMembership { proposal, change },
                 );
             }
             Step::HandOver(to) => {
-                if pending.client == Client::Placing {
-                    self.note_hand_over(group);
+                if client == Client::Placing {
+                    self.transferred.insert(group, cx.now + HAND_OVER_AGAIN);
                 }
-                self.requests.table_mut().set_stage(id, Stage::Changing);
-                let proposal = raft::ProposalId(id.0);
-                self.replicas
-                    .input(&mut self.cx, group, raft::Input::Transfer { proposal, to });
+                requests.wait_for_change(id, None, None);
+                replicas.input(cx, group, raft::Input::Transfer { proposal, to });
             }
         }
+        None
     }
+}
 
-    /// The leader makes every learner a voter once it has caught up. No learner is permanent: a
-    /// node is a learner only because it lost its replica, or because an operator added it and did
-    /// not wait. If there is a map, the map decides which nodes vote.
-    pub(crate) fn promote_learners(&mut self, group: GroupId) {
-        if self.map.get().is_some() {
-            return self.place(group);
-        }
-        let leads = self.replicas.led(group);
-        let configuration = leads.and_then(|replica| replica.raft.configuration());
-        let learners = configuration.map(|own| own.learners().to_vec());
-        for node in learners.unwrap_or_default() {
-            self.promote(group, node);
-        }
+/// Refuses a change that names an unknown group or node, or contradicts itself.
+pub(crate) fn check(
+    cx: &Context,
+    map: &MapCopy,
+    group: GroupId,
+    work: &Work,
+) -> Result<(), Failure> {
+    let refuse = |message| Err(Failure::refused(ErrorKind::Invalid, message));
+    if group.0 >= cx.router.groups() {
+        let groups = cx.router.groups();
+        return refuse(format!(
+            "there is no {group}; the cluster has {groups} groups"
+        ));
     }
-
-    fn promote(&mut self, group: GroupId, node: NodeId) {
-        let work = Work::Change {
-            add: vec![node],
-            remove: vec![],
-        };
-        if self.requests.table().has_internal(group, &work) {
-            return;
-        }
-        let deadline = self.cx.now + FOREVER;
-        self.start(NewRequest::new(group, work, Client::Internal, deadline));
-    }
-
-    /// The next step in promoting learners to voters. Skips nodes that an operator has since
-    /// removed.
-    fn next_promotion(&self, replica: &LocalReplica, nodes: &[NodeId]) -> Step {
-        let own = replica.raft.configuration();
-        let learns = |node: &NodeId| own.is_some_and(|own| own.is_learner(*node));
-        if !nodes.iter().all(learns) {
-            return Step::Done;
-        }
-        if self.requests.table().is_added_by_client(replica.id, nodes) {
-            return Step::Wait(String::from("an operator's change has the same node"));
-        }
-        next_step(replica, nodes, &[])
-    }
-
-    /// Continues the changes of a group after it has applied a configuration.
-    pub(crate) fn advance_changes(&mut self, group: GroupId) {
-        self.promote_learners(group);
-        for id in self.requests.table().changing(group) {
-            self.advance_change(id);
-        }
-    }
-
-    /// Raft refused a change. Another change may have made the same step, or the step has to wait.
-    pub(crate) fn change_refused(&mut self, id: PendingId, reason: raft::Refusal) {
-        match reason {
-            raft::Refusal::BadChange(fault) => {
-                let message = format!("there is no such configuration: {fault}");
-                self.finish(id, Err(Failure::refused(ErrorKind::Invalid, message)));
+    let named: Vec<NodeId> = match work {
+        Work::Change { add, remove } => {
+            if let Some(both) = add.iter().find(|node| remove.contains(node)) {
+                return refuse(format!("{both} is both added and removed"));
             }
-            raft::Refusal::NotLeader => self.advance(id, Action::RetryLater),
-            raft::Refusal::BadTarget => {
-                let message = "the node does not vote in this group";
-                self.finish(id, Err(Failure::refused(ErrorKind::Invalid, message)));
+            if add.is_empty() && remove.is_empty() {
+                return refuse(String::from("nothing is added or removed"));
             }
-            raft::Refusal::TransferTimedOut => {
-                let message = "the node did not take over in time; the leader leads on";
-                self.finish(id, Err(Failure::refused(ErrorKind::TimedOut, message)));
-            }
-            raft::Refusal::Transferring => self
-                .requests
-                .table_mut()
-                .set_timer(self.cx.now + POLL_INTERVAL, id),
-            // `advance_change` has already set a timer for the next attempt.
-            _ => {}
+            add.clone()
         }
+        Work::Transfer { to } => vec![*to],
+        _ => Vec::new(),
+    };
+    match named.iter().find(|node| !map.nodes().contains(node)) {
+        Some(unknown) => refuse(format!("{unknown} is no node of this cluster")),
+        None => Ok(()),
     }
+}
+
+/// The request that makes a learner a voter, unless it is pending already.
+pub(crate) fn promotion(
+    cx: &Context,
+    requests: &Requests,
+    group: GroupId,
+    node: NodeId,
+) -> Option<NewRequest> {
+    let work = Work::Change {
+        add: vec![node],
+        remove: vec![],
+    };
+    let is_pending = requests.table().has_internal(group, &work);
+    (!is_pending).then(|| NewRequest::new(group, work, Client::Internal, cx.now + FOREVER))
+}
+
+/// The next step in promoting learners to voters. Skips nodes that an operator has since
+/// removed.
+fn next_promotion(requests: &Requests, replica: &LocalReplica, nodes: &[NodeId]) -> Step {
+    let own = replica.raft.configuration();
+    let learns = |node: &NodeId| own.is_some_and(|own| own.is_learner(*node));
+    if !nodes.iter().all(learns) {
+        return Step::Done;
+    }
+    if requests.table().is_added_by_client(replica.id, nodes) {
+        return Step::Wait(String::from("an operator's change has the same node"));
+    }
+    next_step(replica, nodes, &[])
+}
+
+/// Raft refused a change. Another change may have made the same step, or the step has to wait.
+pub(crate) fn handle_refusal(
+    cx: &Context,
+    requests: &mut Requests,
+    id: PendingId,
+    reason: raft::Refusal,
+) -> Option<Action> {
+    let (kind, message) = match reason {
+        raft::Refusal::BadChange(fault) => (
+            ErrorKind::Invalid,
+            format!("there is no such configuration: {fault}"),
+        ),
+        raft::Refusal::BadTarget => (
+            ErrorKind::Invalid,
+            "the node does not vote in this group".into(),
+        ),
+        raft::Refusal::TransferTimedOut => (
+            ErrorKind::TimedOut,
+            "the node did not take over in time; the leader leads on".into(),
+        ),
+        raft::Refusal::NotLeader => return Some(Action::RetryLater),
+        raft::Refusal::Transferring => {
+            requests.check_again(id, cx.now + POLL_INTERVAL);
+            return None;
+        }
+        // `advance` has already set a timer for the next attempt.
+        _ => return None,
+    };
+    Some(Action::refuse(kind, message))
 }
 
 /// The next step that makes `add` voters of the group and removes `remove` from its members.
@@ -275,8 +232,8 @@ pub(crate) fn next_step(replica: &LocalReplica, add: &[NodeId], remove: &[NodeId
     if !replica.is_configuration_applied() || configuration.is_joint() {
         return Step::Wait(String::from("a configuration waits for its majority"));
     }
-    let strangers = add.iter().filter(|node| !configuration.contains(**node));
-    let learners: Vec<Change> = strangers.map(|node| Change::AddLearner(*node)).collect();
+    let absent = add.iter().filter(|node| !configuration.contains(**node));
+    let learners: Vec<Change> = absent.map(|node| Change::AddLearner(*node)).collect();
     if !learners.is_empty() {
         return Step::Propose(MembershipChange::Auto(learners));
     }
@@ -286,9 +243,9 @@ pub(crate) fn next_step(replica: &LocalReplica, add: &[NodeId], remove: &[NodeId
         let (matched, state) = peer.map_or((norikv_types::LogIndex(0), None), |peer| {
             (peer.match_index, Some(peer.state))
         });
-        let behind = status.last.index.0.saturating_sub(matched.0);
+        let lag = status.last.index.0.saturating_sub(matched.0);
         let knows_itself = matched >= replica.bookkeeping().configuration_index;
-        if !knows_itself || behind > LAG_MAX || state != Some(PeerState::Replicate) {
+        if !knows_itself || lag > LAG_MAX || state != Some(PeerState::Replicate) {
             let how = match state {
                 Some(PeerState::Snapshot) => "gets a snapshot",
                 _ => "catches up",
@@ -326,3 +283,5 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const LAG_MAX: u64 = 256;
 /// The deadline of internal requests: longer than any node leads.
 pub(crate) const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);
+/// The shortest time between two leadership transfers of a group. Writes wait during a transfer.
+const HAND_OVER_AGAIN: Duration = Duration::from_secs(5);

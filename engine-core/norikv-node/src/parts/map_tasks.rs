@@ -5,18 +5,20 @@
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
-use alloc::format;
+use alloc::string::{String, ToString};
 use core::time::Duration;
 
 use bytes::Bytes;
 use norikv_placement::{ClusterMap, MapChange};
-use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, Version};
+use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
+use super::context::Context;
 use super::context::metrics::CallKind;
+use super::founding::Founding;
 use super::ids::MapTaskId;
-use super::map;
+use super::map::{MapCopy, no_map};
+use super::replicas::LocalReplicas;
 use super::requests::{Client, NewRequest};
-use crate::node::Node;
 use crate::wire::Work;
 use crate::{Answer, Command, Consistency, Expect, Failure, Operation, RequestId};
 
@@ -26,11 +28,25 @@ pub(crate) struct MapTasks {
     next: u64,
     by_id: BTreeMap<MapTaskId, MapTask>,
     /// The applied index of the map's group when the map was last looked up here.
-    pub(crate) seen: LogIndex,
+    seen: LogIndex,
 }
 
+/// The next thing to do for a task.
 #[derive(Debug)]
-struct MapTask {
+#[must_use]
+pub(crate) enum TaskStep {
+    /// Start this request to the map's group.
+    Request(NewRequest),
+    /// Learn this stored map, then apply the task's goal to it. A write of the result has this
+    /// condition.
+    Apply(ClusterMap, Expect),
+    /// End the task.
+    End(Result<ClusterMap, Failure>),
+}
+
+/// A read or a change of the map.
+#[derive(Debug)]
+pub(crate) struct MapTask {
     goal: MapGoal,
     requester: Requester,
     started: Mono,
@@ -64,225 +80,199 @@ pub(crate) enum Requester {
     Admin(RequestId, GroupId, Work),
 }
 
-impl Node {
-    /// Starts a client's change of the map.
-    pub(crate) fn change_map(&mut self, request: RequestId, change: MapChange, deadline: Mono) {
-        if !self.cx.config.directory.has_map() {
-            let failure = map::no_map(&self.cx, &self.founding);
-            return self
-                .cx
-                .reply_to_host(request, CallKind::Admin, self.cx.now, Err(failure));
-        }
-        if let Err(failure) = self.check_map_change(&change) {
-            return self
-                .cx
-                .reply_to_host(request, CallKind::Admin, self.cx.now, Err(failure));
-        }
-        self.start_map_task(MapGoal::Change(change), Requester::Host(request), deadline);
-    }
-
-    /// Records an operator's move of replicas or of the leader in the map.
-    pub(crate) fn place_by_hand(
-        &mut self,
-        request: RequestId,
-        group: GroupId,
-        work: Work,
-        deadline: Mono,
-    ) {
-        let change = match &work {
+impl MapGoal {
+    /// The goal that records an operator's move of replicas or of the leader in the map.
+    pub(crate) fn of_operator(group: GroupId, work: &Work) -> Self {
+        Self::Change(match work {
             Work::Transfer { to } => MapChange::Lead { group, node: *to },
             Work::Change { add, remove } => MapChange::Place {
                 group,
                 add: add.clone(),
                 remove: remove.clone(),
             },
-            _ => return,
+            _ => unreachable!("an operator moves replicas or the leader"),
+        })
+    }
+}
+
+impl MapTask {
+    /// Whether it changes the clients' access rules.
+    pub(crate) const fn changes_access(&self) -> bool {
+        matches!(
+            self.goal,
+            MapGoal::Change(
+                MapChange::CreateToken(_) | MapChange::RevokeToken(_) | MapChange::SetAccess(_)
+            )
+        )
+    }
+
+    /// Answers the requester of an ended task, or returns the request that will.
+    pub(crate) fn answer(
+        self,
+        cx: &mut Context,
+        result: Result<ClusterMap, Failure>,
+    ) -> Option<NewRequest> {
+        let request = match self.requester {
+            Requester::Internal => return None,
+            Requester::Admin(request, group, work) if result.is_ok() => {
+                let client = Client::Host(request, CallKind::Admin);
+                return Some(NewRequest::new(group, work, client, self.deadline));
+            }
+            Requester::Host(request) | Requester::Admin(request, ..) => request,
         };
-        let requester = Requester::Admin(request, group, work);
-        self.start_map_task(MapGoal::Change(change), requester, deadline);
+        let result = result.map(|map| Answer::Map(Box::new(map)));
+        cx.reply_to_host(request, CallKind::Admin, self.started, result);
+        None
     }
+}
 
-    /// Begins a task of the node itself, unless the same one is under way.
-    pub(crate) fn start_map_task_once(&mut self, goal: MapGoal) {
-        let mut tasks = self.map_tasks.by_id.values();
-        if !tasks.any(|task| task.goal == goal && matches!(task.requester, Requester::Internal)) {
-            self.start_map_task(goal, Requester::Internal, self.cx.now + MAP_TIMEOUT);
-        }
-    }
-
-    pub(crate) fn start_map_task(&mut self, goal: MapGoal, requester: Requester, deadline: Mono) {
-        let tasks = &mut self.map_tasks;
-        tasks.next += 1;
-        let id = MapTaskId(tasks.next);
+impl MapTasks {
+    /// Registers a task. Returns its first request.
+    pub(crate) fn insert(
+        &mut self,
+        cx: &Context,
+        map: &MapCopy,
+        goal: MapGoal,
+        requester: Requester,
+        deadline: Mono,
+    ) -> NewRequest {
         let task = MapTask {
             goal,
             requester,
-            started: self.cx.now,
+            started: cx.now,
             deadline,
             attempts: 0,
             proposed: None,
         };
-        tasks.by_id.insert(id, task);
-        self.read_map(id);
+        self.next += 1;
+        let id = MapTaskId(self.next);
+        let request = read_map(map, id, &task);
+        self.by_id.insert(id, task);
+        request
     }
 
-    fn read_map(&mut self, id: MapTaskId) {
-        let Some(task) = self.map_tasks.by_id.get_mut(&id) else {
-            return;
-        };
-        task.proposed = None;
-        let deadline = task.deadline;
-        let consistency = match task.goal {
-            // A replica that replays its log passes through old maps, whose access rules are revoked.
-            MapGoal::Look if self.map.get().is_some() => Consistency::StaleOk,
-            _ => Consistency::Linearizable,
-        };
-        let key = Bytes::from_static(MAP_KEY);
-        let work = Work::Get { key, consistency };
-        self.start(NewRequest::new(
-            GroupId::MAP,
-            work,
-            Client::Map(id),
-            deadline,
-        ));
+    /// Whether the map must be looked up, because the local replica has applied new entries.
+    pub(crate) fn take_lookup(&mut self, replicas: &LocalReplicas) -> bool {
+        let applied = replicas.get(GroupId::MAP).map(|own| own.applied.index);
+        applied.is_some_and(|applied| core::mem::replace(&mut self.seen, applied) != applied)
     }
 
     /// The map's group answered.
-    pub(crate) fn handle_map_answer(&mut self, id: MapTaskId, result: Result<Answer, Failure>) {
-        let Some(task) = self.map_tasks.by_id.get_mut(&id) else {
-            return;
-        };
-        match (result, task.proposed.take()) {
-            (Ok(Answer::Written { .. }), Some(map)) => self.end_map_task(id, Ok(*map)),
-            (Ok(Answer::Value { value, version, .. }), _) => {
-                self.handle_map_value(id, &value, version);
-            }
-            (Ok(Answer::Absent), _) => {
-                if let MapGoal::Found(map) = &task.goal {
-                    let map = map.clone();
-                    self.propose_map(id, map, Expect::Absent);
-                } else if let (MapGoal::Change(MapChange::GiveUp(_)), Some(copy)) =
-                    (&task.goal, self.map.get())
-                {
-                    // The map's group lost every replica and is empty now. This node's copy becomes
-                    // the map.
-                    let copy = copy.clone();
-                    self.apply_map_goal(id, &copy, Expect::Absent);
-                } else {
-                    let failure = map::no_map(&self.cx, &self.founding);
-                    self.end_map_task(id, Err(failure));
+    pub(crate) fn handle_answer(
+        &mut self,
+        cx: &Context,
+        founding: &Founding,
+        map: &MapCopy,
+        id: MapTaskId,
+        result: Result<Answer, Failure>,
+    ) -> Option<TaskStep> {
+        let task = self.by_id.get_mut(&id)?;
+        let fail =
+            |message: String| TaskStep::End(Err(Failure::refused(ErrorKind::Internal, message)));
+        Some(match (result, task.proposed.take()) {
+            (Ok(Answer::Written { .. }), Some(proposed)) => TaskStep::End(Ok(*proposed)),
+            (Ok(Answer::Value { value, version, .. }), _) => match ClusterMap::try_decode(&value) {
+                Ok(stored) => TaskStep::Apply(stored, Expect::Version(version)),
+                Err(error) => fail(error.to_string()),
+            },
+            (Ok(Answer::Absent), _) => match (&task.goal, map.get()) {
+                (MapGoal::Found(first), _) => {
+                    let first = first.clone();
+                    TaskStep::Request(propose_map(cx, id, task, first, Expect::Absent))
                 }
-            }
+                // The map's group lost every replica and is empty now. This node's copy becomes the
+                // map.
+                (MapGoal::Change(MapChange::GiveUp(_)), Some(copy)) => {
+                    TaskStep::Apply(copy.clone(), Expect::Absent)
+                }
+                _ => TaskStep::End(Err(no_map(cx, founding))),
+            },
             // A concurrent change won the compare-and-set.
             (Err(failure), Some(_)) if failure.kind == ErrorKind::PreconditionFailed => {
-                self.read_map(id);
+                TaskStep::Request(read_map(map, id, task))
             }
-            (Err(failure), _) => self.end_map_task(id, Err(failure)),
-            (Ok(_), _) => {
-                let message = "the map's group gave an answer to something else";
-                let failure = Failure::refused(ErrorKind::Internal, message);
-                self.end_map_task(id, Err(failure));
-            }
-        }
+            (Err(failure), _) => TaskStep::End(Err(failure)),
+            (Ok(_), _) => fail("the map's group gave an answer to something else".into()),
+        })
     }
 
-    fn handle_map_value(&mut self, id: MapTaskId, value: &Bytes, version: Version) {
-        let map = match ClusterMap::try_decode(value) {
-            Ok(map) => map,
-            Err(error) => {
-                let failure = Failure::refused(ErrorKind::Internal, format!("{error}"));
-                return self.end_map_task(id, Err(failure));
-            }
-        };
-        self.learn_map(map.clone());
-        self.apply_map_goal(id, &map, Expect::Version(version));
-    }
-
-    /// Applies the task's change to `map`, and stores the result if `map` is still the newest one.
-    fn apply_map_goal(&mut self, id: MapTaskId, map: &ClusterMap, expect: Expect) {
-        let Some(task) = self.map_tasks.by_id.get(&id) else {
-            return;
-        };
+    /// Applies the task's change to `stored`, and proposes the result. `plan` makes the planner's
+    /// changes.
+    pub(crate) fn apply_goal(
+        &mut self,
+        cx: &Context,
+        id: MapTaskId,
+        stored: &ClusterMap,
+        expect: Expect,
+        plan: impl FnOnce(&ClusterMap) -> ClusterMap,
+    ) -> Option<TaskStep> {
+        let task = self.by_id.get_mut(&id)?;
         let next = match &task.goal {
-            MapGoal::Look | MapGoal::Found(_) => Ok(map.clone()),
-            MapGoal::Change(change) => map.change(change),
-            MapGoal::Plan => Ok(self.planned(map)),
+            MapGoal::Look | MapGoal::Found(_) => Ok(stored.clone()),
+            MapGoal::Change(change) => stored.change(change),
+            MapGoal::Plan => Ok(plan(stored)),
         };
-        match next {
-            Ok(next) if next == *map && expect != Expect::Absent => {
-                self.end_map_task(id, Ok(next));
-            }
-            Ok(next) => self.propose_map(id, Box::new(next), expect),
-            Err(refusal) => {
-                let failure = Failure::refused(ErrorKind::Invalid, format!("{refusal}"));
-                self.end_map_task(id, Err(failure));
-            }
-        }
+        Some(match next {
+            Ok(next) if next == *stored && expect != Expect::Absent => TaskStep::End(Ok(next)),
+            Ok(next) => TaskStep::Request(propose_map(cx, id, task, Box::new(next), expect)),
+            Err(refusal) => TaskStep::End(Err(Failure::refused(
+                ErrorKind::Invalid,
+                refusal.to_string(),
+            ))),
+        })
     }
 
-    fn propose_map(&mut self, id: MapTaskId, map: Box<ClusterMap>, expect: Expect) {
-        let boot = self.cx.config.boot;
-        let Some(task) = self.map_tasks.by_id.get_mut(&id) else {
-            return;
-        };
-        task.attempts += 1;
-        let operation = Operation::Put {
-            key: Bytes::from_static(MAP_KEY),
-            value: map.encode().into(),
-            expect,
-            ttl_ms: None,
-        };
-        task.proposed = Some(map);
-        // The idempotency key makes the write safe to repeat.
-        let name = [boot, id.0, u64::from(task.attempts)].map(u64::to_be_bytes);
-        let command = Command::new(operation, Some(name.concat().into()));
-        let work = Work::Write {
-            command: command.encode(),
-            repeatable: true,
-        };
-        let deadline = task.deadline;
-        self.start(NewRequest::new(
-            GroupId::MAP,
-            work,
-            Client::Map(id),
-            deadline,
-        ));
-    }
-
-    fn end_map_task(&mut self, id: MapTaskId, result: Result<ClusterMap, Failure>) {
-        let Some(task) = self.map_tasks.by_id.remove(&id) else {
-            return;
-        };
-        match &result {
-            Ok(map) => self.learn_map(map.clone()),
+    /// Removes a task that has ended.
+    pub(crate) fn remove(&mut self, id: MapTaskId, has_failed: bool) -> Option<MapTask> {
+        let task = self.by_id.remove(&id)?;
+        if has_failed && task.goal == MapGoal::Look {
             // Make the next poll read the map again.
-            Err(_) if task.goal == MapGoal::Look => self.map_tasks.seen = LogIndex(0),
-            Err(_) => {}
+            self.seen = LogIndex(0);
         }
-        if let MapGoal::Change(
-            MapChange::CreateToken(_) | MapChange::RevokeToken(_) | MapChange::SetAccess(_),
-        ) = task.goal
-        {
-            // Tell the peers now: until then they refuse a new token and accept a revoked one.
-            self.map.broadcast(&mut self.cx);
-        }
-        match (task.requester, result) {
-            (Requester::Internal, _) => {}
-            (Requester::Host(request), result) => {
-                let result = result.map(|map| Answer::Map(Box::new(map)));
-                self.cx
-                    .reply_to_host(request, CallKind::Admin, task.started, result);
-            }
-            (Requester::Admin(request, group, work), Ok(_)) => {
-                let client = Client::Host(request, CallKind::Admin);
-                self.start(NewRequest::new(group, work, client, task.deadline));
-            }
-            (Requester::Admin(request, ..), Err(failure)) => {
-                self.cx
-                    .reply_to_host(request, CallKind::Admin, task.started, Err(failure));
-            }
-        }
+        Some(task)
     }
+
+    /// Whether the node itself has a task with this goal.
+    pub(crate) fn has_internal(&self, goal: &MapGoal) -> bool {
+        let mut tasks = self.by_id.values();
+        tasks.any(|task| task.goal == *goal && matches!(task.requester, Requester::Internal))
+    }
+}
+
+fn read_map(map: &MapCopy, id: MapTaskId, task: &MapTask) -> NewRequest {
+    let consistency = match task.goal {
+        // A replica that replays its log passes through old maps, whose access rules are revoked.
+        MapGoal::Look if map.get().is_some() => Consistency::StaleOk,
+        _ => Consistency::Linearizable,
+    };
+    let key = Bytes::from_static(MAP_KEY);
+    let work = Work::Get { key, consistency };
+    NewRequest::new(GroupId::MAP, work, Client::Map(id), task.deadline)
+}
+
+fn propose_map(
+    cx: &Context,
+    id: MapTaskId,
+    task: &mut MapTask,
+    next: Box<ClusterMap>,
+    expect: Expect,
+) -> NewRequest {
+    task.attempts += 1;
+    let operation = Operation::Put {
+        key: Bytes::from_static(MAP_KEY),
+        value: next.encode().into(),
+        expect,
+        ttl_ms: None,
+    };
+    task.proposed = Some(next);
+    // The idempotency key makes the write safe to repeat.
+    let key = [cx.config.boot, id.0, u64::from(task.attempts)].map(u64::to_be_bytes);
+    let command = Command::new(operation, Some(key.concat().into())).encode();
+    let work = Work::Write {
+        command,
+        repeatable: true,
+    };
+    NewRequest::new(GroupId::MAP, work, Client::Map(id), task.deadline)
 }
 
 /// The timeout of the node's own reads and changes of the map.

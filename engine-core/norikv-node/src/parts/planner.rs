@@ -13,10 +13,13 @@ use norikv_placement::{ClusterMap, NodeRole};
 use norikv_types::{GroupId, Mono, NodeId};
 
 use self::survey::Survey;
-use super::map_tasks::{MAP_TIMEOUT, MapGoal, Requester};
+use super::context::Context;
+use super::founding::Founding;
+use super::liveness::Liveness;
+use super::map::MapCopy;
+use super::map_tasks::MapGoal;
 use crate::MemberState;
 use crate::config::VERSION;
-use crate::node::Node;
 
 /// The planner's inputs besides the map.
 #[derive(Debug, Default)]
@@ -24,11 +27,11 @@ pub(crate) struct Planner {
     /// Members that are gone, and since when.
     gone: BTreeMap<NodeId, Mono>,
     /// Members that held no replica in the last survey.
-    pub(crate) empty: BTreeSet<NodeId>,
-    pub(crate) survey: Survey,
-    pub(crate) cache: PlanCache,
+    empty: BTreeSet<NodeId>,
+    survey: Survey,
+    cache: PlanCache,
     /// A survey has shown that only groups whose plan has this node list it as a member.
-    pub(crate) is_only_where_planned: bool,
+    is_only_where_planned: bool,
 }
 
 /// Remembers that the current map needs no moves. Planning a thousand groups takes tens of
@@ -56,65 +59,60 @@ impl Planner {
         self.cache = PlanCache::default();
         self.is_only_where_planned = false;
     }
-}
 
-impl Node {
-    /// Updates the set of members that SWIM considers gone.
-    pub(crate) fn note_gone(&mut self) {
-        let present = self
-            .liveness
-            .nodes_in(&[MemberState::Alive, MemberState::Suspect]);
-        let (own, now) = (self.cx.config.id, self.cx.now);
-        let gone = self.map.nodes().iter();
-        let gone = gone.filter(|node| **node != own && !present.contains(node));
-        let before = core::mem::take(&mut self.planner.gone);
-        let since = |node: &NodeId| (*node, before.get(node).copied().unwrap_or(now));
-        self.planner.gone = gone.map(since).collect();
+    /// Whether a survey has shown that only groups whose plan has this node list it as a member.
+    pub(crate) const fn is_only_where_planned(&self) -> bool {
+        self.is_only_where_planned
     }
 
-    /// Changes the map if it is not as planned.
-    pub(crate) fn plan_map(&mut self) {
-        let Some(map) = self.map.get() else {
-            return self.start_survey();
-        };
-        let leaving = |member: &norikv_placement::NodeEntry| member.role == NodeRole::Leaving;
-        let mut members = map.members.iter();
-        let lingers = members.any(|member| leaving(member) && !map.places_on(member.node));
-        if !self.is_as_planned() {
-            self.start_map_task_once(MapGoal::Plan);
-        } else if lingers {
-            self.start_survey();
-        }
+    /// Updates the set of members that SWIM considers gone.
+    pub(crate) fn note_gone(&mut self, cx: &Context, liveness: &Liveness, map: &MapCopy) {
+        let present = liveness.nodes_in(&[MemberState::Alive, MemberState::Suspect]);
+        let (own, now) = (cx.config.id, cx.now);
+        let gone = map.nodes().iter();
+        let gone = gone.filter(|node| **node != own && !present.contains(node));
+        let before = core::mem::take(&mut self.gone);
+        let since = |node: &NodeId| (*node, before.get(node).copied().unwrap_or(now));
+        self.gone = gone.map(since).collect();
     }
 
     /// Whether [`planned`](Self::planned) would leave this node's map as it is.
-    fn is_as_planned(&mut self) -> bool {
-        let mut cache = core::mem::take(&mut self.planner.cache);
-        let is_as_planned = self.map.get().is_some_and(|map| {
-            let is_placed = || self.planned(map) == *map;
-            if self.pruned(map) == *map && self.awaited_by_planner(map).is_empty() {
-                cache.holds(self.away(map), is_placed)
+    pub(crate) fn is_as_planned(
+        &mut self,
+        cx: &Context,
+        founding: &Founding,
+        map: &ClusterMap,
+    ) -> bool {
+        let mut cache = core::mem::take(&mut self.cache);
+        let is_placed = || self.planned(cx, founding, map) == *map;
+        let is_as_planned =
+            if self.pruned(cx, founding, map) == *map && self.awaited(map).is_empty() {
+                cache.holds(self.away(cx, map), is_placed)
             } else {
                 is_placed()
-            }
-        });
-        self.planner.cache = cache;
+            };
+        self.cache = cache;
         is_as_planned
     }
 
     /// The map without expired and dismissed entries, and with the version that all members
     /// support.
-    fn pruned(&self, map: &ClusterMap) -> ClusterMap {
-        let mut next = map.expire(self.cx.wall()).dismiss(&self.planner.empty);
-        next.version = next.version.max(self.common_version(map));
+    fn pruned(&self, cx: &Context, founding: &Founding, map: &ClusterMap) -> ClusterMap {
+        let mut next = map.expire(cx.wall()).dismiss(&self.empty);
+        next.version = next.version.max(common_version(cx, founding, map));
         next
     }
 
     /// The map as it should be: without expired entries, and with every replica where it belongs.
-    pub(crate) fn planned(&self, map: &ClusterMap) -> ClusterMap {
-        let mut next = self.pruned(map);
-        if self.awaited_by_planner(&next).is_empty() {
-            let placed = next.replan(&self.away(&next));
+    pub(crate) fn planned(
+        &self,
+        cx: &Context,
+        founding: &Founding,
+        map: &ClusterMap,
+    ) -> ClusterMap {
+        let mut next = self.pruned(cx, founding, map);
+        if self.awaited(&next).is_empty() {
+            let placed = next.replan(&self.away(cx, &next));
             let plans = next.groups.iter_mut().zip(placed.groups);
             for (plan, placed) in plans {
                 // With too few nodes left a replica stays where it is, even on a node that is gone:
@@ -128,23 +126,8 @@ impl Node {
         next.following(map)
     }
 
-    /// The highest cluster version that every member supports; 0 if any member has not reported
-    /// one.
-    fn common_version(&self, map: &ClusterMap) -> u16 {
-        let joined = |role: &NodeRole| !matches!(role, NodeRole::Invited { .. });
-        let members = map.members.iter().filter(|member| joined(&member.role));
-        let versions = members.map(|member| {
-            if member.node == self.cx.config.id {
-                self.cx.config.version_max
-            } else {
-                self.founding.version_of(member.node)
-            }
-        });
-        versions.min().unwrap_or(0)
-    }
-
     /// The nodes that the planner waits for: missing nodes with replicas, if there are several.
-    pub(crate) fn awaited_by_planner(&self, map: &ClusterMap) -> Vec<NodeId> {
+    pub(crate) fn awaited(&self, map: &ClusterMap) -> Vec<NodeId> {
         let gone = self.missing_with_replicas(map);
         if gone.len() > 1 { gone } else { Vec::new() }
     }
@@ -155,70 +138,94 @@ impl Node {
             let member = map.member(*node);
             member.is_some_and(|member| member.role == NodeRole::Active)
         };
-        let gone = self.planner.gone.keys();
+        let gone = self.gone.keys();
         gone.copied()
             .filter(|node| active(node) && map.places_on(*node))
             .collect()
     }
 
     /// Missing members that must get no replica: they hold none, or have been gone for too long.
-    fn away(&self, map: &ClusterMap) -> BTreeSet<NodeId> {
+    fn away(&self, cx: &Context, map: &ClusterMap) -> BTreeSet<NodeId> {
         let missing_with_replicas = self.missing_with_replicas(map);
-        let gone = self.planner.gone.iter();
+        let gone = self.gone.iter();
         let away = gone.filter(|(node, since)| {
-            let long = self.cx.now.since(**since) >= self.cx.config.replace_after;
+            let long = cx.now.since(**since) >= cx.config.replace_after;
             long || !missing_with_replicas.contains(node)
         });
         away.map(|(node, _)| *node).collect()
     }
 
-    /// Uses a complete survey: `held` has the members of every group.
-    pub(crate) fn finish_survey(&mut self, held: &BTreeMap<GroupId, Vec<NodeId>>) {
-        match self.map.get() {
-            Some(map) => {
-                let members = map.members.iter().map(|member| member.node);
-                let holds = |node: &NodeId| held.values().any(|nodes| nodes.contains(node));
-                self.planner.empty = members.filter(|node| !holds(node)).collect();
-                self.start_map_task_once(MapGoal::Plan);
-            }
-            None => {
-                let map = self.first_map(held).into();
-                self.start_map_task(
-                    MapGoal::Found(map),
-                    Requester::Internal,
-                    self.cx.now + MAP_TIMEOUT,
-                );
-            }
-        }
-    }
-
-    /// The first map of a cluster. It plans the replicas where they are now; those that an operator
-    /// moved by hand stay there.
-    fn first_map(&self, held: &BTreeMap<GroupId, Vec<NodeId>>) -> ClusterMap {
-        let config = &self.cx.config;
-        let founding = ClusterMap::founding(&config.nodes, config.groups, config.replication);
-        let Ok(mut map) = founding else {
-            unreachable!("the router was made of the same");
+    /// Uses a complete survey, which has the `members` of every group. Returns the goal of the task
+    /// that follows from it.
+    pub(crate) fn conclude(
+        &mut self,
+        cx: &Context,
+        founding: &Founding,
+        map: &MapCopy,
+        members: &BTreeMap<GroupId, Vec<NodeId>>,
+    ) -> MapGoal {
+        let Some(current) = map.get() else {
+            return MapGoal::Found(first_map(cx, founding, members).into());
         };
-        map.version = VERSION.max(self.common_version(&map));
-        map.access = config.access.clone().unwrap_or_default();
-        for token in &mut map.access.tokens {
-            token.created = self.cx.wall();
-        }
-        for (group, plan) in held.iter().zip(&mut map.groups) {
-            let (_, nodes) = group;
-            let mut planned = plan.replicas.clone();
-            planned.sort_unstable();
-            if planned != *nodes {
-                let leader = plan.replicas.first().copied();
-                plan.replicas.clone_from(nodes);
-                plan.replicas
-                    .sort_unstable_by_key(|node| (Some(*node) != leader, *node));
-                plan.pinned = true;
-            }
-        }
-        map
+        let holds = |node: &NodeId| members.values().any(|nodes| nodes.contains(node));
+        let nodes = current.members.iter().map(|member| member.node);
+        self.empty = nodes.filter(|node| !holds(node)).collect();
+        MapGoal::Plan
     }
+}
+
+/// The highest cluster version that every member supports; 0 if any member has not reported
+/// one.
+fn common_version(cx: &Context, founding: &Founding, map: &ClusterMap) -> u16 {
+    let joined = |role: &NodeRole| !matches!(role, NodeRole::Invited { .. });
+    let members = map.members.iter().filter(|member| joined(&member.role));
+    let versions = members.map(|member| {
+        if member.node == cx.config.id {
+            cx.config.version_max
+        } else {
+            founding.version_of(member.node)
+        }
+    });
+    versions.min().unwrap_or(0)
+}
+
+/// The first map of a cluster. It plans the replicas where they are now; those that an operator
+/// moved by hand stay there.
+fn first_map(
+    cx: &Context,
+    founding: &Founding,
+    members: &BTreeMap<GroupId, Vec<NodeId>>,
+) -> ClusterMap {
+    let config = &cx.config;
+    let first = ClusterMap::founding(&config.nodes, config.groups, config.replication);
+    let Ok(mut map) = first else {
+        unreachable!("the router was made of the same");
+    };
+    map.version = VERSION.max(common_version(cx, founding, &map));
+    map.access = config.access.clone().unwrap_or_default();
+    for token in &mut map.access.tokens {
+        token.created = cx.wall();
+    }
+    for (group, plan) in members.iter().zip(&mut map.groups) {
+        let (_, nodes) = group;
+        let mut planned = plan.replicas.clone();
+        planned.sort_unstable();
+        if planned != *nodes {
+            let leader = plan.replicas.first().copied();
+            plan.replicas.clone_from(nodes);
+            plan.replicas
+                .sort_unstable_by_key(|node| (Some(*node) != leader, *node));
+            plan.pinned = true;
+        }
+    }
+    map
+}
+
+/// Whether a leaving member has no replica by the map. A survey then shows whether it has left its
+/// groups, so that its entry can be removed.
+pub(crate) fn has_drained_member(map: &ClusterMap) -> bool {
+    let mut members = map.members.iter();
+    members.any(|member| member.role == NodeRole::Leaving && !map.places_on(member.node))
 }
 
 /// How many replicas a group should have.

@@ -4,60 +4,55 @@ use alloc::vec::Vec;
 
 use norikv_types::{GroupId, NodeId};
 
-use super::replicas::LocalReplica;
-use crate::node::Node;
-use crate::{GroupStatus, NodeConfig, NodeStatus, ReplicaStatus};
+use super::context::Context;
+use super::map::MapCopy;
+use super::planner::Planner;
+use super::replicas::{LocalReplica, LocalReplicas};
+use crate::{GroupStatus, MapStatus, ReplicaStatus};
 
-impl Node {
-    /// Whether it has a replica of a group.
-    #[must_use]
-    pub fn holds(&self, group: GroupId) -> bool {
-        self.replicas.contains(group)
+pub(crate) fn group_status(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    map: &MapCopy,
+    group: GroupId,
+) -> GroupStatus {
+    GroupStatus {
+        group,
+        replicas: members_of(cx, replicas, map, group),
+        leader: replicas.leader_of(group),
+        replica: replicas.get(group).map(replica_status),
     }
+}
 
-    /// The node's view of itself and its cluster.
-    #[must_use]
-    pub fn status(&self) -> NodeStatus {
-        let groups = (0..self.cx.router.groups()).map(GroupId);
-        let groups = groups.map(|group| self.group_status(group)).collect();
-        NodeStatus {
-            node: self.cx.config.id,
-            cluster: self.cx.config.cluster,
-            boot: self.cx.config.boot,
-            ready: self.ready(),
-            halted: self.halted.is_some(),
-            calls: u32::try_from(self.requests.table().len()).unwrap_or(u32::MAX),
-            groups,
-            members: self.liveness.members(&self.map),
-            map: self.map_status(),
-            stored_bytes: 0,
-        }
+/// The members of a group by the local replica's configuration, or by the plan if there is
+/// none.
+fn members_of(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    map: &MapCopy,
+    group: GroupId,
+) -> Vec<NodeId> {
+    let replica = replicas.get(group);
+    match replica.and_then(|replica| replica.raft.configuration()) {
+        Some(configuration) => configuration.members(),
+        None => map.plan_of(cx, group).to_vec(),
     }
+}
 
-    pub(crate) fn group_status(&self, group: GroupId) -> GroupStatus {
-        GroupStatus {
-            group,
-            replicas: self.members_of(group),
-            leader: self.replicas.leader_of(group),
-            replica: self.replicas.get(group).map(replica_status),
-        }
-    }
-
-    /// The members of a group by the local replica's configuration, or by the plan if there is
-    /// none.
-    fn members_of(&self, group: GroupId) -> Vec<NodeId> {
-        let replica = self.replicas.get(group);
-        match replica.and_then(|replica| replica.raft.configuration()) {
-            Some(configuration) => configuration.members(),
-            None => self.map.plan_of(&self.cx, group).to_vec(),
-        }
-    }
-
-    /// The node's configuration.
-    #[must_use]
-    pub const fn config(&self) -> &NodeConfig {
-        &self.cx.config
-    }
+pub(crate) fn map_status(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    map: &MapCopy,
+    planner: &Planner,
+) -> Option<MapStatus> {
+    let current = map.get()?;
+    Some(MapStatus {
+        revision: current.revision,
+        version: current.version,
+        awaited: planner.awaited(current),
+        removed: map.is_dismissed(),
+        group: group_status(cx, replicas, map, GroupId::MAP),
+    })
 }
 
 fn replica_status(replica: &LocalReplica) -> ReplicaStatus {

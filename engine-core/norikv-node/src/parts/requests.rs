@@ -33,7 +33,8 @@ use nori_raft as raft;
 use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId, Version};
 
 use self::forwarding::SeenRequests;
-pub(crate) use self::pending::{Client, PendingRequest, PendingRequests, Stage};
+use self::pending::Stage;
+pub(crate) use self::pending::{Client, PendingRequest, PendingRequests};
 use self::relays::Relay;
 use super::context::Context;
 use super::ids::PendingId;
@@ -283,8 +284,25 @@ impl Requests {
         Some((pending, result))
     }
 
-    pub(crate) const fn table_mut(&mut self) -> &mut PendingRequests {
-        &mut self.table
+    /// Makes a change wait for its next step. It is checked again at `poll_at`. `progress` is for
+    /// the message of a timeout.
+    pub(crate) fn wait_for_change(
+        &mut self,
+        id: PendingId,
+        poll_at: Option<Mono>,
+        progress: Option<String>,
+    ) {
+        self.table.set_stage(id, Stage::Changing);
+        if let Some(progress) = progress {
+            self.table.set_progress(id, progress);
+        }
+        if let Some(at) = poll_at {
+            self.check_again(id, at);
+        }
+    }
+
+    pub(crate) fn check_again(&mut self, id: PendingId, at: Mono) {
+        self.table.set_timer(at, id);
     }
 
     pub(crate) const fn table(&self) -> &PendingRequests {

@@ -8,7 +8,9 @@ use alloc::vec::Vec;
 
 use norikv_types::{GroupId, NodeId};
 
-use crate::node::Node;
+use super::Planner;
+use crate::parts::context::Context;
+use crate::parts::map::MapCopy;
 use crate::parts::map_tasks::MAP_TIMEOUT;
 use crate::parts::requests::{Client, NewRequest};
 use crate::wire::Work;
@@ -18,53 +20,50 @@ use crate::{Answer, Failure, Replicas};
 #[derive(Debug, Default)]
 pub(crate) struct Survey(BTreeMap<GroupId, Option<Vec<NodeId>>>);
 
-impl Node {
-    /// Begins a survey unless one is under way.
-    pub(crate) fn start_survey(&mut self) {
-        if !self.planner.survey.0.is_empty() {
-            return;
+impl Planner {
+    /// The requests of a new survey; none if one is under way.
+    pub(crate) fn start_survey(&mut self, cx: &Context) -> Vec<NewRequest> {
+        if !self.survey.0.is_empty() {
+            return Vec::new();
         }
-        let groups = (0..self.cx.router.groups()).map(GroupId);
-        let groups: Vec<GroupId> = groups.chain([GroupId::MAP]).collect();
-        self.planner.survey.0 = groups.iter().map(|group| (*group, None)).collect();
-        for group in groups {
-            let deadline = self.cx.now + MAP_TIMEOUT;
-            self.start(NewRequest::new(
-                group,
-                Work::no_change(),
-                Client::Survey,
-                deadline,
-            ));
-        }
+        self.survey.0 = cx.all_groups().map(|group| (group, None)).collect();
+        let deadline = cx.now + MAP_TIMEOUT;
+        let ask = |group| NewRequest::new(group, Work::no_change(), Client::Survey, deadline);
+        cx.all_groups().map(ask).collect()
     }
 
-    /// Records a group's answer. A failure ends the survey; the planner starts another later.
-    pub(crate) fn handle_survey_answer(&mut self, group: GroupId, result: Result<Answer, Failure>) {
-        let answers = &mut self.planner.survey.0;
+    /// Records a group's answer. Returns the members of all groups after the last one. A failure
+    /// ends the survey; the planner starts another later.
+    pub(crate) fn record_answer(
+        &mut self,
+        cx: &Context,
+        map: &MapCopy,
+        group: GroupId,
+        result: Result<Answer, Failure>,
+    ) -> Option<BTreeMap<GroupId, Vec<NodeId>>> {
+        let answers = &mut self.survey.0;
         let Ok(Answer::Replicas(replicas)) = result else {
-            return answers.clear();
+            answers.clear();
+            return None;
         };
-        let Some(place) = answers.get_mut(&group) else {
-            return;
-        };
-        *place = Some(members(replicas));
-        if answers.values().all(Option::is_some) {
-            let held = core::mem::take(answers).into_iter();
-            let held = held.filter_map(|(group, nodes)| Some((group, nodes?)));
-            let held: BTreeMap<GroupId, Vec<NodeId>> = held.collect();
-            let own = self.cx.config.id;
-            let mut listing = held.iter().filter(|(_, nodes)| nodes.contains(&own));
-            self.planner.is_only_where_planned =
-                listing.all(|(group, _)| self.map.plan_of(&self.cx, *group).contains(&own));
-            if self.leads_map() {
-                self.finish_survey(&held);
-            }
+        *answers.get_mut(&group)? = Some(nodes_of(replicas));
+        if answers.values().any(Option::is_none) {
+            return None;
         }
+        let answers = core::mem::take(answers).into_iter();
+        let members: BTreeMap<GroupId, Vec<NodeId>> = answers
+            .filter_map(|(group, nodes)| Some((group, nodes?)))
+            .collect();
+        let own = cx.config.id;
+        let mut listing = members.iter().filter(|(_, nodes)| nodes.contains(&own));
+        self.is_only_where_planned =
+            listing.all(|(group, _)| map.plan_of(cx, *group).contains(&own));
+        Some(members)
     }
 }
 
 /// All nodes with a replica, ascending.
-fn members(replicas: Replicas) -> Vec<NodeId> {
+fn nodes_of(replicas: Replicas) -> Vec<NodeId> {
     let mut nodes = replicas.voters;
     nodes.extend(replicas.outgoing);
     nodes.extend(replicas.learners);

@@ -1,0 +1,89 @@
+//! Starts the changes of replicas and leaders: those of operators, and those that the map causes.
+
+use norikv_types::{GroupId, Mono};
+
+use super::Node;
+use crate::parts::context::metrics::CallKind;
+use crate::parts::map_tasks::{MapGoal, Requester};
+use crate::parts::replicas::LocalReplica;
+use crate::parts::requests::{Client, NewRequest};
+use crate::parts::{changes, recovery};
+use crate::wire::Work;
+use crate::{Admin, Failure, RequestId};
+
+impl Node {
+    /// Starts an operator's call.
+    pub(crate) fn handle_admin(
+        &mut self,
+        request: RequestId,
+        admin: Admin,
+        deadline: Mono,
+    ) -> Result<(), Failure> {
+        let client = Client::Host(request, CallKind::Admin);
+        let (group, work) = match admin {
+            Admin::ChangeReplicas { group, add, remove } => (group, Work::Change { add, remove }),
+            Admin::Transfer { group, to } => (group, Work::Transfer { to }),
+            Admin::Flush { group } => {
+                let begun = self.replicas.flush_for_client(&mut self.cx, group);
+                self.cx
+                    .reply_to_host(request, CallKind::Admin, self.cx.now, begun);
+                return Ok(());
+            }
+            Admin::Recover {
+                group,
+                recovery,
+                empty,
+            } => {
+                recovery::check(&self.cx, &self.liveness, &self.map, group, &recovery)?;
+                recovery::begin(
+                    &mut self.cx,
+                    &mut self.replicas,
+                    &mut self.lifecycle,
+                    group,
+                    recovery,
+                    empty,
+                )?;
+                // The call is answered once the group has committed the new configuration.
+                self.start(NewRequest::new(group, Work::no_change(), client, deadline));
+                return Ok(());
+            }
+        };
+        changes::check(&self.cx, &self.map, group, &work)?;
+        if self.map.get().is_some() {
+            let goal = MapGoal::of_operator(group, &work);
+            self.start_map_task(goal, Requester::Admin(request, group, work), deadline);
+        } else {
+            self.start(NewRequest::new(group, work, client, deadline));
+        }
+        Ok(())
+    }
+
+    /// The leader makes every learner a voter once it has caught up. No learner is permanent: a
+    /// node is a learner only because it lost its replica, or because an operator added it and did
+    /// not wait. If there is a map, the map decides which nodes vote.
+    pub(crate) fn promote_learners(&mut self, group: GroupId) {
+        if self.map.get().is_some() {
+            return self.place(group);
+        }
+        let members = self.replicas.led(group).map(LocalReplica::members);
+        for node in members.unwrap_or_default().learners {
+            self.start(changes::promotion(&self.cx, &self.requests, group, node));
+        }
+    }
+
+    /// Starts to move the groups led here to their nodes in the map, a few at a time.
+    pub(crate) fn place_all(&mut self) {
+        if self.map.get().is_some() {
+            for group in self.replicas.groups_where(LocalReplica::leads) {
+                self.place(group);
+            }
+        }
+    }
+
+    pub(crate) fn place(&mut self, group: GroupId) {
+        let request =
+            self.changes
+                .start_placing(&self.cx, &self.replicas, &self.liveness, &self.map, group);
+        self.start(request);
+    }
+}
