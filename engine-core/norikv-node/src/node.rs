@@ -1,59 +1,23 @@
-//! The composed node: every group it serves, SWIM and the router, as one machine.
+//! The dispatcher: passes each input to the [parts](crate::parts), and carries out their effects.
 //!
 //! **Invariant: everything the node does follows from an input, and drains through
-//! [`Node::poll_output`].** Each concern has its own file and its own state. They share two types:
-//! `PendingRequest`, one request for one group, and `LocalReplica`, this node's replica of a group.
-//!
-//! | file | concern |
-//! |---|---|
-//! | `founding` | whether the cluster exists, which peers are accepted |
-//! | `limits` | checks that reject a call at once |
-//! | `calls` | routing, parking, deadlines and answers of calls |
-//! | `raft_io` | Raft's inputs and outputs, results of applied entries |
-//! | `reads` | lookups in the storage once an index is confirmed |
-//! | `scans` | merges the pages of all groups into one |
-//! | `watches` | calls that wait for changes of keys |
-//! | `replicated_time` | a group's time, and reads that wait for it to advance |
-//! | `time_history` | converts the age of an idempotency key into a group's time |
-//! | `forwarding` | frames, requests forwarded between nodes |
-//! | `relays` | reaches a leader through another node |
-//! | `snapshots` | transfers out and in |
-//! | `liveness` | deadlines of all Rafts, silent nodes, waking of groups |
-//! | `lifecycle` | creation and removal of replicas |
-//! | `admin` | changes of a group's replicas and leader |
-//! | `recovery` | groups that lost a majority for good |
-//! | `release` | release of the log, flushes |
-//! | `members` | SWIM and connections |
-//! | `map` | the cluster's map, and the moves of replicas that it causes |
-//! | `scrub` | rereads the log to find damage |
-//! | `readiness` | whether the node can serve, and has regained the votes of a lost disk |
-//! | `report`, `metrics` | status and meters |
-//!
-//! | term | meaning |
-//! |---|---|
-//! | call | a client's request; it becomes one pending request for each group that it needs |
-//! | boot | a random number that identifies one start of a node's process |
-//! | founder | a node that bootstrapped the cluster, or one of a group's first replicas |
-//! | plan | the nodes that should hold a group: by the map, or else by the initial placement |
-//! | stamp | the time that a leader writes into a command; values expire by the highest one |
-//! | release | to drop the applied prefix of a log; log compaction in the Raft paper |
-//! | asleep | quiescent: an idle group sends no heartbeats and has no timers |
-//! | in doubt | damage in the log may have destroyed the replica's latest term or vote |
+//! [`Node::poll_output`].** Only this module and its children have an `impl Node`.
 
 mod admin;
 mod calls;
 mod map;
-mod members;
-mod raft_io;
+mod peers;
+mod replicas;
 mod status;
 mod watches;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 
 use nori_observe::Meter;
 use nori_raft as raft;
-use norikv_types::{ErrorKind, GroupId, Mono};
+use norikv_types::{GroupId, Mono};
 
 use crate::adapters::{PlacementRouter, SwimMembership};
 use crate::driver::Stored;
@@ -67,7 +31,7 @@ use crate::parts::map::MapCopy;
 use crate::parts::map_tasks::MapTasks;
 use crate::parts::planner::Planner;
 use crate::parts::replicas::LocalReplicas;
-use crate::parts::requests::{Action, Requests};
+use crate::parts::requests::Requests;
 use crate::parts::scans::Scans;
 use crate::parts::scrub::Scrub;
 use crate::parts::snapshots::Snapshots;
@@ -94,21 +58,21 @@ use crate::{Error, Event, Input, Membership, NodeConfig, Output, PortError, Rout
 ///    twice, nor to a later start of the receiver.
 #[derive(Debug)]
 pub struct Node {
-    pub(crate) cx: Context,
-    pub(crate) replicas: LocalReplicas,
-    pub(crate) requests: Requests,
-    pub(crate) scans: Scans,
-    pub(crate) watches: Watches,
-    pub(crate) snapshots: Snapshots,
-    pub(crate) liveness: Liveness,
-    pub(crate) scrub: Scrub,
-    pub(crate) lifecycle: Lifecycle,
-    pub(crate) founding: Founding,
-    pub(crate) map: MapCopy,
-    pub(crate) map_tasks: MapTasks,
-    pub(crate) planner: Planner,
-    pub(crate) changes: Changes,
-    pub(crate) halted: Option<PortError>,
+    cx: Context,
+    replicas: LocalReplicas,
+    requests: Requests,
+    scans: Scans,
+    watches: Watches,
+    snapshots: Snapshots,
+    liveness: Liveness,
+    scrub: Scrub,
+    lifecycle: Lifecycle,
+    founding: Founding,
+    map: MapCopy,
+    map_tasks: MapTasks,
+    planner: Planner,
+    changes: Changes,
+    halted: Option<PortError>,
 }
 
 impl Node {
@@ -123,7 +87,7 @@ impl Node {
         meter: &Meter,
         now: Mono,
     ) -> Result<Self, Error> {
-        let router = Box::new(router_of(&config)?);
+        let router = Box::new(PlacementRouter::of(&config)?);
         let membership = Box::new(SwimMembership::new(&config, now)?);
         Self::compose(config, router, membership, restored, meter, now)
     }
@@ -181,34 +145,32 @@ impl Node {
     ///
     /// # Errors
     /// [`Error::Placement`] when nodes, groups and replication are incompatible.
-    pub fn groups_of(config: &NodeConfig) -> Result<alloc::vec::Vec<GroupId>, Error> {
-        Ok(all_groups(&router_of(config)?).collect())
+    pub fn groups_of(config: &NodeConfig) -> Result<Vec<GroupId>, Error> {
+        Ok(all_groups(&PlacementRouter::of(config)?).collect())
     }
 
     /// Handles one input. Its outputs come from [`poll_output`](Self::poll_output).
     pub fn handle_input(&mut self, now: Mono, input: Input) {
         if now < self.cx.now {
-            // `self.cx.now` never goes back, so the groups would not notice the jump by themselves.
+            // The node's time never goes back, so the groups would not notice the jump by themselves.
             self.replicas
                 .input_where(&mut self.cx, &raft::Input::ClockJumped, |_| true);
         }
         self.cx.now = self.cx.now.max(now);
         if self.halted.is_some() {
             match input {
-                Input::Call { request, .. } => self.refuse_call(request),
+                Input::Call {
+                    request,
+                    call,
+                    deadline,
+                } => self.handle_call(request, call, deadline),
                 Input::Frame { from, bytes, .. } => self.refuse_requests(from, &bytes),
                 _ => {}
             }
             return;
         }
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
         match input {
-            Input::Call { request, .. } if self.cx.is_undecided() => {
-                let result = Err(self
-                    .founding
-                    .undecided_failure(&self.cx, ErrorKind::NoLeader));
-                self.cx.outbox.push_back(Output::Reply { request, result });
-            }
-            Input::Call { request, .. } if self.map.is_dismissed() => self.refuse_call(request),
             Input::Call {
                 request,
                 call,
@@ -217,25 +179,22 @@ impl Node {
             Input::Frame { from, bytes, .. } => self.handle_frame(from, &bytes),
             Input::Datagram { from, .. } if !self.founding.accepts(from) => {}
             Input::Datagram { from, bytes } => {
-                self.liveness.handle_packet(self.cx.now, from, bytes);
+                self.liveness.handle_packet(cx.now, from, bytes);
                 self.drain_membership();
             }
             Input::PeerUp { peer, introduction } => self.peer_up(peer, introduction.as_ref()),
             Input::PeerDown(peer) => self.peer_down(peer),
             Input::Durable { group, write } => {
-                if !self.lifecycle.note_completed(
-                    &mut self.cx,
-                    &mut self.replicas,
-                    group,
-                    Completed::Persist,
-                ) {
-                    self.replicas.handle_durable(&mut self.cx, group, write);
+                let completed = Completed::Persist;
+                if !self
+                    .lifecycle
+                    .note_completed(cx, replicas, group, completed)
+                {
+                    replicas.handle_durable(cx, group, write);
                 }
             }
             Input::Cleared { group, result } => match result {
-                Ok(()) => self
-                    .lifecycle
-                    .handle_cleared(&mut self.cx, &mut self.replicas, group),
+                Ok(()) => self.lifecycle.handle_cleared(cx, replicas, group),
                 Err(error) => self.halt(error),
             },
             Input::Applied { group, results } => self.handle_applied(group, &results),
@@ -251,11 +210,10 @@ impl Node {
                     from,
                     entries,
                 };
-                self.replicas.input(&mut self.cx, group, input);
+                replicas.input(cx, group, input);
             }
             Input::LogDamaged { group, stretch } => {
-                self.replicas
-                    .input(&mut self.cx, group, raft::Input::Damaged(stretch));
+                replicas.input(cx, group, raft::Input::Damaged(stretch));
             }
             Input::Scrubbed {
                 group,
@@ -263,23 +221,20 @@ impl Node {
                 result,
             } => self
                 .scrub
-                .handle_scrubbed(&mut self.cx, &mut self.replicas, group, from, result),
+                .handle_scrubbed(cx, replicas, group, from, result),
             Input::ReadDone { read, result } => self.handle_read_done(read, result),
             Input::Flushed { group, index } => {
-                self.replicas.handle_flushed(group, index);
+                replicas.handle_flushed(group, index);
                 self.release_log(group);
             }
             Input::Exported { session, result } => {
-                self.snapshots
-                    .handle_exported(&mut self.cx, session, result);
+                self.snapshots.handle_exported(cx, session, result);
             }
             Input::ExportedChunk { session, result } => {
-                self.snapshots
-                    .handle_exported_chunk(&mut self.cx, session, result);
+                self.snapshots.handle_exported_chunk(cx, session, result);
             }
             Input::Staged { session, result } => {
-                self.snapshots
-                    .handle_staged(&mut self.cx, &mut self.replicas, session, result);
+                self.snapshots.handle_staged(cx, replicas, session, result);
             }
             Input::Installed {
                 session,
@@ -287,22 +242,21 @@ impl Node {
                 time,
             } => self.handle_installed(session, result, time),
             Input::Settled => {
-                self.founding
-                    .handle_settled(&mut self.cx, &mut self.replicas);
-                if self.cx.config.directory.has_map() {
-                    self.map.poll_soon(self.cx.now);
+                self.founding.handle_settled(cx, replicas);
+                if cx.config.directory.has_map() {
+                    self.map.poll_soon(cx.now);
                 }
             }
-            Input::Pressure(pressure) => self.replicas.set_pressure(pressure),
+            Input::Pressure(pressure) => replicas.set_pressure(pressure),
             Input::LogFailed(error) | Input::StorageFailed(error) => self.halt(error),
             Input::Leave => {
-                self.liveness.leave(self.cx.now);
+                self.liveness.leave(cx.now);
                 self.drain_membership();
                 self.changes.leave();
                 self.place_all();
             }
             Input::Timeout => self.handle_timeout(),
-            Input::Wall(wall) => self.cx.set_wall(wall),
+            Input::Wall(wall) => cx.set_wall(wall),
         }
     }
 
@@ -311,11 +265,7 @@ impl Node {
         if self.cx.outbox.is_empty() {
             self.drain_replicas();
         }
-        let output = self.cx.outbox.pop_front();
-        if output.is_none() && self.cx.outbox.capacity() > OUTBOX_KEPT {
-            self.cx.outbox.shrink_to(OUTBOX_KEPT);
-        }
-        output
+        self.cx.pop_output()
     }
 
     /// When the host must feed [`Input::Timeout`]. Valid once all outputs are drained.
@@ -345,10 +295,7 @@ impl Node {
         for (node, heard) in self.liveness.handle_timeout(&self.cx) {
             liveness::wake_groups_led_by(&mut self.cx, &mut self.replicas, node, heard);
             let forwarded = self.requests.table().repeatable_at(node);
-            self.advance_all(
-                forwarded,
-                &Action::RetryIfSafe("the node that had it is silent"),
-            );
+            self.retry_if_safe(forwarded, "the node that had it is silent");
         }
         if self.liveness.time_out_membership(self.cx.now) {
             self.drain_membership();
@@ -384,19 +331,10 @@ impl Node {
     }
 
     /// Stops the node permanently, so that it never acknowledges a write that is not durable.
-    pub(crate) fn halt(&mut self, error: PortError) {
+    fn halt(&mut self, error: PortError) {
         self.cx.emit_event(Event::Halted(error.clone()));
         self.cx.metrics.halted.set(1);
         self.halted = Some(error);
         self.fail_all();
     }
-}
-
-/// The capacity that the output queue retains. A start or failover of many groups briefly needs
-/// more.
-const OUTBOX_KEPT: usize = 128;
-
-/// The plan of a cluster.
-pub(crate) fn router_of(config: &NodeConfig) -> Result<PlacementRouter, Error> {
-    PlacementRouter::new(&config.nodes, config.groups, config.replication).map_err(Error::Placement)
 }

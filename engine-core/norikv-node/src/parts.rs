@@ -1,4 +1,43 @@
-//! The parts of a node.
+//! The parts of a node. Each owns its state, gets what it needs as arguments, and returns what it
+//! needs from the parts above it.
+//!
+//! **Invariant: a part uses only the parts that are listed before it, and none names the node.**
+//! The test of layers in `xtask` checks this.
+//!
+//! | part | concern |
+//! |---|---|
+//! | `ids` | the ids by which one part refers to the work of another |
+//! | `time` | a group's replicated time, and its recent history |
+//! | `context` | settings, the clock, meters, and the queue of outputs |
+//! | `limits` | checks that refuse a call at once |
+//! | `calls` | turns a call into work for a group |
+//! | `replicas` | the local replicas: their Rafts, deadlines, and the release of their logs |
+//! | `scrub` | rereads the log to find damage |
+//! | `founding` | whether the cluster exists, and which peers are accepted |
+//! | `map` | this node's copy of the cluster's map |
+//! | `liveness` | connections, silent nodes, SWIM; wakes sleeping groups |
+//! | `snapshots` | transfers out and in |
+//! | `lifecycle` | creation and removal of replicas |
+//! | `recovery` | groups that lost a majority for good |
+//! | `requests` | routing, forwarding, deadlines and answers of pending requests |
+//! | `scans` | merges the pages of all groups into one |
+//! | `watches` | calls that wait for changes of keys |
+//! | `changes` | moves a group's replicas and its leader |
+//! | `map_tasks` | reads the map, and changes it by compare-and-set |
+//! | `planner` | the leader of the map's group replaces missing nodes and rebalances |
+//! | `readiness` | whether the node has regained the votes of a lost disk |
+//! | `report` | the status of groups and of the map |
+//!
+//! | term | meaning |
+//! |---|---|
+//! | call | a client's request; it becomes one pending request for each group that it needs |
+//! | boot | a random number that identifies one start of a node's process |
+//! | founder | a node that bootstrapped the cluster, or one of a group's first replicas |
+//! | plan | the nodes that should hold a group: by the map, or else by the initial placement |
+//! | stamp | the time that a leader writes into a command; values expire by the highest one |
+//! | release | to drop the applied prefix of a log; log compaction in the Raft paper |
+//! | asleep | quiescent: an idle group sends no heartbeats and has no timers |
+//! | in doubt | damage in the log may have destroyed the replica's latest term or vote |
 
 pub(crate) mod calls;
 pub(crate) mod changes;

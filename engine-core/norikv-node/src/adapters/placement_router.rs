@@ -15,6 +15,11 @@ pub struct PlacementRouter {
 }
 
 impl PlacementRouter {
+    /// The initial plan of the cluster that `config` describes.
+    pub(crate) fn of(config: &crate::NodeConfig) -> Result<Self, crate::Error> {
+        Self::new(&config.nodes, config.groups, config.replication).map_err(crate::Error::Placement)
+    }
+
     /// The plan of a cluster.
     ///
     /// # Errors

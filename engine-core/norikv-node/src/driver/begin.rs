@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use norikv_types::{GroupId, LogIndex};
 
 use super::restore::read_group_log;
-use crate::node::router_of;
+use crate::adapters::PlacementRouter;
 use crate::{
     FoundingRole, NodeConfig, Origin, PersistRef, PortError, ReplicatedLog, Router as _, Storage,
 };
@@ -30,7 +30,7 @@ pub fn begin(
         return Ok(());
     };
     // `Node::new` reports invalid settings.
-    let Ok(router) = router_of(config) else {
+    let Ok(router) = PlacementRouter::of(config) else {
         return Ok(());
     };
     let mut groups = Vec::new();

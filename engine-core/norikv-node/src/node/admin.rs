@@ -13,7 +13,7 @@ use crate::{Admin, Failure, RequestId};
 
 impl Node {
     /// Starts an operator's call.
-    pub(crate) fn handle_admin(
+    pub(super) fn handle_admin(
         &mut self,
         request: RequestId,
         admin: Admin,
@@ -34,15 +34,9 @@ impl Node {
                 recovery,
                 empty,
             } => {
-                recovery::check(&self.cx, &self.liveness, &self.map, group, &recovery)?;
-                recovery::begin(
-                    &mut self.cx,
-                    &mut self.replicas,
-                    &mut self.lifecycle,
-                    group,
-                    recovery,
-                    empty,
-                )?;
+                let (cx, replicas) = (&mut self.cx, &mut self.replicas);
+                recovery::check(cx, &self.liveness, &self.map, group, &recovery)?;
+                recovery::begin(cx, replicas, &mut self.lifecycle, group, recovery, empty)?;
                 // The call is answered once the group has committed the new configuration.
                 self.start(NewRequest::new(group, Work::no_change(), client, deadline));
                 return Ok(());
@@ -61,7 +55,7 @@ impl Node {
     /// The leader makes every learner a voter once it has caught up. No learner is permanent: a
     /// node is a learner only because it lost its replica, or because an operator added it and did
     /// not wait. If there is a map, the map decides which nodes vote.
-    pub(crate) fn promote_learners(&mut self, group: GroupId) {
+    pub(super) fn promote_learners(&mut self, group: GroupId) {
         if self.map.get().is_some() {
             return self.place(group);
         }
@@ -72,7 +66,7 @@ impl Node {
     }
 
     /// Starts to move the groups led here to their nodes in the map, a few at a time.
-    pub(crate) fn place_all(&mut self) {
+    pub(super) fn place_all(&mut self) {
         if self.map.get().is_some() {
             for group in self.replicas.groups_where(LocalReplica::leads) {
                 self.place(group);
@@ -80,7 +74,7 @@ impl Node {
         }
     }
 
-    pub(crate) fn place(&mut self, group: GroupId) {
+    pub(super) fn place(&mut self, group: GroupId) {
         let request =
             self.changes
                 .start_placing(&self.cx, &self.replicas, &self.liveness, &self.map, group);

@@ -15,12 +15,25 @@ use crate::wire::{Reply, Work};
 use crate::{Answer, Call, Failure, Output, PortError, ReadToken, RequestId};
 
 impl Node {
-    pub(crate) fn handle_call(&mut self, request: RequestId, call: Call, deadline: Mono) {
-        let kind = CallKind::of(&call);
-        if let Err(failure) = self.start_call(request, kind, call, deadline) {
-            self.cx
-                .reply_to_host(request, kind, self.cx.now, Err(failure));
+    pub(super) fn handle_call(&mut self, request: RequestId, call: Call, deadline: Mono) {
+        let (kind, now) = (CallKind::of(&call), self.cx.now);
+        if let Some(failure) = self.unavailability() {
+            let result = Err(failure);
+            self.cx.outbox.push_back(Output::Reply { request, result });
+        } else if let Err(failure) = self.start_call(request, kind, call, deadline) {
+            self.cx.reply_to_host(request, kind, now, Err(failure));
         }
+    }
+
+    /// Why this node takes no calls; `None` if it does.
+    fn unavailability(&self) -> Option<Failure> {
+        if self.halted.is_none() && self.cx.is_undecided() {
+            return Some(
+                self.founding
+                    .undecided_failure(&self.cx, ErrorKind::NoLeader),
+            );
+        }
+        (self.halted.is_some() || self.map.is_dismissed()).then(|| self.final_failure(Applied::No))
     }
 
     /// Starts a call, or refuses it at once.
@@ -63,32 +76,24 @@ impl Node {
                     consistency,
                 };
                 for group in (0..self.cx.router.groups()).map(GroupId) {
-                    self.start(NewRequest::new(
-                        group,
-                        work.clone(),
-                        Client::Scan(scan),
-                        deadline,
-                    ));
+                    let client = Client::Scan(scan);
+                    self.start(NewRequest::new(group, work.clone(), client, deadline));
                 }
             }
             call => {
                 let (group, work) = calls::work_of(&self.cx, self.map.version(), call);
-                self.start(NewRequest::new(
-                    group,
-                    work,
-                    Client::Host(request, kind),
-                    deadline,
-                ));
+                let client = Client::Host(request, kind);
+                self.start(NewRequest::new(group, work, client, deadline));
             }
         }
         Ok(())
     }
 
-    pub(crate) fn check_load(&self) -> Result<(), Failure> {
+    pub(super) fn check_load(&self) -> Result<(), Failure> {
         limits::check_load(&self.cx, self.requests.table().len() + self.watches.len())
     }
 
-    pub(crate) fn start(&mut self, request: impl Into<Option<NewRequest>>) {
+    pub(super) fn start(&mut self, request: impl Into<Option<NewRequest>>) {
         if let Some(request) = request.into() {
             let id = self.requests.insert(self.cx.now, request);
             self.advance(id, Action::Dispatch);
@@ -96,18 +101,11 @@ impl Node {
     }
 
     /// Runs a request, from `action` on, until it waits or ends.
-    pub(crate) fn advance(&mut self, id: PendingId, action: impl Into<Option<Action>>) {
+    pub(super) fn advance(&mut self, id: PendingId, action: impl Into<Option<Action>>) {
         let mut next = action.into();
         while let Some(action) = next {
-            let Self {
-                cx,
-                replicas,
-                founding,
-                liveness,
-                map,
-                requests,
-                ..
-            } = self;
+            let (cx, replicas, requests) = (&mut self.cx, &mut self.replicas, &mut self.requests);
+            let (founding, liveness, map) = (&self.founding, &self.liveness, &self.map);
             next = match action {
                 Action::Dispatch => requests.dispatch(cx, replicas, id),
                 Action::Resume => Some(requests.resume(id)),
@@ -118,14 +116,9 @@ impl Node {
                 Action::Forward(to) => requests.forward(cx, founding, liveness, id, to),
                 Action::Park => requests.park(cx, replicas, liveness, id),
                 Action::Read => requests.read(cx, id),
-                Action::Change => self.changes.advance(
-                    &mut self.cx,
-                    &mut self.replicas,
-                    &self.liveness,
-                    &self.map,
-                    &mut self.requests,
-                    id,
-                ),
+                Action::Change => self
+                    .changes
+                    .advance(cx, replicas, liveness, map, requests, id),
                 Action::Watch => return self.watch_for_peer(id),
                 Action::Expire => self.expire(id),
                 Action::Finish(result) => return self.finish(id, result),
@@ -134,18 +127,18 @@ impl Node {
     }
 
     /// Runs each of the requests from `action` on.
-    pub(crate) fn advance_all(&mut self, ids: Vec<PendingId>, action: &Action) {
+    pub(super) fn advance_all(&mut self, ids: Vec<PendingId>, action: &Action) {
         for id in ids {
             self.advance(id, action.clone());
         }
     }
 
     /// Resumes parked requests: the group has a leader, or a peer can be reached again.
-    pub(crate) fn resume_parked(&mut self, group: GroupId) {
+    pub(super) fn resume_parked(&mut self, group: GroupId) {
         self.advance_all(self.requests.table().parked(group), &Action::Resume);
     }
 
-    pub(crate) fn expire_requests(&mut self) {
+    pub(super) fn expire_requests(&mut self) {
         while let Some(id) = self.requests.table().expired(self.cx.now) {
             self.advance(id, Action::Expire);
         }
@@ -163,7 +156,7 @@ impl Node {
     }
 
     /// Removes a request and passes its result to its client.
-    pub(crate) fn finish(&mut self, id: PendingId, result: Result<Answer, Failure>) {
+    pub(super) fn finish(&mut self, id: PendingId, result: Result<Answer, Failure>) {
         let Some((pending, result)) = self.requests.finish(&mut self.replicas, id, result) else {
             return;
         };
@@ -175,15 +168,13 @@ impl Node {
             }
             Client::Peer { node, boot, token } => {
                 let leader = self.replicas.leader_of(group);
-                self.cx.reply_to_peer(
-                    node,
-                    Reply {
-                        token,
-                        boot,
-                        leader,
-                        result,
-                    },
-                );
+                let reply = Reply {
+                    token,
+                    boot,
+                    leader,
+                    result,
+                };
+                self.cx.reply_to_peer(node, reply);
             }
             Client::Scan(scan) => self.scans.gather(&mut self.cx, scan, result),
             Client::Tick => {
@@ -204,7 +195,7 @@ impl Node {
         }
     }
 
-    pub(crate) fn handle_read_done(&mut self, read: ReadToken, result: Result<Answer, PortError>) {
+    pub(super) fn handle_read_done(&mut self, read: ReadToken, result: Result<Answer, PortError>) {
         let result = result.map_err(|error| {
             Failure::refused(error.error_kind(), format!("reading failed: {error}"))
         });
@@ -227,16 +218,7 @@ impl Node {
         self.lifecycle.note_read_completed(&mut self.cx, read);
     }
 
-    /// Refuses a call because this node has halted or was removed from the cluster.
-    pub(crate) fn refuse_call(&mut self, request: RequestId) {
-        let failure = self.final_failure(Applied::No);
-        self.cx.outbox.push_back(Output::Reply {
-            request,
-            result: Err(failure),
-        });
-    }
-
-    pub(crate) fn fail_all(&mut self) {
+    pub(super) fn fail_all(&mut self) {
         for id in self.requests.table().ids() {
             if let Some(pending) = self.requests.table().get(id) {
                 let failure = self.final_failure(pending.applied_so_far());
@@ -247,7 +229,7 @@ impl Node {
     }
 
     /// The failure of every call after this node has halted or was removed from the cluster.
-    pub(crate) fn final_failure(&self, applied: Applied) -> Failure {
+    pub(super) fn final_failure(&self, applied: Applied) -> Failure {
         let own = self.cx.config.id;
         let (kind, message) = match &self.halted {
             Some(error) => (error.error_kind(), format!("{own} stopped: {error}")),
@@ -257,5 +239,10 @@ impl Node {
             ),
         };
         Failure::new(kind, applied, message)
+    }
+
+    /// Retries the requests whose attempts are lost for this reason, or fails them if that is unsafe.
+    pub(super) fn retry_if_safe(&mut self, ids: Vec<PendingId>, why: &'static str) {
+        self.advance_all(ids, &Action::RetryIfSafe(why));
     }
 }

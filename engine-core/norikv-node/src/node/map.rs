@@ -12,7 +12,7 @@ use crate::{Answer, Event, Failure, RequestId};
 
 impl Node {
     /// Does the regular work on the map.
-    pub(crate) fn poll_map(&mut self) {
+    pub(super) fn poll_map(&mut self) {
         if !self.map.start_poll(&mut self.cx) {
             return;
         }
@@ -50,7 +50,7 @@ impl Node {
     }
 
     /// Starts a client's change of the map.
-    pub(crate) fn change_map(
+    pub(super) fn change_map(
         &mut self,
         request: RequestId,
         change: MapChange,
@@ -64,7 +64,7 @@ impl Node {
         Ok(())
     }
 
-    pub(crate) fn start_map_task(&mut self, goal: MapGoal, requester: Requester, deadline: Mono) {
+    pub(super) fn start_map_task(&mut self, goal: MapGoal, requester: Requester, deadline: Mono) {
         let request = self
             .map_tasks
             .insert(&self.cx, &self.map, goal, requester, deadline);
@@ -72,7 +72,7 @@ impl Node {
     }
 
     /// Runs a task of the map until it waits or ends.
-    pub(crate) fn handle_map_answer(&mut self, id: MapTaskId, result: Result<Answer, Failure>) {
+    pub(super) fn handle_map_answer(&mut self, id: MapTaskId, result: Result<Answer, Failure>) {
         let mut next =
             self.map_tasks
                 .handle_answer(&self.cx, &self.founding, &self.map, id, result);
@@ -92,7 +92,7 @@ impl Node {
         }
     }
 
-    pub(crate) fn handle_survey_answer(&mut self, group: GroupId, result: Result<Answer, Failure>) {
+    pub(super) fn handle_survey_answer(&mut self, group: GroupId, result: Result<Answer, Failure>) {
         if let Some(members) = self
             .planner
             .record_answer(&self.cx, &self.map, group, result)
@@ -135,7 +135,7 @@ impl Node {
     }
 
     /// Replaces the copy here if `map` is newer.
-    pub(crate) fn learn_map(&mut self, map: ClusterMap) {
+    fn learn_map(&mut self, map: ClusterMap) {
         let revision = map.revision;
         if !self.map.adopt(&mut self.cx, map) {
             return;
@@ -150,7 +150,7 @@ impl Node {
     }
 
     /// A peer sends its map.
-    pub(crate) fn handle_map(&mut self, from: NodeId, bytes: &[u8]) {
+    pub(super) fn handle_map(&mut self, from: NodeId, bytes: &[u8]) {
         if let Some(map) = self.map.receive(&mut self.cx, from, bytes) {
             self.learn_map(map);
             self.map.send_revision(&mut self.cx, from);

@@ -9,14 +9,14 @@ use crate::parts::watches::{Watch, WatchEffect};
 use crate::{Answer, Failure};
 
 impl Node {
-    pub(crate) fn start_watch(&mut self, watch: Watch) {
+    pub(super) fn start_watch(&mut self, watch: Watch) {
         let (id, remote) = self.watches.register(&self.replicas, watch);
         self.run_watch(id, Some(WatchEffect::AskRemotely(remote)));
         let effect = self.watches.poll(&mut self.cx, &self.replicas, id);
         self.run_watch(id, effect);
     }
 
-    pub(crate) fn watch_for_peer(&mut self, id: PendingId) {
+    pub(super) fn watch_for_peer(&mut self, id: PendingId) {
         if let Some(pending) = self.requests.table().get(id)
             && let Some(watch) = Watch::of_peer(&self.cx, id, pending)
         {
@@ -25,14 +25,14 @@ impl Node {
     }
 
     /// Makes watches read a local group again.
-    pub(crate) fn wake_watches(&mut self, ids: impl IntoIterator<Item = WatchId>, group: GroupId) {
+    pub(super) fn wake_watches(&mut self, ids: impl IntoIterator<Item = WatchId>, group: GroupId) {
         for id in ids {
             let effect = self.watches.wake(&mut self.cx, &self.replicas, id, group);
             self.run_watch(id, effect);
         }
     }
 
-    pub(crate) fn handle_remote_watch_answer(
+    pub(super) fn handle_remote_watch_answer(
         &mut self,
         id: WatchId,
         group: GroupId,
@@ -48,14 +48,14 @@ impl Node {
         }
     }
 
-    pub(crate) fn expire_watches(&mut self) {
+    pub(super) fn expire_watches(&mut self) {
         while let Some(id) = self.watches.expired(self.cx.now) {
             let effect = self.watches.expire(&mut self.cx, &self.replicas, id);
             self.run_watch(id, effect);
         }
     }
 
-    pub(crate) fn fail_watches(&mut self) {
+    pub(super) fn fail_watches(&mut self) {
         for id in self.watches.ids() {
             let failure = self.final_failure(Applied::No);
             let effect = self.watches.end(&mut self.cx, id, Err(failure));
@@ -63,7 +63,7 @@ impl Node {
         }
     }
 
-    pub(crate) fn run_watch(&mut self, id: WatchId, effect: Option<WatchEffect>) {
+    pub(super) fn run_watch(&mut self, id: WatchId, effect: Option<WatchEffect>) {
         match effect {
             Some(WatchEffect::AskRemotely(groups)) => {
                 for group in groups {

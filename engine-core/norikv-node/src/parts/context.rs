@@ -6,6 +6,7 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 
 use nori_observe::Meter;
+use nori_raft as raft;
 use norikv_types::{GroupId, Mono, NodeId, WallMs};
 
 use self::metrics::{CallKind, NodeMetrics};
@@ -125,9 +126,31 @@ impl Context {
             },
         );
     }
+
+    pub(crate) fn pop_output(&mut self) -> Option<Output> {
+        let output = self.outbox.pop_front();
+        if output.is_none() && self.outbox.capacity() > OUTBOX_KEPT {
+            self.outbox.shrink_to(OUTBOX_KEPT);
+        }
+        output
+    }
+
+    /// Sends a Raft message. Log entries are bulk; heartbeats, votes and commits must not wait
+    /// behind them.
+    pub(crate) fn send_raft(&mut self, to: NodeId, group: GroupId, message: raft::Message) {
+        let lane = match &message.body {
+            raft::Body::Append(append) if !append.entries.is_empty() => Lane::Append,
+            _ => Lane::Control,
+        };
+        self.frames.push(to, lane, &Item::Raft { group, message });
+    }
 }
 
 /// All groups that `router` can have. The map's group is last.
 pub(crate) fn all_groups(router: &dyn Router) -> impl Iterator<Item = GroupId> + use<> {
     (0..router.groups()).map(GroupId).chain([GroupId::MAP])
 }
+
+/// The capacity that the output queue retains. A start or failover of many groups briefly needs
+/// more.
+const OUTBOX_KEPT: usize = 128;

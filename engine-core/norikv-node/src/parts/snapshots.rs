@@ -31,7 +31,6 @@ use alloc::collections::BTreeMap;
 use norikv_types::{GroupId, Mono, NodeId};
 
 use self::inbound::Inbound;
-pub(crate) use self::installing::Installed;
 use self::offers::{EndedOffer, Offer};
 use self::outbound::Outbound;
 use self::queue::TransferQueue;

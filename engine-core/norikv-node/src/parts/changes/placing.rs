@@ -66,7 +66,7 @@ impl Changes {
     }
 
     /// The next step that moves a group led here to its nodes in the map.
-    pub(crate) fn next_placement(
+    pub(super) fn next_placement(
         &self,
         cx: &Context,
         liveness: &Liveness,

@@ -150,7 +150,7 @@ impl NodeMetrics {
         }
     }
 
-    pub(crate) fn observe(&mut self, event: &Event) {
+    pub(super) fn observe(&mut self, event: &Event) {
         match event {
             Event::Raft { group, event } => match event {
                 raft::Event::CommitAdvanced { commit_index } => {

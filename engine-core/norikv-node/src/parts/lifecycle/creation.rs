@@ -51,7 +51,7 @@ impl Lifecycle {
 
     /// Persists the term of the inviting leader. The new replica must not follow an earlier leader,
     /// which may rely on the votes and acknowledgements of the previous replica.
-    pub(crate) fn persist_invitation_term(
+    pub(super) fn persist_invitation_term(
         &mut self,
         cx: &mut Context,
         id: GroupId,

@@ -149,14 +149,14 @@ impl LocalReplica {
     }
 
     /// Bytes of the entries that it accepted as the leader and has not applied yet.
-    pub(crate) fn unapplied_bytes(&self) -> u64 {
+    pub(super) fn unapplied_bytes(&self) -> u64 {
         let led_since = self.bookkeeping.as_ref().map(|own| own.led_since);
         let from = self.applied.index.max(led_since.unwrap_or_default());
         self.retention.bytes_after(from)
     }
 
     /// Raises the group's replicated time to the restored `time`.
-    pub(crate) fn restore_time(&mut self, time: WallMs, now: Mono) {
+    pub(super) fn restore_time(&mut self, time: WallMs, now: Mono) {
         self.time.note(time, now);
         self.time_history.note(time, now);
     }
@@ -177,7 +177,7 @@ impl LocalReplica {
     }
 
     /// Removes and returns the reads whose index is applied, in the order of their indexes.
-    pub(crate) fn take_ready_reads(&mut self) -> Vec<PendingId> {
+    pub(super) fn take_ready_reads(&mut self) -> Vec<PendingId> {
         let next = (self.applied.index.next(), PendingId(0));
         let rest = match self.reads.last() {
             Some(last) if *last >= next => self.reads.split_off(&next),
@@ -191,7 +191,7 @@ impl LocalReplica {
     }
 
     /// Removes and returns the proposals at or below `index`.
-    pub(crate) fn take_proposals(
+    pub(super) fn take_proposals(
         &mut self,
         index: LogIndex,
     ) -> BTreeMap<(LogIndex, Term), PendingId> {
@@ -250,7 +250,7 @@ impl LocalReplica {
 }
 
 /// The Raft state that all replicas of a node share. `founders` are the members of most groups.
-pub(crate) fn common_of(config: &NodeConfig, founders: &[NodeId]) -> Arc<raft::Common> {
+pub(super) fn common_of(config: &NodeConfig, founders: &[NodeId]) -> Arc<raft::Common> {
     let founders = founders.iter().copied().chain(
         // If the plan has no groups, any configuration is valid.
         founders.is_empty().then_some(config.id),

@@ -72,7 +72,7 @@ impl LocalReplicas {
     }
 
     /// Updates the group's share of the node's unflushed bytes.
-    pub(crate) fn count_unflushed(&mut self, id: GroupId) {
+    pub(super) fn count_unflushed(&mut self, id: GroupId) {
         let Some(replica) = self.get_mut(id) else {
             return;
         };
@@ -82,7 +82,7 @@ impl LocalReplicas {
     }
 
     /// Requests a flush if the unflushed log exceeds its limit.
-    pub(crate) fn ask_for_flush(&mut self, cx: &mut Context) {
+    pub(super) fn ask_for_flush(&mut self, cx: &mut Context) {
         if self.flush_asked {
             return;
         }

@@ -84,17 +84,17 @@ impl Retention {
     }
 
     /// The storage holds everything up to `index` durably.
-    pub(crate) fn flush(&mut self, index: LogIndex) {
+    pub(super) fn flush(&mut self, index: LogIndex) {
         self.flushed = self.flushed.max(index);
     }
 
     /// Bytes of entries that are not flushed.
-    pub(crate) fn unflushed_bytes(&self) -> u64 {
+    pub(super) fn unflushed_bytes(&self) -> u64 {
         self.bytes_after(self.flushed)
     }
 
     /// Bytes of entries after `index`.
-    pub(crate) fn bytes_after(&self, index: LogIndex) -> u64 {
+    pub(super) fn bytes_after(&self, index: LogIndex) -> u64 {
         let last = self.ends.back().copied().unwrap_or(self.base);
         last.saturating_sub(self.end_of(index))
     }
@@ -107,7 +107,7 @@ impl Retention {
     /// The index up to which the log may be released now, if it is higher than before. The log
     /// keeps at most `keep_bytes` and `keep_entries` of the applied and flushed entries, but all
     /// entries above `hold`.
-    pub(crate) fn releasable(
+    pub(super) fn releasable(
         &self,
         applied: LogIndex,
         keep_bytes: u64,

@@ -10,10 +10,10 @@ use alloc::vec::Vec;
 use norikv_types::{Applied, GroupId, LogIndex, Mono, NodeId, Version};
 
 use super::NewRequest;
-use crate::RequestId;
 use crate::parts::context::metrics::CallKind;
 use crate::parts::ids::{MapTaskId, PendingId, ScanId, WatchId};
 use crate::wire::Work;
+use crate::{ReadToken, RequestId};
 
 /// One piece of work for one group.
 #[derive(Debug)]
@@ -62,7 +62,7 @@ impl PendingRequest {
     }
 
     /// The present age of the write's idempotency key, in milliseconds, if the client supplied it.
-    pub(crate) fn key_age_ms(&self, now: Mono) -> Option<u64> {
+    pub(super) fn key_age_ms(&self, now: Mono) -> Option<u64> {
         let waited = now.since(self.started).as_nanos().div_ceil(1_000_000);
         let waited = u64::try_from(waited).unwrap_or(u64::MAX);
         Some(self.key_age_ms?.saturating_add(waited))
@@ -81,7 +81,7 @@ impl PendingRequest {
     }
 
     /// Whether a second attempt has no further effect.
-    pub(crate) const fn is_repeatable(&self) -> bool {
+    pub(super) const fn is_repeatable(&self) -> bool {
         !matches!(
             self.work,
             Work::Write {
@@ -188,7 +188,7 @@ impl PendingRequests {
     }
 
     /// Sets the stage of a request and updates the indexes by stage.
-    pub(crate) fn set_stage(&mut self, id: PendingId, stage: Stage) {
+    pub(super) fn set_stage(&mut self, id: PendingId, stage: Stage) {
         let Some(pending) = self.by_id.get_mut(&id) else {
             return;
         };
@@ -237,7 +237,7 @@ impl PendingRequests {
         token
     }
 
-    pub(crate) fn by_token(&self, token: u64) -> Option<PendingId> {
+    pub(super) fn by_token(&self, token: u64) -> Option<PendingId> {
         self.tokens.get(&token).copied()
     }
 
@@ -250,7 +250,7 @@ impl PendingRequests {
     }
 
     /// Schedules a check of the request at `at`.
-    pub(crate) fn set_timer(&mut self, at: Mono, id: PendingId) {
+    pub(super) fn set_timer(&mut self, at: Mono, id: PendingId) {
         self.timers.insert((at, id));
     }
 
@@ -287,7 +287,7 @@ impl PendingRequests {
     }
 
     /// Sets the text that describes a change's progress.
-    pub(crate) fn set_progress(&mut self, id: PendingId, progress: String) {
+    pub(super) fn set_progress(&mut self, id: PendingId, progress: String) {
         self.progress.insert(id, progress);
     }
 
@@ -327,16 +327,14 @@ impl PendingRequests {
             .collect()
     }
 
-    /// Lookups under way in a group.
-    pub(crate) fn reading(&self, group: GroupId) -> impl Iterator<Item = PendingId> {
-        let reads = move |pending: &PendingRequest| {
+    /// The tokens of the lookups under way in a group.
+    pub(crate) fn reading(&self, group: GroupId) -> BTreeSet<ReadToken> {
+        let is_lookup = |pending: &PendingRequest| {
             let watches = matches!(pending.work, Work::Watch { .. });
             pending.group == group && pending.stage == Stage::Reading && !watches
         };
-        self.by_id
-            .iter()
-            .filter(move |(_, pending)| reads(pending))
-            .map(|(id, _)| *id)
+        let lookups = self.by_id.iter().filter(|(_, pending)| is_lookup(pending));
+        lookups.map(|(id, _)| ReadToken(id.0)).collect()
     }
 
     /// Requests of a group that were forwarded to a node other than `leader`, and may be sent to

@@ -114,7 +114,7 @@ impl Inbound {
         self.export.map(|(_, at)| at).unwrap_or_default()
     }
 
-    pub(crate) fn meta(&self) -> raft::SnapshotMeta {
+    pub(super) fn meta(&self) -> raft::SnapshotMeta {
         raft::SnapshotMeta {
             index: self.at().index,
             term: self.at().term,
@@ -220,7 +220,7 @@ impl Snapshots {
     }
 
     /// Asks a reconnected peer again for the missing chunks.
-    pub(crate) fn fetch_again(&mut self, cx: &mut Context, peer: NodeId) {
+    pub(super) fn fetch_again(&mut self, cx: &mut Context, peer: NodeId) {
         let from_it: Vec<GroupId> = (self.inbound.iter())
             .filter(|(group, inbound)| {
                 inbound.source == peer
@@ -307,7 +307,7 @@ impl Snapshots {
         self.offer_to_raft(cx, replicas, group);
     }
 
-    pub(crate) fn report_progress(&self, cx: &mut Context, group: GroupId, state: SnapshotState) {
+    pub(super) fn report_progress(&self, cx: &mut Context, group: GroupId, state: SnapshotState) {
         if let Some(inbound) = self.inbound.get(&group) {
             let item = Item::Progress(SnapshotProgress {
                 group,
@@ -337,7 +337,7 @@ impl Snapshots {
         }
     }
 
-    pub(crate) fn tick_inbound(&mut self, cx: &mut Context) {
+    pub(super) fn tick_inbound(&mut self, cx: &mut Context) {
         let options = cx.config.snapshot.clone();
         let due: Vec<GroupId> = (self.inbound.iter())
             .filter(|(group, inbound)| {
@@ -374,7 +374,7 @@ impl Snapshots {
         self.drop_inbound(cx, group);
     }
 
-    pub(crate) fn drop_inbound(&mut self, cx: &mut Context, group: GroupId) {
+    pub(super) fn drop_inbound(&mut self, cx: &mut Context, group: GroupId) {
         if let Some(inbound) = self.inbound.remove(&group) {
             let session = inbound.session;
             cx.outbox.push_back(Output::Abandon { session });
@@ -383,7 +383,7 @@ impl Snapshots {
         }
     }
 
-    pub(crate) fn inbound_of(&mut self, session: SessionId) -> Option<(GroupId, &mut Inbound)> {
+    pub(super) fn inbound_of(&mut self, session: SessionId) -> Option<(GroupId, &mut Inbound)> {
         let mut all = self.inbound.iter_mut();
         let (group, inbound) = all.find(|(_, inbound)| inbound.session == session)?;
         Some((*group, inbound))

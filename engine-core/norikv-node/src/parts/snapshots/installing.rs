@@ -23,7 +23,7 @@ pub(crate) struct Installed {
 
 impl Snapshots {
     /// Offers Raft a complete snapshot, in the name of a leader whose term Raft accepts.
-    pub(crate) fn offer_to_raft(
+    pub(super) fn offer_to_raft(
         &mut self,
         cx: &mut Context,
         replicas: &mut LocalReplicas,
@@ -98,7 +98,7 @@ impl Snapshots {
     }
 
     /// Drops a removed replica's snapshot unless it is being installed. Returns whether it is.
-    pub(crate) fn abandon_inbound(&mut self, cx: &mut Context, group: GroupId) -> bool {
+    pub(super) fn abandon_inbound(&mut self, cx: &mut Context, group: GroupId) -> bool {
         let inbound = self.inbound.get(&group);
         if inbound.is_some_and(|inbound| inbound.phase == Phase::Installing) {
             return true;

@@ -263,7 +263,7 @@ impl Snapshots {
         replicas.input(cx, group, input);
     }
 
-    pub(crate) fn tick_offers(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
+    pub(super) fn tick_offers(&mut self, cx: &mut Context, replicas: &mut LocalReplicas) {
         let options = cx.config.snapshot.clone();
         let due: Vec<_> = (self.offers.iter())
             .filter(|(_, offer)| offer.deadline(&options) <= cx.now)
@@ -284,7 +284,7 @@ impl Snapshots {
         self.ended_offers.retain(|_, ended| ended.until > cx.now);
     }
 
-    pub(crate) fn peer_lost_for_offers(
+    pub(super) fn peer_lost_for_offers(
         &mut self,
         cx: &mut Context,
         replicas: &mut LocalReplicas,

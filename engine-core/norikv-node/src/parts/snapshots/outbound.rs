@@ -262,7 +262,7 @@ impl Snapshots {
     }
 
     /// Reads the next chunk of each transfer that has room for it, as far as the rate limit allows.
-    pub(crate) fn read_chunks(&mut self, cx: &mut Context) {
+    fn read_chunks(&mut self, cx: &mut Context) {
         let options = &cx.config.snapshot;
         while let Some(session) = self.rate_limiter.turn(cx.now) {
             let is_streaming = self.queue_out.is_streaming(session);
@@ -304,7 +304,7 @@ impl Snapshots {
         self.send_chunks(cx, session);
     }
 
-    pub(crate) fn tick_outbound(&mut self, cx: &mut Context) {
+    pub(super) fn tick_outbound(&mut self, cx: &mut Context) {
         let options = cx.config.snapshot.clone();
         for session in self.exports_of(|_| true) {
             let is_streaming = self.queue_out.is_streaming(session);
@@ -325,7 +325,7 @@ impl Snapshots {
     }
 
     /// Pauses the transfers to an unreachable peer until it asks again.
-    pub(crate) fn park_outbound(&mut self, cx: &mut Context, peer: NodeId) {
+    pub(super) fn park_outbound(&mut self, cx: &mut Context, peer: NodeId) {
         for session in self.exports_of(|outbound| outbound.to == peer) {
             self.queue_out.leave(session);
         }
@@ -333,7 +333,7 @@ impl Snapshots {
     }
 
     /// Fails all exports of a group whose local replica is removed.
-    pub(crate) fn abandon_exports(&mut self, cx: &mut Context, group: GroupId) {
+    pub(super) fn abandon_exports(&mut self, cx: &mut Context, group: GroupId) {
         for session in self.exports_of(|outbound| outbound.group == group) {
             self.fail_export(cx, session);
         }

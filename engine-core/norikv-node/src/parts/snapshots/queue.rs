@@ -13,7 +13,7 @@ pub(crate) struct TransferQueue<K> {
 
 impl<K: Copy + Ord> TransferQueue<K> {
     /// Queues a transfer, unless it is queued or streaming already.
-    pub(crate) fn enter(&mut self, key: K) {
+    pub(super) fn enter(&mut self, key: K) {
         if !self.streaming.contains(&key) && !self.waiting.contains(&key) {
             self.waiting.push_back(key);
         }
@@ -27,7 +27,7 @@ impl<K: Copy + Ord> TransferQueue<K> {
     }
 
     /// Starts the next waiting transfer if fewer than `max` are streaming.
-    pub(crate) fn admit(&mut self, max: u32) -> Option<K> {
+    pub(super) fn admit(&mut self, max: u32) -> Option<K> {
         if self.streaming.len() >= usize::try_from(max.max(1)).unwrap_or(usize::MAX) {
             return None;
         }
@@ -36,12 +36,12 @@ impl<K: Copy + Ord> TransferQueue<K> {
         Some(key)
     }
 
-    pub(crate) fn is_streaming(&self, key: K) -> bool {
+    pub(super) fn is_streaming(&self, key: K) -> bool {
         self.streaming.contains(&key)
     }
 
     /// Whether a transfer is waiting.
-    pub(crate) fn has_waiting(&self) -> bool {
+    pub(super) fn has_waiting(&self) -> bool {
         !self.waiting.is_empty()
     }
 }

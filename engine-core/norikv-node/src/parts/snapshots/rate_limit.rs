@@ -20,7 +20,7 @@ pub(crate) struct RateLimiter {
 
 impl RateLimiter {
     /// Queues a transfer for its next chunk, unless it is queued already.
-    pub(crate) fn enter(&mut self, session: SessionId) {
+    pub(super) fn enter(&mut self, session: SessionId) {
         if !self.waiting.contains(&session) {
             self.waiting.push_back(session);
         }

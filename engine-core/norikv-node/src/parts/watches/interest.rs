@@ -41,7 +41,7 @@ impl Interest {
     }
 
     /// The watches that may match a key in the entries applied to a group.
-    pub(crate) fn in_entries(&self, group: GroupId, entries: &[Entry]) -> BTreeSet<WatchId> {
+    pub(super) fn in_entries(&self, group: GroupId, entries: &[Entry]) -> BTreeSet<WatchId> {
         let mut found = BTreeSet::new();
         for prefixes in [None, Some(group)].iter().filter_map(|own| self.0.get(own)) {
             for entry in entries {

@@ -1,4 +1,4 @@
-//! Tracks which peers are reachable, by SWIM and by the state of their connections.
+//! Handles the peers' connections, frames and gossip.
 
 use bytes::Bytes;
 use norikv_types::{ErrorKind, NodeId, Term, Version};
@@ -10,7 +10,7 @@ use crate::wire::{FrameReader, Item, Reply, Request};
 use crate::{Event, Failure, FrameRefusal, Member, MemberState};
 
 impl Node {
-    pub(crate) fn drain_membership(&mut self) {
+    pub(super) fn drain_membership(&mut self) {
         while let Some(member) = self.liveness.poll_change(&mut self.cx, &self.founding) {
             self.member_changed(member);
         }
@@ -31,13 +31,13 @@ impl Node {
         self.cx.metrics.members(&members);
     }
 
-    pub(crate) fn peer_up(&mut self, peer: NodeId, introduction: Option<&Bytes>) {
+    pub(super) fn peer_up(&mut self, peer: NodeId, introduction: Option<&Bytes>) {
+        let (cx, version) = (&mut self.cx, self.map.version());
         if !self
             .founding
-            .handle_introduction(&mut self.cx, self.map.version(), peer, introduction)
+            .handle_introduction(cx, version, peer, introduction)
         {
-            self.liveness.disconnect(peer);
-            return;
+            return self.liveness.disconnect(peer);
         }
         if self.liveness.connect(peer) {
             self.resume_all_parked();
@@ -47,38 +47,35 @@ impl Node {
     }
 
     /// The connection is lost: requests that were forwarded to that node may never be answered.
-    pub(crate) fn peer_down(&mut self, peer: NodeId) {
+    pub(super) fn peer_down(&mut self, peer: NodeId) {
         self.liveness.disconnect(peer);
         self.map.peer_down(peer);
         self.liveness
             .mark_unreachable(&mut self.cx, &mut self.replicas, peer);
         let why = "the connection to the node that carried out the write was lost";
-        self.advance_all(
-            self.requests.table().forwarded_to(peer),
-            &Action::RetryIfSafe(why),
-        );
+        self.retry_if_safe(self.requests.table().forwarded_to(peer), why);
         self.snapshots
             .peer_down(&mut self.cx, &mut self.replicas, peer);
     }
 
-    pub(crate) fn resume_all_parked(&mut self) {
+    pub(super) fn resume_all_parked(&mut self) {
         for group in self.cx.all_groups() {
             self.resume_parked(group);
         }
     }
 
-    pub(crate) fn handle_frame(&mut self, from: NodeId, bytes: &[u8]) {
+    pub(super) fn handle_frame(&mut self, from: NodeId, bytes: &[u8]) {
         if !self.founding.accepts(from) {
             if !self.founding.refuses(from) {
                 self.refuse_frame(from, FrameRefusal::Stranger);
             }
             return;
         }
-        let mut reader =
-            match FrameReader::open(bytes, self.cx.config.cluster, from, self.cx.config.id) {
-                Ok(reader) => reader,
-                Err(reason) => return self.refuse_frame(from, reason),
-            };
+        let config = &self.cx.config;
+        let mut reader = match FrameReader::open(bytes, config.cluster, from, config.id) {
+            Ok(reader) => reader,
+            Err(reason) => return self.refuse_frame(from, reason),
+        };
         // Accept only `MapRevision` from a removed node: the answer tells it of its removal.
         let removed = self.map.get().is_some_and(|map| map.was_removed(from));
         loop {
@@ -96,72 +93,59 @@ impl Node {
     }
 
     fn handle_item(&mut self, from: NodeId, item: Item) {
-        if self.cx.is_undecided() {
-            return self.founding.handle_item_while_undecided(
-                &mut self.cx,
-                self.map.version(),
-                from,
-                item,
-            );
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
+        let version = self.map.version();
+        if cx.is_undecided() {
+            return self
+                .founding
+                .handle_item_while_undecided(cx, version, from, item);
         }
         match item {
             Item::Raft { group, message } => self.handle_raft_message(from, group, message),
             Item::Request(request) => self.handle_request(from, request),
             Item::Reply(reply) => self.handle_reply(from, reply),
-            Item::Chunk(chunk) => self.snapshots.handle_chunk(&mut self.cx, from, chunk),
+            Item::Chunk(chunk) => self.snapshots.handle_chunk(cx, from, chunk),
             Item::Fetch(fetch) => {
-                self.snapshots
-                    .handle_fetch(&mut self.cx, &self.replicas, from, &fetch);
+                self.snapshots.handle_fetch(cx, replicas, from, &fetch);
             }
             Item::Alive { boot } => {
-                self.liveness
-                    .handle_alive(&mut self.cx, &mut self.replicas, from, boot);
+                self.liveness.handle_alive(cx, replicas, from, boot);
             }
-            Item::NoReplica { group, boot } => self.lifecycle.handle_no_replica(
-                &mut self.cx,
-                &mut self.replicas,
-                from,
-                group,
-                boot,
-            ),
+            Item::NoReplica { group, boot } => self
+                .lifecycle
+                .handle_no_replica(cx, replicas, from, group, boot),
             Item::Join { group, index, boot } => {
                 let term = Term(0);
                 self.handle_invitation(group, Version { term, index }, boot);
             }
             Item::Invite { group, at, boot } => self.handle_invitation(group, at, boot),
             Item::NotMember { group, index } => {
-                if lifecycle::is_removed_at(&self.cx, &self.replicas, group, index) {
+                if lifecycle::is_removed_at(cx, replicas, group, index) {
                     self.remove_replica(group);
                 }
             }
             Item::Offer(offer) => {
-                self.snapshots
-                    .handle_offer(&mut self.cx, &mut self.replicas, from, offer);
+                self.snapshots.handle_offer(cx, replicas, from, offer);
             }
-            Item::NoExport(refusal) => self.snapshots.handle_no_export(&mut self.cx, from, refusal),
+            Item::NoExport(refusal) => self.snapshots.handle_no_export(cx, from, refusal),
             Item::Progress(progress) => {
-                self.snapshots
-                    .handle_progress(&mut self.cx, &mut self.replicas, from, progress);
+                self.snapshots.handle_progress(cx, replicas, from, progress);
             }
             Item::MemberQuery { group } => {
-                lifecycle::answer_member_query(&mut self.cx, &self.replicas, from, group);
+                lifecycle::answer_member_query(cx, replicas, from, group);
             }
-            Item::Introduction { bytes, asks } => self.founding.handle_reintroduction(
-                &mut self.cx,
-                self.map.version(),
-                from,
-                &bytes,
-                asks,
-            ),
+            Item::Introduction { bytes, asks } => self
+                .founding
+                .handle_reintroduction(cx, version, from, &bytes, asks),
             Item::MapRevision { revision } => {
-                self.map.handle_revision(&mut self.cx, from, revision);
+                self.map.handle_revision(cx, from, revision);
             }
             Item::Map { bytes } => self.handle_map(from, &bytes),
         }
     }
 
     /// Refuses requests at a halted node, so that the sender asks another one.
-    pub(crate) fn refuse_requests(&mut self, from: NodeId, bytes: &[u8]) {
+    pub(super) fn refuse_requests(&mut self, from: NodeId, bytes: &[u8]) {
         let config = &self.cx.config;
         let Ok(mut reader) = FrameReader::open(bytes, config.cluster, from, config.id) else {
             return;
@@ -184,10 +168,8 @@ impl Node {
         let admitted = if self.cx.has_group(request.group) {
             self.check_load()
         } else {
-            Err(Failure::refused(
-                ErrorKind::Internal,
-                "the group does not exist here",
-            ))
+            let message = "the group does not exist here";
+            Err(Failure::refused(ErrorKind::Internal, message))
         };
         if let Err(failure) = admitted {
             let leader = self.replicas.leader_of(request.group);

@@ -1,6 +1,6 @@
-//! Inputs and outputs of the groups' Rafts, and the results of applied entries.
+//! Passes the Rafts' outputs and the storage's results to the parts, and removes replicas.
 
-use nori_raft::{self as raft, Body};
+use nori_raft as raft;
 use norikv_types::{GroupId, NodeId, Version, WallMs};
 
 use super::Node;
@@ -9,13 +9,12 @@ use crate::parts::lifecycle::Completed;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
 use crate::parts::requests::Action;
-use crate::parts::snapshots::Installed;
 use crate::parts::{changes, lifecycle};
 use crate::wire::Item;
-use crate::{Decided, Event, Lane, Output, PortError, ReadToken, SessionId};
+use crate::{Decided, Event, Lane, Output, PortError, SessionId};
 
 impl Node {
-    pub(crate) fn drain_raft(&mut self, group: GroupId) {
+    pub(super) fn drain_raft(&mut self, group: GroupId) {
         while let Some(output) = self.replicas.poll_output(group) {
             self.raft_output(group, output);
         }
@@ -25,26 +24,22 @@ impl Node {
         }
     }
 
-    fn raft_output(&mut self, id: GroupId, output: raft::Output) {
+    fn raft_output(&mut self, group: GroupId, output: raft::Output) {
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
         match output {
-            raft::Output::Persist(persist) => self.replicas.persist(&mut self.cx, id, persist),
-            raft::Output::Send { to, message } => {
-                let lane = lane_of(&message);
-                self.cx
-                    .frames
-                    .push(to, lane, &Item::Raft { group: id, message });
-            }
+            raft::Output::Persist(persist) => replicas.persist(cx, group, persist),
+            raft::Output::Send { to, message } => cx.send_raft(to, group, message),
             raft::Output::Apply { entries } => {
-                self.watches.begin_apply(id, &entries);
-                self.replicas.apply(&mut self.cx, id, entries);
+                self.watches.begin_apply(group, &entries);
+                replicas.apply(cx, group, entries);
             }
             raft::Output::FetchEntries {
                 reader,
                 from,
                 up_to,
                 bytes_max,
-            } => self.cx.outbox.push_back(Output::FetchEntries {
-                group: id,
+            } => cx.outbox.push_back(Output::FetchEntries {
+                group,
                 reader,
                 from,
                 up_to,
@@ -52,7 +47,7 @@ impl Node {
             }),
             raft::Output::Appended { proposal, version } => {
                 self.requests
-                    .handle_appended(&mut self.replicas, PendingId(proposal.0), version);
+                    .handle_appended(replicas, PendingId(proposal.0), version);
             }
             raft::Output::Dropped {
                 proposal, reason, ..
@@ -62,14 +57,12 @@ impl Node {
                 self.advance(PendingId(proposal.0), Action::Change);
             }
             raft::Output::ReadReady { read, index } => {
-                if !self.lifecycle.leadership_confirmed(
-                    &mut self.cx,
-                    &self.replicas,
-                    &self.founding,
-                    read,
-                ) {
+                if !self
+                    .lifecycle
+                    .leadership_confirmed(cx, replicas, &self.founding, read)
+                {
                     let request = PendingId(read.0);
-                    let action = self.requests.read_ready(&mut self.replicas, request, index);
+                    let action = self.requests.read_ready(replicas, request, index);
                     self.advance(request, action);
                 }
             }
@@ -80,19 +73,18 @@ impl Node {
             }
             raft::Output::ExportSnapshot { to } => {
                 self.snapshots
-                    .offer(&mut self.cx, &self.replicas, &self.liveness, id, to);
+                    .offer(cx, replicas, &self.liveness, group, to);
             }
             raft::Output::InstallSnapshot { snapshot } => {
-                self.snapshots
-                    .install(&mut self.cx, &self.replicas, id, snapshot);
+                self.snapshots.install(cx, replicas, group, snapshot);
             }
-            raft::Output::Event(event) => self.raft_event(id, event),
+            raft::Output::Event(event) => self.raft_event(group, event),
         }
     }
 
-    fn raft_event(&mut self, id: GroupId, event: raft::Event) {
-        self.cx.emit_event(Event::Raft { group: id, event });
-        let Some(replica) = self.replicas.get_mut(id) else {
+    fn raft_event(&mut self, group: GroupId, event: raft::Event) {
+        self.cx.emit_event(Event::Raft { group, event });
+        let Some(replica) = self.replicas.get_mut(group) else {
             return;
         };
         let led = replica.leads();
@@ -100,25 +92,22 @@ impl Node {
         match event {
             raft::Event::RoleChanged { role, .. } => {
                 if led && role != raft::Role::Leader {
-                    self.snapshots.abandon_offers(id);
+                    self.snapshots.abandon_offers(group);
                 }
-                self.resume_parked(id);
-                self.promote_learners(id);
+                self.resume_parked(group);
+                self.promote_learners(group);
                 if self.changes.is_leaving() {
-                    self.place(id);
+                    self.place(group);
                 }
             }
             raft::Event::LeaderChanged { leader, .. } => {
-                self.requests.leader_changed(&self.cx, id, leader);
+                self.requests.leader_changed(&self.cx, group, leader);
                 if let Some(leader) = leader {
-                    self.resume_parked(id);
-                    let misdirected = self.requests.table().forwarded_elsewhere(id, leader);
-                    self.advance_all(
-                        misdirected,
-                        &Action::RetryIfSafe("the leader that had it leads no more"),
-                    );
+                    self.resume_parked(group);
+                    let misdirected = self.requests.table().forwarded_elsewhere(group, leader);
+                    self.retry_if_safe(misdirected, "the leader that had it leads no more");
                     // Transfers may be done now; other changes continue at the new leader.
-                    self.advance_all(self.requests.table().changing(id), &Action::Change);
+                    self.advance_all(self.requests.table().changing(group), &Action::Change);
                 } else {
                     self.lifecycle.schedule_member_queries(&self.cx);
                 }
@@ -126,89 +115,83 @@ impl Node {
             raft::Event::PeerStateChanged {
                 peer,
                 state: raft::PeerState::Replicate,
-            } => self.snapshots.caught_up(&self.replicas, id, peer),
+            } => self.snapshots.caught_up(&self.replicas, group, peer),
             raft::Event::RepairStalled => {
-                let hold = self.snapshots.oldest_needed(id, self.cx.now);
-                self.replicas.release_unrepaired(&mut self.cx, id, hold);
+                let hold = self.snapshots.oldest_needed(group, self.cx.now);
+                self.replicas.release_unrepaired(&mut self.cx, group, hold);
             }
             _ => {}
         }
     }
 
-    pub(crate) fn handle_applied(&mut self, id: GroupId, results: &[Decided]) {
-        let entries = self.watches.end_apply(id);
+    pub(super) fn handle_applied(&mut self, group: GroupId, results: &[Decided]) {
+        let entries = self.watches.end_apply(group);
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
         if self
             .lifecycle
-            .note_completed(&mut self.cx, &mut self.replicas, id, Completed::Apply)
+            .note_completed(cx, replicas, group, Completed::Apply)
         {
             return;
         }
-        let Some(batch) = self.replicas.handle_applied(&mut self.cx, id, results) else {
+        let Some(batch) = replicas.handle_applied(cx, group, results) else {
             return;
         };
         for ((index, term), request) in batch.proposals {
             self.advance(request, Action::after_apply(index, term, results));
         }
         self.advance_all(batch.reads, &Action::Read);
-        self.wake_watches(self.watches.interested_in(id, &entries), id);
+        self.wake_watches(self.watches.interested_in(group, &entries), group);
         if batch.is_reconfigured {
-            self.promote_learners(id);
-            self.advance_all(self.requests.table().changing(id), &Action::Change);
+            self.promote_learners(group);
+            self.advance_all(self.requests.table().changing(group), &Action::Change);
         }
         if batch.is_removed {
-            return self.remove_replica(id);
+            return self.remove_replica(group);
         }
-        if id == GroupId::MAP {
+        if group == GroupId::MAP {
             self.map.poll_soon(self.cx.now);
         }
         self.snapshots
-            .install_if_drained(&mut self.cx, &self.replicas, id);
+            .install_if_drained(&mut self.cx, &self.replicas, group);
         self.snapshots
-            .announce_offers(&mut self.cx, &mut self.replicas, id);
-        self.release_log(id);
+            .announce_offers(&mut self.cx, &mut self.replicas, group);
+        self.release_log(group);
     }
 
     /// Releases the entries that neither a follower nor a snapshot transfer needs.
-    pub(crate) fn release_log(&mut self, group: GroupId) {
+    pub(super) fn release_log(&mut self, group: GroupId) {
         let hold = self.snapshots.oldest_needed(group, self.cx.now);
         self.replicas.release(&mut self.cx, group, hold);
     }
 
-    pub(crate) fn handle_installed(
+    pub(super) fn handle_installed(
         &mut self,
         session: SessionId,
         result: Result<Option<raft::Configuration>, PortError>,
         time: WallMs,
     ) {
-        let Some(Installed {
-            group,
-            source,
-            snapshot,
-        }) = self.snapshots.finish_install(session)
-        else {
+        let Some(installed) = self.snapshots.finish_install(session) else {
             return;
         };
+        let (group, snapshot) = (installed.group, installed.snapshot);
         let configuration = match result {
             Ok(configuration) => configuration,
             // Raft waits for this snapshot and cannot request another one.
             Err(error) => return self.halt(error),
         };
-        if self.lifecycle.note_completed(
-            &mut self.cx,
-            &mut self.replicas,
-            group,
-            Completed::Install,
-        ) {
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
+        if self
+            .lifecycle
+            .note_completed(cx, replicas, group, Completed::Install)
+        {
             return;
         }
-        let (own, version) = (self.cx.config.id, snapshot.version());
+        let (own, version) = (cx.config.id, snapshot.version());
         let is_member = configuration.as_ref().map(|members| members.contains(own));
-        let (proposals, reads) = self
-            .replicas
-            .skip_to_snapshot(&self.cx, group, version, time, is_member);
-        self.cx.emit_event(Event::SnapshotInstalled {
+        let (proposals, reads) = replicas.skip_to_snapshot(cx, group, version, time, is_member);
+        cx.emit_event(Event::SnapshotInstalled {
             group,
-            from: source,
+            from: installed.source,
             version,
         });
         self.advance_all(proposals, &Action::OVERTAKEN);
@@ -222,26 +205,18 @@ impl Node {
     }
 
     /// Stops the local replica at once, and starts to erase its data.
-    pub(crate) fn remove_replica(&mut self, group: GroupId) {
+    pub(super) fn remove_replica(&mut self, group: GroupId) {
         let is_installing = self.snapshots.abandon(&mut self.cx, group);
         let Some(replica) = self.replicas.remove(&self.cx, group) else {
             return;
         };
         self.liveness.unwatch_leader(&replica);
-        let reads = self
-            .requests
-            .table()
-            .reading(group)
-            .map(|id| ReadToken(id.0))
-            .collect();
+        let reads = self.requests.table().reading(group);
         self.lifecycle
             .start_draining(&replica, is_installing, reads);
         self.wake_watches(self.watches.ids(), group);
         let waiting = self.requests.table().of_group_here(group);
-        self.advance_all(
-            waiting,
-            &Action::RetryIfSafe("the replica that had it was removed"),
-        );
+        self.retry_if_safe(waiting, "the replica that had it was removed");
         self.cx.emit_event(Event::ReplicaRemoved { group });
         self.lifecycle.erase_if_drained(&mut self.cx, group);
     }
@@ -249,22 +224,19 @@ impl Node {
     /// Starts to create an empty replica on the invitation of a confirmed leader. A replica whose
     /// vote is in doubt is erased first; then the leader hears that there is none, and invites
     /// again.
-    pub(crate) fn handle_invitation(&mut self, group: GroupId, since: Version, boot: u64) {
-        if boot != self.cx.config.boot
-            || !self
-                .lifecycle
-                .awaits_invitation(&self.cx, &self.replicas, group)
-        {
+    pub(super) fn handle_invitation(&mut self, group: GroupId, since: Version, boot: u64) {
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
+        if boot != cx.config.boot || !self.lifecycle.awaits_invitation(cx, replicas, group) {
             return;
         }
-        if self.replicas.contains(group) {
+        if replicas.contains(group) {
             self.remove_replica(group);
         } else {
-            self.lifecycle.create_empty(&mut self.cx, group, since);
+            self.lifecycle.create_empty(cx, group, since);
         }
     }
 
-    pub(crate) fn handle_raft_message(
+    pub(super) fn handle_raft_message(
         &mut self,
         from: NodeId,
         group: GroupId,
@@ -300,13 +272,5 @@ impl Node {
             self.requests.handle_refusal(&mut self.replicas, id, reason)
         };
         self.advance(id, action);
-    }
-}
-
-/// Log entries are bulk; heartbeats, votes and commits must not wait behind them.
-fn lane_of(message: &raft::Message) -> Lane {
-    match &message.body {
-        Body::Append(append) if !append.entries.is_empty() => Lane::Append,
-        _ => Lane::Control,
     }
 }
