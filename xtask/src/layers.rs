@@ -2,7 +2,7 @@
 //!
 //! **Invariant: a crate of this workspace depends only on the crates that the tables below allow.**
 
-mod rooms;
+mod modules;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

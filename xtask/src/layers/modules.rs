@@ -1,6 +1,7 @@
-//! Checks the rooms of the two largest crates. A room is a top-level module with its submodules.
+//! Checks the modules of the three largest crates. A module counts together with its submodules.
 //!
-//! **Invariant: a room uses only the rooms that are listed before it,** so no arrows form a circle.
+//! **Invariant: a module uses only the modules that are listed before it,** so no arrows form a
+//! circle.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,8 +11,8 @@ use xshell::cmd;
 
 use crate::tools;
 
-/// The rooms of each crate, from the bottom up.
-const ROOMS: [(&str, &[&str]); 2] = [
+/// The modules of each crate, from the bottom up.
+const MODULES: [(&str, &[&str]); 2] = [
     (
         "nori-lsm",
         &[
@@ -35,6 +36,35 @@ const ROOMS: [(&str, &[&str]); 2] = [
     ),
 ];
 
+/// The parts of `norikv-node`, from the bottom up.
+const PARTS: [&str; 22] = [
+    "mutants",
+    "ids",
+    "time",
+    "context",
+    "limits",
+    "calls",
+    "replicas",
+    "scrub",
+    "founding",
+    "map",
+    "liveness",
+    "snapshots",
+    "lifecycle",
+    "recovery",
+    "requests",
+    "scans",
+    "watches",
+    "changes",
+    "map_tasks",
+    "planner",
+    "readiness",
+    "report",
+];
+
+/// The size that the node's dispatcher may have. Logic beyond that belongs in a part.
+const DISPATCHER_LINES_MAX: usize = 1_500;
+
 /// The source files of a crate without its tests, by their path below `src`.
 type Sources = BTreeMap<String, String>;
 
@@ -52,22 +82,22 @@ fn read_sources(name: &str) -> Sources {
         .collect()
 }
 
-/// Lists every use of a higher room, and every `impl` of another room's type.
-fn find_violations(sources: &Sources, rooms: &[&str]) -> BTreeSet<String> {
+/// Lists every use of a higher module, and every `impl` of another module's type.
+fn find_violations(sources: &Sources, modules: &[&str]) -> BTreeSet<String> {
     let exported = find_exports(&sources["lib.rs"]);
-    let rank = |room: &str| rooms.iter().position(|listed| *listed == room);
+    let rank = |module: &str| modules.iter().position(|listed| *listed == module);
     let mut violations = BTreeSet::new();
     for (path, text) in sources.iter().filter(|(path, _)| *path != "lib.rs") {
-        let room = room_of(path);
-        if rank(room).is_none() {
-            violations.insert(format!("{path} is in no listed room"));
+        let module = module_of(path);
+        if rank(module).is_none() {
+            violations.insert(format!("{path} is in no listed module"));
         }
         let mut names = Vec::new();
         let depth = path.split('/').count();
         collect_root_names(text.parse().expect("Rust"), depth, &mut names);
         for name in &names {
             let used = exported.get(name).unwrap_or(name);
-            if rank(used) > rank(room) {
+            if rank(used) > rank(module) {
                 violations.insert(format!("{path} uses {used}"));
             }
         }
@@ -76,7 +106,22 @@ fn find_violations(sources: &Sources, rooms: &[&str]) -> BTreeSet<String> {
     violations
 }
 
-fn room_of(path: &str) -> &str {
+/// Like [`find_violations`] for the node's parts, among which the dispatcher is the highest module.
+fn find_violations_of_parts(node: &Sources) -> BTreeSet<String> {
+    let mut parts = Sources::from([("lib.rs".to_owned(), "pub use node::Node;".to_owned())]);
+    for (path, text) in node {
+        if let Some(path) = path.strip_prefix("parts/") {
+            parts.insert(path.to_owned(), text.replace("crate::parts::", "crate::"));
+        }
+    }
+    let mut violations = find_violations(&parts, &[&PARTS[..], &["node"]].concat());
+    let outside = node.iter().filter(|(path, _)| module_of(path) != "node");
+    let extending = outside.filter(|(_, text)| text.contains("impl Node {"));
+    violations.extend(extending.map(|(path, _)| format!("{path} extends Node")));
+    violations
+}
+
+fn module_of(path: &str) -> &str {
     path.split(['/', '.']).next().unwrap_or(path)
 }
 
@@ -84,7 +129,7 @@ fn parse(text: &str) -> Vec<Item> {
     syn::parse_file(text).expect("Rust").items
 }
 
-/// The room of each name that `lib.rs` re-exports.
+/// The module of each name that `lib.rs` re-exports.
 fn find_exports(lib: &str) -> BTreeMap<String, String> {
     fn leaves(tree: &UseTree) -> Vec<String> {
         match tree {
@@ -92,7 +137,7 @@ fn find_exports(lib: &str) -> BTreeMap<String, String> {
             UseTree::Group(group) => group.items.iter().flat_map(leaves).collect(),
             UseTree::Name(name) => vec![name.ident.to_string()],
             UseTree::Rename(name) => vec![name.rename.to_string()],
-            UseTree::Glob(_) => panic!("a glob in lib.rs hides the room of a name"),
+            UseTree::Glob(_) => panic!("a glob in lib.rs hides the module of a name"),
         }
     }
     let mut exported = BTreeMap::new();
@@ -100,8 +145,8 @@ fn find_exports(lib: &str) -> BTreeMap<String, String> {
         if let Item::Use(item) = item
             && let UseTree::Path(path) = &item.tree
         {
-            let with_room = |name| (name, path.ident.to_string());
-            exported.extend(leaves(&path.tree).into_iter().map(with_room));
+            let with_module = |name| (name, path.ident.to_string());
+            exported.extend(leaves(&path.tree).into_iter().map(with_module));
         }
     }
     exported
@@ -141,7 +186,7 @@ fn collect_root_names(tokens: TokenStream, depth: usize, names: &mut Vec<String>
     }
 }
 
-/// Lists the inherent `impl` blocks of types that another room defines. That room could call their
+/// Lists the inherent `impl` blocks of types that another module defines. That module could call their
 /// methods without naming a path, which would hide an arrow.
 fn find_foreign_impls(sources: &Sources) -> Vec<String> {
     let mut defined = BTreeSet::new();
@@ -149,8 +194,8 @@ fn find_foreign_impls(sources: &Sources) -> Vec<String> {
     for (path, text) in sources {
         for item in parse(text) {
             match item {
-                Item::Struct(item) => drop(defined.insert((room_of(path), item.ident))),
-                Item::Enum(item) => drop(defined.insert((room_of(path), item.ident))),
+                Item::Struct(item) => drop(defined.insert((module_of(path), item.ident))),
+                Item::Enum(item) => drop(defined.insert((module_of(path), item.ident))),
                 Item::Impl(item) if item.trait_.is_none() => {
                     if let Type::Path(own) = *item.self_ty {
                         let name = own.path.segments.into_iter().next_back();
@@ -161,22 +206,22 @@ fn find_foreign_impls(sources: &Sources) -> Vec<String> {
             }
         }
     }
-    extended.retain(|(path, name)| !defined.contains(&(room_of(path), name.clone())));
+    extended.retain(|(path, name)| !defined.contains(&(module_of(path), name.clone())));
     let describe = |(path, name)| format!("{path} extends {name}");
     extended.into_iter().map(describe).collect()
 }
 
 #[test]
-fn no_room_uses_a_higher_one() {
-    for (name, rooms) in ROOMS {
-        let violations = find_violations(&read_sources(name), rooms);
+fn no_module_uses_a_higher_one() {
+    for (name, modules) in MODULES {
+        let violations = find_violations(&read_sources(name), modules);
         assert!(violations.is_empty(), "{name}: {violations:#?}");
     }
 }
 
 #[test]
-fn every_way_to_reach_a_higher_room_is_found() {
-    let (name, rooms) = ROOMS[0];
+fn every_way_to_reach_a_higher_module_is_found() {
+    let (name, modules) = MODULES[0];
     let mut sources = read_sources(name);
     for (code, expected) in [
         ("use crate::jobs::queue::Job;", "uses jobs"),
@@ -187,6 +232,36 @@ fn every_way_to_reach_a_higher_room_is_found() {
     ] {
         sources.insert("tree/new.rs".to_owned(), code.to_owned());
         let expected = BTreeSet::from([format!("tree/new.rs {expected}")]);
-        assert_eq!(find_violations(&sources, rooms), expected);
+        assert_eq!(find_violations(&sources, modules), expected);
     }
+}
+
+#[test]
+fn no_part_of_the_node_uses_a_higher_one() {
+    let violations = find_violations_of_parts(&read_sources("norikv-node"));
+    assert!(violations.is_empty(), "{violations:#?}");
+}
+
+#[test]
+fn a_part_that_reaches_upwards_is_found() {
+    let mut sources = read_sources("norikv-node");
+    for (code, expected) in [
+        ("use crate::parts::watches::Watches;", "uses watches"),
+        ("use super::super::planner;", "uses planner"),
+        ("use crate::node::Node;", "uses node"),
+        ("fn f(node: &crate::Node) {}", "uses node"),
+        ("impl Watches {}", "extends Watches"),
+    ] {
+        sources.insert("parts/requests/new.rs".to_owned(), code.to_owned());
+        let expected = BTreeSet::from([format!("requests/new.rs {expected}")]);
+        assert_eq!(find_violations_of_parts(&sources), expected);
+    }
+}
+
+#[test]
+fn the_dispatcher_of_the_node_stays_small() {
+    let mut sources = read_sources("norikv-node");
+    sources.retain(|path, _| module_of(path) == "node");
+    let lines: usize = sources.values().map(|text| text.lines().count()).sum();
+    assert!((1..=DISPATCHER_LINES_MAX).contains(&lines), "{lines} lines");
 }
