@@ -134,9 +134,10 @@ fn main() -> anyhow::Result<ExitCode> {
                 println!("The site has no demo; `cargo xtask web --build-only` builds it.");
             }
             let folder = site::build(&shell, demo)?;
-            match build_only {
-                true => Ok(()),
-                false => site::serve(&folder, port),
+            if build_only {
+                Ok(())
+            } else {
+                site::serve(&folder, port)
             }
         }
         Command::Reference { write, binary } => reference::run(&shell, binary, write),

@@ -154,9 +154,10 @@ fn fuzz(shell: &Shell, body: &str, seconds: u64) -> Result<()> {
     shell.create_dir(&crashes)?;
     let (owner, name) = body.split_once('/').context("a body has a crate")?;
     let committed = format!("engine-core/{owner}/corpus/{name}");
-    let seeds: &[&str] = match shell.path_exists(&committed) {
-        true => &[&committed],
-        false => &[],
+    let seeds: &[&str] = if shell.path_exists(&committed) {
+        &[&committed]
+    } else {
+        &[]
     };
     let seconds = seconds.to_string();
     cmd!(

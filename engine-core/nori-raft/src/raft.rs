@@ -215,9 +215,12 @@ impl Raft {
                 snapshot,
             } => {
                 self.check_peer(from, term)
-                    .and_then(|()| match term < self.term {
-                        true => Ok(()),
-                        false => self.check_snapshot(from, term, snapshot),
+                    .and_then(|()| {
+                        if term < self.term {
+                            Ok(())
+                        } else {
+                            self.check_snapshot(from, term, snapshot)
+                        }
                     })
                     .map_err(|misuse| Self::misuse(from, term, misuse))?;
                 self.snapshot_received(from, term, snapshot);

@@ -77,9 +77,10 @@ impl Repair {
     /// entries before and after it have the same term.
     pub(crate) fn new(restored: &Restored, now: Mono) -> Self {
         let last = restored.last_index();
-        let term_of = |index: LogIndex| match index == restored.snapshot.index {
-            true => Some(restored.snapshot.term),
-            false => {
+        let term_of = |index: LogIndex| {
+            if index == restored.snapshot.index {
+                Some(restored.snapshot.term)
+            } else {
                 let entries = &restored.entries;
                 let at = entries.binary_search_by_key(&index, |entry| entry.index);
                 at.ok()
@@ -340,9 +341,10 @@ impl Damage {
                 from: hole.filled.next(),
                 // If the term is unknown, the entry after the stretch is needed to verify the
                 // stretch's last entry.
-                up_to: match hole.is_term_known {
-                    true => hole.up_to,
-                    false => hole.up_to.next(),
+                up_to: if hole.is_term_known {
+                    hole.up_to
+                } else {
+                    hole.up_to.next()
                 },
             }),
             None => self

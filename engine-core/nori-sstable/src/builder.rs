@@ -64,9 +64,10 @@ impl TableBuilder {
     pub fn new(object: Arc<dyn BlockObject>, uid: u64, options: TableOptions) -> Self {
         Self {
             framer: Framer::new(uid, options.compression),
-            data: match options.hash_index {
-                true => BlockBuilder::with_hash_index(options.restart_interval),
-                false => BlockBuilder::new(options.restart_interval),
+            data: if options.hash_index {
+                BlockBuilder::with_hash_index(options.restart_interval)
+            } else {
+                BlockBuilder::new(options.restart_interval)
             },
             index: IndexBuilder::new(options.index_block_bytes),
             filter: FilterBuilder::new(&options),
@@ -243,12 +244,13 @@ impl TableBuilder {
         if let Some((oldest, newest)) = self.seqnos {
             (self.properties.seqno_min, self.properties.seqno_max) = (oldest, newest);
         }
-        let range_tombstones = match range_tombstones.is_empty() {
-            true => None,
-            false => Some(self.put(
+        let range_tombstones = if range_tombstones.is_empty() {
+            None
+        } else {
+            Some(self.put(
                 BlockKind::RangeTombstones,
                 &codec::encode(&range_tombstones),
-            )?),
+            )?)
         };
         let properties = self.put(BlockKind::Properties, &self.properties.encode())?;
         let size = self.offset() + FOOTER_BYTES as u64;
@@ -281,9 +283,10 @@ impl TableBuilder {
     }
 
     fn close_partition(&mut self) {
-        let filter = match self.options.partition_filters {
-            true => self.filter.finish(),
-            false => None,
+        let filter = if self.options.partition_filters {
+            self.filter.finish()
+        } else {
+            None
         };
         self.filter_is_fresh |= self.options.partition_filters;
         self.index.close(filter);
@@ -336,9 +339,10 @@ impl TableBuilder {
         match (entries, ranges) {
             (Some(entries), Some(ranges)) => {
                 let smallest = entries.smallest.clone().min(ranges.smallest.clone());
-                let wider = match ranges.largest > entries.largest {
-                    true => ranges,
-                    false => entries,
+                let wider = if ranges.largest > entries.largest {
+                    ranges
+                } else {
+                    entries
                 };
                 Bounds { smallest, ..wider }
             }

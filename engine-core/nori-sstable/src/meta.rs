@@ -43,9 +43,10 @@ impl TableMeta {
     /// Whether all of the table lies before `user_key`.
     #[must_use]
     pub fn ends_before(&self, user_key: &[u8]) -> bool {
-        match self.largest_is_exclusive {
-            true => *self.largest <= *user_key,
-            false => *self.largest < *user_key,
+        if self.largest_is_exclusive {
+            *self.largest <= *user_key
+        } else {
+            *self.largest < *user_key
         }
     }
 

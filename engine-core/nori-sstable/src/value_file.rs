@@ -152,9 +152,10 @@ impl ValueFile {
         let index = frame::open(self.meta.uid, handle, BlockKind::ValueIndex, framed);
         let index = decode_index(&index.map_err(corrupt)?).ok_or_else(|| corrupt(Damage::Index))?;
         let end = index.last().map(|last| last.end());
-        match end == Some(Some(self.meta.data_bytes)) && index.len() as u64 == self.meta.values {
-            true => Ok(index),
-            false => Err(corrupt(Damage::Counts)),
+        if end == Some(Some(self.meta.data_bytes)) && index.len() as u64 == self.meta.values {
+            Ok(index)
+        } else {
+            Err(corrupt(Damage::Counts))
         }
     }
 
@@ -197,9 +198,10 @@ impl ValueFile {
         let handle = pointer.handle();
         let is_inside = pointer.uid == self.meta.uid
             && handle.end().is_some_and(|end| end <= self.meta.data_bytes);
-        match is_inside {
-            true => Ok(handle),
-            false => Err(self.corrupt(handle.offset, Damage::Handle)),
+        if is_inside {
+            Ok(handle)
+        } else {
+            Err(self.corrupt(handle.offset, Damage::Handle))
         }
     }
 

@@ -234,9 +234,10 @@ impl Verifier {
             .block
             .restart_key(partition.block.restart_count() - 1)
             .map_err(at_index)?;
-        match last == above {
-            true => Ok(()),
-            false => Err(at_index(Damage::Order)),
+        if last == above {
+            Ok(())
+        } else {
+            Err(at_index(Damage::Order))
         }
     }
 
@@ -314,9 +315,10 @@ impl Verifier {
                 .as_ref()
                 .is_none_or(|(before, t)| key::compare(before, *t, user, trailer).is_lt())
         };
-        match follows(&self.last) && follows(&self.separator) {
-            true => Ok(()),
-            false => Err(Damage::Order),
+        if follows(&self.last) && follows(&self.separator) {
+            Ok(())
+        } else {
+            Err(Damage::Order)
         }
     }
 
@@ -405,16 +407,14 @@ impl Verifier {
             && starts(smallest)
             && (*meta.largest == *largest && meta.largest_is_exclusive == exclusive);
         self.counted.entries = counted.entries;
-        match fits {
-            true => Ok(()),
-            false => Err(Damage::Counts),
-        }
+        if fits { Ok(()) } else { Err(Damage::Counts) }
     }
 
     fn check_offset(&self, at: u64, handle: BlockHandle) -> Result<(), Error> {
-        match handle.offset == at {
-            true => Ok(()),
-            false => Err(self.table.corrupt(at, Damage::Gap)),
+        if handle.offset == at {
+            Ok(())
+        } else {
+            Err(self.table.corrupt(at, Damage::Gap))
         }
     }
 

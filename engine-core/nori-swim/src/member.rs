@@ -108,11 +108,12 @@ impl Member {
 
 /// Refuses metadata that is too long for a packet.
 pub(crate) fn check_metadata(metadata: &Bytes) -> Result<(), Error> {
-    match metadata.len() <= usize::from(METADATA_BYTES_MAX) {
-        true => Ok(()),
-        false => Err(Error::MetadataSize {
+    if metadata.len() <= usize::from(METADATA_BYTES_MAX) {
+        Ok(())
+    } else {
+        Err(Error::MetadataSize {
             got: metadata.len() as u64,
-        }),
+        })
     }
 }
 

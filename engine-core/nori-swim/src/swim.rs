@@ -279,9 +279,10 @@ impl Swim {
 
     /// Refuses a call if this member has left.
     fn check_present(&self) -> Result<(), Error> {
-        match self.has_left() {
-            true => Err(Error::Left),
-            false => Ok(()),
+        if self.has_left() {
+            Err(Error::Left)
+        } else {
+            Ok(())
         }
     }
 

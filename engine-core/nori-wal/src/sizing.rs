@@ -79,9 +79,10 @@ impl Sizing {
     fn bytes_at(&self, lsn: u64) -> u64 {
         let bytes = lsn.saturating_sub(self.opened_at).max(self.floor_bytes);
         // A segment just below the full size would cost as much, and would not be recycled.
-        match self.grows && bytes <= self.full_bytes / 2 {
-            true => bytes,
-            false => self.full_bytes,
+        if self.grows && bytes <= self.full_bytes / 2 {
+            bytes
+        } else {
+            self.full_bytes
         }
     }
 

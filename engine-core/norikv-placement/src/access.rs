@@ -107,9 +107,10 @@ impl Access {
 
     fn check_admin(&self) -> Result<(), Refusal> {
         let lasting = |token: &Token| token.scope == Scope::Admin && token.expires.is_none();
-        match self.mode == AccessMode::Required && !self.tokens.iter().any(lasting) {
-            true => Err(Refusal::NoAdminToken),
-            false => Ok(()),
+        if self.mode == AccessMode::Required && !self.tokens.iter().any(lasting) {
+            Err(Refusal::NoAdminToken)
+        } else {
+            Ok(())
         }
     }
 

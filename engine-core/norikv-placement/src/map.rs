@@ -172,9 +172,10 @@ impl ClusterMap {
             members,
             groups,
         );
-        let bytes = match *access == Access::default() {
-            true => postcard::to_extend(&first, alloc::vec![FORMAT]),
-            false => postcard::to_extend(&(first, access), alloc::vec![FORMAT]),
+        let bytes = if *access == Access::default() {
+            postcard::to_extend(&first, alloc::vec![FORMAT])
+        } else {
+            postcard::to_extend(&(first, access), alloc::vec![FORMAT])
         };
         match bytes {
             Ok(bytes) => bytes,

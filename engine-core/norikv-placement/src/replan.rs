@@ -122,9 +122,10 @@ impl Planner {
     /// How many replicas a group should have. A pinned group keeps the number that the operator
     /// gave it.
     fn wanted(&self, plan: &GroupPlan) -> usize {
-        match plan.pinned {
-            true => plan.replicas.len(),
-            false => self.replication,
+        if plan.pinned {
+            plan.replicas.len()
+        } else {
+            self.replication
         }
     }
 }

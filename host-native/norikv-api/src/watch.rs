@@ -82,12 +82,13 @@ impl EventBody {
     /// # Errors
     /// Returns an error message if a field is missing or malformed.
     pub fn into_event(self, stored: bool) -> Result<WatchEvent, String> {
-        let change = match stored {
-            true => Change::Put {
+        let change = if stored {
+            Change::Put {
                 value: Text::required("value", self.value, self.value_b64)?,
                 expires_at: self.expires_at_ms.map(WallMs),
-            },
-            false => Change::Delete,
+            }
+        } else {
+            Change::Delete
         };
         Ok(WatchEvent {
             group: GroupId(self.group),

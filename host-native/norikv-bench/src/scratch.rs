@@ -62,9 +62,10 @@ pub fn space_of(folder: &Path) -> io::Result<u64> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         let metadata = entry.metadata()?;
-        bytes += match metadata.is_dir() {
-            true => space_of(&entry.path())?,
-            false => metadata.blocks() * 512,
+        bytes += if metadata.is_dir() {
+            space_of(&entry.path())?
+        } else {
+            metadata.blocks() * 512
         };
     }
     Ok(bytes)

@@ -96,9 +96,10 @@ impl Judgement {
 
     /// The result in words.
     const fn verdict(&self) -> &'static str {
-        match self.passed() {
-            true => "no violation",
-            false => "violations",
+        if self.passed() {
+            "no violation"
+        } else {
+            "violations"
         }
     }
 

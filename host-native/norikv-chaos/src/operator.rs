@@ -87,9 +87,10 @@ impl Operator {
         let store = node.folder().join("store");
         for entry in fs::read_dir(&store)? {
             let path = entry?.path();
-            let gone = match path.is_dir() {
-                true => fs::remove_dir_all(&path),
-                false => fs::remove_file(&path),
+            let gone = if path.is_dir() {
+                fs::remove_dir_all(&path)
+            } else {
+                fs::remove_file(&path)
             };
             gone.with_context(|| format!("removing {}", path.display()))?;
         }

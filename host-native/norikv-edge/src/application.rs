@@ -39,15 +39,17 @@ pub(crate) fn load(path: &Path, engine: &Engine) -> Result<InstancePre<Guest>> {
     let mut linker = Linker::new(engine);
     wasmtime_wasi::p2::add_to_linker_async(&mut linker)?;
     wasmtime_wasi_http::p2::add_only_http_to_linker_async(&mut linker)?;
-    match is_for_spin(&component) {
-        true => add_spin_to_linker(&mut linker, Guest::keyvalue)?,
-        false => add_to_linker(&mut linker, Guest::keyvalue)?,
+    if is_for_spin(&component) {
+        add_spin_to_linker(&mut linker, Guest::keyvalue)?;
+    } else {
+        add_to_linker(&mut linker, Guest::keyvalue)?;
     }
     linker.instantiate_pre(&component).map_err(|why| {
         let foreign = foreign_imports(&component);
-        let wanted = match foreign.is_empty() {
-            true => format!("{why:#}"),
-            false => format!("it imports {}", foreign.join(", ")),
+        let wanted = if foreign.is_empty() {
+            format!("{why:#}")
+        } else {
+            format!("it imports {}", foreign.join(", "))
         };
         anyhow!("{file} cannot run here: {wanted}. {OFFERED}")
     })

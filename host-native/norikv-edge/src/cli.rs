@@ -125,8 +125,9 @@ fn seeds(text: &str) -> Result<Range<u64>, String> {
 fn seconds(text: &str) -> Result<Duration, String> {
     let seconds = text.parse().map_err(|_bad| "write seconds, such as 30")?;
     let time = Duration::try_from_secs_f64(seconds).map_err(|why| why.to_string())?;
-    match time.is_zero() {
-        true => Err("the time must be greater than zero".to_owned()),
-        false => Ok(time),
+    if time.is_zero() {
+        Err("the time must be greater than zero".to_owned())
+    } else {
+        Ok(time)
     }
 }

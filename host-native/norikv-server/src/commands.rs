@@ -176,9 +176,10 @@ fn endpoints(target: &Target) -> Result<Vec<String>> {
     // Skip empty entries, which come from a trailing comma or an empty environment variable.
     let named = target.endpoints.iter().filter(|it| !it.trim().is_empty());
     let named: Vec<String> = named.cloned().collect();
-    match named.is_empty() {
-        true => config::endpoints_in(&target.data_dir),
-        false => Ok(named),
+    if named.is_empty() {
+        config::endpoints_in(&target.data_dir)
+    } else {
+        Ok(named)
     }
 }
 

@@ -270,9 +270,10 @@ fn begin(chunk: Chunk, watermark: &mut Watermark, workers: &Workers) {
 /// Builds the message that explains where the import stopped and how to continue.
 fn stopped(checkpoint: &Checkpoint, watermark: &Watermark) -> String {
     let line = watermark.place().line;
-    match checkpoint.is_kept() {
-        true => format!("stopped before line {line}; run the same command again to resume there"),
-        false => format!("stopped before line {line}; the next import starts over"),
+    if checkpoint.is_kept() {
+        format!("stopped before line {line}; run the same command again to resume there")
+    } else {
+        format!("stopped before line {line}; the next import starts over")
     }
 }
 

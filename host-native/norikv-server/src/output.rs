@@ -85,9 +85,10 @@ pub(crate) fn raw(bytes: &[u8]) -> anyhow::Result<()> {
 /// Prints exactly `bytes`; on a terminal, followed by a line end if they have none.
 pub(crate) fn value(bytes: &[u8]) -> anyhow::Result<()> {
     raw(bytes)?;
-    match io::stdout().is_terminal() && !bytes.ends_with(b"\n") {
-        true => raw(b"\n"),
-        false => Ok(()),
+    if io::stdout().is_terminal() && !bytes.ends_with(b"\n") {
+        raw(b"\n")
+    } else {
+        Ok(())
     }
 }
 
@@ -97,9 +98,10 @@ pub(crate) fn text(bytes: &[u8]) -> String {
     let mut text = String::new();
     for chunk in bytes.utf8_chunks() {
         for letter in chunk.valid().chars() {
-            match letter.is_control() {
-                true => text.extend(letter.escape_default()),
-                false => text.push(letter),
+            if letter.is_control() {
+                text.extend(letter.escape_default());
+            } else {
+                text.push(letter);
             }
         }
         for byte in chunk.invalid() {

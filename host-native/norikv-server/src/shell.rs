@@ -46,9 +46,10 @@ pub(crate) fn norikv() -> String {
         (Ok(file), Ok(own)) => file == own,
         _ => false,
     };
-    match files.find(|file| file.is_file()).is_some_and(same) {
-        true => NAME.to_owned(),
-        false => path(&own),
+    if files.find(|file| file.is_file()).is_some_and(same) {
+        NAME.to_owned()
+    } else {
+        path(&own)
     }
 }
 

@@ -74,9 +74,10 @@ async fn refuse_operators(request: Request, next: Next) -> Response<Body> {
     let why =
         "this socket serves no operators; use the address of `operators` in the node's norikv.toml";
     let refused = reply::refused(ErrorKind::Forbidden, why);
-    match grpc::is_asked(request.headers()) {
-        true => grpc::refusal(refused).await,
-        false => refused,
+    if grpc::is_asked(request.headers()) {
+        grpc::refusal(refused).await
+    } else {
+        refused
     }
 }
 
@@ -90,13 +91,12 @@ async fn every<S: Service>(
     let is_grpc = grpc::is_asked(request.headers());
     let caller = Caller::of(request.headers());
     let is_open = access::is_open(request.uri().path());
-    let known = match is_open {
-        true => Ok(()),
-        false => {
-            let (access, readable) = (service.access(), request.extensions().get::<Readable>());
-            (access::check_way(&access, readable))
-                .and_then(|()| caller.token(&access, reply::now()).map(|_limit| ()))
-        }
+    let known = if is_open {
+        Ok(())
+    } else {
+        let (access, readable) = (service.access(), request.extensions().get::<Readable>());
+        (access::check_way(&access, readable))
+            .and_then(|()| caller.token(&access, reply::now()).map(|_limit| ()))
     };
     if let Some(visitor) = request.extensions().get::<Arc<Visitor>>().cloned() {
         match &known {
@@ -107,9 +107,12 @@ async fn every<S: Service>(
     }
     request.extensions_mut().insert(caller);
     let is_counted = service.rate_limit().is_some() && !is_open && refused.is_none();
-    let known = known.and_then(|()| match is_counted {
-        true => Guarded::for_request(service, request.extensions()).count_request(),
-        false => Ok(()),
+    let known = known.and_then(|()| {
+        if is_counted {
+            Guarded::for_request(service, request.extensions()).count_request()
+        } else {
+            Ok(())
+        }
     });
     let mut response = match (refused, known) {
         (Some(refused), _) => *refused,

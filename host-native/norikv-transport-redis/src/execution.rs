@@ -60,13 +60,12 @@ async fn one<S: Service>(node: &S, key: &Bytes, operation: &Operation) -> Result
         };
     }
     loop {
-        let (seen, expect) = match operation.reads() {
-            true => {
-                let seen = read(node, key, left(deadline)).await?;
-                let expect = seen.version.map_or(Expect::Absent, Expect::Version);
-                (seen, expect)
-            }
-            false => (Seen::default(), Expect::Any),
+        let (seen, expect) = if operation.reads() {
+            let seen = read(node, key, left(deadline)).await?;
+            let expect = seen.version.map_or(Expect::Absent, Expect::Version);
+            (seen, expect)
+        } else {
+            (Seen::default(), Expect::Any)
         };
         let (reply, change) = operation.apply(seen.entry.as_ref(), now());
         let Some(change) = change else {

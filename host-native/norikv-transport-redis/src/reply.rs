@@ -80,9 +80,10 @@ impl Reply {
                 }
             }
             Self::Map(pairs) => {
-                match resp3 {
-                    true => line(out, '%', pairs.len()),
-                    false => line(out, '*', pairs.len() * 2),
+                if resp3 {
+                    line(out, '%', pairs.len());
+                } else {
+                    line(out, '*', pairs.len() * 2);
                 }
                 for (key, value) in pairs {
                     Self::text(*key).encode(protocol, out);

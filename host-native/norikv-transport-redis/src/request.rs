@@ -142,9 +142,10 @@ impl Decoder {
             return Err(protocol(format!("expected '*' or a word, got '{first}'")));
         }
         let Some(end) = self.buffer.iter().position(|byte| *byte == b'\n') else {
-            return match self.buffer.len() > LINE_BYTES_MAX {
-                true => Err(protocol("too big inline request")),
-                false => Ok(None),
+            return if self.buffer.len() > LINE_BYTES_MAX {
+                Err(protocol("too big inline request"))
+            } else {
+                Ok(None)
             };
         };
         let line = self.buffer.split_to(end + 1).freeze();

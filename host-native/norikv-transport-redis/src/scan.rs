@@ -166,9 +166,10 @@ async fn matching(pattern: &Pattern, keys: Vec<Bytes>) -> Vec<Bytes> {
 }
 
 fn check(pattern: &Bytes) -> Result<(), Reply> {
-    match pattern.len() > PATTERN_BYTES_MAX {
-        true => Err(Reply::error("the pattern is longer than any key")),
-        false => Ok(()),
+    if pattern.len() > PATTERN_BYTES_MAX {
+        Err(Reply::error("the pattern is longer than any key"))
+    } else {
+        Ok(())
     }
 }
 

@@ -14,9 +14,10 @@ use crate::tools;
 pub(super) fn check_links(site: &Path) -> Result<usize> {
     let mut files = BTreeMap::new();
     for file in tools::files_under(site)? {
-        let html = match file.ends_with(".html") {
-            true => fs::read_to_string(site.join(&file))?,
-            false => String::new(),
+        let html = if file.ends_with(".html") {
+            fs::read_to_string(site.join(&file))?
+        } else {
+            String::new()
         };
         files.insert(file, html);
     }

@@ -42,12 +42,14 @@ pub(super) fn embed_demo(text: &str, root: &str, has_demo: bool) -> String {
         let marker = line.strip_prefix("<!-- demo ")?.strip_suffix(" -->")?;
         let (query, caption) = marker.split_once(": ")?;
         let address = format!("{root}demo/index.html?{query}");
-        Some(match has_demo {
-            true => format!(
+        Some(if has_demo {
+            format!(
                 "{caption} Press *Play*, or [open the demo in the whole window]({address}).\n\n\
                  <iframe class=\"demo\" title=\"Demo\" loading=\"lazy\" src=\"{address}&amp;paused\"></iframe>"
-            ),
-            false => "*To see the demo here, run `cargo xtask web --build-only` and build this site again.*".to_owned(),
+            )
+        } else {
+            "*To see the demo here, run `cargo xtask web --build-only` and build this site again.*"
+                .to_owned()
         })
     };
     let lines = text.lines();

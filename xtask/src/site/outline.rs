@@ -97,9 +97,10 @@ impl Outline {
         let title = markdown::title(&text).unwrap_or_else(|| fallback_title(page));
         // A crate's README has the same heading as its page in the manual.
         let is_taken = self.chapters.iter().any(|known| known.title == title);
-        let suffix = match is_taken && page.ends_with("/README.md") {
-            true => ": README",
-            false => "",
+        let suffix = if is_taken && page.ends_with("/README.md") {
+            ": README"
+        } else {
+            ""
         };
         self.chapters.push(Chapter {
             page: page.to_owned(),

@@ -152,9 +152,10 @@ impl BlockObject for ExtentObject {
         // Fill a gap with zeros, so that it does not show bytes of another object. The rest of the
         // last block is zero already, and rewriting it might harm acknowledged bytes.
         let blank = len.next_multiple_of(u64::from(self.disk.layout.unit));
-        let done = match blank < at {
-            true => self.zeros(&mut writer, blank, at),
-            false => Ok(()),
+        let done = if blank < at {
+            self.zeros(&mut writer, blank, at)
+        } else {
+            Ok(())
         };
         if let Err(error) = done.and_then(|()| self.put(&mut writer, at, bufs)) {
             (writer.end, writer.tail) = before;
@@ -171,9 +172,10 @@ impl BlockObject for ExtentObject {
             let map = self.node.map.read();
             map.len > map.synced
         };
-        let synced = match grown || !self.disk.is_named(&self.node) {
-            true => self.disk.commit(Some(&self.node)),
-            false => self.disk.flush(),
+        let synced = if grown || !self.disk.is_named(&self.node) {
+            self.disk.commit(Some(&self.node))
+        } else {
+            self.disk.flush()
         };
         synced.map_err(failed)
     }

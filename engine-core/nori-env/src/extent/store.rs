@@ -241,10 +241,14 @@ impl BlockStore for ExtentStore {
         let object = ExtentObject::new(Arc::clone(disk), id, Arc::clone(&node), 0);
         let set_aside = reserve.map_or(Ok(()), |bytes| object.set_aside(bytes));
         let mut state = disk.state.lock();
-        let named = set_aside.and_then(|()| match state.names.contains_key(&id) {
-            true => Err(failed(IoErrorKind::Exists)),
-            false if !state.fits(&disk.layout, 1, 0) => Err(failed(IoErrorKind::NoSpace)),
-            false => Ok(()),
+        let named = set_aside.and_then(|()| {
+            if state.names.contains_key(&id) {
+                Err(failed(IoErrorKind::Exists))
+            } else if state.fits(&disk.layout, 1, 0) {
+                Ok(())
+            } else {
+                Err(failed(IoErrorKind::NoSpace))
+            }
         });
         if let Err(error) = named {
             state.give_all(&node);
@@ -330,9 +334,10 @@ impl BlockStore for ExtentStore {
 
 impl Disk {
     pub(super) fn check_usable(&self) -> Result<(), IoErrorKind> {
-        match self.poisoned.load(Ordering::Acquire) {
-            true => Err(IoErrorKind::SyncFailed),
-            false => Ok(()),
+        if self.poisoned.load(Ordering::Acquire) {
+            Err(IoErrorKind::SyncFailed)
+        } else {
+            Ok(())
         }
     }
 
@@ -429,9 +434,10 @@ impl Disk {
         }
         // A commit may free the blocks of deleted objects.
         self.commit(None)?;
-        match self.state.lock().grow(&self.layout, node, need) {
-            true => Ok(()),
-            false => Err(IoErrorKind::NoSpace),
+        if self.state.lock().grow(&self.layout, node, need) {
+            Ok(())
+        } else {
+            Err(IoErrorKind::NoSpace)
         }
     }
 }
@@ -452,9 +458,10 @@ impl State {
     fn grow(&mut self, layout: &Layout, node: &Node, need: u64) -> bool {
         let mut map = node.map.write();
         let (before, extents) = (map.blocks(), map.extents().len());
-        let growing = match map.fixed {
-            true => 0,
-            false => before.min(GROWTH_BYTES / u64::from(layout.unit)),
+        let growing = if map.fixed {
+            0
+        } else {
+            before.min(GROWTH_BYTES / u64::from(layout.unit))
         };
         while map.blocks() < need {
             let more = (map.extents().len() - extents) as u64 + 1;

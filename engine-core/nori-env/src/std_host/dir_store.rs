@@ -83,12 +83,14 @@ impl DirStore {
     /// `NotFound` when there is no such directory; `Other` and the like when it cannot be opened.
     pub fn open_read_only(path: impl AsRef<Path>) -> Result<Self, IoError> {
         let path = path.as_ref();
-        let entries =
-            (os::open_dir(path, false).and_then(|file| match file.metadata()?.is_dir() {
-                true => Ok(file),
-                false => Err(io::ErrorKind::NotADirectory.into()),
-            }))
-            .map_err(|error| store_error(&error, IoOp::Open))?;
+        let entries = (os::open_dir(path, false).and_then(|file| {
+            if file.metadata()?.is_dir() {
+                Ok(file)
+            } else {
+                Err(io::ErrorKind::NotADirectory.into())
+            }
+        }))
+        .map_err(|error| store_error(&error, IoOp::Open))?;
         Self::new(path, entries, GEOMETRY, true)
     }
 
@@ -165,9 +167,10 @@ impl Dir {
 
     /// The bound for a new handle.
     fn files(&self) -> &Arc<OpenFiles> {
-        match !self.is_bounded.load(Ordering::Relaxed) && self.held.lock().is_some() {
-            true => &SHARED,
-            false => &self.files,
+        if !self.is_bounded.load(Ordering::Relaxed) && self.held.lock().is_some() {
+            &SHARED
+        } else {
+            &self.files
         }
     }
 
@@ -196,9 +199,10 @@ impl Dir {
     /// # Errors
     /// `Unsupported` if the store is open only to be read.
     fn check(&self, error: impl FnOnce(IoErrorKind) -> IoError) -> Result<(), IoError> {
-        match self.read_only {
-            true => Err(error(IoErrorKind::Unsupported)),
-            false => Ok(()),
+        if self.read_only {
+            Err(error(IoErrorKind::Unsupported))
+        } else {
+            Ok(())
         }
     }
 

@@ -61,9 +61,10 @@ impl FileDevice {
     fn offset(&self, op: IoOp, lba: u64, len: usize) -> Result<u64, IoError> {
         debug_assert!(len.is_multiple_of(UNIT as usize), "whole blocks");
         let end = lba.checked_add(len as u64 / u64::from(UNIT));
-        match end.is_some_and(|end| end <= self.blocks) {
-            true => Ok(lba * u64::from(UNIT)),
-            false => Err(IoError::store(IoErrorKind::ShortRead, op)),
+        if end.is_some_and(|end| end <= self.blocks) {
+            Ok(lba * u64::from(UNIT))
+        } else {
+            Err(IoError::store(IoErrorKind::ShortRead, op))
         }
     }
 }

@@ -113,9 +113,10 @@ pub(crate) fn due(
     let is_disjoint = merged
         .windows(2)
         .all(|pair| pair[0].meta().ends_before(&pair[1].meta().smallest));
-    let action = match is_disjoint {
-        true => Action::Move,
-        false => Action::Rewrite,
+    let action = if is_disjoint {
+        Action::Move
+    } else {
+        Action::Rewrite
     };
     Some((0, action, merged))
 }

@@ -262,12 +262,13 @@ impl Picker {
         let level = candidate.level;
         let mut range = candidate.range.clone();
         let output = loop {
-            let output = match candidate.folds {
-                true => level,
+            let output = if candidate.folds {
+                level
+            } else {
                 // Never past a level that holds older versions.
-                false => (level + 1..below(shape, level))
+                (level + 1..below(shape, level))
                     .find(|level| levels.touching(*level, &range).next().is_some())
-                    .unwrap_or_else(|| below(shape, level)),
+                    .unwrap_or_else(|| below(shape, level))
             };
             let wider = closure(levels, level, levels.slots(output), &range);
             if wider == range {
@@ -314,10 +315,7 @@ impl Picker {
             output,
             range,
             inputs: inputs.into_iter().chain(merged).collect(),
-            action: match moves {
-                true => Action::Move,
-                false => Action::Rewrite,
-            },
+            action: if moves { Action::Move } else { Action::Rewrite },
         })
     }
 
@@ -378,9 +376,10 @@ impl Picker {
 
     /// A value file is reclaimed once one byte in this many is garbage.
     const fn garbage_one_in(&self) -> u64 {
-        match self.settling {
-            true => GARBAGE_ONE_IN_SETTLED,
-            false => GARBAGE_ONE_IN,
+        if self.settling {
+            GARBAGE_ONE_IN_SETTLED
+        } else {
+            GARBAGE_ONE_IN
         }
     }
 }
@@ -475,9 +474,10 @@ fn level_due(
     let is_last = level == LEVEL_MAX;
     let slots = levels.slots(if is_last { level } else { below(shape, level) });
     let above = cells(levels, level, slots);
-    let below = match is_last {
-        true => alloc::vec![Cell::default(); slots.len()],
-        false => cells(levels, below(shape, level), slots),
+    let below = if is_last {
+        alloc::vec![Cell::default(); slots.len()]
+    } else {
+        cells(levels, below(shape, level), slots)
     };
     let candidate = |slot: usize, score: u64, folds: bool| Candidate {
         score,

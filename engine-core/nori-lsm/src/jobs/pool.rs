@@ -58,9 +58,10 @@ fn run(scheduler: &Arc<Scheduler>, ended: &AtomicBool) {
     while !ended.load(Ordering::Acquire) {
         let ticket = scheduler.context.work.ticket();
         let take_held = |held: &mut Option<Job>| held.take_if(|job| job.due().is_none());
-        let next = match scheduler.is_flush_waiting() {
-            true => scheduler.next_job().or_else(|| take_held(&mut held)),
-            false => take_held(&mut held).or_else(|| scheduler.next_job()),
+        let next = if scheduler.is_flush_waiting() {
+            scheduler.next_job().or_else(|| take_held(&mut held))
+        } else {
+            take_held(&mut held).or_else(|| scheduler.next_job())
         };
         if let Some(mut job) = next {
             // A failed job is counted, and its work is handed out again after a pause.

@@ -66,16 +66,18 @@ impl Scheduler {
         };
         let free = options.fresh_runs_min.midpoint(options.fresh_runs_max);
         let most = u64::from(options.fresh_runs_max);
-        let compacting = match runs > free {
-            false => 0,
-            true => part(u64::from(runs), u64::from(free), most),
+        let compacting = if runs > free {
+            part(u64::from(runs), u64::from(free), most)
+        } else {
+            0
         };
         let behind = flushing.max(compacting).min(THOUSAND - 1);
         let nanos = DELAY_NANOS * behind / (THOUSAND - behind);
         let memtables = view.waiting.iter().map(|memtable| memtable.bytes());
-        let fresh = match runs > options.fresh_runs_min {
-            true => view.levels.bytes(0),
-            false => 0,
+        let fresh = if runs > options.fresh_runs_min {
+            view.levels.bytes(0)
+        } else {
+            0
         };
         Pressure {
             level: match behind {

@@ -399,9 +399,10 @@ impl Scheduler {
                 return Helped::Stepped(stepped.map(|_| ()));
             }
         }
-        match is_empty {
-            true => Helped::Nothing,
-            false => Helped::Busy,
+        if is_empty {
+            Helped::Nothing
+        } else {
+            Helped::Busy
         }
     }
 }

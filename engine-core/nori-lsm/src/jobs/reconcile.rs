@@ -274,20 +274,20 @@ impl Reconcile {
         let stored = &self.values[newest.value.clone()];
         let (time, value) = stored.split_at(time_bytes(newest.kind).min(stored.len()));
         let read;
-        let value = match newest.kind.is_pointer() {
-            true => {
-                read = self.files.read(value)?;
-                &read
-            }
-            false => value,
+        let value = if newest.kind.is_pointer() {
+            read = self.files.read(value)?;
+            &read
+        } else {
+            value
         };
         let decision = guarded(|| filter.filter(keys::user_key(&self.key), value));
         match decision.unwrap_or(FilterDecision::Keep) {
             FilterDecision::Change(value) if fits(time.len() + value.len()) => {
                 let changed = [time, &value].concat();
-                self.versions[0].kind = match is_expiring(newest.kind) {
-                    true => ValueKind::Expiring,
-                    false => ValueKind::Put,
+                self.versions[0].kind = if is_expiring(newest.kind) {
+                    ValueKind::Expiring
+                } else {
+                    ValueKind::Put
                 };
                 self.versions[0].value = self.push_value(&[&changed]);
                 Ok(false)

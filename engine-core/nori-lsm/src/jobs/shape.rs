@@ -41,9 +41,10 @@ impl Shape {
         for level in (1..LEVEL_MAX).rev() {
             target /= ratio;
             // A level in use is given up only below half of `level_base_bytes`.
-            let least = match levels.lanes(level).is_empty() {
-                true => options.level_base_bytes,
-                false => options.level_base_bytes / 2,
+            let least = if levels.lanes(level).is_empty() {
+                options.level_base_bytes
+            } else {
+                options.level_base_bytes / 2
             };
             if target < least.max(1) {
                 break;

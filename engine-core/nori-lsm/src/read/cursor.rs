@@ -334,9 +334,10 @@ impl Cursor {
                 let mut sources = self.view.sources(self.within.as_ref());
                 let mut covering = Vec::new();
                 for (index, source) in sources.iter_mut().enumerate() {
-                    let at = match self.view.own.is_some() && index == 0 {
-                        true => self.own,
-                        false => self.at,
+                    let at = if self.view.own.is_some() && index == 0 {
+                        self.own
+                    } else {
+                        self.at
                     };
                     source.pass_by(&covering);
                     let sets = source.range_tombstones(at);

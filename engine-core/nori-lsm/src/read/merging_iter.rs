@@ -100,9 +100,12 @@ impl MergingIter {
     /// its last entry before `user`.
     pub(crate) fn jump(&mut self, user: &[u8]) -> Result<(), Error> {
         let is_forward = self.is_forward;
-        self.step(|source| match is_forward {
-            true => source.seek(user, SeqNo::MAX),
-            false => source.seek_before(user),
+        self.step(|source| {
+            if is_forward {
+                source.seek(user, SeqNo::MAX)
+            } else {
+                source.seek_before(user)
+            }
         })
     }
 
@@ -125,11 +128,10 @@ impl MergingIter {
             self.heap.clear();
             return Err(error);
         }
-        match source.is_valid() {
-            true => first.prefix = prefix(source.key().user),
-            false => {
-                self.heap.swap_remove(0);
-            }
+        if source.is_valid() {
+            first.prefix = prefix(source.key().user);
+        } else {
+            self.heap.swap_remove(0);
         }
         self.sift_down(0);
         Ok(())
@@ -177,9 +179,10 @@ impl MergingIter {
             }
             order => order,
         };
-        match self.is_forward {
-            true => order == Ordering::Less,
-            false => order == Ordering::Greater,
+        if self.is_forward {
+            order == Ordering::Less
+        } else {
+            order == Ordering::Greater
         }
     }
 }

@@ -244,9 +244,10 @@ impl RunCursor {
             return Ok(());
         };
         iter.seek(user, seqno)?;
-        match iter.is_valid() {
-            true => Ok(()),
-            false => self.first_from(index + 1),
+        if iter.is_valid() {
+            Ok(())
+        } else {
+            self.first_from(index + 1)
         }
     }
 

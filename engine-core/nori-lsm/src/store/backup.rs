@@ -382,9 +382,10 @@ impl Backups {
     }
 
     fn read(&self, number: u64) -> Result<LiveSet, Error> {
-        match manifest::manifests(&*self.store)?.contains(&number) {
-            true => manifest::read_one(&*self.store, number),
-            false => Err(Error::NoBackup { number }),
+        if manifest::manifests(&*self.store)?.contains(&number) {
+            manifest::read_one(&*self.store, number)
+        } else {
+            Err(Error::NoBackup { number })
         }
     }
 }

@@ -136,8 +136,9 @@ pub(crate) fn clear(target: &dyn BlockStore) {
 /// `NotEmpty`, or `Io` with `Fenced`.
 pub(crate) fn claim_empty(target: &dyn BlockStore, owner: Owner) -> Result<(), Error> {
     target.acquire(owner)?;
-    match target.list()?.is_empty() {
-        true => Ok(()),
-        false => Err(Error::NotEmpty),
+    if target.list()?.is_empty() {
+        Ok(())
+    } else {
+        Err(Error::NotEmpty)
     }
 }

@@ -48,9 +48,10 @@ impl Engine {
         let installed = self
             .write_entries(seqno, ranges, entries, &mut out)
             .and_then(|()| out.finish(&self.tree))
-            .and_then(|tables| match tables.is_empty() {
-                true => Ok(()),
-                false => {
+            .and_then(|tables| {
+                if tables.is_empty() {
+                    Ok(())
+                } else {
                     let mut reach = ReadSet::default();
                     for range in ranges {
                         let tree = |key| keys::tree_key(keys::DEFAULT, key);

@@ -29,13 +29,15 @@ fn size_between(table: &TableFile, start: &[u8], end: &[u8]) -> Result<u64, Erro
         return Ok(0);
     }
     let data = table.table.properties().data_bytes;
-    let from = match *meta.smallest >= *start {
-        true => 0,
-        false => table.table.offset_of(start)?,
+    let from = if *meta.smallest >= *start {
+        0
+    } else {
+        table.table.offset_of(start)?
     };
-    let to = match meta.ends_before(end) {
-        true => data,
-        false => table.table.offset_of(end)?,
+    let to = if meta.ends_before(end) {
+        data
+    } else {
+        table.table.offset_of(end)?
     };
     // A range within one block takes a part of it.
     let share = to.saturating_sub(from).max(1).min(data.max(1));

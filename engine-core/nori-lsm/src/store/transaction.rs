@@ -164,9 +164,10 @@ impl Transaction {
     /// # Errors
     /// `Conflict`: nothing was written; begin again. Otherwise as [`Lsm::write`].
     pub fn commit(self) -> Result<SeqNo, Error> {
-        match self.reads.is_empty() {
-            true => self.lsm.write(WriteBatch(self.batch)),
-            false => self.lsm.write_if(self.batch, &self.base, self.reads),
+        if self.reads.is_empty() {
+            self.lsm.write(WriteBatch(self.batch))
+        } else {
+            self.lsm.write_if(self.batch, &self.base, self.reads)
         }
     }
 

@@ -235,9 +235,12 @@ impl<'a> Verification<'a> {
             for error in damages {
                 self.record_damage(id, error)?;
             }
-            let verify_refs = || match is_sound {
-                true => verify_pointers(store, live, table),
-                false => Ok(()),
+            let verify_refs = || {
+                if is_sound {
+                    verify_pointers(store, live, table)
+                } else {
+                    Ok(())
+                }
             };
             self.record_result(id, read.and_then(|()| verify_refs()))?;
         }
@@ -440,9 +443,10 @@ fn verify_pointers(store: &dyn BlockStore, live: &LiveSet, table: &LiveTable) ->
     }
     let stated = table.refs.iter();
     let stated = stated.map(|(number, bytes)| (live.values[number].meta.uid, *bytes));
-    match found == stated.collect() {
-        true => Ok(()),
-        false => Err(mismatch),
+    if found == stated.collect() {
+        Ok(())
+    } else {
+        Err(mismatch)
     }
 }
 

@@ -69,10 +69,13 @@ impl Gap {
 
     /// Shrinks the gap to exclude `put`, keeping the side that contains `key`.
     pub(crate) fn leave_out(&mut self, put: &[u8], key: &[u8]) {
-        match put < key {
-            _ if !self.holds(put) => {}
-            true => self.start = successor(put),
-            false => self.end = Bytes::copy_from_slice(put),
+        if !self.holds(put) {
+            return;
+        }
+        if put < key {
+            self.start = successor(put);
+        } else {
+            self.end = Bytes::copy_from_slice(put);
         }
     }
 

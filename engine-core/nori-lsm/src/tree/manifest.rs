@@ -349,13 +349,14 @@ pub(crate) fn manifests(store: &dyn BlockStore) -> Result<Vec<u64>, Error> {
 
 /// The number of an object; an error if no higher number could follow it.
 pub(crate) fn number_of(id: ObjectId) -> Result<u64, Error> {
-    match id.number <= ObjectId::NUMBER_MAX {
-        true => Ok(id.number),
-        false => Err(Error::Corrupt {
+    if id.number <= ObjectId::NUMBER_MAX {
+        Ok(id.number)
+    } else {
+        Err(Error::Corrupt {
             object: id,
             offset: 0,
             what: Damage::Malformed,
-        }),
+        })
     }
 }
 

@@ -26,9 +26,10 @@ pub(super) fn put_oldest_run_first(runs: &mut [Arc<Run>]) {
 
 /// The most runs that a look-up searches.
 pub(super) fn runs_searched(levels: &Levels) -> usize {
-    match breaks(Mutant::LowerLevelsNotSearched) {
-        true => levels.fresh.len() + 1,
-        false => usize::MAX,
+    if breaks(Mutant::LowerLevelsNotSearched) {
+        levels.fresh.len() + 1
+    } else {
+        usize::MAX
     }
 }
 

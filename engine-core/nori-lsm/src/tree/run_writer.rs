@@ -209,9 +209,10 @@ impl RunWriter {
 
     fn cut_if_full(&mut self, last: &[u8]) -> Result<(), Error> {
         let size = self.builder.as_ref().map(|builder| builder.size_estimate());
-        match size.is_some_and(|size| size >= self.cut_bytes) {
-            true => self.cut(Some(&keys::successor(last))),
-            false => Ok(()),
+        if size.is_some_and(|size| size >= self.cut_bytes) {
+            self.cut(Some(&keys::successor(last)))
+        } else {
+            Ok(())
         }
     }
 

@@ -76,9 +76,10 @@ impl ValueWriter {
     ) -> Result<(InternalKeyRef<'a>, &'a [u8]), Error> {
         let (time, rest) = value.split_at(time_bytes(key.kind).min(value.len()));
         if !key.kind.is_pointer() {
-            return match self.takes(tree, key.kind, rest.len()) {
-                true => self.separate(tree, key, time, rest),
-                false => Ok((key, value)),
+            return if self.takes(tree, key.kind, rest.len()) {
+                self.separate(tree, key, time, rest)
+            } else {
+                Ok((key, value))
             };
         }
         let pointer = rest;

@@ -393,9 +393,10 @@ impl LiveSet {
         }
         // A new file has to have a table that points into it.
         let is_there = |number| self.values.get(number).is_some_and(is_used);
-        match new.iter().all(|(number, _)| is_there(number)) {
-            true => Ok(()),
-            false => Err(Damage::Edit),
+        if new.iter().all(|(number, _)| is_there(number)) {
+            Ok(())
+        } else {
+            Err(Damage::Edit)
         }
     }
 

@@ -137,12 +137,13 @@ impl Script {
     }
 
     fn options(&self) -> Options {
-        match self.separates {
-            true => Options {
+        if self.separates {
+            Options {
                 value_separation: Some(1),
                 ..options()
-            },
-            false => options(),
+            }
+        } else {
+            options()
         }
     }
 

@@ -419,9 +419,10 @@ struct NoDebug;
 
 impl CompactionFilter for NoDebug {
     fn filter(&self, key: &[u8], _: &[u8]) -> FilterDecision {
-        match key.starts_with(b"debug") {
-            true => FilterDecision::Remove,
-            false => FilterDecision::Keep,
+        if key.starts_with(b"debug") {
+            FilterDecision::Remove
+        } else {
+            FilterDecision::Keep
         }
     }
 }

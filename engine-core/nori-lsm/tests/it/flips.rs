@@ -24,9 +24,10 @@ fn options() -> Options {
 
 fn reopen(disk: &CrashDisk, separates: bool) -> Result<Lsm, Error> {
     let store: Arc<dyn BlockStore> = Arc::new(disk.clone());
-    let options = match separates {
-        true => separated(options()),
-        false => options(),
+    let options = if separates {
+        separated(options())
+    } else {
+        options()
     };
     open(&store, options, 7)
 }
@@ -97,9 +98,10 @@ fn flip_all(separates: bool, kinds: &[ObjectKind]) {
     for (psow, closed) in [(true, true), (true, false), (false, true), (false, false)] {
         let (disk, states) = built(psow, closed, separates);
         // Nothing proves the last group of a log that was not closed: it may be taken for torn.
-        let allowed = match closed {
-            true => &states[states.len() - 1..],
-            false => &states[states.len() - 2..],
+        let allowed = if closed {
+            &states[states.len() - 1..]
+        } else {
+            &states[states.len() - 2..]
         };
         let last = &allowed[allowed.len() - 1..];
         read(&disk.restart(), separates, last, "whole").unwrap();

@@ -120,9 +120,10 @@ fn check_all(lsm: &Lsm, model: &Model, snapshots: &[(Snapshot, Model)]) {
 fn run(steps: Vec<Step>, own_log: bool) {
     let (data, log) = (mem(), mem());
     let options = || {
-        tiny(match own_log {
-            true => Log::Own(Arc::clone(&log)),
-            false => Log::External,
+        tiny(if own_log {
+            Log::Own(Arc::clone(&log))
+        } else {
+            Log::External
         })
     };
     let mut lsm = open(&data, options(), 1).unwrap();

@@ -102,9 +102,10 @@ struct Run {
 impl Run {
     fn new(own_log: bool, separates: bool) -> Self {
         let (data, log) = (mem(), mem());
-        let mut options = tiny(match own_log {
-            true => Log::Own(log),
-            false => Log::External,
+        let mut options = tiny(if own_log {
+            Log::Own(log)
+        } else {
+            Log::External
         });
         if separates {
             options = separated(options);

@@ -73,9 +73,10 @@ impl Applier {
             // After a restart a long log may be committed at once. Apply it in chunks, so that each
             // chunk can be freed once it is applied.
             let end = log.piece_end(from, to);
-            let entries = match end <= held_by_all {
-                true => log.release(from, end),
-                false => log.share(from, end),
+            let entries = if end <= held_by_all {
+                log.release(from, end)
+            } else {
+                log.share(from, end)
             };
             self.push(entries, end, outbox);
         }

@@ -338,9 +338,10 @@ impl Configuration {
     }
 
     fn check_not_witness(&self, id: NodeId) -> Result<(), ConfigurationFault> {
-        match self.is_witness(id) {
-            true => Err(ConfigurationFault::WitnessStays),
-            false => Ok(()),
+        if self.is_witness(id) {
+            Err(ConfigurationFault::WitnessStays)
+        } else {
+            Ok(())
         }
     }
 

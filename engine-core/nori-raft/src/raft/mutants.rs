@@ -48,9 +48,10 @@ pub(super) fn drop_vote(hard_state: HardState) -> HardState {
 
 /// Stores repaired entries as appended ones, which cut the entries after them.
 pub(super) fn append_rewrites(entries: Entries, rewrites: Entries) -> (Entries, Entries) {
-    match breaks(Mutant::RepairCuts) && entries.is_empty() {
-        true => (rewrites, entries),
-        false => (entries, rewrites),
+    if breaks(Mutant::RepairCuts) && entries.is_empty() {
+        (rewrites, entries)
+    } else {
+        (entries, rewrites)
     }
 }
 

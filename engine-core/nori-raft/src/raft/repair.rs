@@ -79,9 +79,10 @@ impl Raft {
         let Some(term) = self.log.term(index) else {
             return;
         };
-        let entries = match self.membership.current().is_witness(to) {
-            true => entries.for_witness(),
-            false => entries,
+        let entries = if self.membership.current().is_witness(to) {
+            entries.for_witness()
+        } else {
+            entries
         };
         let piece = LogPiece {
             prev: Version { term, index },

@@ -59,9 +59,10 @@ impl Repair {
                 durability.stage_entries(entry.index);
                 return Verdict::Appended;
             }
-            return match wanted && entry.index <= last.index {
-                true => Verdict::Known,
-                false => Verdict::Unproven,
+            return if wanted && entry.index <= last.index {
+                Verdict::Known
+            } else {
+                Verdict::Unproven
             };
         };
         if entry.index <= hole.filled {
@@ -129,16 +130,18 @@ fn judge(
     let above = log.term(after);
     let is_last = entry.index == hole.up_to;
     if let (HoleEnd::Term(last_term), true) = (hole.end, is_last) {
-        match entry.term == last_term {
-            true => Verdict::Filled,
-            false => Verdict::Conflicts,
+        if entry.term == last_term {
+            Verdict::Filled
+        } else {
+            Verdict::Conflicts
         }
     } else if offer.from_leader && is_last && hole.end == HoleEnd::Differs(term) {
         Verdict::Conflicts
     } else if hole.is_term_known {
-        match log.term(entry.index) == Some(entry.term) {
-            true => Verdict::Filled,
-            false => Verdict::Conflicts,
+        if log.term(entry.index) == Some(entry.term) {
+            Verdict::Filled
+        } else {
+            Verdict::Conflicts
         }
     } else if below > Some(entry.term) || above.is_some_and(|above| entry.term > above) {
         Verdict::Conflicts

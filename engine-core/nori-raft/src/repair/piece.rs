@@ -29,9 +29,10 @@ pub(crate) fn check_piece(term: Term, piece: &LogPiece) -> Result<(), Misuse> {
         }
         last = Some(entry.version());
     }
-    match last.is_some_and(|last| last.term > term) {
-        true => Err(Misuse::EntryTerm),
-        false => Ok(()),
+    if last.is_some_and(|last| last.term > term) {
+        Err(Misuse::EntryTerm)
+    } else {
+        Ok(())
     }
 }
 

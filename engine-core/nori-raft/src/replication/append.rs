@@ -30,9 +30,10 @@ impl Replication {
             // A witness gets only entries that are durable on the leader. Otherwise a crash could
             // leave entries on the witness alone. The witness would then refuse every candidate,
             // and it cannot lead itself.
-            let last = match peer.witness {
-                true => last.min(durable),
-                false => last,
+            let last = if peer.witness {
+                last.min(durable)
+            } else {
+                last
             };
             sender.replicate(peer, last);
         }
@@ -130,9 +131,10 @@ impl AppendSender<'_> {
                 return;
             }
             // A probe carries entries only if they are in memory.
-            let (entries, bytes) = match next >= recent_from && next <= last {
-                true => self.log.share_some(next, last, bytes_max),
-                false => (Entries::new(), 0),
+            let (entries, bytes) = if next >= recent_from && next <= last {
+                self.log.share_some(next, last, bytes_max)
+            } else {
+                (Entries::new(), 0)
             };
             self.send_entries(peer, Version { term, index }, entries, bytes);
         }

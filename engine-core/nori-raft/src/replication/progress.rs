@@ -143,9 +143,10 @@ impl Peer {
         if mutants::sends_commands_to_witness() {
             return entries;
         }
-        match self.witness {
-            true => entries.for_witness(),
-            false => entries,
+        if self.witness {
+            entries.for_witness()
+        } else {
+            entries
         }
     }
 

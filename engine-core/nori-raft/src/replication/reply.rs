@@ -43,10 +43,11 @@ impl Replication {
                 installing,
             } => peer.accepted(reply.round, match_index, received_index, installing, start),
             AppendOutcome::Rejected { prev_index, hint } => {
-                let agreed = match hint.index < start {
+                let agreed = if hint.index < start {
                     // The leader's log begins after the hint, so trust the peer's hint.
-                    true => hint.index,
-                    false => log.agreement_before(hint).index,
+                    hint.index
+                } else {
+                    log.agreement_before(hint).index
                 };
                 peer.rejected(prev_index, agreed);
             }

@@ -98,10 +98,11 @@ proptest! {
         keys in keys(), interval in 1..6u32, user in vec(0..4u8, 0..7), bound in 0..5u64,
         hashed: bool
     ) {
-        let mut builder = match hashed {
-            true => BlockBuilder::with_hash_index(interval),
-            false => BlockBuilder::new(interval),
-        };
+        let mut builder = if hashed {
+BlockBuilder::with_hash_index(interval)
+} else {
+BlockBuilder::new(interval)
+};
         builder.finish(|_| ());
         let block = Block::new(build(&keys, builder)).unwrap();
         if interval == 1 {
@@ -136,10 +137,11 @@ proptest! {
         keys in keys(), interval in 1..6u32, hashed: bool, changes in vec((any::<u16>(), any::<u8>()), 0..5),
         cut in 0..8u16, user in vec(0..4u8, 0..7), bound: u64
     ) {
-        let builder = match hashed {
-            true => BlockBuilder::with_hash_index(interval),
-            false => BlockBuilder::new(interval),
-        };
+        let builder = if hashed {
+BlockBuilder::with_hash_index(interval)
+} else {
+BlockBuilder::new(interval)
+};
         let mut payload = build(&keys, builder).to_vec();
         for (at, byte) in changes {
             let at = usize::from(at) % payload.len();

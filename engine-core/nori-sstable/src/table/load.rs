@@ -57,11 +57,10 @@ impl Table {
                 is_first = true;
                 (Arc::clone(&block), Links::new(block.restart_count()))
             });
-            match is_first {
-                true => {
-                    self.pinned.fetch_add(weight, Ordering::Relaxed);
-                }
-                false => self.cache.unpin(weight),
+            if is_first {
+                self.pinned.fetch_add(weight, Ordering::Relaxed);
+            } else {
+                self.cache.unpin(weight);
             }
         } else if fill_cache {
             let cached = Cached::Block(Arc::clone(&block));

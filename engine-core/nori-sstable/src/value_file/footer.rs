@@ -99,9 +99,10 @@ impl Footer {
         if !is_meant {
             return damaged(Damage::NotTheTable);
         }
-        match footer.index.end() == meta.size.checked_sub(FOOTER_BYTES as u64) {
-            true => Ok(footer),
-            false => damaged(Damage::Handle),
+        if footer.index.end() == meta.size.checked_sub(FOOTER_BYTES as u64) {
+            Ok(footer)
+        } else {
+            damaged(Damage::Handle)
         }
     }
 }

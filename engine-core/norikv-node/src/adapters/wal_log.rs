@@ -267,9 +267,10 @@ impl WalLog {
 
     fn write_table_if_changed(&self) -> Result<(), PortError> {
         let mut state = self.state.lock();
-        match state.ends_with_table {
-            true => Ok(()),
-            false => self.write_table(&mut state),
+        if state.ends_with_table {
+            Ok(())
+        } else {
+            self.write_table(&mut state)
         }
     }
 

@@ -55,9 +55,10 @@ impl Stored {
             GroupId::MAP => directory.map_founders.contains(&(config.id, directory.id)),
             _ => directory.standing == FoundingRole::Founder,
         };
-        match founder && !self.invited && plan.contains(&config.id) {
-            true => plan,
-            false => &[],
+        if founder && !self.invited && plan.contains(&config.id) {
+            plan
+        } else {
+            &[]
         }
     }
 }

@@ -155,9 +155,10 @@ impl<V: StateView> StateMachine<'_, V> {
         for compare in &transaction.compares {
             succeeded = succeeded && self.holds(compare)?;
         }
-        let steps = match succeeded {
-            true => transaction.then,
-            false => transaction.otherwise,
+        let steps = if succeeded {
+            transaction.then
+        } else {
+            transaction.otherwise
         };
         // Checked before any step is executed: a refusal changes nothing.
         let bytes = self.read_bytes(&steps)?;

@@ -93,9 +93,10 @@ impl Clients {
         let idempotency = named.then(|| Bytes::from(format!("name-{}", self.values)));
         let (input, call) = match self.prng.below(8) {
             0..4 => {
-                let consistency = match self.prng.chance_ppm(500_000) {
-                    true => Consistency::Linearizable,
-                    false => Consistency::Lease,
+                let consistency = if self.prng.chance_ppm(500_000) {
+                    Consistency::Linearizable
+                } else {
+                    Consistency::Lease
                 };
                 let call = Call::Get {
                     key: bytes,

@@ -30,9 +30,10 @@ fn a_node_cut_off_from_the_leader_alone_is_served_by_way_of_the_third() {
             cluster.put(NodeId(1), "hello", "0");
             let leader = cluster.leader(HELLO).unwrap();
             let asked = NodeId(leader.0 % 3 + 1);
-            match noticed {
-                true => cluster.disconnect(leader, asked),
-                false => cluster.partition_pair(leader, asked),
+            if noticed {
+                cluster.disconnect(leader, asked);
+            } else {
+                cluster.partition_pair(leader, asked);
             }
             cluster.run_for(Duration::from_secs(3));
             for round in 1..4 {

@@ -532,12 +532,13 @@ impl Simulation {
             | Call::ChangeMap(_)
             | Call::Aged { .. } => None,
         };
-        let call = match is_named {
-            true => Call::Aged {
+        let call = if is_named {
+            Call::Aged {
                 write: Box::new(call),
                 age_ms: u64::try_from(age.as_millis()).unwrap_or(u64::MAX),
-            },
-            false => call,
+            }
+        } else {
+            call
         };
         let host = self.pick_host();
         let request = self.ask(Caller::Client(client), host, call, writes);

@@ -268,9 +268,10 @@ impl Host {
             },
             placement,
         )?;
-        let storage: Arc<dyn Storage> = Arc::new(match has_few_names(config) {
-            true => storage.remembering(NAMES_FEW),
-            false => storage,
+        let storage: Arc<dyn Storage> = Arc::new(if has_few_names(config) {
+            storage.remembering(NAMES_FEW)
+        } else {
+            storage
         });
         let mut found = Vec::new();
         for group in &groups {

@@ -204,9 +204,10 @@ impl Simulation {
             for node in core::mem::take(&mut self.operator.incomplete) {
                 let gone = self.is_gone(node);
                 let counters = &mut self.operator.counters;
-                match gone {
-                    true => counters.succeeded += 1,
-                    false => counters.rejoined += 1,
+                if gone {
+                    counters.succeeded += 1;
+                } else {
+                    counters.rejoined += 1;
                 }
             }
         }

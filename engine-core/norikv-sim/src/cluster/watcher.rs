@@ -47,19 +47,20 @@ impl Simulation {
             return;
         }
         let limit = 1 + u32::try_from(self.clients.prng.below(40)).unwrap_or(0);
-        let call = match watcher.cursor.is_empty() && nth.is_multiple_of(2) {
-            true => Call::Scan {
+        let call = if watcher.cursor.is_empty() && nth.is_multiple_of(2) {
+            Call::Scan {
                 prefix: watcher.prefix.clone(),
                 after: None,
                 limit,
                 consistency: Consistency::StaleOk,
                 cursor: Vec::new(),
-            },
-            false => Call::Watch {
+            }
+        } else {
+            Call::Watch {
                 prefix: watcher.prefix.clone(),
                 cursor: watcher.cursor.clone(),
                 limit,
-            },
+            }
         };
         let host = self.pick_host();
         let request = self.ask(Caller::Watcher(nth), host, call, None);

@@ -183,10 +183,7 @@ impl GossipConfig {
             gossip_interval: ms(timings.gossip_interval_ms),
             sync_interval: ms(timings.sync_interval_ms),
             recover_interval: ms(timings.recover_interval_ms),
-            ..match timings.lifeguard {
-                true => defaults,
-                false => plain,
-            }
+            ..if timings.lifeguard { defaults } else { plain }
         }
     }
 }

@@ -124,13 +124,17 @@ impl<'a> World<'a> {
             let index = usize::try_from(liar).unwrap_or(0);
             self.eyes.set_truth(index.saturating_sub(1), Truth::Down);
         }
-        let bound = match self.config.lossy_to_the_end {
-            true => convergence::detection(self.config),
-            false => convergence::settling(self.config),
+        let bound = if self.config.lossy_to_the_end {
+            convergence::detection(self.config)
+        } else {
+            convergence::settling(self.config)
         };
-        let judged = |world: &Self| match world.config.lossy_to_the_end {
-            true => world.deaths.iter().all(|death| death.unaware == 0),
-            false => world.eyes.wrong() == 0,
+        let judged = |world: &Self| {
+            if world.config.lossy_to_the_end {
+                world.deaths.iter().all(|death| death.unaware == 0)
+            } else {
+                world.eyes.wrong() == 0
+            }
         };
         self.run_until(until + bound, judged)?;
         self.settled_after = self.now.since(until);

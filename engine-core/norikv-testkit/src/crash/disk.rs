@@ -321,9 +321,10 @@ impl State {
     }
 
     fn unnamed(&self, id: ObjectId, op: IoOp) -> Result<(), IoError> {
-        match self.names.contains_key(&id) {
-            true => Err(id.error(IoErrorKind::Exists, op, 0)),
-            false => Ok(()),
+        if self.names.contains_key(&id) {
+            Err(id.error(IoErrorKind::Exists, op, 0))
+        } else {
+            Ok(())
         }
     }
 }

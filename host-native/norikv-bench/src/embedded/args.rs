@@ -105,9 +105,10 @@ impl EmbeddedArgs {
     }
 
     fn settings(&self, cell_command: &[&str]) -> Settings {
-        let (rounds, keys, seconds) = match self.quick {
-            true => (1, 50_000, 0.2),
-            false => (self.rounds, self.keys, self.seconds),
+        let (rounds, keys, seconds) = if self.quick {
+            (1, 50_000, 0.2)
+        } else {
+            (self.rounds, self.keys, self.seconds)
         };
         Settings {
             engines: self.engines.clone(),

@@ -73,27 +73,35 @@ pub(super) fn ycsb(cell: &Cell) -> Result<Measured> {
     for (name, percent) in [("ycsb-a", 50), ("ycsb-b", 5), ("ycsb-c", 0)] {
         stage.repeat(name, choice(), |session, draw| {
             let index = draw.index();
-            match draw.chance(percent) {
-                true => session.put(index),
-                false => session.get(index),
+            if draw.chance(percent) {
+                session.put(index)
+            } else {
+                session.get(index)
             }
         })?;
     }
     stage.repeat("ycsb-f", choice(), |session, draw| {
         let index = draw.index();
         session.get(index)?;
-        match draw.chance(50) {
-            true => session.put(index),
-            false => Ok(()),
+        if draw.chance(50) {
+            session.put(index)
+        } else {
+            Ok(())
         }
     })?;
-    stage.repeat("ycsb-d", choice(), |session, draw| match draw.chance(5) {
-        true => session.insert(),
-        false => session.get(session.count() - 1 - draw.index()),
+    stage.repeat("ycsb-d", choice(), |session, draw| {
+        if draw.chance(5) {
+            session.insert()
+        } else {
+            session.get(session.count() - 1 - draw.index())
+        }
     })?;
-    stage.repeat("ycsb-e", choice(), |session, draw| match draw.chance(5) {
-        true => session.insert(),
-        false => session.scan_from(draw.index(), draw.up_to(100)),
+    stage.repeat("ycsb-e", choice(), |session, draw| {
+        if draw.chance(5) {
+            session.insert()
+        } else {
+            session.scan_from(draw.index(), draw.up_to(100))
+        }
     })?;
     Ok(stage.measured)
 }

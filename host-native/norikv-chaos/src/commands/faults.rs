@@ -43,14 +43,16 @@ const NAMESPACE: &str = "NORIKV_CHAOS_NAMESPACE";
 /// Runs the plan, or prints it.
 pub(crate) fn run(args: &Args) -> Result<bool> {
     let common = &args.common;
-    let (disks, binary) = match args.plan {
-        true => (Ok(()), common.binary.clone()),
-        false => (own_namespace(args.disks)?, existing(&common.binary)?),
+    let (disks, binary) = if args.plan {
+        (Ok(()), common.binary.clone())
+    } else {
+        (own_namespace(args.disks)?, existing(&common.binary)?)
     };
     let folder = common.folder()?;
-    let (pace, epoch) = match args.short {
-        true => (Pace::SHORT, 5),
-        false => (Pace::STEADY, 20),
+    let (pace, epoch) = if args.short {
+        (Pace::SHORT, 5)
+    } else {
+        (Pace::STEADY, 20)
     };
     let options = Options {
         settings: Settings {

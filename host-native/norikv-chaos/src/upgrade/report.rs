@@ -51,9 +51,10 @@ impl Outcome for UpgradeReport {
         let asked = format!("upgrade --seed {} --nodes {}", self.seed, self.nodes);
         let head = ("A rolling upgrade under load", &*asked, self.seconds);
         let rows = self.restarts.iter().map(|own| {
-            let release = match own.upgraded {
-                true => "the newer release",
-                false => "the same release",
+            let release = if own.upgraded {
+                "the newer release"
+            } else {
+                "the same release"
             };
             format!(
                 "| {} | {} | {} | {release} | {} | {} | {} |",

@@ -109,9 +109,10 @@ impl Changes {
 
     /// Writes the collected changes as a run if they take too much memory.
     pub(super) async fn make_room(&mut self) -> Result<()> {
-        match self.bytes >= GATHERED_BYTES_MAX {
-            true => self.write().await,
-            false => Ok(()),
+        if self.bytes >= GATHERED_BYTES_MAX {
+            self.write().await
+        } else {
+            Ok(())
         }
     }
 

@@ -49,12 +49,13 @@ pub(super) async fn everything_patiently(
         }
     }
     let last = everything(client, store, names, progress).await;
-    last.map_err(|error| match is_compacted(&error) {
-        true => error.context(
+    last.map_err(|error| if is_compacted(&error) {
+error.context(
             "the nodes cannot retain all changes made during the backup; run the command again under a lower write load",
-        ),
-        false => error,
-    })
+        )
+} else {
+error
+})
 }
 
 /// Reads every key with a scan, and collects the changes made during the scan.

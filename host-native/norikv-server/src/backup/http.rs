@@ -53,8 +53,9 @@ impl HttpService for Service {
 }
 
 fn kind(why: &Error) -> HttpErrorKind {
-    match why.is_connect() {
-        true => HttpErrorKind::Connect,
-        false => HttpErrorKind::Request,
+    if why.is_connect() {
+        HttpErrorKind::Connect
+    } else {
+        HttpErrorKind::Request
     }
 }

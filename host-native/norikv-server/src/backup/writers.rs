@@ -69,9 +69,10 @@ impl Writers {
             let batch = core::mem::take(batch);
             self.send(batch).await?;
         }
-        match self.waiting >= WAITING_BYTES_MAX {
-            true => self.send_all().await,
-            false => Ok(()),
+        if self.waiting >= WAITING_BYTES_MAX {
+            self.send_all().await
+        } else {
+            Ok(())
         }
     }
 

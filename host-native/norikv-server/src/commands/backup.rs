@@ -169,9 +169,10 @@ fn verdict(verified: &Verified, output: Output) -> Result<ExitCode> {
             ))?;
         }
     }
-    Ok(match verified.findings.is_empty() {
-        true => ExitCode::SUCCESS,
-        false => ExitCode::FAILURE,
+    Ok(if verified.findings.is_empty() {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
     })
 }
 

@@ -72,9 +72,10 @@ async fn write_all(
             ends_left_out += u64::from(item.expires_at.is_some() && !format.holds_ends());
             after = Some(item.key.clone());
             let record = Record {
-                key: match args.strip_prefix {
-                    true => behind(prefix, &item.key)?,
-                    false => item.key,
+                key: if args.strip_prefix {
+                    behind(prefix, &item.key)?
+                } else {
+                    item.key
                 },
                 value: item.value,
                 expires_at_ms: item.expires_at.map(|at| at.0),

@@ -95,9 +95,10 @@ pub(super) async fn run(
 }
 
 fn exit_code(some_refused: bool) -> ExitCode {
-    match some_refused {
-        true => ExitCode::from(SOME_REFUSED),
-        false => ExitCode::SUCCESS,
+    if some_refused {
+        ExitCode::from(SOME_REFUSED)
+    } else {
+        ExitCode::SUCCESS
     }
 }
 

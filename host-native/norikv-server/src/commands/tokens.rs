@@ -71,9 +71,10 @@ fn list(tokens: &[TokenBody], output: Output) -> Result<()> {
     }
     let mut table = output::table(["ID", "NAME", "SCOPE", "PREFIXES", "ENDS"]);
     for token in tokens {
-        let prefixes = match token.prefixes.is_empty() {
-            true => "-".to_owned(),
-            false => token.prefixes.join(" "),
+        let prefixes = if token.prefixes.is_empty() {
+            "-".to_owned()
+        } else {
+            token.prefixes.join(" ")
         };
         table.add_row([
             token.id.to_string(),

@@ -62,9 +62,10 @@ pub(super) async fn txn(client: &Client, args: Txn, output: Output) -> Result<Ex
             results: transacted.answers.iter().map(ResultBody::of).collect(),
         })?,
         Output::Table => {
-            let (branch, steps) = match transacted.succeeded {
-                true => ("then", &transaction.then),
-                false => ("else", &transaction.otherwise),
+            let (branch, steps) = if transacted.succeeded {
+                ("then", &transaction.then)
+            } else {
+                ("else", &transaction.otherwise)
             };
             output::line(format!("{branch} {}", transacted.version))?;
             for (step, answer) in steps.iter().zip(&transacted.answers) {
@@ -80,9 +81,10 @@ pub(super) async fn txn(client: &Client, args: Txn, output: Output) -> Result<Ex
             }
         }
     }
-    Ok(match transacted.succeeded {
-        true => ExitCode::SUCCESS,
-        false => ExitCode::FAILURE,
+    Ok(if transacted.succeeded {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
     })
 }
 

@@ -13,9 +13,10 @@ impl NodeFile {
     pub(crate) fn founders(&self) -> Vec<NodeId> {
         let own = [self.node];
         let listed = || self.peers.iter().map(|peer| peer.node).chain(own);
-        let founders: BTreeSet<u64> = match self.has_joined() {
-            true => self.founders.iter().copied().collect(),
-            false => listed().collect(),
+        let founders: BTreeSet<u64> = if self.has_joined() {
+            self.founders.iter().copied().collect()
+        } else {
+            listed().collect()
         };
         founders.into_iter().map(NodeId).collect()
     }

@@ -72,9 +72,10 @@ impl Form {
         if sample.unnamed_encoding {
             guess::refuse_other_encoding(sample)?;
         }
-        let line_end = match sample.text.contains(&b'\n') || !sample.text.contains(&b'\r') {
-            true => b'\n',
-            false => b'\r',
+        let line_end = if sample.text.contains(&b'\n') || !sample.text.contains(&b'\r') {
+            b'\n'
+        } else {
+            b'\r'
         };
         let form = |framing, reading| Self {
             framing,

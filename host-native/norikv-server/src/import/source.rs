@@ -60,9 +60,10 @@ impl Source {
             if kind.is_dir() {
                 bail!("{} is a folder; name a file in it", path.display());
             }
-            let identity = match kind.is_file() {
-                true => Some(Identity::of(path, &file)?),
-                false => None,
+            let identity = if kind.is_file() {
+                Some(Identity::of(path, &file)?)
+            } else {
+                None
             };
             (Box::new(file), identity)
         };
@@ -129,9 +130,10 @@ impl Identity {
 
 /// The name of the input in messages.
 pub(super) fn name(path: &Path) -> String {
-    match is_standard_input(path) {
-        true => "standard input".to_owned(),
-        false => path.display().to_string(),
+    if is_standard_input(path) {
+        "standard input".to_owned()
+    } else {
+        path.display().to_string()
     }
 }
 

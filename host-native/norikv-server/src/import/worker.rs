@@ -102,9 +102,10 @@ impl Run {
                 self.write_batch(&batch, &mut settled).await?;
                 batch.clear();
             }
-            match record.has_ended() {
-                true => settled.counts.ended += 1,
-                false => self.write_expiring(placed, at_ms, &mut settled).await?,
+            if record.has_ended() {
+                settled.counts.ended += 1;
+            } else {
+                self.write_expiring(placed, at_ms, &mut settled).await?;
             }
         }
         self.write_batch(&batch, &mut settled).await?;

@@ -44,9 +44,10 @@ pub(super) fn write(
         });
     }
     let mut bytes = record.value.iter();
-    match bytes.any(|byte| matches!(byte, b'\n' | b'\r')) {
-        true => without_space(&record.value, out),
-        false => out.extend_from_slice(&record.value),
+    if bytes.any(|byte| matches!(byte, b'\n' | b'\r')) {
+        without_space(&record.value, out);
+    } else {
+        out.extend_from_slice(&record.value);
     }
     out.push(b'\n');
     Ok(())

@@ -96,9 +96,10 @@ fn a_node_without_data_is_found_by_the_members_though_its_file_names_nobody_who_
     // No node answers at this address.
     let silent = UdpSocket::bind("127.0.0.1:0").unwrap();
     for line in peers.lines() {
-        match line.starts_with("quic = ") {
-            true => writeln!(file, "quic = \"{}\"", silent.local_addr().unwrap()).unwrap(),
-            false => writeln!(file, "{line}").unwrap(),
+        if line.starts_with("quic = ") {
+            writeln!(file, "quic = \"{}\"", silent.local_addr().unwrap()).unwrap();
+        } else {
+            writeln!(file, "{line}").unwrap();
         }
     }
     fs::write(&path, file).unwrap();

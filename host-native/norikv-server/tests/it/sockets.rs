@@ -39,9 +39,12 @@ pub(crate) fn cells(socket: &str) -> Vec<Row> {
 /// Sends each request to `origin` with each token, and compares the answers.
 fn expect(cluster: &Closed, origin: &str, tokens: &[Option<String>], rows: Vec<Row>) {
     for (request, expected) in rows {
-        let answered = tokens.iter().map(|token| match request.contains(' ') {
-            true => status_at(origin, request, token.as_deref()).to_string(),
-            false => grpc::status_at(cluster, origin, request.trim_matches('`'), token.as_deref()),
+        let answered = tokens.iter().map(|token| {
+            if request.contains(' ') {
+                status_at(origin, request, token.as_deref()).to_string()
+            } else {
+                grpc::status_at(cluster, origin, request.trim_matches('`'), token.as_deref())
+            }
         });
         let answered: Vec<_> = answered.collect();
         assert_eq!(answered, expected, "{origin}: {request}");

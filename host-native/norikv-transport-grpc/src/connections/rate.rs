@@ -100,9 +100,10 @@ impl State {
             self.whole_at.retain(|_, whole_at| *whole_at > now);
             self.swept_at = now;
         }
-        match self.whole_at.len() < ACCOUNTS_MAX || self.whole_at.contains_key(&account) {
-            true => account,
-            false => Account::Others,
+        if self.whole_at.len() < ACCOUNTS_MAX || self.whole_at.contains_key(&account) {
+            account
+        } else {
+            Account::Others
         }
     }
 }

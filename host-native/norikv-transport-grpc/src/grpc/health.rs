@@ -53,12 +53,15 @@ impl<S: Service> Health for Front<S> {
     ) -> Result<Response<Self::WatchStream>, Status> {
         let (_metadata, extensions, request) = request.into_parts();
         let is_known = Self::has(&request.service);
-        let look = move |status: &NodeStatus| match is_known {
-            true => response(status.ready),
-            // The protocol requires this answer, since the service may be added later.
-            false => HealthCheckResponse {
-                status: ServingStatus::ServiceUnknown.into(),
-            },
+        let look = move |status: &NodeStatus| {
+            if is_known {
+                response(status.ready)
+            } else {
+                // The protocol requires this answer, since the service may be added later.
+                HealthCheckResponse {
+                    status: ServingStatus::ServiceUnknown.into(),
+                }
+            }
         };
         let seen = changes(self.node(&extensions), stopping(&extensions), look);
         Ok(Response::new(seen.boxed()))
@@ -66,9 +69,10 @@ impl<S: Service> Health for Front<S> {
 }
 
 fn response(ready: bool) -> HealthCheckResponse {
-    let status = match ready {
-        true => ServingStatus::Serving,
-        false => ServingStatus::NotServing,
+    let status = if ready {
+        ServingStatus::Serving
+    } else {
+        ServingStatus::NotServing
     };
     HealthCheckResponse {
         status: status.into(),

@@ -33,9 +33,10 @@ pub(super) fn end(command: &str, unit: &[u8], time: &[u8]) -> Result<Ends, Reply
         .filter(|ms| *ms <= ENDS_MAX_MS);
     let ms = ms.ok_or_else(|| invalid_end(command))?;
     let ms = u64::try_from(ms).unwrap_or(0);
-    Ok(match absolute {
-        true => Ends::At(WallMs(ms)),
-        false => Ends::In(ms),
+    Ok(if absolute {
+        Ends::At(WallMs(ms))
+    } else {
+        Ends::In(ms)
     })
 }
 
@@ -54,9 +55,10 @@ fn invalid_end(command: &str) -> Reply {
 /// Parses the options of `EXPIRE`.
 pub(super) fn end_condition(options: &[Bytes]) -> Result<Option<EndCondition>, Reply> {
     let [option] = options else {
-        return match options.is_empty() {
-            true => Ok(None),
-            false => Err(syntax()),
+        return if options.is_empty() {
+            Ok(None)
+        } else {
+            Err(syntax())
         };
     };
     Ok(Some(match &option.to_ascii_lowercase()[..] {

@@ -34,9 +34,10 @@ impl Device {
 
     fn offset(&self, op: IoOp, lba: u64, len: usize) -> Result<u64, IoError> {
         let end = lba.checked_add(len as u64 / u64::from(UNIT));
-        match end.is_some_and(|end| end <= self.blocks) {
-            true => Ok(lba * u64::from(UNIT)),
-            false => Err(IoError::store(IoErrorKind::ShortRead, op)),
+        if end.is_some_and(|end| end <= self.blocks) {
+            Ok(lba * u64::from(UNIT))
+        } else {
+            Err(IoError::store(IoErrorKind::ShortRead, op))
         }
     }
 }

@@ -48,9 +48,10 @@ impl BlockStore for Dir {
     }
 
     fn acquire(&self, owner: Owner) -> Result<(), IoError> {
-        match *self.owner.lock().get_or_insert(owner) == owner {
-            true => Ok(()),
-            false => Err(IoError::store(IoErrorKind::Fenced, IoOp::Acquire)),
+        if *self.owner.lock().get_or_insert(owner) == owner {
+            Ok(())
+        } else {
+            Err(IoError::store(IoErrorKind::Fenced, IoOp::Acquire))
         }
     }
 

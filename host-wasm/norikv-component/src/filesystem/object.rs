@@ -58,9 +58,10 @@ impl Object {
     }
 
     fn check_usable(&self, op: IoOp, offset: u64) -> Result<(), IoError> {
-        match self.is_poisoned.load(Ordering::Relaxed) {
-            true => Err(self.id.error(IoErrorKind::SyncFailed, op, offset)),
-            false => Ok(()),
+        if self.is_poisoned.load(Ordering::Relaxed) {
+            Err(self.id.error(IoErrorKind::SyncFailed, op, offset))
+        } else {
+            Ok(())
         }
     }
 }
@@ -127,9 +128,10 @@ impl BlockObject for Object {
     fn read_at(&self, offset: u64, dst: &mut [u8]) -> Result<(), IoError> {
         let end = offset.checked_add(dst.len() as u64);
         let failed = |kind| self.id.error(kind, IoOp::Read, offset);
-        match end.is_some_and(|end| i64::try_from(end).is_ok()) {
-            true => read_exact(&self.file, dst, offset).map_err(failed),
-            false => Err(failed(IoErrorKind::ShortRead)),
+        if end.is_some_and(|end| i64::try_from(end).is_ok()) {
+            read_exact(&self.file, dst, offset).map_err(failed)
+        } else {
+            Err(failed(IoErrorKind::ShortRead))
         }
     }
 }

@@ -105,9 +105,10 @@ impl Cursor {
             return merge.next();
         }
         let key = merge.current().expect("it did not move").key();
-        let seen = match key.seqno >= OWN_SEQNO_MIN {
-            true => self.own,
-            false => self.at,
+        let seen = if key.seqno >= OWN_SEQNO_MIN {
+            self.own
+        } else {
+            self.at
         };
         let user = Vec::from(key.user);
         merge.jump_to_version(&user, seen)
@@ -157,9 +158,10 @@ impl Cursor {
             let source = merge.current().expect("it did not move");
             self.key.clear();
             self.key.extend_from_slice(source.key().user);
-            let read = match self.gather_versions()? {
-                true => self.fold_backward()?,
-                false => self.search_backward()?,
+            let read = if self.gather_versions()? {
+                self.fold_backward()?
+            } else {
+                self.search_backward()?
             };
             if let Some((version, value)) = read {
                 self.version = version;
@@ -241,9 +243,10 @@ impl Cursor {
         };
         self.covered_steps += 1;
         // Every entry of an older source is older than a tombstone over it.
-        let bounds = match over < index && self.covered_steps > COVERED_STEPS_MAX {
-            true => cover.bounds(),
-            false => None,
+        let bounds = if over < index && self.covered_steps > COVERED_STEPS_MAX {
+            cover.bounds()
+        } else {
+            None
         };
         match (bounds, self.direction) {
             (Some((_, end)), Direction::Forward) => merge.jump(&end)?,

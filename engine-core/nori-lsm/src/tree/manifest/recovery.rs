@@ -96,14 +96,15 @@ pub(crate) fn recover(store: &dyn BlockStore, has_log: bool) -> Result<Recovered
         }
     }
     let Some(mut contents) = found else {
-        return match has_data {
-            true => Err(failed),
-            false => Ok(Recovered {
+        return if has_data {
+            Err(failed)
+        } else {
+            Ok(Recovered {
                 live: LiveSet::default(),
                 current: None,
                 number_max: numbers.last().copied().unwrap_or(0),
                 old: numbers,
-            }),
+            })
         };
     };
     let mut chain = vec![contents.head.number];
@@ -164,9 +165,12 @@ fn read(store: &dyn BlockStore, number: u64) -> Result<Contents, Unreadable> {
     })?;
     let bytes = load(&*object).map_err(Unreadable::Failed)?;
     // If it is longer than a head and an empty base, it had a seal, so it was whole once.
-    let unreadable = |error| match bytes.len() as u64 > incomplete_bytes_max(store) {
-        true => Unreadable::Failed(error),
-        false => Unreadable::Incomplete(error),
+    let unreadable = |error| {
+        if bytes.len() as u64 > incomplete_bytes_max(store) {
+            Unreadable::Failed(error)
+        } else {
+            Unreadable::Incomplete(error)
+        }
     };
     let head = Head::decode(number, &bytes).map_err(|error| match error {
         HeadError::Version(version) => Unreadable::Failed(Error::Unsupported {

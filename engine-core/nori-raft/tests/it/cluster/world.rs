@@ -43,11 +43,11 @@ impl Cluster {
             .prng
             .duration(Duration::from_micros(200), Duration::from_millis(8));
         let pauses = self.faults.quiesce_after.is_some() && self.prng.below(50) == 0;
-        let wait = match pauses {
-            true => self
-                .prng
-                .duration(Duration::from_millis(200), Duration::from_millis(1_500)),
-            false => wait,
+        let wait = if pauses {
+            self.prng
+                .duration(Duration::from_millis(200), Duration::from_millis(1_500))
+        } else {
+            wait
         };
         self.plan(wait, Happening::Client);
         let ids: Vec<NodeId> = self.nodes.keys().copied().collect();

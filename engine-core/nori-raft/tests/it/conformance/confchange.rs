@@ -141,9 +141,10 @@ impl std::fmt::Display for Group {
         }
         writeln!(f, "{line}")?;
         for (id, next) in &self.next {
-            let learner = match configuration.is_learner(*id) {
-                true => " learner",
-                false => "",
+            let learner = if configuration.is_learner(*id) {
+                " learner"
+            } else {
+                ""
             };
             writeln!(f, "{}: StateProbe match=0 next={next}{learner}", id.0)?;
         }

@@ -98,9 +98,10 @@ fn cases(path: &Path) -> Vec<Case> {
         let fenced = lines.next_if(|(_, line)| *line == "----").is_some();
         let mut expected = String::new();
         while let Some((_, line)) = lines.next() {
-            let ends = match fenced {
-                true => line == "----" && lines.next_if(|(_, line)| *line == "----").is_some(),
-                false => line.trim().is_empty(),
+            let ends = if fenced {
+                line == "----" && lines.next_if(|(_, line)| *line == "----").is_some()
+            } else {
+                line.trim().is_empty()
             };
             if ends {
                 break;

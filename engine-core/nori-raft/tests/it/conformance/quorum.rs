@@ -128,9 +128,10 @@ fn describe(voters: &[NodeId], acked: &BTreeMap<NodeId, u64>) -> String {
             .iter()
             .filter(|other| index(other) < index(id))
             .count();
-        let drawn = match acked.contains_key(id) {
-            true => format!("{}>{}", "x".repeat(bar), " ".repeat(width - bar)),
-            false => format!("?{}", " ".repeat(width)),
+        let drawn = if acked.contains_key(id) {
+            format!("{}>{}", "x".repeat(bar), " ".repeat(width - bar))
+        } else {
+            format!("?{}", " ".repeat(width))
         };
         writeln!(out, "{drawn} {:5}    (id={})", index(id), id.0).unwrap();
     }

@@ -241,9 +241,10 @@ impl ReplayedGroup {
             is_doubtful,
             ..
         } = *self;
-        let known = match last == start.index {
-            true => Some(start.term),
-            false => self.entries.get(last).map(|entry| entry.term),
+        let known = if last == start.index {
+            Some(start.term)
+        } else {
+            self.entries.get(last).map(|entry| entry.term)
         };
         table::Row {
             group,

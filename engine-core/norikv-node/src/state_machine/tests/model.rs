@@ -35,9 +35,10 @@ impl Model {
             return self.operate(&command.operation, version);
         };
         if let Some((_, request, at, outcome)) = self.sessions.iter().find(|kept| kept.0 == *name) {
-            return match *request == command.operation || ends_alike(command, request, *at) {
-                true => outcome.clone(),
-                false => Outcome::IdempotencyMismatch,
+            return if *request == command.operation || ends_alike(command, request, *at) {
+                outcome.clone()
+            } else {
+                Outcome::IdempotencyMismatch
             };
         }
         if since.is_some_and(|since| self.forgotten >= Some(since)) {
@@ -99,9 +100,10 @@ impl Model {
                     }
                 };
                 let succeeded = transaction.compares.iter().all(holds);
-                let steps = match succeeded {
-                    true => &transaction.then,
-                    false => &transaction.otherwise,
+                let steps = if succeeded {
+                    &transaction.then
+                } else {
+                    &transaction.otherwise
                 };
                 let answers = steps.iter().map(|step| self.step(step, version)).collect();
                 Outcome::Transacted {

@@ -214,9 +214,10 @@ impl Simulation {
     fn rest(&mut self, client: usize) {
         let side = &mut self.clients;
         let idle = side.clients[client].script.is_empty();
-        let think = match idle && side.free {
-            true => Duration::from_millis(self.config.clients.think_max_ms),
-            false => Duration::from_millis(1),
+        let think = if idle && side.free {
+            Duration::from_millis(self.config.clients.think_max_ms)
+        } else {
+            Duration::from_millis(1)
         };
         let pause = side.prng.duration(Duration::ZERO, think);
         self.wake(client, self.now + pause);

@@ -44,9 +44,10 @@ fn begun() -> Invariants {
     let mut invariants = Invariants::default();
     for node in 1..=5 {
         let founds = node <= 3;
-        let found = match founds {
-            true => found(true, &[1, 2, 3]),
-            false => found(false, &[]),
+        let found = if founds {
+            found(true, &[1, 2, 3])
+        } else {
+            found(false, &[])
         };
         assert_eq!(invariants.restarted(NodeId(node), &found), Ok(()));
     }

@@ -122,9 +122,10 @@ fn changed(operation: Operation, outcome: &Outcome, own: Version) -> Vec<Changed
             },
         ) if *version == own => {
             let mut changed: Vec<Changed> = Vec::new();
-            let steps = match succeeded {
-                true => transaction.then,
-                false => transaction.otherwise,
+            let steps = if *succeeded {
+                transaction.then
+            } else {
+                transaction.otherwise
             };
             for step in steps {
                 let change = match step {

@@ -157,10 +157,7 @@ impl Host {
         Wal::inspect(&self.log_disk, object, see).ok()?;
         let (first, last) = (frames.first()?.0, frames.last()?.1);
         let unit = u64::from(self.log_disk.geometry().unit);
-        let end = match sector {
-            true => last / unit * unit,
-            false => last,
-        };
+        let end = if sector { last / unit * unit } else { last };
         let span = end.checked_sub(first).filter(|span| *span > 0)?;
         Some((object, first + prng.below(span)))
     }

@@ -33,9 +33,10 @@ pub(in crate::gossip) fn burst(
     // and for a join, which contacts every seed. A record takes at least ten bytes.
     let pieces = u64::from(members) / 16 + 1;
     let max = 2 * pieces + 64;
-    match packets <= max {
-        true => Ok(()),
-        false => Err(GossipViolation::TooManyPackets { node, packets, max }),
+    if packets <= max {
+        Ok(())
+    } else {
+        Err(GossipViolation::TooManyPackets { node, packets, max })
     }
 }
 
@@ -47,21 +48,23 @@ pub(in crate::gossip) fn member(
     members: u32,
 ) -> Result<(), GossipViolation> {
     let state = swim.member(node).map_or(MemberState::Left, |own| own.state);
-    let right = match left {
-        true => MemberState::Left,
-        false => MemberState::Alive,
+    let right = if left {
+        MemberState::Left
+    } else {
+        MemberState::Alive
     };
     if state != right {
         return Err(GossipViolation::DoubtsItself { node, state });
     }
     let (known, max) = (swim.members().count() as u64, u64::from(members));
-    match known <= max {
-        true => Ok(()),
-        false => Err(GossipViolation::TableTooLarge {
+    if known <= max {
+        Ok(())
+    } else {
+        Err(GossipViolation::TableTooLarge {
             node,
             members: known,
             max,
-        }),
+        })
     }
 }
 

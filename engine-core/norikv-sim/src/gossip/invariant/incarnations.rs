@@ -33,12 +33,13 @@ pub(in crate::gossip) fn own(
     before: Incarnation,
     after: Incarnation,
 ) -> Result<(), GossipViolation> {
-    match after >= before {
-        true => Ok(()),
-        false => Err(GossipViolation::IncarnationFell {
+    if after >= before {
+        Ok(())
+    } else {
+        Err(GossipViolation::IncarnationFell {
             node,
             before,
             after,
-        }),
+        })
     }
 }

@@ -39,13 +39,14 @@ pub(in crate::storage) fn check(
 }
 
 fn same(what: &'static str, got: u64, expected: u64) -> Result<(), StorageViolation> {
-    match got == expected {
-        true => Ok(()),
-        false => Err(StorageViolation::Objects {
+    if got == expected {
+        Ok(())
+    } else {
+        Err(StorageViolation::Objects {
             what,
             got,
             expected,
-        }),
+        })
     }
 }
 

@@ -31,9 +31,10 @@ pub(in crate::storage) fn check(
 }
 
 fn bounded(what: &'static str, got: u64, max: u64) -> Result<(), StorageViolation> {
-    match got <= max {
-        true => Ok(()),
-        false => Err(StorageViolation::Memory { what, got, max }),
+    if got <= max {
+        Ok(())
+    } else {
+        Err(StorageViolation::Memory { what, got, max })
     }
 }
 

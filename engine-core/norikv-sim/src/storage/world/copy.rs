@@ -15,9 +15,12 @@ impl World<'_> {
     pub(super) fn copy(&mut self, backup: bool) -> Checked {
         let lsm = self.lsm();
         let target: Arc<dyn BlockStore> = Arc::new(MemStore::new());
-        let (copied, struck) = self.watched(|world| match backup {
-            true => world.back_up(&lsm, &target),
-            false => lsm.checkpoint_in(&target, &mut |_| ()).map(drop),
+        let (copied, struck) = self.watched(|world| {
+            if backup {
+                world.back_up(&lsm, &target)
+            } else {
+                lsm.checkpoint_in(&target, &mut |_| ()).map(drop)
+            }
         });
         self.resolve()?;
         match copied {

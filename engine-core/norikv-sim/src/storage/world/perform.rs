@@ -108,9 +108,12 @@ impl World<'_> {
             batch.forget_first();
         }
         let lsm = self.lsm();
-        let (written, struck) = self.watched(|_| match stalling {
-            true => lsm.write(write_batch),
-            false => lsm.try_write(write_batch),
+        let (written, struck) = self.watched(|_| {
+            if stalling {
+                lsm.write(write_batch)
+            } else {
+                lsm.try_write(write_batch)
+            }
         });
         self.written(batch, written, struck, stalling)
     }
@@ -299,17 +302,15 @@ impl World<'_> {
         held: &mut HeldIterator,
         forward: bool,
     ) -> Result<Moved, StorageViolation> {
-        let step = |iter: &mut Iter| match forward {
-            true => iter.next(),
-            false => iter.prev(),
-        };
+        let step = |iter: &mut Iter| if forward { iter.next() } else { iter.prev() };
         let (got, struck) = self.watched(|_| step(&mut held.iter));
         match got {
             Ok(got) => {
                 self.counters.reads += 1;
-                let expected = match forward {
-                    true => held.left.pop_front(),
-                    false => held.left.pop_back(),
+                let expected = if forward {
+                    held.left.pop_front()
+                } else {
+                    held.left.pop_back()
                 };
                 check_pair("an iterator", got.as_ref(), expected.as_ref())?;
                 Ok(if got.is_some() { Moved::On } else { Moved::End })
@@ -362,9 +363,10 @@ enum Moved {
 }
 
 fn same_seqno(got: u64, expected: u64) -> Checked {
-    match got == expected {
-        true => Ok(()),
-        false => Err(StorageViolation::WrongSeqno { got, expected }),
+    if got == expected {
+        Ok(())
+    } else {
+        Err(StorageViolation::WrongSeqno { got, expected })
     }
 }
 

@@ -42,9 +42,10 @@ fn judge(path: &Path, end: i64, now: i64, remedy: &str) -> Finding {
         ..0 => format!("ended {} days ago", -days),
         days => format!("ends in {days} days"),
     };
-    match days < DAYS_LEFT {
-        true => Finding::bad("certificates", path.display(), found, remedy),
-        false => Finding::well("certificates", path.display(), found),
+    if days < DAYS_LEFT {
+        Finding::bad("certificates", path.display(), found, remedy)
+    } else {
+        Finding::well("certificates", path.display(), found)
     }
 }
 

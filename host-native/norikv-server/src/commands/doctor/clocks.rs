@@ -17,8 +17,8 @@ fn judge(clocks: &[Clock]) -> Finding {
         return Finding::well("clocks", "cluster", "the nodes do not report their time");
     };
     let apart = last.ahead_ms - first.ahead_ms;
-    match apart - first.error_ms - last.error_ms > APART_MS {
-        true => Finding::bad(
+    if apart - first.error_ms - last.error_ms > APART_MS {
+        Finding::bad(
             "clocks",
             format!("node {}", last.node),
             format!(
@@ -26,15 +26,16 @@ fn judge(clocks: &[Clock]) -> Finding {
                 first.node
             ),
             "synchronise both clocks with NTP; values expire early or late by the difference",
-        ),
-        false => Finding::well(
+        )
+    } else {
+        Finding::well(
             "clocks",
             "cluster",
             format!(
                 "the clocks are within {} ms",
                 apart + first.error_ms + last.error_ms
             ),
-        ),
+        )
     }
 }
 

@@ -22,14 +22,15 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
         space.f_blocks.saturating_mul(space.f_frsize),
     );
     let found = format!("{:.1} of {:.1} GiB are free", gib(free), gib(all));
-    let space = match free < FREE_AT_LEAST || free < all / 10 {
-        true => Finding::bad(
+    let space = if free < FREE_AT_LEAST || free < all / 10 {
+        Finding::bad(
             "disk",
             &place,
             found,
             "make room: a node stops when its disk is full",
-        ),
-        false => Finding::well("disk", &place, found),
+        )
+    } else {
+        Finding::well("disk", &place, found)
     };
     // The magic numbers of the file systems are listed in statfs(2).
     let file_system = match u32::try_from(kind.f_type) {

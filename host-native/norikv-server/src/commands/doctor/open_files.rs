@@ -11,14 +11,15 @@ pub(super) fn check() -> Finding {
         Some(limit) => format!("a process may open {limit} files"),
         None => "a process may open any number of files".to_owned(),
     };
-    match limit.is_some_and(|limit| limit < AT_LEAST) {
-        true => Finding::bad(
+    if limit.is_some_and(|limit| limit < AT_LEAST) {
+        Finding::bad(
             "open files",
             "this shell",
             found,
             "allow 65536, by `ulimit -n 65536` or LimitNOFILE= in the unit",
-        ),
-        false => Finding::well("open files", "this shell", found),
+        )
+    } else {
+        Finding::well("open files", "this shell", found)
     }
 }
 

@@ -40,14 +40,15 @@ fn judge(folder: &Path, times: &[Duration]) -> Finding {
     let ms = |at: usize| times.get(at).map_or(0.0, |time| time.as_secs_f64() * 1e3);
     let (middle, worst) = (ms(times.len() / 2), ms(times.len().saturating_sub(1)));
     let found = format!("a sync takes {middle:.2} ms, at worst {worst:.1} ms");
-    match middle > SLOW_MS {
-        true => Finding::bad(
+    if middle > SLOW_MS {
+        Finding::bad(
             "sync",
             folder.display(),
             found,
             "use an SSD with power-loss protection, or one that nobody else writes to",
-        ),
-        false => Finding::well("sync", folder.display(), found),
+        )
+    } else {
+        Finding::well("sync", folder.display(), found)
     }
 }
 

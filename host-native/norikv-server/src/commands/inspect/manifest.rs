@@ -145,15 +145,14 @@ fn said(edit: &EditInfo, all: bool) -> String {
         words.push(format!("value files {}", tables(numbers)));
     }
     if !edit.guards.is_empty() {
-        words.push(match all {
-            false => format!("{} guards", edit.guards.len()),
-            true => {
-                let guards = edit.guards.iter();
-                let guards: Vec<_> = guards
-                    .map(|(level, guard)| format!("{} from level {level}", key(guard)))
-                    .collect();
-                format!("guards {}", guards.join(", "))
-            }
+        words.push(if all {
+            let guards = edit.guards.iter();
+            let guards: Vec<_> = guards
+                .map(|(level, guard)| format!("{} from level {level}", key(guard)))
+                .collect();
+            format!("guards {}", guards.join(", "))
+        } else {
+            format!("{} guards", edit.guards.len())
         });
     }
     for (number, name) in &edit.keyspaces {

@@ -116,9 +116,10 @@ fn line(part: Inspected<'_>, all: bool) -> Option<Line> {
                 return None;
             }
             let end = offset + Wal::RECORD_OVERHEAD + payload.len() as u64;
-            let note = match verifies {
-                true => format!("log {}: {}", log.0, excerpt(payload)),
-                false => "BAD: its own checksum does not match".to_owned(),
+            let note = if verifies {
+                format!("log {}: {}", log.0, excerpt(payload))
+            } else {
+                "BAD: its own checksum does not match".to_owned()
             };
             Line {
                 lsn: Some(lsn.0),

@@ -147,9 +147,10 @@ fn table(rows: &[Row]) -> comfy_table::Table {
             nodes(&row.learners),
             or_dash(row.term),
             or_dash(row.last_index),
-            match behind.is_empty() {
-                true => "-".to_owned(),
-                false => behind.join(", "),
+            if behind.is_empty() {
+                "-".to_owned()
+            } else {
+                behind.join(", ")
             },
         ]);
     }

@@ -51,13 +51,14 @@ pub(super) fn keep_current(folder: PathBuf, node: RuntimeHandle) -> Result<Certi
 fn for_clients(folder: &Path) -> Result<rustls::ServerConfig> {
     let certificate = folder.join(CERTIFICATE_FILE);
     let own = certificate.exists();
-    let credentials = match own {
-        true => Credentials::load(
+    let credentials = if own {
+        Credentials::load(
             &folder.join(Credentials::AUTHORITY_FILE),
             &certificate,
             &folder.join(KEY_FILE),
-        ),
-        false => Credentials::load_from(folder),
+        )
+    } else {
+        Credentials::load_from(folder)
     };
     let shown = credentials.and_then(|credentials| credentials.for_clients());
     shown.with_context(|| format!("the certificate for clients, in {}", folder.display()))

@@ -101,10 +101,10 @@ async fn check_valid(invitation: &Invitation) -> Result<()> {
 /// The text in a file, or on standard input for `-`.
 fn read(source: &Path) -> Result<String> {
     let mut text = String::new();
-    let read = match source == Path::new("-") {
-        true => std::io::stdin().take(BYTES_MAX).read_to_string(&mut text),
-        false => std::fs::File::open(source)
-            .and_then(|file| file.take(BYTES_MAX).read_to_string(&mut text)),
+    let read = if source == Path::new("-") {
+        std::io::stdin().take(BYTES_MAX).read_to_string(&mut text)
+    } else {
+        std::fs::File::open(source).and_then(|file| file.take(BYTES_MAX).read_to_string(&mut text))
     };
     read.with_context(|| format!("reading the invitation in {}", source.display()))?;
     Ok(text)

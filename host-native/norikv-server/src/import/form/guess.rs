@@ -94,11 +94,12 @@ pub(super) fn looks_like(sample: Sample<'_>, wanted: &Shape) -> Option<String> {
 
 /// The complete lines that are not empty.
 fn full_lines(sample: Sample<'_>, line_end: u8) -> impl Iterator<Item = &[u8]> + Clone {
-    let end = match sample.whole {
-        true => sample.text.len(),
-        false => (sample.text.iter())
+    let end = if sample.whole {
+        sample.text.len()
+    } else {
+        (sample.text.iter())
             .rposition(|byte| *byte == line_end)
-            .unwrap_or(0),
+            .unwrap_or(0)
     };
     sample.text[..end]
         .split(move |byte| *byte == line_end)

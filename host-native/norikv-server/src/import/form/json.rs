@@ -12,9 +12,10 @@ pub(super) fn framing(text: &[u8], line_end: u8) -> Framing {
     let mut before = 0;
     for line in lines {
         if matches!(line.trim_ascii_start().first(), Some(b'{' | b'[')) {
-            return match is_document(&text[before..], line_end) {
-                true => Framing::Json(Json::default()),
-                false => Framing::Lines,
+            return if is_document(&text[before..], line_end) {
+                Framing::Json(Json::default())
+            } else {
+                Framing::Lines
             };
         }
         before += line.len() + 1;

@@ -99,11 +99,10 @@ impl Called {
         let _node = start(&config);
         wait_for(&format!("node {node} to join, or to log {words:?}"), || {
             let log = fs::read_to_string(folder.path().join("log/norikv.log")).ok()?;
-            match self.is_active(node) {
-                true => Some(("membership", log)),
-                false => {
-                    (!words.is_empty() && log.contains(words)).then_some(("no membership", log))
-                }
+            if self.is_active(node) {
+                Some(("membership", log))
+            } else {
+                (!words.is_empty() && log.contains(words)).then_some(("no membership", log))
             }
         })
     }

@@ -103,9 +103,10 @@ pub(super) struct Plan {
 impl ClusterArgs {
     /// Applies the defaults and finds the programs.
     pub(super) fn plan(&self) -> Result<Plan> {
-        let (clients, seconds, rounds, keys, kills): (&[u16], _, _, _, _) = match self.quick {
-            true => (&[1, 16], 0.1, 1, 100, 1),
-            false => (&[1, 16, 64, 256], 1.5, 3, 2_000, 4),
+        let (clients, seconds, rounds, keys, kills): (&[u16], _, _, _, _) = if self.quick {
+            (&[1, 16], 0.1, 1, 100, 1)
+        } else {
+            (&[1, 16, 64, 256], 1.5, 3, 2_000, 4)
         };
         let measured = Duration::from_secs_f64(self.seconds.unwrap_or(seconds));
         let warm_up = measured / 5;

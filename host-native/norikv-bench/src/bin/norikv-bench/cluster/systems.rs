@@ -85,9 +85,10 @@ impl Kind {
 
     /// The name of its system in the tables; `build` is used only for NoriKV.
     pub(super) fn system_name(self, build: &str) -> String {
-        match self.is_norikv() {
-            true => format!("{build} {}", self.name()),
-            false => self.name(),
+        if self.is_norikv() {
+            format!("{build} {}", self.name())
+        } else {
+            self.name()
         }
     }
 }

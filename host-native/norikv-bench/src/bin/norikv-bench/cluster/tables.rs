@@ -196,9 +196,10 @@ fn client_columns(report: &Report) -> Vec<String> {
 }
 
 fn with_extremes(Spread { median, min, max }: Spread) -> String {
-    match min < max {
-        true => format!("{} ({}–{})", short(median), short(min), short(max)),
-        false => short(median),
+    if min < max {
+        format!("{} ({}–{})", short(median), short(min), short(max))
+    } else {
+        short(median)
     }
 }
 
@@ -211,9 +212,10 @@ fn judged(value: f64, goal: Option<Goal>) -> String {
         Goal::AtLeast(bound) => format!("≥ {bound}"),
         Goal::AtMost(bound) => format!("≤ {bound}"),
     };
-    match goal.is_met_by(value) {
-        true => format!("{figure} ({bound})"),
-        false => format!("**{figure}** ({bound}: missed)"),
+    if goal.is_met_by(value) {
+        format!("{figure} ({bound})")
+    } else {
+        format!("**{figure}** ({bound}: missed)")
     }
 }
 
