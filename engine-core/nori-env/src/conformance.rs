@@ -15,32 +15,32 @@ use crate::{BlockObject, BlockStore, IoErrorKind, ObjectId, Owner, ReadRequest};
 /// At the first check that a store fails.
 pub fn run(make: &dyn Fn() -> Arc<dyn BlockStore>) {
     let checks: [fn(&dyn BlockStore); 12] = [
-        a_new_store_is_empty_and_has_a_sane_geometry,
-        one_owner_at_a_time,
+        new_store_is_empty_with_valid_geometry,
+        second_owner_is_fenced,
         appended_bytes_are_read_back,
-        ranges_beyond_the_end_are_refused_whole,
-        a_reserve_is_readable_zero_and_does_not_move,
+        read_past_end_is_a_short_read,
+        preallocated_object_reads_zeros_and_keeps_its_length,
         the_list_is_sorted_and_current,
-        names_are_unique_and_must_exist,
-        an_object_outlives_its_name,
+        duplicate_and_missing_ids_are_refused,
+        open_object_is_readable_after_delete,
         a_link_is_a_second_name_for_the_same_bytes,
-        recycling_keeps_space_and_starts_over,
-        reopened_objects_go_on_at_their_length,
+        recycled_object_keeps_length_and_appends_from_zero,
+        reopened_object_appends_at_its_length,
         a_reader_does_not_disturb_the_writer,
     ];
     for check in checks {
         check(make().as_ref());
     }
-    an_append_that_goes_back_is_a_bug(make().as_ref());
+    append_before_end_panics(make().as_ref());
 }
 
-fn a_new_store_is_empty_and_has_a_sane_geometry(store: &dyn BlockStore) {
+fn new_store_is_empty_with_valid_geometry(store: &dyn BlockStore) {
     let geometry = store.geometry();
     assert!(geometry.unit.is_power_of_two(), "unit {}", geometry.unit);
     assert_eq!(store.list(), Ok(Vec::new()));
 }
 
-fn one_owner_at_a_time(store: &dyn BlockStore) {
+fn second_owner_is_fenced(store: &dyn BlockStore) {
     assert_eq!(store.acquire(Owner(1)), Ok(()));
     assert_eq!(store.acquire(Owner(1)), Ok(()), "asking again is fine");
     let other = store.acquire(Owner(2)).map_err(|error| error.kind);
@@ -68,7 +68,7 @@ fn appended_bytes_are_read_back(store: &dyn BlockStore) {
     assert_eq!(buffers, [b"far".to_vec(), b"etwo".to_vec()]);
 }
 
-fn ranges_beyond_the_end_are_refused_whole(store: &dyn BlockStore) {
+fn read_past_end_is_a_short_read(store: &dyn BlockStore) {
     let object = create(store, ObjectId::table(1), None);
     object.append(0, &[b"abc"]).expect("append");
     for (offset, len) in [(0, 4), (3, 1), (9, 1), (u64::MAX, 1), (u64::MAX - 1, 9)] {
@@ -79,7 +79,7 @@ fn ranges_beyond_the_end_are_refused_whole(store: &dyn BlockStore) {
     assert_eq!(object.read_at(3, &mut []), Ok(()), "nothing at the end");
 }
 
-fn a_reserve_is_readable_zero_and_does_not_move(store: &dyn BlockStore) {
+fn preallocated_object_reads_zeros_and_keeps_its_length(store: &dyn BlockStore) {
     let object = create(store, ObjectId::log(1), Some(10_000));
     assert_eq!(object.len(), Ok(10_000));
     assert!(
@@ -117,20 +117,23 @@ fn the_list_is_sorted_and_current(store: &dyn BlockStore) {
     assert_eq!(store.list(), Ok(left));
 }
 
-fn names_are_unique_and_must_exist(store: &dyn BlockStore) {
-    let (here, there) = (ObjectId::log(1), ObjectId::log(2));
-    drop(create(store, here, None));
+fn duplicate_and_missing_ids_are_refused(store: &dyn BlockStore) {
+    let (existing, absent) = (ObjectId::log(1), ObjectId::log(2));
+    drop(create(store, existing, None));
     let kind = |result: Result<(), crate::IoError>| result.map_err(|error| error.kind);
     assert_eq!(
-        kind(store.create(here, None).map(drop)),
+        kind(store.create(existing, None).map(drop)),
         Err(IoErrorKind::Exists)
     );
     assert_eq!(
-        kind(store.open(there).map(drop)),
+        kind(store.open(absent).map(drop)),
         Err(IoErrorKind::NotFound)
     );
-    assert_eq!(kind(store.delete(there)), Err(IoErrorKind::NotFound));
-    for result in [store.link(there, ObjectId::log(3)), store.link(here, here)] {
+    assert_eq!(kind(store.delete(absent)), Err(IoErrorKind::NotFound));
+    for result in [
+        store.link(absent, ObjectId::log(3)),
+        store.link(existing, existing),
+    ] {
         let expected = [
             IoErrorKind::NotFound,
             IoErrorKind::Exists,
@@ -139,24 +142,24 @@ fn names_are_unique_and_must_exist(store: &dyn BlockStore) {
         assert!(result.is_err_and(|error| expected.contains(&error.kind)));
     }
     if store.geometry().recycle {
-        let missing = store.recycle(there, ObjectId::log(3)).map(drop);
+        let missing = store.recycle(absent, ObjectId::log(3)).map(drop);
         assert_eq!(kind(missing), Err(IoErrorKind::NotFound));
-        drop(create(store, there, None));
-        let taken = store.recycle(here, there).map(drop);
+        drop(create(store, absent, None));
+        let taken = store.recycle(existing, absent).map(drop);
         assert_eq!(kind(taken), Err(IoErrorKind::Exists));
-        assert_eq!(store.list(), Ok(vec![here, there]));
+        assert_eq!(store.list(), Ok(vec![existing, absent]));
     }
 }
 
-fn an_object_outlives_its_name(store: &dyn BlockStore) {
+fn open_object_is_readable_after_delete(store: &dyn BlockStore) {
     let id = ObjectId::table(1);
     let writer = create(store, id, None);
     writer.append(0, &[b"still here"]).expect("append");
     let reader = store.open(id).expect("open");
     store.delete(id).expect("delete");
     assert_eq!(read(reader.as_ref(), 6, 4), b"here");
-    let anew = create(store, id, None);
-    assert_eq!(anew.len(), Ok(0));
+    let recreated = create(store, id, None);
+    assert_eq!(recreated.len(), Ok(0));
     assert_eq!(read(reader.as_ref(), 0, 5), b"still");
 }
 
@@ -182,7 +185,7 @@ fn a_link_is_a_second_name_for_the_same_bytes(store: &dyn BlockStore) {
     assert_eq!(read(linked.as_ref(), 0, 6), b"sealed");
 }
 
-fn recycling_keeps_space_and_starts_over(store: &dyn BlockStore) {
+fn recycled_object_keeps_length_and_appends_from_zero(store: &dyn BlockStore) {
     let (old, new) = (ObjectId::log(1), ObjectId::log(7));
     let object = create(store, old, Some(4_096));
     object.append(0, &[b"old old old"]).expect("append");
@@ -203,7 +206,7 @@ fn recycling_keeps_space_and_starts_over(store: &dyn BlockStore) {
     assert_eq!(read(recycled.as_ref(), 0, 3), b"new");
 }
 
-fn reopened_objects_go_on_at_their_length(store: &dyn BlockStore) {
+fn reopened_object_appends_at_its_length(store: &dyn BlockStore) {
     let id = ObjectId::manifest(1);
     let object = create(store, id, None);
     object.append(0, &[b"first"]).expect("append");
@@ -228,7 +231,7 @@ fn a_reader_does_not_disturb_the_writer(store: &dyn BlockStore) {
 }
 
 /// Skipped on targets where a panic aborts the process.
-fn an_append_that_goes_back_is_a_bug(store: &dyn BlockStore) {
+fn append_before_end_panics(store: &dyn BlockStore) {
     #[cfg(any(test, unix, windows))]
     {
         let object = create(store, ObjectId::log(1), None);

@@ -107,10 +107,10 @@ impl IoError {
         self
     }
 
-    /// This failure with the operating system's error number of `below`, if it has one.
+    /// This failure with the operating system's error number of `cause`, if it has one.
     #[must_use]
-    pub fn caused_by(self, below: &Self) -> Self {
-        match below.os_error() {
+    pub fn caused_by(self, cause: &Self) -> Self {
+        match cause.os_error() {
             Some(code) => self.with_os_error(code),
             None => self,
         }
@@ -129,8 +129,8 @@ impl fmt::Display for IoError {
         let Self {
             kind, op, offset, ..
         } = self;
-        write!(f, "{op} of {} at byte {offset}: ", Named(self.object))?;
-        let Some(system) = self.os_error().map(SystemWords) else {
+        write!(f, "{op} of {} at byte {offset}: ", ObjectName(self.object))?;
+        let Some(system) = self.os_error().map(OsErrorMessage) else {
             return kind.fmt(f);
         };
         match kind {
@@ -144,9 +144,9 @@ impl fmt::Display for IoError {
 impl core::error::Error for IoError {}
 
 /// Formats an `errno` with the operating system's message: `No space left on device (os error 28)`.
-struct SystemWords(i32);
+struct OsErrorMessage(i32);
 
-impl fmt::Display for SystemWords {
+impl fmt::Display for OsErrorMessage {
     #[cfg(any(unix, windows))]
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         std::io::Error::from_raw_os_error(self.0).fmt(f)
@@ -177,9 +177,9 @@ impl fmt::Display for IoOp {
     }
 }
 
-struct Named(Option<ObjectId>);
+struct ObjectName(Option<ObjectId>);
 
-impl fmt::Display for Named {
+impl fmt::Display for ObjectName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
             Some(id) => id.fmt(f),

@@ -37,12 +37,12 @@ struct Disk {
 struct State {
     objects: BTreeMap<ObjectId, Arc<MemData>>,
     used: u64,
-    held: Option<Held>,
+    holder: Option<LockHolder>,
     next_handle: u64,
 }
 
 #[derive(Debug)]
-struct Held {
+struct LockHolder {
     handle: u64,
     owner: Owner,
 }
@@ -150,11 +150,11 @@ impl Drop for Handle {
     fn drop(&mut self) {
         let mut state = self.disk.state.lock();
         if state
-            .held
+            .holder
             .as_ref()
-            .is_some_and(|held| held.handle == self.id)
+            .is_some_and(|holder| holder.handle == self.id)
         {
-            state.held = None;
+            state.holder = None;
         }
     }
 }
@@ -182,12 +182,12 @@ impl BlockStore for MemStore {
     fn acquire(&self, owner: Owner) -> Result<(), IoError> {
         let handle = self.handle.id;
         let mut state = self.handle.disk.state.lock();
-        match &state.held {
-            Some(held) if held.handle != handle || held.owner != owner => {
+        match &state.holder {
+            Some(holder) if holder.handle != handle || holder.owner != owner => {
                 Err(IoError::store(IoErrorKind::Fenced, IoOp::Acquire))
             }
             _ => {
-                state.held = Some(Held { handle, owner });
+                state.holder = Some(LockHolder { handle, owner });
                 Ok(())
             }
         }

@@ -22,16 +22,16 @@ use crate::{IoError, IoErrorKind, IoOp, ObjectId};
 
 /// The failure of `op` on the store as a whole, with the system's error number.
 fn store_error(error: &io::Error, op: IoOp) -> IoError {
-    in_words_of(error, IoError::store(kind_of(error), op))
+    attach_os_error(error, IoError::store(kind_of(error), op))
 }
 
 /// The failure of `op` on the object `id`, with the system's error number.
 fn object_error(error: &io::Error, id: ObjectId, op: IoOp, offset: u64) -> IoError {
-    in_words_of(error, id.error(kind_of(error), op, offset))
+    attach_os_error(error, id.error(kind_of(error), op, offset))
 }
 
 /// `failure` with the error number of `error`.
-fn in_words_of(error: &io::Error, failure: IoError) -> IoError {
+fn attach_os_error(error: &io::Error, failure: IoError) -> IoError {
     match error.raw_os_error() {
         Some(code) => failure.with_os_error(code),
         None => failure,

@@ -6,7 +6,7 @@ use super::*;
 const TABLE: ObjectId = ObjectId::table(9_000_000_001);
 
 #[test]
-fn the_systems_words_stand_in_the_text_and_outside_of_the_value() {
+fn os_error_is_displayed_but_ignored_by_equality() {
     let plain = TABLE.error(IoErrorKind::NoSpace, IoOp::Append, 4096);
     assert_eq!(plain.os_error(), None);
     assert!(plain.to_string().contains("no space left on the device"));
@@ -27,7 +27,7 @@ fn the_systems_words_stand_in_the_text_and_outside_of_the_value() {
 }
 
 #[test]
-fn a_failed_sync_says_what_it_means_and_why() {
+fn sync_failure_message_includes_consequence_and_os_error() {
     let failure = (TABLE.error(IoErrorKind::SyncFailed, IoOp::Sync, 0)).with_os_error(5);
     let text = failure.to_string();
     assert!(text.contains("may be lost"), "{text}");

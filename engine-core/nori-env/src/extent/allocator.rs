@@ -69,7 +69,7 @@ impl FreeMap {
     ///
     /// # Panics
     /// When some of it is free already: two objects would share blocks.
-    pub(super) fn give(&mut self, extent: Extent) {
+    pub(super) fn release(&mut self, extent: Extent) {
         let Extent { mut start, .. } = extent;
         let mut end = extent.end();
         if let Some((&before, &blocks)) = self.runs.range(..=start).next_back() {
@@ -78,11 +78,11 @@ impl FreeMap {
                 start = before;
             }
         }
-        if let Some((&behind, &blocks)) = self.runs.range(extent.start..).next() {
-            assert!(end <= behind, "blocks are given back once");
-            if behind == end {
-                self.runs.remove(&behind);
-                end = behind + blocks;
+        if let Some((&next_start, &blocks)) = self.runs.range(extent.start..).next() {
+            assert!(end <= next_start, "blocks are given back once");
+            if next_start == end {
+                self.runs.remove(&next_start);
+                end = next_start + blocks;
             }
         }
         self.runs.insert(start, end - start);

@@ -55,8 +55,8 @@ impl Map {
         self.extents.push((blocks, extent));
     }
 
-    /// Keeps the first `blocks` blocks and passes the others to `give`.
-    pub(super) fn cut(&mut self, blocks: u64, mut give: impl FnMut(Extent)) {
+    /// Keeps the first `blocks` blocks and passes the others to `release`.
+    pub(super) fn cut(&mut self, blocks: u64, mut release: impl FnMut(Extent)) {
         while let Some((before, extent)) = self.extents.pop() {
             let keep = blocks.saturating_sub(before).min(extent.blocks);
             if keep > 0 {
@@ -67,7 +67,7 @@ impl Map {
                 self.extents.push((before, kept));
             }
             if keep < extent.blocks {
-                give(Extent {
+                release(Extent {
                     start: extent.start + keep,
                     blocks: extent.blocks - keep,
                 });
@@ -84,8 +84,8 @@ impl Map {
     /// When the object has fewer.
     pub(super) fn runs(&self, first: u64, count: u64) -> Vec<Extent> {
         let (mut block, end) = (first, first + count);
-        let behind = |(before, extent): &(u64, Extent)| before + extent.blocks <= first;
-        let mut at = self.extents.partition_point(behind);
+        let ends_before = |(before, extent): &(u64, Extent)| before + extent.blocks <= first;
+        let mut at = self.extents.partition_point(ends_before);
         let mut runs = Vec::with_capacity(1);
         while block < end {
             let (before, extent) = self.extents[at];

@@ -41,9 +41,11 @@ impl ExtentObject {
     }
 
     /// Allocates `bytes` for a new object and fills them with zeros.
-    pub(super) fn set_aside(&self, bytes: u64) -> Result<(), IoError> {
+    pub(super) fn preallocate(&self, bytes: u64) -> Result<(), IoError> {
         let failed = |kind| self.id.error(kind, IoOp::Create, 0);
-        self.disk.reach(&self.node, bytes).map_err(failed)?;
+        self.disk
+            .ensure_capacity(&self.node, bytes)
+            .map_err(failed)?;
         self.zeros(&mut self.writer.lock(), 0, bytes)?;
         *self.writer.lock() = Writer { end: 0, tail: None };
         let mut map = self.node.map.write();
@@ -52,7 +54,7 @@ impl ExtentObject {
     }
 
     fn zeros(&self, writer: &mut Writer, from: u64, to: u64) -> Result<(), IoError> {
-        let zeros = vec![0; usize::try_from((to - from).min(ZEROS)).unwrap_or(0)];
+        let zeros = vec![0; usize::try_from((to - from).min(ZERO_CHUNK_BYTES)).unwrap_or(0)];
         let mut at = from;
         while at < to {
             let more = usize::try_from(to - at).map_or(zeros.len(), |left| left.min(zeros.len()));
@@ -86,11 +88,11 @@ impl ExtentObject {
         image.resize(image.len().next_multiple_of(unit), 0);
         let mut rest = image.as_slice();
         for run in self.runs(first, image.len()) {
-            let (now, behind) = rest.split_at(self.bytes(run));
-            rest = behind;
-            let written = self.disk.device.write(run.start, now);
+            let (chunk, remainder) = rest.split_at(self.bytes(run));
+            rest = remainder;
+            let written = self.disk.device.write(run.start, chunk);
             written
-                .map_err(|below| (self.id.error(below.kind, IoOp::Append, at)).caused_by(&below))?;
+                .map_err(|cause| (self.id.error(cause.kind, IoOp::Append, at)).caused_by(&cause))?;
         }
         writer.end = at + more as u64;
         writer.tail = Some(tail);
@@ -107,11 +109,11 @@ impl ExtentObject {
     fn blocks(&self, first: u64, dst: &mut [u8], op: IoOp) -> Result<(), IoError> {
         let mut rest = &mut *dst;
         for run in self.runs(first, rest.len()) {
-            let (now, behind) = rest.split_at_mut(self.bytes(run));
-            rest = behind;
-            let read = self.disk.device.read(run.start, now);
+            let (chunk, remainder) = rest.split_at_mut(self.bytes(run));
+            rest = remainder;
+            let read = self.disk.device.read(run.start, chunk);
             let offset = first * u64::from(self.disk.layout.unit);
-            read.map_err(|below| self.id.error(below.kind, op, offset).caused_by(&below))?;
+            read.map_err(|cause| self.id.error(cause.kind, op, offset).caused_by(&cause))?;
         }
         Ok(())
     }
@@ -146,7 +148,7 @@ impl BlockObject for ExtentObject {
         let more: u64 = bufs.iter().map(|buf| buf.len() as u64).sum();
         let end = at.checked_add(more).filter(|end| *end < LEN_MAX);
         let end = end.ok_or_else(|| failed(IoErrorKind::NoSpace))?;
-        self.disk.reach(&self.node, end).map_err(failed)?;
+        self.disk.ensure_capacity(&self.node, end).map_err(failed)?;
         let before = (writer.end, writer.tail.clone());
         let len = self.node.map.read().len;
         // Fill a gap with zeros, so that it does not show bytes of another object. The rest of the
@@ -172,7 +174,7 @@ impl BlockObject for ExtentObject {
             let map = self.node.map.read();
             map.len > map.synced
         };
-        let synced = if grown || !self.disk.is_named(&self.node) {
+        let synced = if grown || !self.disk.is_name_durable(&self.node) {
             self.disk.commit(Some(&self.node))
         } else {
             self.disk.flush()
@@ -190,24 +192,24 @@ impl BlockObject for ExtentObject {
         while !rest.is_empty() {
             let block = at / unit as u64;
             let skip = usize::try_from(at % unit as u64).expect("less than a block");
-            let whole = rest.len() - rest.len() % unit;
-            let now = if skip == 0 && whole > 0 {
-                self.blocks(block, &mut rest[..whole], IoOp::Read)?;
-                whole
+            let aligned_len = rest.len() - rest.len() % unit;
+            let copied = if skip == 0 && aligned_len > 0 {
+                self.blocks(block, &mut rest[..aligned_len], IoOp::Read)?;
+                aligned_len
             } else {
                 let bytes = self.block(block, IoOp::Read)?;
-                let now = (unit - skip).min(rest.len());
-                rest[..now].copy_from_slice(&bytes[skip..skip + now]);
-                now
+                let copied = (unit - skip).min(rest.len());
+                rest[..copied].copy_from_slice(&bytes[skip..skip + copied]);
+                copied
             };
-            rest = &mut rest[now..];
-            at += now as u64;
+            rest = &mut rest[copied..];
+            at += copied as u64;
         }
         Ok(())
     }
 }
 
 /// Bytes of zeros in one write.
-const ZEROS: u64 = 1 << 20;
+const ZERO_CHUNK_BYTES: u64 = 1 << 20;
 /// Larger than any device.
 const LEN_MAX: u64 = 1 << 62;

@@ -63,7 +63,7 @@ struct State {
     names: BTreeMap<ObjectId, Arc<Node>>,
     /// Objects without a name. Their blocks are free once a table without them is durable and they
     /// are no longer open.
-    doomed: Vec<Arc<Node>>,
+    unlinked: Vec<Arc<Node>>,
     free: FreeMap,
     /// Extents of all objects, including those without a name.
     extents: u64,
@@ -79,7 +79,7 @@ pub(super) struct Node {
     serial: u64,
     pub(super) map: RwLock<Map>,
     /// The number of the change that gave the object its newest name.
-    born: AtomicU64,
+    name_change: AtomicU64,
 }
 
 impl ExtentStore {
@@ -93,7 +93,7 @@ impl ExtentStore {
             return Err(IoError::store(IoErrorKind::NoSpace, IoOp::Create));
         };
         let mut free = FreeMap::default();
-        free.give(data);
+        free.release(data);
         // Slot B marks a finished format: until then it is zero.
         if !matches!(read_slot(&*device, Some(layout))?, Slot::Zero) {
             let head = vec![0; HEAD_LEN.next_multiple_of(layout.unit as usize)];
@@ -177,7 +177,7 @@ impl ExtentStore {
                 state: Mutex::new(State {
                     owner: None,
                     names,
-                    doomed: Vec::new(),
+                    unlinked: Vec::new(),
                     free,
                     extents: (objects.iter())
                         .map(|node| node.map.read().extents().len() as u64)
@@ -214,7 +214,7 @@ impl BlockStore for ExtentStore {
 
     fn acquire(&self, owner: Owner) -> Result<(), IoError> {
         let mut state = self.disk.state.lock();
-        if state.owner.is_some_and(|held| held != owner) {
+        if state.owner.is_some_and(|holder| holder != owner) {
             return Err(IoError::store(IoErrorKind::Fenced, IoOp::Acquire));
         }
         state.owner = Some(owner);
@@ -239,9 +239,9 @@ impl BlockStore for ExtentStore {
             Arc::new(Node::new(state.next_serial, map, 0))
         };
         let object = ExtentObject::new(Arc::clone(disk), id, Arc::clone(&node), 0);
-        let set_aside = reserve.map_or(Ok(()), |bytes| object.set_aside(bytes));
+        let preallocate = reserve.map_or(Ok(()), |bytes| object.preallocate(bytes));
         let mut state = disk.state.lock();
-        let named = set_aside.and_then(|()| {
+        let named = preallocate.and_then(|()| {
             if state.names.contains_key(&id) {
                 Err(failed(IoErrorKind::Exists))
             } else if state.fits(&disk.layout, 1, 0) {
@@ -251,14 +251,14 @@ impl BlockStore for ExtentStore {
             }
         });
         if let Err(error) = named {
-            state.give_all(&node);
+            state.release_all(&node);
             return Err(IoError {
                 op: IoOp::Create,
                 ..error
             });
         }
-        let born = state.change();
-        node.born.store(born, Ordering::Release);
+        let name_change = state.change();
+        node.name_change.store(name_change, Ordering::Release);
         state.names.insert(id, node);
         Ok(Arc::new(object))
     }
@@ -280,14 +280,14 @@ impl BlockStore for ExtentStore {
         }
         let node = state.names.get(&old).cloned();
         let node = node.ok_or_else(|| failed(IoErrorKind::NotFound))?;
-        if !self.geometry().recycle || state.names_of(&node) > 1 {
+        if !self.geometry().recycle || state.link_count(&node) > 1 {
             return Err(failed(IoErrorKind::Unsupported));
         }
         state.names.remove(&old);
         state.names.insert(new, Arc::clone(&node));
         node.map.write().fixed = true;
-        let born = state.change();
-        node.born.store(born, Ordering::Release);
+        let name_change = state.change();
+        node.name_change.store(name_change, Ordering::Release);
         Ok(self.object(new, &node, 0))
     }
 
@@ -297,8 +297,8 @@ impl BlockStore for ExtentStore {
         let mut state = self.disk.state.lock();
         let node = state.names.remove(&id);
         let node = node.ok_or_else(|| failed(IoErrorKind::NotFound))?;
-        if state.names_of(&node) == 0 {
-            state.doomed.push(node);
+        if state.link_count(&node) == 0 {
+            state.unlinked.push(node);
         }
         state.change();
         Ok(())
@@ -316,8 +316,8 @@ impl BlockStore for ExtentStore {
         if !state.fits(&self.disk.layout, 1, 0) {
             return Err(failed(IoErrorKind::NoSpace));
         }
-        let born = state.change();
-        node.born.store(born, Ordering::Release);
+        let name_change = state.change();
+        node.name_change.store(name_change, Ordering::Release);
         state.names.insert(to, node);
         Ok(())
     }
@@ -351,15 +351,15 @@ impl Disk {
     }
 
     /// Whether the newest name of `node` is durable.
-    pub(super) fn is_named(&self, node: &Node) -> bool {
-        node.born.load(Ordering::Acquire) <= self.committed.load(Ordering::Acquire)
+    pub(super) fn is_name_durable(&self, node: &Node) -> bool {
+        node.name_change.load(Ordering::Acquire) <= self.committed.load(Ordering::Acquire)
     }
 
     /// Makes the names, and the length of `syncing`, durable.
     pub(super) fn commit(&self, syncing: Option<&Node>) -> Result<(), IoErrorKind> {
         let _one = self.committing.lock();
         self.check_usable()?;
-        let (table, changes, synced, doomed) = {
+        let (table, changes, synced, unlinked) = {
             let mut state = self.state.lock();
             let synced = syncing.map(|node| {
                 let mut map = node.map.write();
@@ -372,7 +372,7 @@ impl Disk {
                 table,
                 state.changes,
                 synced,
-                core::mem::take(&mut state.doomed),
+                core::mem::take(&mut state.unlinked),
             )
         };
         let slot = table.encode(&self.layout);
@@ -392,39 +392,39 @@ impl Disk {
             if let (Some(node), Some(synced)) = (syncing, synced) {
                 node.map.write().synced = synced;
             }
-            self.state.lock().doomed.extend(doomed);
+            self.state.lock().unlinked.extend(unlinked);
             return Err(kind);
         }
         self.committed.store(changes, Ordering::Release);
         write(1)?;
-        self.free(doomed)
+        self.free(unlinked)
     }
 
-    /// Frees the blocks of `doomed` objects that are no longer open. No durable table refers to
+    /// Frees the blocks of `unlinked` objects that are no longer open. No durable table refers to
     /// them.
-    fn free(&self, doomed: Vec<Arc<Node>>) -> Result<(), IoErrorKind> {
-        let (gone, held): (Vec<_>, Vec<_>) =
-            (doomed.into_iter()).partition(|node| Arc::strong_count(node) == 1);
-        self.state.lock().doomed.extend(held);
-        if gone.is_empty() {
+    fn free(&self, unlinked: Vec<Arc<Node>>) -> Result<(), IoErrorKind> {
+        let (unused, still_open): (Vec<_>, Vec<_>) =
+            (unlinked.into_iter()).partition(|node| Arc::strong_count(node) == 1);
+        self.state.lock().unlinked.extend(still_open);
+        if unused.is_empty() {
             return Ok(());
         }
         // Until slot B is durable too, damage to slot A would bring the objects back.
         self.flush()?;
-        for node in &gone {
+        for node in &unused {
             for extent in node.map.read().extents() {
                 self.device.discard(extent.start, extent.blocks);
             }
         }
         let mut state = self.state.lock();
-        for node in gone {
-            state.give_all(&node);
+        for node in unused {
+            state.release_all(&node);
         }
         Ok(())
     }
 
     /// Grows `node` until its blocks hold `bytes` in total.
-    pub(super) fn reach(&self, node: &Node, bytes: u64) -> Result<(), IoErrorKind> {
+    pub(super) fn ensure_capacity(&self, node: &Node, bytes: u64) -> Result<(), IoErrorKind> {
         let need = self.layout.blocks_of(bytes);
         if node.map.read().blocks() >= need {
             return Ok(());
@@ -448,7 +448,7 @@ impl State {
         self.changes
     }
 
-    fn names_of(&self, node: &Arc<Node>) -> usize {
+    fn link_count(&self, node: &Arc<Node>) -> usize {
         let same = |other: &&Arc<Node>| Arc::ptr_eq(other, node);
         self.names.values().filter(same).count()
     }
@@ -470,7 +470,7 @@ impl State {
             match fits.then(|| self.free.take(map.last(), want)).flatten() {
                 Some(extent) => map.push(extent),
                 None => {
-                    map.cut(before, |extent| self.free.give(extent));
+                    map.cut(before, |extent| self.free.release(extent));
                     return false;
                 }
             }
@@ -480,10 +480,10 @@ impl State {
     }
 
     /// Gives all blocks of `node` back.
-    fn give_all(&mut self, node: &Node) {
+    fn release_all(&mut self, node: &Node) {
         let mut map = node.map.write();
         self.extents -= map.extents().len() as u64;
-        map.cut(0, |extent| self.free.give(extent));
+        map.cut(0, |extent| self.free.release(extent));
     }
 
     /// Whether the table has room for this many additional names and extents.
@@ -516,11 +516,11 @@ impl State {
 }
 
 impl Node {
-    fn new(serial: u64, map: Map, born: u64) -> Self {
+    fn new(serial: u64, map: Map, name_change: u64) -> Self {
         Self {
             serial,
             map: RwLock::new(map),
-            born: AtomicU64::new(born),
+            name_change: AtomicU64::new(name_change),
         }
     }
 }

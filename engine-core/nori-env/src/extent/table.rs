@@ -167,7 +167,7 @@ impl Table {
             return None;
         }
         let mut free = FreeMap::default();
-        free.give(layout.data()?);
+        free.release(layout.data()?);
         let mut table = Self {
             generation: u64_at(head, 32),
             ..Self::default()
@@ -226,8 +226,8 @@ fn checksum(bytes: &[u8]) -> u32 {
 }
 
 fn take<const N: usize>(rest: &mut &[u8]) -> Option<[u8; N]> {
-    let (taken, behind) = rest.split_first_chunk()?;
-    *rest = behind;
+    let (taken, remainder) = rest.split_first_chunk()?;
+    *rest = remainder;
     Some(*taken)
 }
 

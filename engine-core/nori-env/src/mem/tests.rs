@@ -2,12 +2,12 @@ use super::*;
 use crate::conformance;
 
 #[test]
-fn memory_keeps_the_contract() {
+fn mem_store_passes_conformance() {
     conformance::run(&|| Arc::new(MemStore::new()));
 }
 
 #[test]
-fn memory_of_another_geometry_keeps_the_contract() {
+fn mem_store_with_other_geometry_passes_conformance() {
     conformance::run(&|| {
         Arc::new(MemStore::with_geometry(Geometry {
             unit: 4096,
@@ -19,7 +19,7 @@ fn memory_of_another_geometry_keeps_the_contract() {
 }
 
 #[test]
-fn a_clone_is_fenced_until_the_holder_and_its_objects_are_gone() {
+fn clone_is_fenced_until_holder_and_its_objects_are_dropped() {
     let disk = MemStore::new();
     let first = disk.clone();
     first.acquire(Owner(1)).unwrap();
@@ -34,7 +34,7 @@ fn a_clone_is_fenced_until_the_holder_and_its_objects_are_gone() {
 }
 
 #[test]
-fn a_full_store_refuses_and_deleting_makes_room() {
+fn full_store_refuses_writes_until_a_delete() {
     let store = MemStore::with_capacity(100);
     let log = store.create(ObjectId::log(1), Some(60)).unwrap();
     let full = store.create(ObjectId::log(2), Some(41)).unwrap_err();

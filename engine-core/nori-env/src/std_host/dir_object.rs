@@ -9,7 +9,7 @@ use std::io;
 
 use super::dir_store::{Dir, Handle};
 use super::open_files::{OpenFiles, Slot};
-use super::{in_words_of, object_error, os};
+use super::{attach_os_error, object_error, os};
 use crate::sync::{AtomicBool, AtomicU64, Ordering};
 use crate::{Advice, BlockObject, IoError, IoErrorKind, IoOp, ObjectId, ObjectKind};
 
@@ -121,7 +121,7 @@ impl BlockObject for DirObject {
         synced.map_err(|error| {
             self.poisoned.store(true, Ordering::Release);
             let failure = self.id.error(IoErrorKind::SyncFailed, IoOp::Sync, 0);
-            in_words_of(&error, failure)
+            attach_os_error(&error, failure)
         })
     }
 

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use super::dir_object::DirObject;
 use super::open_files::{OpenFiles, SHARED, Slot};
-use super::{in_words_of, kind_of, object_error, os, store_error};
+use super::{attach_os_error, kind_of, object_error, os, store_error};
 use crate::sync::{AtomicBool, Mutex, Ordering, RwLock};
 use crate::{BlockObject, BlockStore, Geometry, IoError, IoErrorKind, IoOp, ObjectId, Owner};
 
@@ -42,7 +42,7 @@ pub(super) struct Dir {
     /// Open for syncing.
     entries: File,
     geometry: Geometry,
-    held: Mutex<Option<Held>>,
+    holder: Mutex<Option<LockHolder>>,
     /// Nothing may be changed.
     read_only: bool,
     /// The store's own bound on open files.
@@ -60,7 +60,7 @@ pub(super) struct Dir {
 pub(super) type Handle = (Arc<OpenFiles>, Arc<Slot>);
 
 #[derive(Debug)]
-struct Held {
+struct LockHolder {
     owner: Owner,
     _lock: File,
 }
@@ -118,7 +118,7 @@ impl DirStore {
                 absolute: absolute.map_err(|error| store_error(&error, IoOp::Open))?,
                 entries,
                 geometry,
-                held: Mutex::new(None),
+                holder: Mutex::new(None),
                 read_only,
                 files: OpenFiles::new(usize::MAX),
                 is_bounded: AtomicBool::new(false),
@@ -167,7 +167,7 @@ impl Dir {
 
     /// The bound for a new handle.
     fn files(&self) -> &Arc<OpenFiles> {
-        if !self.is_bounded.load(Ordering::Relaxed) && self.held.lock().is_some() {
+        if !self.is_bounded.load(Ordering::Relaxed) && self.holder.lock().is_some() {
             &SHARED
         } else {
             &self.files
@@ -222,9 +222,9 @@ impl BlockStore for DirStore {
     fn acquire(&self, owner: Owner) -> Result<(), IoError> {
         self.dir.check(|kind| IoError::store(kind, IoOp::Acquire))?;
         let fenced = IoError::store(IoErrorKind::Fenced, IoOp::Acquire);
-        let mut held = self.dir.held.lock();
-        if let Some(held) = held.as_ref() {
-            return if held.owner == owner {
+        let mut holder = self.dir.holder.lock();
+        if let Some(holder) = holder.as_ref() {
+            return if holder.owner == owner {
                 Ok(())
             } else {
                 Err(fenced)
@@ -239,7 +239,7 @@ impl BlockStore for DirStore {
         .map_err(|error| store_error(&error, IoOp::Acquire))?;
         match os::try_lock(&lock) {
             Ok(true) => {
-                *held = Some(Held { owner, _lock: lock });
+                *holder = Some(LockHolder { owner, _lock: lock });
                 Ok(())
             }
             Ok(false) => Err(fenced),
@@ -267,7 +267,7 @@ impl BlockStore for DirStore {
         options.read(true).write(true).create_new(true);
         let file = (self.dir.files.retry(|| options.open(&path))).map_err(failed)?;
         if let Some(bytes) = reserve
-            && let Err(error) = prewrite(&file, bytes)
+            && let Err(error) = preallocate_zeroed(&file, bytes)
         {
             drop(file);
             fs::remove_file(&path).map_err(failed)?;
@@ -326,16 +326,16 @@ impl BlockStore for DirStore {
     fn barrier(&self) -> Result<(), IoError> {
         (self.dir.sync_entries()).map_err(|error| {
             let failure = IoError::store(IoErrorKind::SyncFailed, IoOp::Barrier);
-            in_words_of(&error, failure)
+            attach_os_error(&error, failure)
         })
     }
 }
 
 /// Reserves `bytes` and writes zeros over them, so that overwriting them later changes neither the
 /// length nor the extent tree. Syncs them now, while the caller expects a delay.
-fn prewrite(file: &File, bytes: u64) -> io::Result<()> {
-    os::set_aside(file, bytes)?;
-    let zeros = alloc::vec![0u8; usize::try_from(bytes.min(PREWRITE_CHUNK)).unwrap_or(4096)];
+fn preallocate_zeroed(file: &File, bytes: u64) -> io::Result<()> {
+    os::preallocate(file, bytes)?;
+    let zeros = alloc::vec![0u8; usize::try_from(bytes.min(ZERO_CHUNK_BYTES)).unwrap_or(4096)];
     let mut at = 0;
     while at < bytes {
         let chunk = usize::try_from(bytes - at).map_or(zeros.len(), |left| left.min(zeros.len()));
@@ -374,7 +374,7 @@ const GEOMETRY: Geometry = Geometry {
 /// The number of zero bytes per write. The page cache keeps the bytes of one write in one folio,
 /// and ext4 examines every block of a folio when a few of its bytes are written. A small append
 /// costs 1.2 µs after writes of 1 MiB, and 0.3 µs after writes of this size.
-const PREWRITE_CHUNK: u64 = 16 << 10;
+const ZERO_CHUNK_BYTES: u64 = 16 << 10;
 
 #[cfg(test)]
 mod tests;

@@ -4,7 +4,7 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Seek, SeekFrom};
 use std::path::Path;
 
-use super::{in_words_of, kind_of, os, store_error};
+use super::{attach_os_error, kind_of, os, store_error};
 use crate::{BlockDevice, Geometry, IoError, IoErrorKind, IoOp};
 
 /// A device in a file, or a block device of the operating system such as `/dev/sdb`. Blocks of 4,096
@@ -26,7 +26,7 @@ impl FileDevice {
         options.read(true).write(true).create_new(true);
         let file = options.open(path.as_ref()).map_err(failed)?;
         let bytes = blocks.saturating_mul(u64::from(UNIT));
-        os::set_aside(&file, bytes).map_err(failed)?;
+        os::preallocate(&file, bytes).map_err(failed)?;
         file.set_len(bytes).map_err(failed)?;
         file.sync_all().map_err(failed)?;
         let parent = path
@@ -98,7 +98,7 @@ impl BlockDevice for FileDevice {
     fn flush(&self) -> Result<(), IoError> {
         let flushed = self.file.sync_data();
         flushed.map_err(|error| {
-            in_words_of(&error, IoError::store(IoErrorKind::SyncFailed, IoOp::Sync))
+            attach_os_error(&error, IoError::store(IoErrorKind::SyncFailed, IoOp::Sync))
         })
     }
 }
@@ -110,7 +110,7 @@ fn device_error(error: &io::Error, op: IoOp, offset: u64) -> IoError {
         object: None,
         offset,
     };
-    in_words_of(error, failure)
+    attach_os_error(error, failure)
 }
 
 const UNIT: u32 = 4096;

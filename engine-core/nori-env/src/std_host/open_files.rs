@@ -163,7 +163,7 @@ impl OpenFiles {
 
     fn count(&self, slot: &Arc<Slot>) {
         let max = match self.max.load(Ordering::Relaxed) {
-            0 => (os::open_files_limit() / LIMIT_PARTS).max(FILES_MIN),
+            0 => (os::open_files_limit() / LIMIT_DIVISOR).max(FILES_MIN),
             max => max,
         };
         let mut clock = self.clock.lock();
@@ -224,6 +224,6 @@ impl Slot {
 }
 
 /// The shared bound is the process's limit divided by this. Sockets need descriptors too.
-const LIMIT_PARTS: usize = 4;
+const LIMIT_DIVISOR: usize = 4;
 /// The lowest bound that is derived from the process's limit.
 const FILES_MIN: usize = 8;

@@ -26,19 +26,19 @@ struct File {
 
 /// What the caller of a store knows.
 #[derive(Debug, Default)]
-struct Told {
+struct Model {
     files: Vec<File>,
     names: BTreeMap<ObjectId, usize>,
     /// Names that a barrier or a sync made durable. A crash keeps those that `names` still has.
-    sure: BTreeMap<ObjectId, usize>,
+    durable: BTreeMap<ObjectId, usize>,
     /// Names given since the last barrier, including deleted ones.
-    given: BTreeMap<ObjectId, usize>,
+    recent: BTreeMap<ObjectId, usize>,
 }
 
 /// A run of operations drawn from a seed.
 struct Run<'a> {
     store: &'a ExtentStore,
-    told: &'a mut Told,
+    model: &'a mut Model,
     open: BTreeMap<ObjectId, Arc<dyn BlockObject>>,
     psow: bool,
     next: u64,
@@ -46,7 +46,7 @@ struct Run<'a> {
 
 impl Run<'_> {
     fn step(&mut self, prng: &mut Prng) -> Result<(), IoError> {
-        let known: Vec<ObjectId> = self.told.names.keys().copied().collect();
+        let known: Vec<ObjectId> = self.model.names.keys().copied().collect();
         let some = |prng: &mut Prng| {
             let nth = usize::try_from(prng.below(known.len().max(1) as u64)).unwrap();
             known.get(nth).copied()
@@ -59,8 +59,8 @@ impl Run<'_> {
             (8, Some(id)) => self.recycle(id),
             (_, Some(_)) => {
                 self.store.barrier()?;
-                self.told.sure = self.told.names.clone();
-                self.told.given.clear();
+                self.model.durable = self.model.names.clone();
+                self.model.recent.clear();
                 Ok(())
             }
         }
@@ -75,16 +75,16 @@ impl Run<'_> {
         let id = self.fresh();
         let reserve = (prng.below(3) == 0).then(|| 64 + prng.below(200));
         let fixed = reserve.map(|bytes| usize::try_from(bytes).unwrap());
-        self.told.names.insert(id, self.told.files.len());
-        self.told.given.insert(id, self.told.files.len());
-        self.told.files.push(File {
+        self.model.names.insert(id, self.model.files.len());
+        self.model.recent.insert(id, self.model.files.len());
+        self.model.files.push(File {
             fixed,
             ..File::default()
         });
         match self.store.create(id, reserve) {
             Ok(object) => drop(self.open.insert(id, object)),
             Err(error) if error.kind == IoErrorKind::NoSpace => {
-                self.told.names.remove(&id);
+                self.model.names.remove(&id);
             }
             Err(error) => return Err(error),
         }
@@ -92,7 +92,7 @@ impl Run<'_> {
     }
 
     fn append(&mut self, id: ObjectId, prng: &mut Prng) -> Result<(), IoError> {
-        let file = &mut self.told.files[self.told.names[&id]];
+        let file = &mut self.model.files[self.model.names[&id]];
         let mut at = file.appended.len();
         if !self.psow {
             at = at.next_multiple_of(UNIT as usize);
@@ -122,27 +122,27 @@ impl Run<'_> {
 
     fn sync(&mut self, id: ObjectId) -> Result<(), IoError> {
         self.open[&id].sync()?;
-        let number = self.told.names[&id];
-        let file = &mut self.told.files[number];
+        let number = self.model.names[&id];
+        let file = &mut self.model.files[number];
         file.synced = file.appended.len();
         file.before = None;
-        self.told.sure.retain(|_, other| *other != number);
-        self.told.sure.insert(id, number);
+        self.model.durable.retain(|_, other| *other != number);
+        self.model.durable.insert(id, number);
         Ok(())
     }
 
     fn delete(&mut self, id: ObjectId) -> Result<(), IoError> {
         self.open.remove(&id);
-        self.told.names.remove(&id);
+        self.model.names.remove(&id);
         self.store.delete(id)
     }
 
     fn recycle(&mut self, id: ObjectId) -> Result<(), IoError> {
         let new = self.fresh();
-        let number = self.told.names.remove(&id).unwrap();
-        self.told.names.insert(new, number);
-        self.told.given.insert(new, number);
-        let file = &mut self.told.files[number];
+        let number = self.model.names.remove(&id).unwrap();
+        self.model.names.insert(new, number);
+        self.model.recent.insert(new, number);
+        let file = &mut self.model.files[number];
         let before = file.clone();
         *file = File {
             fixed: Some(file.fixed.unwrap_or(file.appended.len())),
@@ -156,13 +156,13 @@ impl Run<'_> {
     }
 }
 
-fn run(device: &CrashDevice, told: &mut Told, psow: bool, seed: u64) -> Result<(), IoError> {
+fn run(device: &CrashDevice, model: &mut Model, psow: bool, seed: u64) -> Result<(), IoError> {
     let mut prng = Prng::new(seed);
     let store = ExtentStore::open_or_format(Arc::new(device.clone()))?;
     let open = BTreeMap::new();
     let mut run = Run {
         store: &store,
-        told,
+        model,
         open,
         psow,
         next: 0,
@@ -186,14 +186,14 @@ fn image(store: &ExtentStore) -> Image {
 }
 
 /// Checks that the store after a crash holds everything that it acknowledged.
-fn check(told: &Told, image: &Image, context: &str) {
+fn check(model: &Model, image: &Image, context: &str) {
     for (id, bytes) in image {
-        let now = told.names.get(id);
-        let number = now.or_else(|| told.sure.get(id));
-        let number = number.or_else(|| told.given.get(id));
+        let now = model.names.get(id);
+        let number = now.or_else(|| model.durable.get(id));
+        let number = number.or_else(|| model.recent.get(id));
         let number =
             *number.unwrap_or_else(|| panic!("{context}: {id} was never made, or is gone"));
-        let file = &told.files[number];
+        let file = &model.files[number];
         let file = match (&file.before, now) {
             // The rename did not survive; nothing was written since.
             (Some(before), None) => before,
@@ -211,11 +211,11 @@ fn check(told: &Told, image: &Image, context: &str) {
             assert!(bytes.len() <= file.appended.len(), "{context}: {id} grew");
         }
     }
-    for (id, number) in &told.sure {
-        if told.names.get(id) == Some(number) {
+    for (id, number) in &model.durable {
+        if model.names.get(id) == Some(number) {
             assert!(image.contains_key(id), "{context}: {id} was durable");
         }
-        let renamed = told.names.iter().find(|(_, other)| *other == number);
+        let renamed = model.names.iter().find(|(_, other)| *other == number);
         if let Some((new, _)) = renamed.filter(|(new, _)| *new != id) {
             let found = [id, new].map(|id| image.contains_key(id));
             assert_ne!(found[0], found[1], "{context}: {id} became {new}");
@@ -228,26 +228,26 @@ fn open(device: &CrashDevice) -> Result<ExtentStore, IoError> {
 }
 
 fn every_crash_point(psow: bool, seed: u64) -> u64 {
-    let whole = CrashDevice::new(UNIT, BLOCKS, psow);
-    run(&whole, &mut Told::default(), psow, seed).unwrap();
+    let fault_free = CrashDevice::new(UNIT, BLOCKS, psow);
+    run(&fault_free, &mut Model::default(), psow, seed).unwrap();
     let mut checked = 0;
-    for op in 0..whole.ops() {
+    for op in 0..fault_free.ops() {
         let device = CrashDevice::new(UNIT, BLOCKS, psow);
         device.arm(op, CrashFault::PowerCut);
-        let mut told = Told::default();
-        run(&device, &mut told, psow, seed).unwrap_err();
+        let mut model = Model::default();
+        run(&device, &mut model, psow, seed).unwrap_err();
         let mut prng = Prng::new(seed ^ op);
         for fates in fates(device.undecided(), DRAWS, &mut prng) {
             checked += 1;
             let context = format!("seed {seed}, psow {psow}, cut at {op}, {fates:?}");
             let after = device.crash_as(&fates);
-            let calm = after.fork();
-            let store = open(&calm).unwrap_or_else(|error| panic!("{context}: {error}"));
+            let uninterrupted = after.fork();
+            let store = open(&uninterrupted).unwrap_or_else(|error| panic!("{context}: {error}"));
             let recovered = image(&store);
-            check(&told, &recovered, &context);
+            check(&model, &recovered, &context);
             drop(store);
             assert_eq!(
-                image(&open(&calm.crash_as(&[])).unwrap()),
+                image(&open(&uninterrupted.crash_as(&[])).unwrap()),
                 recovered,
                 "{context}"
             );
@@ -255,7 +255,7 @@ fn every_crash_point(psow: bool, seed: u64) -> u64 {
                 continue;
             }
             // Opening may be cut off anywhere too.
-            for again in after.ops()..calm.ops() {
+            for again in after.ops()..uninterrupted.ops() {
                 let second = after.fork();
                 second.arm(again, CrashFault::PowerCut);
                 let _ = open(&second);
@@ -280,16 +280,16 @@ fn every_crash_point_of_an_extent_store_keeps_the_contract() {
 }
 
 #[test]
-fn after_a_failed_flush_nothing_is_acknowledged_and_what_opening_shows_is_durable() {
+fn failed_flush_stops_acknowledgements_and_reopened_state_is_durable() {
     let mut failed = 0;
     for seed in 0..SEEDS {
-        let whole = CrashDevice::new(UNIT, BLOCKS, true);
-        run(&whole, &mut Told::default(), true, seed).unwrap();
-        for op in 0..whole.ops() {
+        let fault_free = CrashDevice::new(UNIT, BLOCKS, true);
+        run(&fault_free, &mut Model::default(), true, seed).unwrap();
+        for op in 0..fault_free.ops() {
             let device = CrashDevice::new(UNIT, BLOCKS, true);
             device.arm(op, CrashFault::SyncFailed);
-            let mut told = Told::default();
-            let result = run(&device, &mut told, true, seed);
+            let mut model = Model::default();
+            let result = run(&device, &mut model, true, seed);
             if device.armed() {
                 continue;
             }
@@ -305,7 +305,7 @@ fn after_a_failed_flush_nothing_is_acknowledged_and_what_opening_shows_is_durabl
                 let store = open(&cached.crash_as(&fates));
                 let store = store.unwrap_or_else(|error| panic!("{context}: {error}"));
                 assert_eq!(store.list().unwrap(), names, "{context}");
-                check(&told, &image(&store), &context);
+                check(&model, &image(&store), &context);
             }
         }
     }
@@ -313,9 +313,9 @@ fn after_a_failed_flush_nothing_is_acknowledged_and_what_opening_shows_is_durabl
 }
 
 #[test]
-fn a_flipped_bit_of_the_table_changes_nothing() {
+fn bit_flip_in_one_slot_is_tolerated() {
     let device = CrashDevice::new(UNIT, BLOCKS, true);
-    run(&device, &mut Told::default(), true, 1).unwrap();
+    run(&device, &mut Model::default(), true, 1).unwrap();
     let device = device.crash_as(&fates(device.undecided(), 0, &mut Prng::new(0))[0]);
     let expected = image(&open(&device).unwrap());
     assert!(!expected.is_empty());

@@ -60,7 +60,7 @@ fn threads_read_many_tables_through_few_files() {
 }
 
 #[test]
-fn a_closed_file_outlives_its_name() {
+fn closed_file_is_readable_after_delete_or_recycle() {
     let dir = tempfile::tempdir().unwrap();
     let store = DirStore::open(&dir).unwrap().with_open_files_max(2);
     let tables = tables(&store, 0..10);
@@ -111,7 +111,7 @@ fn a_failed_sync_is_remembered_after_the_file_was_closed() {
 }
 
 #[test]
-fn a_reader_with_a_bound_never_reads_another_file_of_the_same_name() {
+fn bounded_reader_never_reopens_a_replaced_file() {
     let dir = tempfile::tempdir().unwrap();
     let writer = DirStore::open(&dir).unwrap();
     let _written = tables(&writer, 0..4);
@@ -143,8 +143,8 @@ fn the_default_bound_follows_the_limit_of_the_process() {
             .env(CHILD, "1")
             .output()
             .unwrap();
-        let said = String::from_utf8_lossy(&child.stdout);
-        assert!(said.contains("1 passed"), "{said}");
+        let child_output = String::from_utf8_lossy(&child.stdout);
+        assert!(child_output.contains("1 passed"), "{child_output}");
         return;
     }
     let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());

@@ -5,22 +5,22 @@ use norikv_types::Prng;
 use super::*;
 
 #[test]
-fn blocks_are_taken_once_given_back_once_and_neighbours_become_one_run() {
+fn blocks_are_allocated_once_and_free_runs_coalesce() {
     for seed in 0..200 {
         let mut prng = Prng::new(seed);
         let mut free = FreeMap::default();
-        let whole = Extent {
+        let all_blocks = Extent {
             start: 3,
             blocks: 61,
         };
-        free.give(whole);
+        free.release(all_blocks);
         let mut owned = [false; 64];
-        let mut held: Vec<Extent> = Vec::new();
+        let mut allocated: Vec<Extent> = Vec::new();
         for _ in 0..200 {
-            if prng.below(2) == 0 && !held.is_empty() {
-                let at = usize::try_from(prng.below(held.len() as u64)).unwrap();
-                let extent = held.swap_remove(at);
-                free.give(extent);
+            if prng.below(2) == 0 && !allocated.is_empty() {
+                let at = usize::try_from(prng.below(allocated.len() as u64)).unwrap();
+                let extent = allocated.swap_remove(at);
+                free.release(extent);
                 owned[usize::try_from(extent.start).unwrap()
                     ..usize::try_from(extent.end()).unwrap()]
                     .fill(false);
@@ -40,7 +40,7 @@ fn blocks_are_taken_once_given_back_once_and_neighbours_become_one_run() {
                     assert_eq!(free.claim(extent), possible, "seed {seed}");
                     possible.then_some(extent)
                 }
-                _ => free.take(held.last().copied(), want),
+                _ => free.take(allocated.last().copied(), want),
             };
             if let Some(extent) = taken {
                 assert!(extent.blocks >= 1 && extent.blocks <= want);
@@ -51,7 +51,7 @@ fn blocks_are_taken_once_given_back_once_and_neighbours_become_one_run() {
                         "seed {seed}: block {block}"
                     );
                 }
-                held.push(extent);
+                allocated.push(extent);
             }
             let expected = owned[3..].iter().filter(|owned| !**owned).count() as u64;
             assert_eq!(free.blocks(), expected, "seed {seed}");
@@ -61,20 +61,20 @@ fn blocks_are_taken_once_given_back_once_and_neighbours_become_one_run() {
                 "seed {seed}: {free:?}"
             );
         }
-        for extent in held {
-            free.give(extent);
+        for extent in allocated {
+            free.release(extent);
         }
-        assert_eq!(free.take(None, 100), Some(whole), "one run again");
+        assert_eq!(free.take(None, 100), Some(all_blocks), "one run again");
     }
 }
 
 #[test]
-fn an_object_grows_where_it_ends_and_else_where_it_fits() {
+fn allocation_prefers_adjacent_then_first_fit_then_longest() {
     let mut free = FreeMap::default();
     for start in [10, 20, 40] {
-        free.give(Extent { start, blocks: 4 });
+        free.release(Extent { start, blocks: 4 });
     }
-    free.give(Extent {
+    free.release(Extent {
         start: 60,
         blocks: 8,
     });
@@ -109,13 +109,13 @@ fn an_object_grows_where_it_ends_and_else_where_it_fits() {
 
 #[test]
 #[should_panic(expected = "given back once")]
-fn giving_back_what_is_free_is_a_bug() {
+fn double_free_panics() {
     let mut free = FreeMap::default();
-    free.give(Extent {
+    free.release(Extent {
         start: 10,
         blocks: 4,
     });
-    free.give(Extent {
+    free.release(Extent {
         start: 12,
         blocks: 1,
     });

@@ -27,7 +27,7 @@ fn content(store: &ExtentStore, id: ObjectId) -> Vec<u8> {
 }
 
 #[test]
-fn extents_in_memory_keep_the_contract() {
+fn extent_store_in_memory_passes_conformance() {
     for unit in [16, 512, 4096, 1 << 16] {
         for (psow, recycle) in [(true, true), (false, false)] {
             conformance::run(&|| {
@@ -39,7 +39,7 @@ fn extents_in_memory_keep_the_contract() {
 }
 
 #[test]
-fn what_was_synced_is_there_after_opening_anew_and_nothing_else() {
+fn only_synced_data_survives_reopen() {
     let (device, store) = small();
     let table = store.create(ObjectId::table(1), None).unwrap();
     let meta = store.create(ObjectId::meta(2), None).unwrap();
@@ -71,11 +71,13 @@ fn what_was_synced_is_there_after_opening_anew_and_nothing_else() {
 }
 
 #[test]
-fn a_full_device_refuses_and_takes_the_same_range_again_after_a_delete() {
+fn append_to_full_device_succeeds_after_delete() {
     let (_, store) = small();
-    let room = store.free_bytes();
-    assert_eq!(store.geometry().capacity, Some(room));
-    let first = store.create(ObjectId::log(1), Some(room - 2_000)).unwrap();
+    let available = store.free_bytes();
+    assert_eq!(store.geometry().capacity, Some(available));
+    let first = store
+        .create(ObjectId::log(1), Some(available - 2_000))
+        .unwrap();
     let second = store.create(ObjectId::table(1), None).unwrap();
     let full = store.create(ObjectId::log(2), Some(2_049)).unwrap_err();
     assert_eq!((full.kind, full.op), (IoErrorKind::NoSpace, IoOp::Create));
@@ -92,7 +94,7 @@ fn a_full_device_refuses_and_takes_the_same_range_again_after_a_delete() {
 }
 
 #[test]
-fn a_full_table_refuses_names_and_deleting_makes_room() {
+fn full_table_refuses_creates_until_a_delete() {
     let device = device(512, 1 << 12, true, true);
     let store = ExtentStore::format(Arc::new(device.clone())).unwrap();
     let mut made = 0;
@@ -115,11 +117,11 @@ fn a_full_table_refuses_names_and_deleting_makes_room() {
 }
 
 #[test]
-fn blocks_are_not_used_again_while_a_crash_may_bring_their_object_back() {
+fn blocks_are_not_reused_until_delete_is_durable() {
     let (device, store) = small();
-    let room = store.free_bytes();
+    let available = store.free_bytes();
     let old = store.create(ObjectId::table(1), None).unwrap();
-    let half = usize::try_from(room * 2 / 3).unwrap();
+    let half = usize::try_from(available * 2 / 3).unwrap();
     old.append(0, &[&vec![7; half]]).unwrap();
     old.sync().unwrap();
     drop(old);
@@ -135,7 +137,7 @@ fn blocks_are_not_used_again_while_a_crash_may_bring_their_object_back() {
 }
 
 #[test]
-fn either_copy_of_the_table_may_rot_and_both_are_an_error() {
+fn one_corrupt_slot_is_tolerated_but_two_are_an_error() {
     let (device, store) = small();
     let object = store.create(ObjectId::meta(1), None).unwrap();
     for round in 0..5 {
@@ -144,7 +146,7 @@ fn either_copy_of_the_table_may_rot_and_both_are_an_error() {
     }
     drop((object, store));
     let layout = Layout::new(512, 64);
-    let rot = |slots: &[u64]| {
+    let corrupt = |slots: &[u64]| {
         let copy = MemDevice::new(64);
         let mut bytes = vec![0; 64 * 512];
         device.read(0, &mut bytes).unwrap();
@@ -155,18 +157,18 @@ fn either_copy_of_the_table_may_rot_and_both_are_an_error() {
         copy
     };
     for slots in [&[0][..], &[1]] {
-        let copy = rot(slots);
+        let copy = corrupt(slots);
         for _ in 0..2 {
             let store = ExtentStore::open(Arc::new(copy.clone())).unwrap();
             assert_eq!(content(&store, ObjectId::meta(1)), b"fact".repeat(5));
         }
     }
-    let error = ExtentStore::open_or_format(Arc::new(rot(&[0, 1]))).unwrap_err();
+    let error = ExtentStore::open_or_format(Arc::new(corrupt(&[0, 1]))).unwrap_err();
     assert_eq!(error.kind, IoErrorKind::Media);
 }
 
 #[test]
-fn a_device_without_a_store_is_not_found_and_a_foreign_one_is_not_formatted() {
+fn blank_device_is_not_found_and_foreign_device_is_not_formatted() {
     let device = MemDevice::new(64);
     let error = ExtentStore::open(Arc::new(device.clone())).unwrap_err();
     assert_eq!(error.kind, IoErrorKind::NotFound);

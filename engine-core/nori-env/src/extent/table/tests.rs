@@ -32,7 +32,7 @@ fn example() -> Table {
 }
 
 #[test]
-fn the_page_shows_the_bytes_of_the_example() {
+fn encoding_matches_documented_example() {
     let example = PAGE
         .split("```hex")
         .nth(1)
@@ -62,7 +62,7 @@ fn example_bytes() -> Vec<u8> {
 }
 
 #[test]
-fn a_table_is_read_back_with_what_is_free() {
+fn table_round_trips_with_its_free_map() {
     let (table, free) = Table::decode(&example_bytes(), &layout()).unwrap();
     assert_eq!(table, example());
     assert_eq!(free.blocks(), 64 - 16 - 11);
@@ -72,7 +72,7 @@ fn a_table_is_read_back_with_what_is_free() {
 }
 
 #[test]
-fn every_flipped_bit_and_every_cut_is_noticed() {
+fn every_bit_flip_and_truncation_is_detected() {
     let bytes = example_bytes();
     let used = usize::try_from(Table::bytes(2, 3, 3)).unwrap();
     for bit in 0..used * 8 {
@@ -87,7 +87,7 @@ fn every_flipped_bit_and_every_cut_is_noticed() {
 
 /// A correct checksum is not enough: the content must also be consistent.
 #[test]
-fn a_table_that_verifies_and_makes_no_sense_is_refused() {
+fn inconsistent_table_with_valid_checksum_is_refused() {
     let forge = |change: &dyn Fn(&mut Vec<u8>)| {
         let mut bytes = example_bytes();
         change(&mut bytes);
@@ -129,7 +129,7 @@ fn a_table_that_verifies_and_makes_no_sense_is_refused() {
 }
 
 /// Lists variants of `$enum`, and does not compile unless they are all of them.
-macro_rules! every {
+macro_rules! all_variants {
     ($enum:ident: $($variant:ident),*) => {{
         let _exhaustive = |kind| match kind {
             $($enum::$variant)|* => (),
@@ -139,8 +139,8 @@ macro_rules! every {
 }
 
 #[test]
-fn the_page_lists_every_kind_of_object() {
-    let kinds = every!(ObjectKind: Log, Table, Manifest, Meta, Incoming, Values);
+fn format_doc_lists_every_object_kind() {
+    let kinds = all_variants!(ObjectKind: Log, Table, Manifest, Meta, Incoming, Values);
     assert_eq!(kinds, ObjectKind::ALL);
     let rows = PAGE
         .lines()

@@ -2,7 +2,7 @@ use super::*;
 use crate::conformance;
 
 #[test]
-fn a_directory_keeps_the_contract() {
+fn dir_store_passes_conformance() {
     let root = tempfile::tempdir().unwrap();
     let made = core::cell::Cell::new(0);
     conformance::run(&|| {
@@ -13,7 +13,7 @@ fn a_directory_keeps_the_contract() {
 }
 
 #[test]
-fn a_directory_with_one_open_file_keeps_the_contract() {
+fn dir_store_with_one_open_file_passes_conformance() {
     let root = tempfile::tempdir().unwrap();
     let made = core::cell::Cell::new(0);
     conformance::run(&|| {
@@ -24,7 +24,7 @@ fn a_directory_with_one_open_file_keeps_the_contract() {
 }
 
 #[test]
-fn a_second_opening_is_fenced_until_the_first_is_gone() {
+fn second_store_is_fenced_until_first_is_dropped() {
     let root = tempfile::tempdir().unwrap();
     let first = DirStore::open(root.path()).unwrap();
     let second = DirStore::open(root.path()).unwrap();
@@ -73,7 +73,7 @@ fn a_reserved_file_keeps_its_length_and_blocks() {
 }
 
 #[test]
-fn a_directory_opened_to_be_read_is_not_changed_and_needs_no_lock() {
+fn read_only_store_needs_no_lock_and_refuses_changes() {
     let root = tempfile::tempdir().unwrap();
     let missing = root.path().join("missing");
     let refused = DirStore::open_read_only(&missing).unwrap_err();
@@ -110,7 +110,7 @@ fn a_directory_opened_to_be_read_is_not_changed_and_needs_no_lock() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn a_failure_has_the_systems_own_words() {
+fn io_error_includes_os_error_message() {
     use alloc::string::ToString;
     let root = tempfile::tempdir().unwrap();
     let store = DirStore::open(root.path()).unwrap();

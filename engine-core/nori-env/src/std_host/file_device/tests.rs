@@ -4,7 +4,7 @@ use super::*;
 use crate::{BlockStore, ExtentStore, ObjectId, conformance};
 
 #[test]
-fn extents_in_a_file_keep_the_contract() {
+fn extent_store_in_a_file_passes_conformance() {
     let root = tempfile::tempdir().unwrap();
     let made = core::cell::Cell::new(0);
     conformance::run(&|| {
@@ -16,7 +16,7 @@ fn extents_in_a_file_keep_the_contract() {
 }
 
 #[test]
-fn a_second_opening_is_fenced_until_the_first_and_its_objects_are_gone() {
+fn second_open_is_fenced_until_store_and_objects_are_dropped() {
     let root = tempfile::tempdir().unwrap();
     let path = root.path().join("device");
     let device = FileDevice::create(&path, 64).unwrap();

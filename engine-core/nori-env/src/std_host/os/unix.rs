@@ -99,7 +99,7 @@ pub(crate) fn link_count(file: &File) -> io::Result<u64> {
     target_os = "openbsd",
     target_os = "redox"
 )))]
-pub(crate) fn set_aside(file: &File, bytes: u64) -> io::Result<()> {
+pub(crate) fn preallocate(file: &File, bytes: u64) -> io::Result<()> {
     use rustix::fs::{FallocateFlags, fallocate};
     match fallocate(file, FallocateFlags::empty(), 0, bytes.max(1)) {
         Ok(()) | Err(Errno::OPNOTSUPP) => Ok(()),
@@ -114,7 +114,7 @@ pub(crate) fn set_aside(file: &File, bytes: u64) -> io::Result<()> {
     target_os = "openbsd",
     target_os = "redox"
 ))]
-pub(crate) fn set_aside(_file: &File, _bytes: u64) -> io::Result<()> {
+pub(crate) fn preallocate(_file: &File, _bytes: u64) -> io::Result<()> {
     Ok(())
 }
 

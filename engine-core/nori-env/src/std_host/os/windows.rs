@@ -101,7 +101,7 @@ pub(crate) fn link_count(file: &File) -> io::Result<u64> {
 }
 
 /// Reserves `bytes` for an empty file. NTFS allocates the clusters when it sets the length.
-pub(crate) fn set_aside(file: &File, bytes: u64) -> io::Result<()> {
+pub(crate) fn preallocate(file: &File, bytes: u64) -> io::Result<()> {
     file.set_len(bytes)
 }
 

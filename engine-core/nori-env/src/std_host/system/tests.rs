@@ -11,11 +11,11 @@ fn the_clock_never_goes_back() {
 }
 
 #[test]
-fn the_wall_clock_is_past_this_code() {
+fn wall_clock_is_after_start_of_2025() {
     assert!(SystemClock.wall() > WallMs(1_735_689_600_000), "after 2025");
 }
 
 #[test]
-fn draws_differ() {
+fn entropy_draws_differ() {
     assert_ne!(OsEntropy.draw(), OsEntropy.draw());
 }

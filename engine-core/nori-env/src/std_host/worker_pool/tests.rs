@@ -2,7 +2,7 @@ use super::*;
 use crate::sync::{AtomicU32, Ordering};
 
 #[test]
-fn everything_submitted_is_done_when_the_pool_is_gone() {
+fn dropping_pool_waits_for_submitted_work() {
     let done = Arc::new(AtomicU32::new(0));
     let pool = WorkerPool::new("test", 3).unwrap();
     for _ in 0..100 {
