@@ -68,7 +68,7 @@ fn run(compaction: Compaction) -> Result<String, Error> {
     let loaded = lsm.stats();
 
     let (mut gets, mut scans, mut get_reads, mut scan_reads) = (0, 0, 0, 0);
-    let (mut mean, mut most) = (0, 0);
+    let (mut mean, mut peak) = (0, 0);
     for number in 0..PHASES * OPERATIONS {
         let phase = number / OPERATIONS;
         let part = |hot: u64, prng: &mut Prng| match prng.below(10) {
@@ -106,7 +106,7 @@ fn run(compaction: Compaction) -> Result<String, Error> {
             _ => continue,
         };
         mean += now;
-        most = most.max(now);
+        peak = peak.max(now);
     }
     let stats = lsm.stats();
     let written = stats.flush_bytes + stats.compaction_bytes;
@@ -128,7 +128,7 @@ fn run(compaction: Compaction) -> Result<String, Error> {
         ratio(get_reads, gets),
         ratio(scan_reads, scans),
         ratio(mean / (PHASES * OPERATIONS / 100), logical),
-        ratio(most, logical),
+        ratio(peak, logical),
         ratio(space(&lsm.stats()), logical),
     ))
 }

@@ -206,7 +206,7 @@ fn work(lsm: &Lsm) -> Result<(), Error> {
 /// Give all calls of a run the same `uids`, so that no two objects of a store have the same uid.
 fn open(store: &Arc<dyn BlockStore>, options: Options, uids: &Arc<Drawn>) -> Result<Lsm, Error> {
     let uids = Arc::clone(uids) as Arc<dyn Entropy>;
-    Lsm::open_in(Arc::clone(store), Arc::new(Still), uids, options)
+    Lsm::open_in(Arc::clone(store), Arc::new(FrozenClock), uids, options)
 }
 
 fn options() -> Options {
@@ -231,9 +231,9 @@ fn options() -> Options {
 
 /// A clock that stands still.
 #[derive(Debug)]
-struct Still;
+struct FrozenClock;
 
-impl Clock for Still {
+impl Clock for FrozenClock {
     fn now(&self) -> Mono {
         Mono::ZERO
     }

@@ -33,7 +33,7 @@ use crate::base::Context;
 use crate::jobs::counters::Counters;
 use crate::jobs::queue::Queue;
 use crate::jobs::rate::Rate;
-use crate::jobs::reconcile::{By, Reconcile};
+use crate::jobs::reconcile::{Caller, Reconcile};
 use crate::jobs::scrub::Scrub;
 use crate::read::Current;
 use crate::tree::Tree;
@@ -88,8 +88,8 @@ impl Scheduler {
 
     /// A [`Reconcile`] with the current rules and time. `files` are the value files that the
     /// sources point into.
-    fn reconcile(&self, by: By, files: &Arc<ValueFiles>) -> Reconcile {
+    fn reconcile(&self, caller: Caller, files: &Arc<ValueFiles>) -> Reconcile {
         let rules = Arc::clone(&self.current.view().rules);
-        Reconcile::new(rules, self.current.now(), by, Arc::clone(files))
+        Reconcile::new(rules, self.current.now(), caller, Arc::clone(files))
     }
 }

@@ -75,30 +75,30 @@ pub enum JobKind {
 /// The last events.
 #[derive(Debug, Default)]
 pub(crate) struct Events {
-    kept: Mutex<Kept>,
+    buffer: Mutex<EventBuffer>,
 }
 
 #[derive(Debug, Default)]
-struct Kept {
+struct EventBuffer {
     events: VecDeque<Event>,
     forgotten: u64,
 }
 
 impl Events {
     pub(crate) fn push(&self, event: Event) {
-        let mut kept = self.kept.lock();
-        if kept.events.len() == EVENTS_MAX {
-            kept.events.pop_front();
-            kept.forgotten += 1;
+        let mut buffer = self.buffer.lock();
+        if buffer.events.len() == EVENTS_MAX {
+            buffer.events.pop_front();
+            buffer.forgotten += 1;
         }
-        kept.events.push_back(event);
+        buffer.events.push_back(event);
     }
 
     pub(crate) fn drain(&self) -> Vec<Event> {
-        let mut kept = self.kept.lock();
-        let forgotten = core::mem::take(&mut kept.forgotten);
+        let mut buffer = self.buffer.lock();
+        let forgotten = core::mem::take(&mut buffer.forgotten);
         let first = (forgotten > 0).then_some(Event::Forgotten(forgotten));
-        first.into_iter().chain(kept.events.drain(..)).collect()
+        first.into_iter().chain(buffer.events.drain(..)).collect()
     }
 }
 

@@ -30,14 +30,14 @@ pub(crate) const fn time(at: WallMs) -> [u8; TIME_BYTES] {
 }
 
 /// The expiry time of a stored value. A value that is too short to hold a time counts as expired.
-pub(crate) fn ends_at(stored: &[u8]) -> WallMs {
+pub(crate) fn expires_at(stored: &[u8]) -> WallMs {
     let at = stored.first_chunk::<TIME_BYTES>();
     WallMs(at.map_or(0, |at| u64::from_le_bytes(*at)))
 }
 
 /// Whether a stored value has expired at `now`.
 pub(crate) fn is_expired(stored: &[u8], now: WallMs) -> bool {
-    ends_at(stored) <= now
+    expires_at(stored) <= now
 }
 
 /// Bytes of the time in front of the value.

@@ -54,14 +54,14 @@ pub(crate) fn with_tree_key<R>(id: u16, key: &[u8], with: impl FnOnce(&[u8]) -> 
 /// Converts a range of a keyspace to tree keys: the start (included) and the end (excluded).
 pub(crate) fn tree_range(id: u16, range: &impl KeyBounds) -> (Bytes, Bytes) {
     let (start, end) = range.bounds();
-    let behind = |key: &[u8]| Bytes::from([&id.to_be_bytes(), key, &[0]].concat());
+    let after = |key: &[u8]| Bytes::from([&id.to_be_bytes(), key, &[0]].concat());
     let from = match start {
         Bound::Included(from) => tree_key(id, from),
-        Bound::Excluded(from) => behind(from),
+        Bound::Excluded(from) => after(from),
         Bound::Unbounded => tree_key(id, &[]),
     };
     let to = match end {
-        Bound::Included(to) => behind(to),
+        Bound::Included(to) => after(to),
         Bound::Excluded(to) => tree_key(id, to),
         Bound::Unbounded => tree_key(id + 1, &[]),
     };

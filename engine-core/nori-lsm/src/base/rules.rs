@@ -110,16 +110,16 @@ impl Rules {
     }
 
     fn rule(&self, keyspace: u16) -> Option<&Rule> {
-        let [page, place] = keyspace.to_be_bytes().map(usize::from);
-        self.pages.get(page)?.get(place)
+        let [page, index] = keyspace.to_be_bytes().map(usize::from);
+        self.pages.get(page)?.get(index)
     }
 
     fn rule_mut(&mut self, keyspace: u16) -> &mut Rule {
-        let [page, place] = keyspace.to_be_bytes().map(usize::from);
+        let [page, index] = keyspace.to_be_bytes().map(usize::from);
         let pages = &mut self.pages;
         pages.resize_with(pages.len().max(page + 1), Arc::default);
         let page = Arc::make_mut(&mut pages[page]);
-        page.resize_with(page.len().max(place + 1), Rule::default);
-        &mut page[place]
+        page.resize_with(page.len().max(index + 1), Rule::default);
+        &mut page[index]
     }
 }

@@ -21,7 +21,7 @@ pub(super) fn manifest(bytes: &[u8]) {
         recycle: false,
         capacity: None,
     };
-    let (mut image, edits) = real(geometry);
+    let (mut image, edits) = valid_store(geometry);
     for _ in 0..=tape.below(2) {
         let number = 1 + tape.below(4);
         let align = if geometry.psow { 1 } else { geometry.unit };
@@ -111,7 +111,7 @@ fn check(payload: &[u8]) {
 }
 
 /// A store with a few tables, and the edits that made it.
-fn real(geometry: Geometry) -> (Image, Vec<Vec<u8>>) {
+fn valid_store(geometry: Geometry) -> (Image, Vec<Vec<u8>>) {
     let store = Arc::new(MemStore::with_geometry(geometry));
     let shared: Arc<dyn BlockStore> = Arc::clone(&store) as Arc<dyn BlockStore>;
     let mut edits = Vec::new();

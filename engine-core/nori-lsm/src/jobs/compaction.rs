@@ -20,7 +20,7 @@ use crate::jobs::Scheduler;
 #[cfg(feature = "mutants")]
 use crate::jobs::mutants;
 use crate::jobs::picker::{Action, Plan};
-use crate::jobs::reconcile::{By, Reconcile};
+use crate::jobs::reconcile::{Caller, Reconcile};
 use crate::read::merging_iter::MergingIter;
 use crate::read::source::{self, Source};
 use crate::tree::change::Change;
@@ -185,7 +185,7 @@ impl Compaction {
         while let Some(cursor) = merge.current() {
             let key = cursor.key();
             let reconcile = reconcile.get_or_insert_with(|| {
-                let mut first = scheduler.reconcile(By::Compaction, files);
+                let mut first = scheduler.reconcile(Caller::Compaction, files);
                 first.begin(key.user, ranges.covering(key.user, SeqNo::MAX));
                 first
             });
@@ -265,7 +265,7 @@ pub(crate) fn filter_bits(levels: &Levels, bytes: u64, options: &Options) -> u32
     let all = levels.bytes(LEVEL_MAX).max(1);
     // Each halving of the rate takes 1.44 bits.
     let halvings = (all / bytes.max(1)).max(1).ilog2();
-    bits + (halvings * 3 / 2).min(FILTER_BITS_MORE)
+    bits + (halvings * 3 / 2).min(EXTRA_FILTER_BITS_MAX)
 }
 
-const FILTER_BITS_MORE: u32 = 8;
+const EXTRA_FILTER_BITS_MAX: u32 = 8;

@@ -41,11 +41,14 @@ impl Unit<'_> {
 
     /// The time at which all its tables are older than `ttl`, or `None` if the age of a table is
     /// unknown.
-    fn ends(&self, levels: &Levels, ttl: Duration) -> Option<u64> {
-        let born = self.tables.iter().map(|table| levels.born(table.number));
-        let born = born.collect::<Option<Vec<_>>>()?.into_iter().max()?;
+    fn expires_at(&self, levels: &Levels, ttl: Duration) -> Option<u64> {
+        let written_at = self
+            .tables
+            .iter()
+            .map(|table| levels.written_at(table.number));
+        let written_at = written_at.collect::<Option<Vec<_>>>()?.into_iter().max()?;
         let ttl = u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX);
-        Some(born.0.saturating_add(ttl))
+        Some(written_at.0.saturating_add(ttl))
     }
 }
 
@@ -55,7 +58,7 @@ fn oldest(levels: &Levels) -> (u8, Vec<Unit<'_>>) {
         .rev()
         .find(|level| !levels.lanes(*level).is_empty());
     let Some(level) = lowest else {
-        let tables = levels.fresh.last().into_iter().flat_map(|run| &run.tables);
+        let tables = levels.level0.last().into_iter().flat_map(|run| &run.tables);
         let unit = |table| Unit {
             tables: [table].into(),
         };
@@ -86,22 +89,22 @@ pub(crate) fn due(
     units.sort_by_key(Unit::newest);
     let tables: u64 = (0..=LEVEL_MAX).map(|level| levels.bytes(level)).sum();
     let all = tables + levels.values.stats().bytes;
-    let mut over = all.saturating_sub(bytes_max);
+    let mut excess = all.saturating_sub(bytes_max);
     let mut dropped = Vec::new();
     for unit in units {
-        let ends = ttl.and_then(|ttl| unit.ends(levels, ttl));
-        if over > 0 || ends.is_some_and(|ends| ends <= now.0) {
-            over = over.saturating_sub(unit.bytes());
+        let expires_at = ttl.and_then(|ttl| unit.expires_at(levels, ttl));
+        if excess > 0 || expires_at.is_some_and(|expires_at| expires_at <= now.0) {
+            excess = excess.saturating_sub(unit.bytes());
             dropped.extend(unit.tables.into_iter().cloned());
         }
     }
     if !dropped.is_empty() {
         return Some((level, Action::Drop, dropped));
     }
-    if levels.fresh.len() as u64 <= u64::from(options.fresh_runs_min) {
+    if levels.level0.len() as u64 <= u64::from(options.fresh_runs_min) {
         return None;
     }
-    let pairs = levels.fresh.windows(2).rev();
+    let pairs = levels.level0.windows(2).rev();
     let tables = |pair: &[Arc<Run>]| {
         let tables = pair.iter().flat_map(|run| &run.tables);
         tables.cloned().collect::<Vec<_>>()
@@ -126,12 +129,16 @@ pub(crate) fn next_due(scheduler: &Scheduler) -> Option<Mono> {
     let ttl = scheduler.context.options.fifo_ttl()?;
     let view = scheduler.current.view();
     let units = oldest(&view.levels).1;
-    let ends = units.iter().filter_map(|unit| unit.ends(&view.levels, ttl));
-    let left = ends.min()?.saturating_sub(scheduler.context.clock.wall().0);
+    let expires_at = units
+        .iter()
+        .filter_map(|unit| unit.expires_at(&view.levels, ttl));
+    let left = expires_at
+        .min()?
+        .saturating_sub(scheduler.context.clock.wall().0);
     // Wait at least a second. If a table is already due, another thread is about to drop it.
     Some(
         scheduler.context.clock.now()
-            + Duration::from_millis(left).clamp(LOOK_AT_MOST, LOOK_AT_LEAST),
+            + Duration::from_millis(left).clamp(CHECK_INTERVAL_MIN, CHECK_INTERVAL_MAX),
     )
 }
 
@@ -139,11 +146,11 @@ pub(crate) fn next_due(scheduler: &Scheduler) -> Option<Mono> {
 pub(crate) fn stamp(live: &mut LiveSet, options: &Options, now: WallMs) {
     if options.fifo_ttl().is_some() {
         for table in live.tables.values_mut() {
-            table.born.get_or_insert(now);
+            table.written_at.get_or_insert(now);
         }
     }
 }
 
-const LOOK_AT_MOST: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// The longest wait between checks. It is bounded because the wall clock may be adjusted.
-const LOOK_AT_LEAST: Duration = Duration::from_secs(600);
+const CHECK_INTERVAL_MAX: Duration = Duration::from_secs(600);

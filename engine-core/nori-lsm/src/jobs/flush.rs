@@ -16,7 +16,7 @@ use crate::base::options::Options;
 use crate::base::stats::count;
 use crate::jobs::Scheduler;
 use crate::jobs::compaction::filter_bits;
-use crate::jobs::reconcile::{By, Reconcile};
+use crate::jobs::reconcile::{Caller, Reconcile};
 use crate::jobs::shape::Shape;
 use crate::memory::memtable::Memtable;
 use crate::tree::change::Change;
@@ -64,7 +64,7 @@ impl Flush {
             let user = self.memtable.key(at).user;
             let reconcile = self
                 .reconcile
-                .get_or_insert_with(|| scheduler.reconcile(By::Flush, &Arc::default()));
+                .get_or_insert_with(|| scheduler.reconcile(Caller::Flush, &Arc::default()));
             reconcile.begin(user, self.ranges.covering(user, SeqNo::MAX));
             while let Some(at) = self.next {
                 let key = self.memtable.key(at);

@@ -22,6 +22,6 @@ pub(super) fn newest_run_alone(
     if level > 0 || !breaks(Mutant::NewestRunCompactedAlone) {
         return None;
     }
-    let mut runs = levels.fresh.iter().map(|run| run.touching(range));
+    let mut runs = levels.level0.iter().map(|run| run.touching(range));
     runs.find(|tables| !tables.is_empty()).map(<[_]>::to_vec)
 }

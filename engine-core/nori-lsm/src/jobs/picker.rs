@@ -33,7 +33,7 @@ use crate::tree::value_usage;
 pub(crate) struct Picker {
     busy: Vec<Reservation>,
     next_id: u64,
-    wanted: Vec<Arc<ManualCompaction>>,
+    manual: Vec<Arc<ManualCompaction>>,
     /// A caller is waiting for the store to settle. Compactions then minimise space instead of
     /// write amplification.
     settling: bool,
@@ -111,7 +111,7 @@ impl ManualCompaction {
     /// remembered because an ingestion may bring an old seqno back to level 0 after the picker has
     /// forgotten the request.
     pub(crate) fn is_done(&self, levels: &Levels) -> bool {
-        if self.left(levels).next().is_none() {
+        if self.remaining_tables(levels).next().is_none() {
             self.was_done.store(true, Ordering::Release);
         }
         self.was_done.load(Ordering::Acquire)
@@ -119,7 +119,10 @@ impl ManualCompaction {
 
     /// The tables above the last level that still hold requested data, each with its level, the
     /// uppermost first.
-    fn left<'a>(&'a self, levels: &'a Levels) -> impl Iterator<Item = (u8, &'a Arc<TableFile>)> {
+    fn remaining_tables<'a>(
+        &'a self,
+        levels: &'a Levels,
+    ) -> impl Iterator<Item = (u8, &'a Arc<TableFile>)> {
         (0..LEVEL_MAX).flat_map(|level| {
             let tables = levels.touching(level, &self.range);
             let tables = tables.filter(|table| table.meta().seqno_min <= self.at);
@@ -162,15 +165,15 @@ impl Picker {
         });
         let options = settled.as_ref().unwrap_or(options);
         let shape = Shape::of(levels, options);
-        self.wanted.retain(|wanted| !wanted.is_done(levels));
-        if let Some((level, plan)) = self.pick_wanted(levels, options, &shape) {
+        self.manual.retain(|manual| !manual.is_done(levels));
+        if let Some((level, plan)) = self.pick_manual(levels, options, &shape) {
             return Some(self.reserve(levels, options, level, plan));
         }
         let mut due = Vec::new();
-        fresh_due(levels, options, &shape, &mut due);
+        level0_due(levels, options, &shape, &mut due);
         (1..=LEVEL_MAX).for_each(|level| level_due(levels, options, &shape, level, &mut due));
         self.garbage_due(levels, &shape, &mut due);
-        if due.is_empty() && self.wanted.is_empty() {
+        if due.is_empty() && self.manual.is_empty() {
             self.idle_at = Some(state);
             return None;
         }
@@ -220,17 +223,17 @@ impl Picker {
         self.idle_at = None;
     }
 
-    /// Asks for `wanted` to be compacted before anything else.
-    pub(crate) fn want(&mut self, wanted: Arc<ManualCompaction>) {
-        self.wanted.push(wanted);
+    /// Asks for `manual` to be compacted before anything else.
+    pub(crate) fn request_manual(&mut self, manual: Arc<ManualCompaction>) {
+        self.manual.push(manual);
         self.idle_at = None;
     }
 
     /// Plans the next step of a manual compaction, from the uppermost level that holds requested
     /// data.
-    fn pick_wanted(&self, levels: &Levels, options: &Options, shape: &Shape) -> Option<(u8, Plan)> {
-        self.wanted.iter().find_map(|wanted| {
-            let (level, table) = wanted.left(levels).next()?;
+    fn pick_manual(&self, levels: &Levels, options: &Options, shape: &Shape) -> Option<(u8, Plan)> {
+        self.manual.iter().find_map(|manual| {
+            let (level, table) = manual.remaining_tables(levels).next()?;
             let slots = levels.slots(below(shape, level));
             let candidate = Candidate {
                 score: DUE,
@@ -293,12 +296,19 @@ impl Picker {
                         .map(|table| table.meta().size)
                         .sum()
                 };
-                let comes = levels.lanes(level).iter().map(bytes).sum();
+                let incoming_bytes = levels.lanes(level).iter().map(bytes).sum();
                 let lanes: Vec<_> = levels.lanes(output).iter().map(bytes).collect();
                 let filled = lanes.iter().filter(|bytes| **bytes > 0).count() as u64;
-                let there = lanes.into_iter().sum();
-                let most = shape::lanes_max(levels, options, output, &slot, comes, there);
-                if comes > 0 && filled >= most {
+                let existing_bytes = lanes.into_iter().sum();
+                let limit = shape::lanes_max(
+                    levels,
+                    options,
+                    output,
+                    &slot,
+                    incoming_bytes,
+                    existing_bytes,
+                );
+                if incoming_bytes > 0 && filled >= limit {
                     merged.extend(levels.touching(output, &slot).cloned());
                 }
             }
@@ -357,8 +367,8 @@ impl Picker {
         let tables =
             tables.map(|(level, table)| (value_usage::due_bytes(table, &files), level, table));
         // On a tie, prefer the lowest level, where values stay longest.
-        let most = tables.max_by_key(|(bytes, level, _)| (*bytes, *level));
-        if let Some((bytes, level, table)) = most
+        let best = tables.max_by_key(|(bytes, level, _)| (*bytes, *level));
+        if let Some((bytes, level, table)) = best
             && bytes > 0
         {
             let folds = level > 0;
@@ -426,16 +436,16 @@ fn is_movable(levels: &Levels, above: &[Arc<TableFile>], output: u8, slots: &Slo
 }
 
 /// Adds the compactions that are due in level 0 to `due`.
-fn fresh_due(levels: &Levels, options: &Options, shape: &Shape, due: &mut Vec<Candidate>) {
+fn level0_due(levels: &Levels, options: &Options, shape: &Shape, due: &mut Vec<Candidate>) {
     let slots = levels.slots(shape.base);
-    let fresh = cells(levels, 0, slots);
+    let level0 = cells(levels, 0, slots);
     let below = cells(levels, shape.base, slots);
-    for (slot, (cell, below)) in fresh.into_iter().zip(below).enumerate() {
+    for (slot, (cell, below)) in level0.into_iter().zip(below).enumerate() {
         let range = slots.range(slot..slot + 1);
-        let most = shape::fresh_max(levels, options, &range, cell, below.bytes);
-        if cell.runs >= most {
+        let limit = shape::level0_trigger(levels, options, &range, cell, below.bytes);
+        if cell.runs >= limit {
             due.push(Candidate {
-                score: cell.runs * DUE / most,
+                score: cell.runs * DUE / limit,
                 gain: gain(cell, below),
                 level: 0,
                 range,
@@ -445,12 +455,12 @@ fn fresh_due(levels: &Levels, options: &Options, shape: &Shape, due: &mut Vec<Ca
         }
     }
     // Many runs that share no keys make no slot due, so the oldest run is compacted.
-    if let Some(oldest) = levels.fresh.last()
-        && levels.fresh.len() as u64 >= u64::from(options.fresh_runs_max)
+    if let Some(oldest) = levels.level0.last()
+        && levels.level0.len() as u64 >= u64::from(options.fresh_runs_max)
         && let Some(table) = oldest.tables.first()
     {
         due.push(Candidate {
-            score: levels.fresh.len() as u64 * DUE / u64::from(options.fresh_runs_max),
+            score: levels.level0.len() as u64 * DUE / u64::from(options.fresh_runs_max),
             gain: 0,
             level: 0,
             range: slots.range(slots.of_table(table.meta())),
@@ -489,9 +499,9 @@ fn level_due(
     };
     for (slot, cell) in above.iter().enumerate().filter(|(_, cell)| cell.runs > 1) {
         let range = slots.range(slot..slot + 1);
-        let most = shape::lanes_max(levels, options, level, &range, 0, 0);
+        let limit = shape::lanes_max(levels, options, level, &range, 0, 0);
         match options.compaction {
-            Style::Tiered { .. } if cell.runs >= most => {
+            Style::Tiered { .. } if cell.runs >= limit => {
                 due.push(candidate(slot, DUE + cell.runs, is_last));
             }
             Style::Adaptive if !is_last && !shape::is_worth_folding(levels, &range, *cell) => {}
@@ -502,11 +512,11 @@ fn level_due(
     if is_last {
         return;
     }
-    let tombs = levels.tables(level).filter(|table| {
+    let tombstone_heavy = levels.tables(level).filter(|table| {
         let meta = table.meta();
         meta.tombstones.saturating_mul(TOMBSTONES_ONE_IN) >= meta.entries
     });
-    for table in tombs {
+    for table in tombstone_heavy {
         let slot = slots.of_table(table.meta()).start;
         due.push(candidate(slot, DUE, false));
     }

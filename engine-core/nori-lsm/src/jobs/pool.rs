@@ -23,7 +23,7 @@ pub(crate) struct Pool {
     scheduler: Arc<Scheduler>,
     /// The directory of the store, if it is in one.
     pub(crate) path: Option<PathBuf>,
-    ended: Arc<AtomicBool>,
+    shutdown: Arc<AtomicBool>,
     threads: Vec<JoinHandle<()>>,
 }
 
@@ -38,13 +38,13 @@ impl Pool {
         let mut pool = Self {
             scheduler: Arc::clone(scheduler),
             path,
-            ended: Arc::default(),
+            shutdown: Arc::default(),
             threads: Vec::new(),
         };
         for _ in 0..threads {
-            let (scheduler, ended) = (Arc::clone(&pool.scheduler), Arc::clone(&pool.ended));
+            let (scheduler, shutdown) = (Arc::clone(&pool.scheduler), Arc::clone(&pool.shutdown));
             let thread = thread::Builder::new().name("nori-jobs".into());
-            let started = thread.spawn(move || run(&scheduler, &ended));
+            let started = thread.spawn(move || run(&scheduler, &shutdown));
             let failed = |_why| IoError::store(IoErrorKind::Other, IoOp::Open);
             pool.threads.push(started.map_err(failed)?);
         }
@@ -52,30 +52,33 @@ impl Pool {
     }
 }
 
-fn run(scheduler: &Arc<Scheduler>, ended: &AtomicBool) {
+fn run(scheduler: &Arc<Scheduler>, shutdown: &AtomicBool) {
     // A postponed compaction: its next step is not due yet, or a flush is waiting.
-    let mut held: Option<Job> = None;
-    while !ended.load(Ordering::Acquire) {
+    let mut postponed: Option<Job> = None;
+    while !shutdown.load(Ordering::Acquire) {
         let ticket = scheduler.context.work.ticket();
-        let take_held = |held: &mut Option<Job>| held.take_if(|job| job.due().is_none());
+        let take_postponed =
+            |postponed: &mut Option<Job>| postponed.take_if(|job| job.due().is_none());
         let next = if scheduler.is_flush_waiting() {
-            scheduler.next_job().or_else(|| take_held(&mut held))
+            scheduler
+                .next_job()
+                .or_else(|| take_postponed(&mut postponed))
         } else {
-            take_held(&mut held).or_else(|| scheduler.next_job())
+            take_postponed(&mut postponed).or_else(|| scheduler.next_job())
         };
         if let Some(mut job) = next {
             // A failed job is counted, and its work is handed out again after a pause.
-            while !ended.load(Ordering::Acquire)
+            while !shutdown.load(Ordering::Acquire)
                 && matches!(job.step(STEP_BYTES), Ok(JobState::More))
             {
-                let put_off = job.due().is_some()
+                let should_postpone = job.due().is_some()
                     || job.kind() == JobKind::Compaction && scheduler.is_flush_waiting();
-                if put_off && held.is_none() {
-                    held = Some(job);
+                if should_postpone && postponed.is_none() {
+                    postponed = Some(job);
                     break;
                 }
             }
-        } else if !ended.load(Ordering::Acquire) {
+        } else if !shutdown.load(Ordering::Acquire) {
             let pause = scheduler
                 .next_due()
                 .map(|due| due.since(scheduler.context.clock.now()));
@@ -87,7 +90,7 @@ fn run(scheduler: &Arc<Scheduler>, ended: &AtomicBool) {
 impl Drop for Pool {
     /// Abandons running jobs, which loses no data, and closes the log.
     fn drop(&mut self) {
-        self.ended.store(true, Ordering::Release);
+        self.shutdown.store(true, Ordering::Release);
         self.scheduler.context.work.wake();
         for thread in self.threads.drain(..) {
             // A panic was reported when it happened.

@@ -15,7 +15,7 @@ use crate::Error;
 use crate::base::event::Event;
 use crate::base::stats::count;
 use crate::jobs::Scheduler;
-use crate::jobs::queue::Helped;
+use crate::jobs::queue::StepOutcome;
 use crate::jobs::wait::Waiting;
 use crate::memory::batch::Batch;
 use crate::read::view::View;
@@ -51,41 +51,41 @@ impl Scheduler {
     pub(crate) fn pressure_of(&self, view: &View) -> Pressure {
         let options = &self.context.options;
         let waiting = count(view.waiting.len());
-        let runs = view.levels.fresh_depth;
+        let runs = view.levels.level0_depth;
         let stalled = waiting >= options.memtables_waiting_max || runs >= options.fresh_runs_max;
         // The filled part of the active memtable counts too, so that the delay grows smoothly.
         let full = view.active.bytes() * THOUSAND / options.memtable_bytes.max(1);
-        let part = |all: u64, free: u64, most: u64| {
+        let part = |all: u64, free: u64, limit: u64| {
             let beyond = (all * THOUSAND + full.min(THOUSAND)).saturating_sub(free * THOUSAND);
-            beyond / (most - free).max(1)
+            beyond / (limit - free).max(1)
         };
-        let most = u64::from(options.memtables_waiting_max);
+        let limit = u64::from(options.memtables_waiting_max);
         let flushing = match waiting {
             0 => 0,
-            waiting => part(u64::from(waiting), most / 2, most),
+            waiting => part(u64::from(waiting), limit / 2, limit),
         };
         let free = options.fresh_runs_min.midpoint(options.fresh_runs_max);
-        let most = u64::from(options.fresh_runs_max);
+        let limit = u64::from(options.fresh_runs_max);
         let compacting = if runs > free {
-            part(u64::from(runs), u64::from(free), most)
+            part(u64::from(runs), u64::from(free), limit)
         } else {
             0
         };
-        let behind = flushing.max(compacting).min(THOUSAND - 1);
-        let nanos = DELAY_NANOS * behind / (THOUSAND - behind);
+        let lag = flushing.max(compacting).min(THOUSAND - 1);
+        let nanos = DELAY_NANOS * lag / (THOUSAND - lag);
         let memtables = view.waiting.iter().map(|memtable| memtable.bytes());
-        let fresh = if runs > options.fresh_runs_min {
+        let level0 = if runs > options.fresh_runs_min {
             view.levels.bytes(0)
         } else {
             0
         };
         Pressure {
-            level: match behind {
+            level: match lag {
                 _ if stalled => PressureLevel::Stalled,
                 0 => PressureLevel::Free,
                 _ => PressureLevel::High,
             },
-            debt_bytes: memtables.sum::<u64>() + fresh,
+            debt_bytes: memtables.sum::<u64>() + level0,
             delay: Duration::from_nanos(nanos * 1024),
             memtables_waiting: waiting,
             fresh_runs: runs,
@@ -111,10 +111,10 @@ impl Scheduler {
                 let nanos = u64::try_from(pressure.delay.as_nanos()).unwrap_or(u64::MAX) / 1024;
                 let owed = nanos.saturating_mul(bytes);
                 let all = self.owed_nanos.fetch_add(owed, Ordering::Relaxed) + owed;
-                if all >= PAID_AT_ONCE_NANOS {
+                if all >= SERVED_DELAY_NANOS_MIN {
                     // The writer that crosses the threshold pays for the writers before it.
                     let all = self.owed_nanos.swap(0, Ordering::Relaxed);
-                    self.pay(Duration::from_nanos(all.min(PAID_AT_MOST_NANOS)))?;
+                    self.serve_delay(Duration::from_nanos(all.min(SERVED_DELAY_NANOS_MAX)))?;
                 }
                 Ok(())
             }
@@ -130,7 +130,7 @@ impl Scheduler {
     }
 
     /// Steps jobs of other threads, or waits, for `owed`.
-    fn pay(&self, owed: Duration) -> Result<(), Error> {
+    fn serve_delay(&self, owed: Duration) -> Result<(), Error> {
         let _waiting = Waiting::new(self);
         let until = self.context.clock.now() + owed;
         // Bounded, so that a clock that stands still does not hold a writer for ever.
@@ -138,12 +138,12 @@ impl Scheduler {
         for _ in 0..pieces {
             let ticket = self.park.ticket();
             match self.step_any(STEP_BYTES) {
-                Helped::Stepped(stepped) => stepped?,
-                Helped::Busy => {
+                StepOutcome::Stepped(stepped) => stepped?,
+                StepOutcome::Busy => {
                     let left = until.since(self.context.clock.now());
                     self.park.wait(ticket, Some(left), &mut || false);
                 }
-                Helped::Nothing => break,
+                StepOutcome::Nothing => break,
             }
             if self.context.clock.now() >= until {
                 break;
@@ -158,6 +158,6 @@ const THOUSAND: u64 = 1_000;
 /// The delay per byte halfway between the onset of delays and the limit. It equals 50 MB/s.
 const DELAY_NANOS: u64 = 20;
 /// Shorter delays are added up first, since falling asleep takes time too.
-const PAID_AT_ONCE_NANOS: u64 = 1_000_000;
-const PAID_AT_MOST_NANOS: u64 = 20_000_000;
+const SERVED_DELAY_NANOS_MIN: u64 = 1_000_000;
+const SERVED_DELAY_NANOS_MAX: u64 = 20_000_000;
 const STEP_BYTES: u64 = 64 << 10;

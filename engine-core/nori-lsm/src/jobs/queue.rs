@@ -97,7 +97,7 @@ pub(crate) enum Reserved {
 }
 
 /// The result of stepping a job of another thread.
-pub(crate) enum Helped {
+pub(crate) enum StepOutcome {
     /// One was stepped.
     Stepped(Result<(), Error>),
     /// All are being stepped right now, or have ended.
@@ -118,9 +118,9 @@ impl Job {
     /// `None` means now. A step that is called early still runs, and delays the next one.
     #[must_use]
     pub fn due(&self) -> Option<Mono> {
-        let is_held_back = self.task.kind == JobKind::Compaction;
+        let is_rate_limited = self.task.kind == JobKind::Compaction;
         let due = || self.scheduler.rate.due(self.scheduler.context.clock.now());
-        is_held_back.then(due).flatten()
+        is_rate_limited.then(due).flatten()
     }
 
     /// Does a piece of about `budget_bytes` (at least one entry). The last piece syncs the new
@@ -138,7 +138,7 @@ impl Drop for Job {
     fn drop(&mut self) {
         let mut state = self.task.state.lock();
         if let TaskState::Working(work) = &*state {
-            work.give_up(&self.scheduler);
+            work.abandon(&self.scheduler);
             self.task.end(&self.scheduler, work, true);
             *state = TaskState::Ended(Ok(()));
         }
@@ -184,7 +184,7 @@ impl Task {
                 Ok(JobState::Done)
             }
             Err(error) => {
-                work.give_up(scheduler);
+                work.abandon(scheduler);
                 scheduler.context.events.push(Event::Failed {
                     kind: self.kind,
                     error: error.clone(),
@@ -271,7 +271,7 @@ impl Queue {
 impl Work {
     /// Hands the objects written so far to the garbage. After a failed sync of the manifest they
     /// may be live; then the next open decides.
-    fn give_up(&self, scheduler: &Scheduler) {
+    fn abandon(&self, scheduler: &Scheduler) {
         let objects = match self {
             Self::Flush(flush) => flush.outputs(),
             Self::Spill(spill) => spill.outputs(),
@@ -381,14 +381,14 @@ impl Scheduler {
         self.context.work.wake();
     }
 
-    /// Asks for `wanted` to be compacted.
-    pub(super) fn request_compaction(&self, wanted: Arc<ManualCompaction>) {
-        self.jobs.lock().picker.want(wanted);
+    /// Asks for `manual` to be compacted.
+    pub(super) fn request_compaction(&self, manual: Arc<ManualCompaction>) {
+        self.jobs.lock().picker.request_manual(manual);
         self.context.work.wake();
     }
 
     /// Steps the oldest job that its holder is not stepping.
-    pub(super) fn step_any(&self, budget: u64) -> Helped {
+    pub(super) fn step_any(&self, budget: u64) -> StepOutcome {
         let tasks: Vec<_> = self.jobs.lock().running.values().cloned().collect();
         let is_empty = tasks.is_empty();
         for task in tasks {
@@ -396,13 +396,13 @@ impl Scheduler {
                 let stepped = task.step_locked(self, &mut state, budget);
                 drop(state);
                 self.park.wake();
-                return Helped::Stepped(stepped.map(|_| ()));
+                return StepOutcome::Stepped(stepped.map(|_| ()));
             }
         }
         if is_empty {
-            Helped::Nothing
+            StepOutcome::Nothing
         } else {
-            Helped::Busy
+            StepOutcome::Busy
         }
     }
 }

@@ -40,7 +40,7 @@ struct Version {
 
 /// The versions of a key that are to be written, the newest first.
 #[derive(Debug)]
-pub(crate) struct Kept<'a> {
+pub(crate) struct KeptVersions<'a> {
     key: &'a [u8],
     versions: &'a [Version],
     values: &'a [u8],
@@ -52,7 +52,7 @@ pub(crate) struct Kept<'a> {
 pub(crate) struct Reconcile {
     rules: Arc<Rules>,
     now: WallMs,
-    by: By,
+    caller: Caller,
     /// The value files that pointers lead into.
     files: Arc<ValueFiles>,
     key: Vec<u8>,
@@ -66,14 +66,14 @@ pub(crate) struct Reconcile {
 
 /// The kind of job that decides.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum By {
+pub(crate) enum Caller {
     /// A flush, which does not call the compaction filter.
     Flush,
     /// A compaction, which calls the compaction filter.
     Compaction,
 }
 
-impl<'a> Kept<'a> {
+impl<'a> KeptVersions<'a> {
     /// Versions and their values.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (InternalKeyRef<'a>, &'a [u8])> {
         let (key, values) = (self.key, self.values);
@@ -90,13 +90,13 @@ impl Reconcile {
     pub(crate) const fn new(
         rules: Arc<Rules>,
         now: WallMs,
-        by: By,
+        caller: Caller,
         files: Arc<ValueFiles>,
     ) -> Self {
         Self {
             rules,
             now,
-            by,
+            caller,
             files,
             key: Vec::new(),
             covering: None,
@@ -147,7 +147,10 @@ impl Reconcile {
     ///
     /// # Errors
     /// `Table`, `Corrupt` when a value that has to be looked at is in a file and cannot be read.
-    pub(crate) fn end(&mut self, is_below: impl FnOnce(&[u8]) -> bool) -> Result<Kept<'_>, Error> {
+    pub(crate) fn end(
+        &mut self,
+        is_below: impl FnOnce(&[u8]) -> bool,
+    ) -> Result<KeptVersions<'_>, Error> {
         let is_decided = match self.versions.as_slice() {
             [] => true,
             // Most keys are like this.
@@ -161,13 +164,13 @@ impl Reconcile {
         }
         // Versions under a range tombstone do not matter. If any of them exist below, the range
         // tombstone is written too.
-        let is_last = self.covering.is_some() || !is_below(&self.key);
-        self.decide(is_last)?;
+        let is_bottommost = self.covering.is_some() || !is_below(&self.key);
+        self.decide(is_bottommost)?;
         Ok(self.kept())
     }
 
-    fn kept(&self) -> Kept<'_> {
-        Kept {
+    fn kept(&self) -> KeptVersions<'_> {
+        KeptVersions {
             key: &self.key,
             versions: &self.versions,
             values: &self.values,
@@ -183,28 +186,28 @@ impl Reconcile {
         start..self.values.len()
     }
 
-    /// `is_last`: no older version of the key matters.
-    fn decide(&mut self, is_last: bool) -> Result<(), Error> {
-        self.fold(is_last)?;
+    /// `is_bottommost`: no older version of the key matters.
+    fn decide(&mut self, is_bottommost: bool) -> Result<(), Error> {
+        self.fold(is_bottommost)?;
         let Some(newest) = self.versions.first() else {
             return Ok(());
         };
-        let is_gone = match newest.kind {
+        let is_deleted = match newest.kind {
             ValueKind::Tombstone => true,
             ValueKind::Expiring | ValueKind::ExpiringPointer if self.is_expired(newest) => true,
             ValueKind::Merge => false,
             _ => self.has_filter() && self.is_filtered()?,
         };
-        if is_gone {
+        if is_deleted {
             self.versions[0].kind = ValueKind::Tombstone;
             self.versions[0].value = 0..0;
-            self.versions.truncate(usize::from(!is_last));
+            self.versions.truncate(usize::from(!is_bottommost));
         }
         Ok(())
     }
 
     /// Merges operands as far as possible.
-    fn fold(&mut self, is_last: bool) -> Result<(), Error> {
+    fn fold(&mut self, is_bottommost: bool) -> Result<(), Error> {
         let operand_count = self
             .versions
             .iter()
@@ -217,7 +220,7 @@ impl Reconcile {
         let kind = match base.first() {
             // Operands do not expire with the value under them.
             Some(base) if is_expiring(base.kind) && !self.is_expired(base) => ValueKind::Merge,
-            None if !is_last => ValueKind::Merge,
+            None if !is_bottommost => ValueKind::Merge,
             _ => ValueKind::Put,
         };
         if kind == ValueKind::Merge && operand_count == 1 {
@@ -242,7 +245,7 @@ impl Reconcile {
             _ => onto,
         };
         // Operands that cannot be merged are kept. Reads then fail until the key is put or deleted.
-        let value = match guarded(|| self.rules.fold(keyspace, user, onto, values)) {
+        let value = match catch_panic(|| self.rules.fold(keyspace, user, onto, values)) {
             Some(Ok(value)) if fits(value.len()) => value,
             _ => return Ok(()),
         };
@@ -280,7 +283,7 @@ impl Reconcile {
         } else {
             value
         };
-        let decision = guarded(|| filter.filter(keys::user_key(&self.key), value));
+        let decision = catch_panic(|| filter.filter(keys::user_key(&self.key), value));
         match decision.unwrap_or(FilterDecision::Keep) {
             FilterDecision::Change(value) if fits(time.len() + value.len()) => {
                 let changed = [time, &value].concat();
@@ -298,7 +301,7 @@ impl Reconcile {
     }
 
     fn has_filter(&self) -> bool {
-        self.by == By::Compaction
+        self.caller == Caller::Compaction
             && self
                 .rules
                 .of(keys::id_of(&self.key))
@@ -308,7 +311,7 @@ impl Reconcile {
 
 /// Runs a user callback. Returns `None` if it panics, so that background work can continue. The
 /// panic has already been reported by then.
-fn guarded<T>(callback: impl FnOnce() -> T) -> Option<T> {
+fn catch_panic<T>(callback: impl FnOnce() -> T) -> Option<T> {
     #[cfg(any(test, unix, windows))]
     return std::panic::catch_unwind(core::panic::AssertUnwindSafe(callback)).ok();
     #[cfg(not(any(test, unix, windows)))]

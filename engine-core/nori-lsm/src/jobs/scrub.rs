@@ -102,7 +102,7 @@ impl Scheduler {
             / u32::try_from(self.context.options.scrub_bytes_per_second.max(1)).unwrap_or(u32::MAX);
         state.next_at = self.context.clock.now() + pause;
         if state.verifier.is_none() {
-            let Some((id, verifier)) = self.next_behind(&mut state) else {
+            let Some((id, verifier)) = self.next_object(&mut state) else {
                 return Ok(());
             };
             state.at = Some(id);
@@ -129,15 +129,15 @@ impl Scheduler {
     }
 
     /// The next live object after the one that was read last. Wraps around to the first.
-    fn next_behind(&self, state: &mut State) -> Option<(ObjectId, Check)> {
+    fn next_object(&self, state: &mut State) -> Option<(ObjectId, Check)> {
         let view = self.current.view();
         let tables = || view.levels.runs().flat_map(|run| &run.tables);
         let ids = || {
             let tables = tables().map(|table| ObjectId::table(table.number));
             tables.chain(view.levels.values.files().map(|values| values.id()))
         };
-        let behind = ids().filter(|id| state.at.is_some_and(|at| *id > at)).min();
-        let next = match behind {
+        let after = ids().filter(|id| state.at.is_some_and(|at| *id > at)).min();
+        let next = match after {
             Some(next) => next,
             None => {
                 state.done.passes += u64::from(state.at.is_some());

@@ -41,12 +41,12 @@ impl Shape {
         for level in (1..LEVEL_MAX).rev() {
             target /= ratio;
             // A level in use is given up only below half of `level_base_bytes`.
-            let least = if levels.lanes(level).is_empty() {
+            let floor = if levels.lanes(level).is_empty() {
                 options.level_base_bytes
             } else {
                 options.level_base_bytes / 2
             };
-            if target < least.max(1) {
+            if target < floor.max(1) {
                 break;
             }
             shape.base = level;
@@ -87,23 +87,25 @@ fn budget(levels: &Levels, options: &Options, level: u8, target: u64, last: u64)
     u64::try_from(budget).unwrap_or(u64::MAX).max(target)
 }
 
-/// The maximum number of lanes in `range` of `level`, which is not level 0. `comes` is the number
-/// of incoming bytes, and `there` the number of bytes already in the range.
+/// The maximum number of lanes in `range` of `level`, which is not level 0. `incoming_bytes` are
+/// about to be added to the `existing_bytes` in the range.
 pub(crate) fn lanes_max(
     levels: &Levels,
     options: &Options,
     level: u8,
     range: &KeyRange,
-    comes: u64,
-    there: u64,
+    incoming_bytes: u64,
+    existing_bytes: u64,
 ) -> u64 {
     let ratio = u64::from(options.level_ratio);
     match options.compaction {
         Compaction::Leveled => 1,
         Compaction::Tiered { last } if level < LEVEL_MAX || last => ratio.clamp(2, LANES_MAX),
-        Compaction::Adaptive if level < LEVEL_MAX => {
-            lanes(&heat(levels, range), there / comes.max(1), LANES_MAX)
-        }
+        Compaction::Adaptive if level < LEVEL_MAX => lanes(
+            &heat(levels, range),
+            existing_bytes / incoming_bytes.max(1),
+            LANES_MAX,
+        ),
         Compaction::Tiered { .. } | Compaction::Adaptive | Compaction::Fifo { .. } => 1,
     }
 }
@@ -111,41 +113,42 @@ pub(crate) fn lanes_max(
 /// Whether the lanes of `cell` in `range` cost readers more than it takes to merge them.
 pub(crate) fn is_worth_folding(levels: &Levels, range: &KeyRange, cell: Cell) -> bool {
     let runs = cell.runs.saturating_sub(1);
-    reading(&heat(levels, range)).saturating_mul(runs) > cell.bytes.saturating_mul(FOLDING_PAYS)
+    read_cost(&heat(levels, range)).saturating_mul(runs)
+        > cell.bytes.saturating_mul(FOLD_PAYBACK_FACTOR)
 }
 
-/// The number of level 0 runs over `range` that triggers a compaction. `fresh` describes level 0 in
-/// that range, and `below` is the bytes in the level below.
-pub(crate) fn fresh_max(
+/// The number of level 0 runs over `range` that triggers a compaction. `level0` describes level 0
+/// in that range, and `below` is the bytes in the level below.
+pub(crate) fn level0_trigger(
     levels: &Levels,
     options: &Options,
     range: &KeyRange,
-    fresh: Cell,
+    level0: Cell,
     below: u64,
 ) -> u64 {
-    let least = u64::from(options.fresh_runs_min);
-    if !matches!(options.compaction, Compaction::Adaptive) || fresh.bytes == 0 {
-        return least;
+    let floor = u64::from(options.fresh_runs_min);
+    if !matches!(options.compaction, Compaction::Adaptive) || level0.bytes == 0 {
+        return floor;
     }
-    let most = u64::from(options.fresh_runs_min.midpoint(options.fresh_runs_max));
+    let limit = u64::from(options.fresh_runs_min.midpoint(options.fresh_runs_max));
     // Allow only as many runs as fit within `SPACE_PERCENT`.
-    let run = (fresh.bytes / fresh.runs.max(1)).max(1);
-    let most = most
+    let run = (level0.bytes / level0.runs.max(1)).max(1);
+    let limit = limit
         .min(below.saturating_mul(SPACE_PERCENT) / 100 / run)
-        .max(least);
-    lanes(&heat(levels, range), below / run, most).max(least.div_ceil(2))
+        .max(floor);
+    lanes(&heat(levels, range), below / run, limit).max(floor.div_ceil(2))
 }
 
 /// The K of the cost model.
-fn lanes(heat: &Heat, fan: u64, most: u64) -> u64 {
-    let rewriting = heat.written.saturating_mul(fan.max(1));
+fn lanes(heat: &Heat, fan_out: u64, limit: u64) -> u64 {
+    let rewrite_cost = heat.written.saturating_mul(fan_out.max(1));
     // Rounds the square root: takes the root of four times the value, then halves it.
-    let root = (rewriting.saturating_mul(8) / reading(heat).max(1)).isqrt();
-    root.div_ceil(2).clamp(1, most)
+    let root = (rewrite_cost.saturating_mul(8) / read_cost(heat).max(1)).isqrt();
+    root.div_ceil(2).clamp(1, limit)
 }
 
 /// What one more run costs the reads of `heat`, in bytes.
-fn reading(heat: &Heat) -> u64 {
+fn read_cost(heat: &Heat) -> u64 {
     let gets = heat.gets.saturating_mul(GET_BYTES);
     gets.saturating_add(heat.scans.saturating_mul(SCAN_BYTES))
 }
@@ -160,4 +163,4 @@ const GET_BYTES: u64 = 16;
 const SCAN_BYTES: u64 = 256;
 /// A merge benefits reads only until more runs arrive. The heat counts cover this many times that
 /// period.
-const FOLDING_PAYS: u64 = 8;
+const FOLD_PAYBACK_FACTOR: u64 = 8;

@@ -11,7 +11,7 @@ use crate::Error;
 use crate::base::options::Compaction;
 use crate::jobs::Scheduler;
 use crate::jobs::picker::ManualCompaction;
-use crate::jobs::queue::{Helped, JobState, Reserved};
+use crate::jobs::queue::{JobState, Reserved, StepOutcome};
 use crate::read::view::View;
 use crate::tree::guards::KeyRange;
 
@@ -51,9 +51,9 @@ impl Scheduler {
             // older ones.
             return self.settle();
         }
-        let wanted = Arc::new(ManualCompaction::new(range, at));
-        self.request_compaction(Arc::clone(&wanted));
-        self.work_until(|view| wanted.is_done(&view.levels))
+        let manual = Arc::new(ManualCompaction::new(range, at));
+        self.request_compaction(Arc::clone(&manual));
+        self.work_until(|view| manual.is_done(&view.levels))
     }
 
     /// Does background work, or waits for the threads that do, until `done` holds.
@@ -87,10 +87,10 @@ impl Scheduler {
             }
             let help = || self.step_any(STEP_BYTES);
             match help() {
-                Helped::Stepped(stepped) => stepped?,
+                StepOutcome::Stepped(stepped) => stepped?,
                 // On hosts without threads, `wait` calls `step` instead of sleeping.
-                Helped::Busy | Helped::Nothing => {
-                    let step = &mut || matches!(help(), Helped::Stepped(Ok(())));
+                StepOutcome::Busy | StepOutcome::Nothing => {
+                    let step = &mut || matches!(help(), StepOutcome::Stepped(Ok(())));
                     self.park.wait(ticket, None, step);
                 }
             }

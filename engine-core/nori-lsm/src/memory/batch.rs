@@ -235,8 +235,8 @@ impl Batch {
         }
         let rules = rules();
         let mut ids = self.keyspaces.iter().map(|(id, _)| *id);
-        let gone = ids.find(|id| rules.state(*id) != State::Open);
-        gone.map_or(Ok(()), |keyspace| Err(Error::KeyspaceDropped { keyspace }))
+        let dropped = ids.find(|id| rules.state(*id) != State::Open);
+        dropped.map_or(Ok(()), |keyspace| Err(Error::KeyspaceDropped { keyspace }))
     }
 
     /// The same batch, with an expiry time for each value that is put into a keyspace with a ttl.
@@ -244,8 +244,8 @@ impl Batch {
         if self.refused.is_some() {
             return self;
         }
-        let mut ended = Self::with_capacity(self.encoded.len());
-        ended.keyspaces.clone_from(&self.keyspaces);
+        let mut stamped = Self::with_capacity(self.encoded.len());
+        stamped.keyspaces.clone_from(&self.keyspaces);
         let mut reader = Reader::new(&self.encoded);
         let head = reader.take(HEAD_BYTES as u64);
         assert!(head.is_some(), "a batch has a head");
@@ -259,17 +259,17 @@ impl Batch {
                     let time = expiry::time(expiry::after(now, ttl));
                     let value = [&time, &self.encoded[record.value]];
                     let (id, key) = (keys::id_of(key), keys::user_key(key));
-                    ended.add_version(id, ValueKind::Expiring, key, &value);
+                    stamped.add_version(id, ValueKind::Expiring, key, &value);
                 }
                 _ => {
-                    ended
+                    stamped
                         .encoded
                         .extend_from_slice(&self.encoded[from..reader.at()]);
-                    ended.count += 1;
+                    stamped.count += 1;
                 }
             }
         }
-        ended
+        stamped
     }
 
     /// Returns the encoded batch, with the writes numbered from `first`.

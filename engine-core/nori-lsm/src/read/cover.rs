@@ -38,7 +38,7 @@ impl Cover {
 
     /// The newest tombstone over `key`.
     pub(crate) fn newest(&mut self, key: &[u8]) -> Option<SeqNo> {
-        let span = match self.span.take().filter(|span| span.holds(key)) {
+        let span = match self.span.take().filter(|span| span.contains(key)) {
             Some(span) => span,
             None => self.find(key),
         };
@@ -89,7 +89,7 @@ impl Span {
         }
     }
 
-    fn holds(&self, key: &[u8]) -> bool {
+    fn contains(&self, key: &[u8]) -> bool {
         self.start.as_ref().is_none_or(|start| **start <= *key)
             && self.end.as_ref().is_none_or(|end| *key < **end)
     }

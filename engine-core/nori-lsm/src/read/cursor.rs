@@ -76,8 +76,8 @@ enum Value {
     Current(usize),
     /// The value is in a value file. The pointer is in the merge's current entry, from this byte
     /// on.
-    Pointed(usize),
-    Held(Stored),
+    Separated(usize),
+    Owned(Stored),
 }
 
 impl Cursor {
@@ -146,8 +146,8 @@ impl Cursor {
     /// As [`first`](Self::first).
     pub fn seek_back(&mut self, key: &[u8]) -> Result<bool, Error> {
         let id = keys::id_of(&self.lower).to_be_bytes();
-        let behind = Bytes::from([&id, key, &[0]].concat());
-        self.backward_from(&behind.min(self.upper.clone()))
+        let successor = Bytes::from([&id, key, &[0]].concat());
+        self.backward_from(&successor.min(self.upper.clone()))
     }
 
     /// Moves to the next key; returns whether there is one. An invalid cursor stays invalid.
@@ -163,12 +163,12 @@ impl Cursor {
             return Ok(false);
         }
         if self.direction == Direction::Forward {
-            return self.settle(Self::find_next);
+            return self.move_with(Self::find_next);
         }
         let key = core::mem::take(&mut self.key);
-        self.turn(Direction::Forward, &key)?;
+        self.reposition(Direction::Forward, &key)?;
         self.key = key;
-        self.settle(Self::find_next)
+        self.move_with(Self::find_next)
     }
 
     /// Moves to the previous key; returns whether there is one. An invalid cursor stays invalid.
@@ -181,9 +181,9 @@ impl Cursor {
         }
         if self.direction == Direction::Forward {
             let key = core::mem::take(&mut self.key);
-            self.turn(Direction::Backward, &key)?;
+            self.reposition(Direction::Backward, &key)?;
         }
-        self.settle(Self::find_prev)
+        self.move_with(Self::find_prev)
     }
 
     /// Whether the cursor is positioned on a key.
@@ -222,7 +222,7 @@ impl Cursor {
     pub fn entry(&mut self) -> Result<(&[u8], &[u8]), Error> {
         self.fetch()?;
         let value = match (&self.value, &self.merge) {
-            (Value::Held(Stored::Here(value)), _) => value,
+            (Value::Owned(Stored::Inline(value)), _) => value,
             (Value::Current(from), Some(merge)) => {
                 let stored = merge.current().map_or(&[][..], |source| source.value_ref());
                 stored.get(*from..).unwrap_or(&[])
@@ -242,7 +242,7 @@ impl Cursor {
     pub fn value_bytes(&mut self) -> Result<Bytes, Error> {
         self.fetch()?;
         match (&self.value, &self.merge) {
-            (Value::Held(Stored::Here(value)), _) => Ok(value.clone()),
+            (Value::Owned(Stored::Inline(value)), _) => Ok(value.clone()),
             (Value::Current(from), Some(merge)) => {
                 let stored = merge
                     .current()
@@ -260,10 +260,10 @@ impl Cursor {
     #[inline]
     fn fetch(&mut self) -> Result<(), Error> {
         let value = match (&self.value, &self.merge) {
-            (Value::Held(Stored::There(values, pointer)), _) => {
+            (Value::Owned(Stored::InFile(values, pointer)), _) => {
                 self.values.read(values, pointer)?
             }
-            (Value::Pointed(from), Some(merge)) => {
+            (Value::Separated(from), Some(merge)) => {
                 let source = merge.current().expect("the cursor stands on an entry");
                 let stored = source.value_ref();
                 let values = source.file_of(source.key().kind, stored)?;
@@ -273,7 +273,7 @@ impl Cursor {
             }
             _ => return Ok(()),
         };
-        self.value = Value::Held(Stored::Here(value));
+        self.value = Value::Owned(Stored::Inline(value));
         Ok(())
     }
 
@@ -307,23 +307,23 @@ impl Cursor {
         }
         let source = self.merge.as_ref()?.current()?;
         let key = source.key().user;
-        let is_behind = *key >= *self.upper && keys::id_of(key) == keys::id_of(&self.lower);
-        is_behind.then(|| Bytes::copy_from_slice(keys::user_key(key)))
+        let is_past_end = *key >= *self.upper && keys::id_of(key) == keys::id_of(&self.lower);
+        is_past_end.then(|| Bytes::copy_from_slice(keys::user_key(key)))
     }
 
     fn forward_from(&mut self, from: &[u8]) -> Result<bool, Error> {
         self.key.clear();
-        self.turn(Direction::Forward, from)?;
-        self.settle(Self::find_next)
+        self.reposition(Direction::Forward, from)?;
+        self.move_with(Self::find_next)
     }
 
     fn backward_from(&mut self, to: &[u8]) -> Result<bool, Error> {
-        self.turn(Direction::Backward, to)?;
-        self.settle(Self::find_prev)
+        self.reposition(Direction::Backward, to)?;
+        self.move_with(Self::find_prev)
     }
 
     /// Positions the merge: forward at or after `key`, backward before it.
-    fn turn(&mut self, direction: Direction, key: &[u8]) -> Result<(), Error> {
+    fn reposition(&mut self, direction: Direction, key: &[u8]) -> Result<(), Error> {
         self.value = Value::None;
         self.direction = direction;
         self.covered_steps = 0;
@@ -339,7 +339,7 @@ impl Cursor {
                     } else {
                         self.at
                     };
-                    source.pass_by(&covering);
+                    source.skip_covered_tables(&covering);
                     let sets = source.range_tombstones(at);
                     if !sets.is_empty() {
                         covering.extend(sets.iter().map(|set| (set.clone(), at)));
@@ -355,7 +355,7 @@ impl Cursor {
         }
     }
 
-    fn settle(
+    fn move_with(
         &mut self,
         find: impl FnOnce(&mut Self) -> Result<Option<Value>, Error>,
     ) -> Result<bool, Error> {

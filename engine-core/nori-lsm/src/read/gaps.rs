@@ -16,20 +16,20 @@ impl View {
     /// A gap around `key` for the reader at `at` and `now`.
     pub(super) fn gap_around(&self, key: &[u8], at: SeqNo, now: WallMs) -> Option<Gap> {
         let mut gap = self.levels.gaps.around(key, at, now)?;
-        if at.0 - gap.at.0 > gap.entries.saturating_mul(PUTS_AN_ENTRY)
+        if at.0 - gap.at.0 > gap.entries.saturating_mul(PUTS_PER_ENTRY)
             || gap.is_overlaid(&self.levels)
         {
             return None;
         }
         let since = gap.at;
         for memtable in self.memtables() {
-            memtable.puts_between(since, at, |put| gap.leave_out(put, key))?;
+            memtable.puts_between(since, at, |put| gap.exclude(put, key))?;
         }
-        gap.holds(key).then_some(Gap { at, now, ..gap })
+        gap.contains(key).then_some(Gap { at, now, ..gap })
     }
 }
 
 /// The number of entries that a cursor skips without finding a live key before it looks for a gap.
 pub(crate) const GAP_ENTRIES_MIN: u64 = 16;
 /// Looking at this many puts costs as much as stepping over one entry.
-const PUTS_AN_ENTRY: u64 = 4;
+const PUTS_PER_ENTRY: u64 = 4;

@@ -32,7 +32,7 @@ enum State {
     /// It has not begun.
     Ready,
     /// Its cursor is on the key that it returned last.
-    Going,
+    Active,
     /// It has returned all its keys.
     Done,
 }
@@ -80,13 +80,13 @@ impl Iter {
             // Once one end is done, all keys have been returned.
             _ if self.back.state == State::Done => Ok(false),
             State::Ready => self.front.cursor.first(),
-            State::Going => self.front.cursor.next(),
+            State::Active => self.front.cursor.next(),
             State::Done => Ok(false),
         };
-        self.front.state = State::Going;
-        let is_there = self.settle(moved)? && !self.have_met();
-        let given = Self::give(&mut self.front, &mut self.keys, is_there);
-        self.settle(given)
+        self.front.state = State::Active;
+        let has_entry = self.record_error(moved)? && !self.have_met();
+        let entry = Self::take_entry(&mut self.front, &mut self.keys, has_entry);
+        self.record_error(entry)
     }
 
     /// The next key and value from the back; `None` when all were given.
@@ -98,13 +98,13 @@ impl Iter {
         let moved = match self.back.state {
             _ if self.front.state == State::Done => Ok(false),
             State::Ready => self.back.cursor.last(),
-            State::Going => self.back.cursor.prev(),
+            State::Active => self.back.cursor.prev(),
             State::Done => Ok(false),
         };
-        self.back.state = State::Going;
-        let is_there = self.settle(moved)? && !self.have_met();
-        let given = Self::give(&mut self.back, &mut self.keys, is_there);
-        self.settle(given)
+        self.back.state = State::Active;
+        let has_entry = self.record_error(moved)? && !self.have_met();
+        let entry = Self::take_entry(&mut self.back, &mut self.keys, has_entry);
+        self.record_error(entry)
     }
 
     /// The first key after the range that has a record in the store, even a tombstone; `None`:
@@ -128,12 +128,12 @@ impl Iter {
         }
     }
 
-    fn give(
+    fn take_entry(
         end: &mut End,
         keys: &mut BytesMut,
-        is_there: bool,
+        has_entry: bool,
     ) -> Result<Option<(Bytes, Bytes)>, Error> {
-        if !is_there {
+        if !has_entry {
             end.state = State::Done;
             return Ok(None);
         }
@@ -153,7 +153,7 @@ impl Iter {
         }
     }
 
-    fn settle<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
+    fn record_error<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
         if let Err(error) = &result {
             self.failed = Some(error.clone());
         }

@@ -68,7 +68,7 @@ impl Resolve {
         if self.covering.is_some_and(|covering| seqno < covering) {
             return Some(Base::Nothing);
         }
-        let has_ended = match kind {
+        let has_expired = match kind {
             ValueKind::Expiring | ValueKind::ExpiringPointer => {
                 expiry::is_expired(&raw.value, now())
             }
@@ -76,7 +76,7 @@ impl Resolve {
         };
         match kind {
             ValueKind::Tombstone => Some(Base::Nothing),
-            _ if has_ended => Some(Base::Nothing),
+            _ if has_expired => Some(Base::Nothing),
             ValueKind::Merge => {
                 self.newest = self.newest.max(seqno);
                 self.operands.push(raw.value);
@@ -109,7 +109,7 @@ impl Resolve {
         let (id, user) = (keys::id_of(key), keys::user_key(key));
         let operands = self.operands.iter().map(|operand| &operand[..]);
         let value = rules.fold(id, user, onto.as_deref(), operands)?;
-        Ok(Some((self.newest, Stored::Here(value.into()))))
+        Ok(Some((self.newest, Stored::Inline(value.into()))))
     }
 }
 
@@ -121,8 +121,8 @@ impl RawVersion {
             time => self.value.slice(time.min(self.value.len())..),
         };
         match self.values {
-            None => Stored::Here(value),
-            Some(values) => Stored::There(values, value),
+            None => Stored::Inline(value),
+            Some(values) => Stored::InFile(values, value),
         }
     }
 }

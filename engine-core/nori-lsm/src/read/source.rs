@@ -70,7 +70,7 @@ impl Source {
     }
 
     /// Skips tables that one of these sets covers whole.
-    pub(crate) fn pass_by(&mut self, covering: &[(RangeTombstones, SeqNo)]) {
+    pub(crate) fn skip_covered_tables(&mut self, covering: &[(RangeTombstones, SeqNo)]) {
         if let Self::Run(run) = self {
             run.covering = covering.to_vec();
         }
@@ -214,7 +214,7 @@ impl RunCursor {
 
     /// Whether table `index` can be skipped: range tombstones cover all of it, or its filter
     /// excludes the prefix.
-    fn is_passed_by(&self, index: usize) -> bool {
+    fn can_skip(&self, index: usize) -> bool {
         let Some(file) = self.run.tables.get(index) else {
             return false;
         };
@@ -237,7 +237,7 @@ impl RunCursor {
 
     fn seek(&mut self, user: &[u8], seqno: SeqNo) -> Result<(), Error> {
         let index = self.run.locate(user);
-        if self.is_outside(index) || self.is_passed_by(index) {
+        if self.is_outside(index) || self.can_skip(index) {
             return self.first_from(index);
         }
         let Some(iter) = self.enter(index) else {
@@ -253,7 +253,7 @@ impl RunCursor {
 
     fn seek_before(&mut self, user: &[u8]) -> Result<(), Error> {
         let index = self.run.locate(user);
-        if self.is_outside(index) || self.is_passed_by(index) {
+        if self.is_outside(index) || self.can_skip(index) {
             return self.last_before(index);
         }
         let Some(iter) = self.enter(index) else {
@@ -268,7 +268,7 @@ impl RunCursor {
 
     fn first_from(&mut self, mut index: usize) -> Result<(), Error> {
         while !self.is_outside(index) {
-            if self.is_passed_by(index) {
+            if self.can_skip(index) {
                 index += 1;
                 continue;
             }
@@ -290,7 +290,7 @@ impl RunCursor {
             if self.is_outside(before) {
                 break;
             }
-            if !self.is_passed_by(before)
+            if !self.can_skip(before)
                 && let Some(iter) = self.enter(before)
             {
                 iter.seek_to_last()?;

@@ -97,7 +97,7 @@ impl View {
     /// Whether the newest value of `key`, a key of the tree, can be read without the disk. False
     /// for merge operands and for values in value files, which are not followed.
     pub(crate) fn is_cached(&self, key: &[u8]) -> bool {
-        let is_whole = |found: Found| {
+        let is_self_contained = |found: Found| {
             matches!(
                 found.kind,
                 ValueKind::Put | ValueKind::Expiring | ValueKind::Tombstone
@@ -105,7 +105,7 @@ impl View {
         };
         let at = SeqNo::MAX;
         if let Some(found) = self.memtables().find_map(|memtable| memtable.get(key, at)) {
-            return is_whole(found);
+            return is_self_contained(found);
         }
         for file in self.levels.runs().filter_map(|run| run.table_of(key)) {
             if !file.table.is_cached(key, at) {
@@ -113,7 +113,7 @@ impl View {
             }
             match file.table.get(key, at) {
                 Ok(None) => {}
-                Ok(Some(found)) => return is_whole(found),
+                Ok(Some(found)) => return is_self_contained(found),
                 Err(_) => return false,
             }
         }
@@ -155,7 +155,7 @@ impl View {
         }
         let mut levels = Levels::clone(&self.levels);
         let run = Run::new(u64::MAX, [Arc::clone(table)].into());
-        levels.fresh.insert(0, Arc::new(run));
+        levels.level0.insert(0, Arc::new(run));
         view.levels = Arc::new(levels);
         view
     }

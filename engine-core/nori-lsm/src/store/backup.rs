@@ -89,28 +89,31 @@ impl Lsm {
         store.acquire(backups.owner)?;
         let (mut live, levels) = engine.flushed_live()?;
         live.taken = Some(engine.context.clock.wall());
-        let mut there = backups.inventory()?;
-        let number = there.next;
+        let mut existing = backups.inventory()?;
+        let number = existing.next;
 
         let mut missing_values = Vec::new();
         let mut copies = BTreeMap::new();
-        for (number, known) in &live.values {
-            let copy = there.values.get(&key_of_values(&known.meta)).copied();
+        for (number, value_file) in &live.values {
+            let copy = existing
+                .values
+                .get(&key_of_values(&value_file.meta))
+                .copied();
             let copy = copy.unwrap_or_else(|| {
-                missing_values.push((*number, there.next_table, known.meta));
-                there.next_table += 1;
-                there.next_table - 1
+                missing_values.push((*number, existing.next_table, value_file.meta));
+                existing.next_table += 1;
+                existing.next_table - 1
             });
             copies.insert(*number, copy);
         }
         let mut tables = Vec::new();
         let mut missing = Vec::new();
         for table in live.tables.values() {
-            let copy = there.tables.get(&key_of(&table.meta)).copied();
+            let copy = existing.tables.get(&key_of(&table.meta)).copied();
             let copy = copy.unwrap_or_else(|| {
-                missing.push((table.number, there.next_table, table.meta.clone()));
-                there.next_table += 1;
-                there.next_table - 1
+                missing.push((table.number, existing.next_table, table.meta.clone()));
+                existing.next_table += 1;
+                existing.next_table - 1
             });
             let refs = table.refs.iter();
             let mut refs: Vec<_> = refs
@@ -138,9 +141,9 @@ impl Lsm {
                 .try_for_each(|(number, copy, meta)| transfer.copy_value_file(*number, *copy, meta))
         });
         drop(levels);
-        live.next_table = there.next_table;
+        live.next_table = existing.next_table;
         live.values = (live.values.iter())
-            .map(|(number, known)| (copies[number], *known))
+            .map(|(number, value_file)| (copies[number], *value_file))
             .collect();
         live.tables = tables
             .into_iter()
@@ -204,7 +207,7 @@ impl Backups {
             let values = live
                 .values
                 .iter()
-                .map(|(number, known)| (*number, known.meta.size));
+                .map(|(number, value_file)| (*number, value_file.meta.size));
             // Tables and value files share their numbers.
             let is_new = |(number, _): &(u64, u64)| seen.insert(*number);
             let added = tables
@@ -238,10 +241,10 @@ impl Backups {
             let advance = |bytes| advance(object, bytes);
             verify_table(&*self.store, table.number, &table.meta, advance)?;
         }
-        for (number, known) in &live.values {
+        for (number, value_file) in &live.values {
             let object = ObjectId::values(*number);
             let advance = |bytes| advance(object, bytes);
-            verify_value_file(&*self.store, *number, &known.meta, advance)?;
+            verify_value_file(&*self.store, *number, &value_file.meta, advance)?;
         }
         Ok(())
     }
@@ -270,8 +273,8 @@ impl Backups {
             .try_for_each(|table| transfer.copy_table(table.number, table.number, &table.meta))
             .and_then(|()| {
                 let mut values = live.values.iter();
-                values.try_for_each(|(number, known)| {
-                    transfer.copy_value_file(*number, *number, &known.meta)
+                values.try_for_each(|(number, value_file)| {
+                    transfer.copy_value_file(*number, *number, &value_file.meta)
                 })
             })
             .and_then(|()| {
@@ -343,29 +346,31 @@ impl Backups {
             let numbers = listed.iter().filter(|id| kinds.contains(&id.kind));
             numbers.map(|id| id.number + 1).max().unwrap_or(1)
         };
-        let mut there = Inventory {
+        let mut existing = Inventory {
             next: above(&[ObjectKind::Manifest]),
             next_table: above(&[ObjectKind::Table, ObjectKind::Values]),
             tables: BTreeMap::new(),
             values: BTreeMap::new(),
         };
-        let is_whole = |id: ObjectId, size: u64| {
+        let is_complete = |id: ObjectId, size: u64| {
             Ok::<_, Error>(listed.contains(&id) && self.store.open(id)?.len()? == size)
         };
         for (_, live) in self.readable()? {
-            there.next_table = there.next_table.max(live.next_table);
+            existing.next_table = existing.next_table.max(live.next_table);
             for table in live.tables.values() {
-                if is_whole(ObjectId::table(table.number), table.meta.size)? {
-                    there.tables.insert(key_of(&table.meta), table.number);
+                if is_complete(ObjectId::table(table.number), table.meta.size)? {
+                    existing.tables.insert(key_of(&table.meta), table.number);
                 }
             }
-            for (number, known) in &live.values {
-                if is_whole(ObjectId::values(*number), known.meta.size)? {
-                    there.values.insert(key_of_values(&known.meta), *number);
+            for (number, value_file) in &live.values {
+                if is_complete(ObjectId::values(*number), value_file.meta.size)? {
+                    existing
+                        .values
+                        .insert(key_of_values(&value_file.meta), *number);
                 }
             }
         }
-        Ok(there)
+        Ok(existing)
     }
 
     /// Every generation that can be read.

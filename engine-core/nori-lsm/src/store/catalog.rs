@@ -59,7 +59,7 @@ impl Engine {
             None => {
                 let given = || self.context.options.keyspaces.get(name).cloned();
                 (
-                    self.make_keyspace(&mut numbers, name)?,
+                    self.create_keyspace(&mut numbers, name)?,
                     options.or_else(given),
                 )
             }
@@ -107,10 +107,10 @@ impl Engine {
         }
     }
 
-    fn make_keyspace(&self, numbers: &mut KeyspaceNumbers, name: &str) -> Result<u16, Error> {
+    fn create_keyspace(&self, numbers: &mut KeyspaceNumbers, name: &str) -> Result<u16, Error> {
         self.context.check_writable()?;
         if self.free_number(numbers).is_none() {
-            self.take_numbers_back(numbers)?;
+            self.reclaim_numbers(numbers)?;
         }
         let id = self.free_number(numbers).ok_or(Error::KeyspacesFull)?;
         let mut manifest = self.tree.manifest();
@@ -133,13 +133,13 @@ impl Engine {
     }
 
     /// Frees the dropped numbers that no handle and no snapshot can use for the old keys.
-    fn take_numbers_back(&self, numbers: &mut KeyspaceNumbers) -> Result<(), Error> {
+    fn reclaim_numbers(&self, numbers: &mut KeyspaceNumbers) -> Result<(), Error> {
         let dropped = self.tree.manifest().live().dropped_keyspaces.clone();
         let mut unused = BTreeSet::new();
         let now = self.current.snapshot();
         for id in dropped.iter().copied() {
             // A power cut may have lost the range tombstone but kept the manifest edit.
-            if shows_keys(&now, id)? {
+            if has_keys(&now, id)? {
                 self.clear_keyspace(id)?;
             }
         }
@@ -148,7 +148,7 @@ impl Engine {
         'numbers: for id in dropped.into_iter().filter(|id| !numbers.is_leased(*id)) {
             for snapshot in &snapshots {
                 let is_older = snapshot.pin.view().rules.state(id) != State::Dropped;
-                if is_older || shows_keys(snapshot, id)? {
+                if is_older || has_keys(snapshot, id)? {
                     continue 'numbers;
                 }
             }
@@ -182,7 +182,7 @@ impl Engine {
 }
 
 /// Whether `snapshot` has a key in keyspace `id`, expired or not.
-fn shows_keys(snapshot: &Snapshot, id: u16) -> Result<bool, Error> {
+fn has_keys(snapshot: &Snapshot, id: u16) -> Result<bool, Error> {
     let snapshot = Snapshot {
         now: WallMs(0),
         ..snapshot.clone()

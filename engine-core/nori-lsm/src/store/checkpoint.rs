@@ -79,13 +79,13 @@ impl Engine {
             transfer.copy_table(table.number, table.number, &table.meta)
         });
         let made = made.and_then(|()| {
-            live.values.iter().try_for_each(|(number, known)| {
+            live.values.iter().try_for_each(|(number, value_file)| {
                 let id = ObjectId::values(*number);
                 if link(id) {
-                    transfer.count_linked(id, known.meta.size);
+                    transfer.count_linked(id, value_file.meta.size);
                     return Ok(());
                 }
-                transfer.copy_value_file(*number, *number, &known.meta)
+                transfer.copy_value_file(*number, *number, &value_file.meta)
             })
         });
         // From here on the tables may be deleted.

@@ -94,21 +94,22 @@ impl Ingestion {
         let engine = Arc::clone(&self.lsm.engine);
         engine.scheduler.make_room(0)?;
         let mut tables = self.out.finish(&engine.tree)?;
-        for _ in 0..TRIES {
+        for _ in 0..ATTEMPTS_MAX {
             let Place { seqno, newest } = self.place;
             // Earlier writes must be flushed first. In a memtable they would shadow the new tables.
             engine.scheduler.wait_for_flush(newest)?;
             let change = Change::new_run(tables.iter().cloned());
-            let installed = match engine
-                .writer
-                .announce(self.keyspace, reach(&tables), seqno)?
-            {
-                _ if tables.is_empty() => true,
-                Some(_announced) => engine
+            let installed =
+                match engine
                     .writer
-                    .install_if(change, |now| is_newest(now, &tables, seqno))?,
-                None => false,
-            };
+                    .announce(self.keyspace, key_ranges(&tables), seqno)?
+                {
+                    _ if tables.is_empty() => true,
+                    Some(_announced) => engine
+                        .writer
+                        .install_if(change, |now| is_newest(now, &tables, seqno))?,
+                    None => false,
+                };
             if installed {
                 // Give the new state a seqno of its own, so that conflict checks can tell it from
                 // the old one.
@@ -117,13 +118,13 @@ impl Ingestion {
                 self.out = RunWriter::new(0);
                 return Ok(seqno);
             }
-            tables = self.step_behind(&engine, &tables)?;
+            tables = self.rewrite_with_later_seqno(&engine, &tables)?;
         }
         Err(Error::Overtaken)
     }
 
     /// Writes the entries anew with a later seqno.
-    fn step_behind(
+    fn rewrite_with_later_seqno(
         &mut self,
         engine: &Engine,
         tables: &[Arc<TableFile>],
@@ -162,13 +163,13 @@ impl Drop for Ingestion {
 }
 
 /// The key range of each table, from its first to its last tree key.
-fn reach(tables: &[Arc<TableFile>]) -> ReadSet {
-    let mut reach = ReadSet::default();
+fn key_ranges(tables: &[Arc<TableFile>]) -> ReadSet {
+    let mut key_ranges = ReadSet::default();
     for table in tables {
         let meta = table.meta();
-        reach.add_range(meta.smallest.clone(), keys::successor(&meta.largest));
+        key_ranges.add_range(meta.smallest.clone(), keys::successor(&meta.largest));
     }
-    reach
+    key_ranges
 }
 
 /// Whether no table that overlaps `tables` holds anything later than `seqno`.
@@ -200,4 +201,4 @@ fn check(key: &[u8], value: &[u8]) -> Result<(), Error> {
 }
 
 /// How often the entries are written before giving up.
-const TRIES: u32 = 4;
+const ATTEMPTS_MAX: u32 = 4;

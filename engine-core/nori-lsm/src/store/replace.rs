@@ -37,14 +37,15 @@ impl Engine {
         );
         self.scheduler.flush_all()?;
         let seqno = self.writer.reserve_seqno()?;
-        let gone = ranges.iter().map(|range| RangeTombstone {
+        let tombstones = ranges.iter().map(|range| RangeTombstone {
             start: keys::tree_key(keys::DEFAULT, &range.start),
             end: keys::tree_key(keys::DEFAULT, &range.end),
             seqno,
         });
         #[cfg(feature = "mutants")]
-        let gone = gone.filter(|_| !mutants::keeps_replaced_keys());
-        let mut out = RunWriter::new(self.context.options.table_bytes).with_ranges(gone.collect());
+        let tombstones = tombstones.filter(|_| !mutants::keeps_replaced_keys());
+        let mut out =
+            RunWriter::new(self.context.options.table_bytes).with_ranges(tombstones.collect());
         let installed = self
             .write_entries(seqno, ranges, entries, &mut out)
             .and_then(|()| out.finish(&self.tree))
@@ -52,12 +53,14 @@ impl Engine {
                 if tables.is_empty() {
                     Ok(())
                 } else {
-                    let mut reach = ReadSet::default();
+                    let mut key_ranges = ReadSet::default();
                     for range in ranges {
                         let tree = |key| keys::tree_key(keys::DEFAULT, key);
-                        reach.add_range(tree(&range.start), tree(&range.end));
+                        key_ranges.add_range(tree(&range.start), tree(&range.end));
                     }
-                    let _announced = self.writer.announce(keys::DEFAULT, reach, SeqNo::MAX)?;
+                    let _announced = self
+                        .writer
+                        .announce(keys::DEFAULT, key_ranges, SeqNo::MAX)?;
                     self.writer.install(Change::new_run(tables))
                 }
             });

@@ -31,7 +31,7 @@ pub(crate) struct Transfer<'a> {
     total: u64,
     progress: &'a mut dyn FnMut(Progress),
     /// The objects created in the target.
-    made: Vec<ObjectId>,
+    created: Vec<ObjectId>,
 }
 
 impl<'a> Transfer<'a> {
@@ -49,7 +49,7 @@ impl<'a> Transfer<'a> {
             // Each is copied and read back.
             total: 2 * bytes,
             progress,
-            made: Vec::new(),
+            created: Vec::new(),
         }
     }
 
@@ -107,7 +107,7 @@ impl<'a> Transfer<'a> {
 
     /// Counts an object that needs no copying, since `to` is linked to it.
     pub(crate) fn count_linked(&mut self, to: ObjectId, size: u64) {
-        self.made.push(to);
+        self.created.push(to);
         self.done += 2 * size;
         (self.progress)(Progress {
             object: to,
@@ -119,7 +119,7 @@ impl<'a> Transfer<'a> {
     fn copy(&mut self, from: ObjectId, to: ObjectId, size: u64) -> Result<(), Error> {
         let source = self.from.open(from)?;
         let target = self.to.create(to, None)?;
-        self.made.push(to);
+        self.created.push(to);
         let chunk = size.min(CHUNK_BYTES);
         let mut buffer = vec![0; usize::try_from(chunk).expect("a chunk fits in memory")];
         let mut at = 0;
@@ -143,7 +143,7 @@ impl<'a> Transfer<'a> {
     /// Deletes the copies. A copy that cannot be deleted remains as an orphan that no manifest
     /// names.
     pub(crate) fn undo(self) {
-        for id in self.made {
+        for id in self.created {
             let _ = self.to.delete(id);
         }
     }

@@ -228,7 +228,7 @@ impl<'a> Verification<'a> {
                 |bytes| self.advance(id, bytes),
                 |error| {
                     damages.push(error);
-                    damages.len() < DAMAGES_MAX
+                    damages.len() < FINDINGS_MAX
                 },
             );
             let is_sound = damages.is_empty() && !table.refs.is_empty();
@@ -316,9 +316,9 @@ impl<'a> Verification<'a> {
             }
         }
         // The start and end of a damaged log are unknown.
-        let whole = found.recovery.corrupt.is_empty();
+        let is_intact = found.recovery.corrupt.is_empty();
         if let Err(missing) = found.recovery.holds_from(from)
-            && whole
+            && is_intact
         {
             self.record_damage(ObjectId::log(0), missing.into())?;
         }
@@ -452,4 +452,4 @@ fn verify_pointers(store: &dyn BlockStore, live: &LiveSet, table: &LiveTable) ->
 
 const ADVANCE_BYTES: u64 = 1 << 20;
 /// The maximum number of findings reported for one table.
-const DAMAGES_MAX: usize = 100;
+const FINDINGS_MAX: usize = 100;

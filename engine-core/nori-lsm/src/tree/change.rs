@@ -57,7 +57,7 @@ impl Change {
                 table.retire();
             }
             // Retire the value files that no live table points into any more.
-            let files = table.refs.iter().map(|known| &known.values);
+            let files = table.refs.iter().map(|value_ref| &value_ref.values);
             let gone = files.filter(|values| !live.values.contains_key(&values.number));
             gone.for_each(|values| values.retire());
         }
@@ -90,10 +90,13 @@ impl ManifestGuard<'_> {
             .map(|(_, table)| table.number)
             .collect();
         let now = context.options.fifo_ttl().map(|_| context.clock.wall());
-        let newest = removed.iter().filter_map(|number| levels.born(*number));
+        let newest = removed
+            .iter()
+            .filter_map(|number| levels.written_at(*number));
         let newest = newest.max().or(now);
         // A table that only moves keeps its age.
-        let born = |table: &TableFile| levels.born(table.number).or_else(|| now.and(newest));
+        let written_at =
+            |table: &TableFile| levels.written_at(table.number).or_else(|| now.and(newest));
         let lane = |level: u8, table: &TableFile| match level {
             0 => run,
             _ => levels.lane_for(level, table.meta(), &removed),
@@ -111,7 +114,7 @@ impl ManifestGuard<'_> {
             added: change
                 .added
                 .iter()
-                .map(|(level, table)| table.as_live(*level, lane(*level, table), born(table)))
+                .map(|(level, table)| table.as_live(*level, lane(*level, table), written_at(table)))
                 .collect(),
             values: new_values(live, &change.added),
             ..VersionEdit::default()
@@ -146,7 +149,7 @@ impl ManifestGuard<'_> {
 /// The value files that `tables` are the first to point into.
 fn new_values(live: &LiveSet, tables: &[(u8, Arc<TableFile>)]) -> Vec<(u64, ValueFileMeta)> {
     let refs = tables.iter().flat_map(|(_, table)| &table.refs);
-    let files = refs.map(|known| (known.values.number, *known.values.meta()));
+    let files = refs.map(|value_ref| (value_ref.values.number, *value_ref.values.meta()));
     let new: BTreeMap<u64, ValueFileMeta> = files
         .filter(|(number, _)| !live.values.contains_key(number))
         .collect();

@@ -47,7 +47,7 @@ impl Gaps {
     pub(crate) fn around(&self, key: &[u8], at: SeqNo, now: WallMs) -> Option<Gap> {
         let gaps = self.0.lock();
         let earlier = gaps.iter().filter(|gap| gap.at <= at && gap.now <= now);
-        let around = earlier.filter(|gap| gap.holds(key));
+        let around = earlier.filter(|gap| gap.contains(key));
         around.max_by_key(|gap| gap.at).cloned()
     }
 }
@@ -63,13 +63,13 @@ impl Gap {
         }
     }
 
-    pub(crate) fn holds(&self, key: &[u8]) -> bool {
+    pub(crate) fn contains(&self, key: &[u8]) -> bool {
         *self.start <= *key && *key < *self.end
     }
 
     /// Shrinks the gap to exclude `put`, keeping the side that contains `key`.
-    pub(crate) fn leave_out(&mut self, put: &[u8], key: &[u8]) {
-        if !self.holds(put) {
+    pub(crate) fn exclude(&mut self, put: &[u8], key: &[u8]) {
+        if !self.contains(put) {
             return;
         }
         if put < key {

@@ -175,7 +175,7 @@ fn split(
 }
 
 /// Drops guards of `range` with almost nothing on either side, in any level.
-fn drop_empty(levels: &Levels, range: &KeyRange, few: u64, changes: &mut Vec<(u8, Bytes)>) {
+fn drop_empty(levels: &Levels, range: &KeyRange, bytes_min: u64, changes: &mut Vec<(u8, Bytes)>) {
     let slots = levels.slots(LEVEL_MAX);
     let touched = slots.of_range(range);
     let bytes = |slot: usize| -> u64 {
@@ -185,7 +185,7 @@ fn drop_empty(levels: &Levels, range: &KeyRange, few: u64, changes: &mut Vec<(u8
     };
     let mut slot = touched.start.saturating_sub(1);
     while slot < touched.end && slot + 1 < slots.len() {
-        if bytes(slot) + bytes(slot + 1) < few {
+        if bytes(slot) + bytes(slot + 1) < bytes_min {
             changes.push((GUARD_DROPPED, slots.guards()[slot].clone()));
             // The next guard shares a slot with this one: leave it to a later call.
             slot += 1;

@@ -16,7 +16,7 @@ use crate::tree::guards::Slots;
 #[derive(Debug)]
 pub(crate) struct HeatMap {
     slots: Arc<Slots>,
-    heat: Vec<Counted>,
+    heat: Vec<AtomicHeat>,
     sampler: Arc<Sampler>,
     flushes: AtomicU64,
     /// Counts the halvings.
@@ -35,7 +35,7 @@ pub(crate) struct Heat {
 }
 
 #[derive(Debug, Default)]
-struct Counted {
+struct AtomicHeat {
     written: AtomicU64,
     gets: AtomicU64,
     scans: AtomicU64,
@@ -52,7 +52,7 @@ struct Sampler {
 
 impl HeatMap {
     pub(crate) fn new(slots: Arc<Slots>) -> Self {
-        let heat = (0..slots.len()).map(|_| Counted::default()).collect();
+        let heat = (0..slots.len()).map(|_| AtomicHeat::default()).collect();
         Self {
             slots,
             heat,
@@ -68,11 +68,11 @@ impl HeatMap {
         next.sampler = Arc::clone(&self.sampler);
         next.epoch = AtomicU64::new(self.epoch());
         next.flushes = AtomicU64::new(self.flushes.load(Ordering::Relaxed));
-        for (slot, counted) in next.heat.iter().enumerate() {
+        for (slot, counters) in next.heat.iter().enumerate() {
             let range = next.slots.range(slot..slot + 1);
             for old in self.slots.of_range(&range) {
                 let shared = next.slots.of_range(&self.slots.range(old..old + 1)).len();
-                counted.add(self.heat[old].load().share(shared as u64));
+                counters.add(self.heat[old].load().share(shared as u64));
             }
         }
         next
@@ -81,21 +81,21 @@ impl HeatMap {
     /// Counts a look-up of `key` that reached the tables. `runs` returns the number of runs that
     /// overlap the key.
     pub(crate) fn note_get(&self, key: &[u8], runs: impl FnOnce() -> usize) {
-        if self.is_chosen() {
+        if self.is_sampled() {
             self.sampler.gets.fetch_add(1, Ordering::Relaxed);
             self.sampler
                 .runs
                 .fetch_add(runs() as u64, Ordering::Relaxed);
-            let counted = &self.heat[self.slots.of(key)];
-            counted.gets.fetch_add(SAMPLED_ONE_IN, Ordering::Relaxed);
+            let counters = &self.heat[self.slots.of(key)];
+            counters.gets.fetch_add(SAMPLED_ONE_IN, Ordering::Relaxed);
         }
     }
 
     /// Counts an iterator that begins at `key`.
     pub(crate) fn note_scan(&self, key: &[u8]) {
-        if self.is_chosen() {
-            let counted = &self.heat[self.slots.of(key)];
-            counted.scans.fetch_add(SAMPLED_ONE_IN, Ordering::Relaxed);
+        if self.is_sampled() {
+            let counters = &self.heat[self.slots.of(key)];
+            counters.scans.fetch_add(SAMPLED_ONE_IN, Ordering::Relaxed);
         }
     }
 
@@ -105,13 +105,13 @@ impl HeatMap {
         (load(&self.sampler.gets), load(&self.sampler.runs))
     }
 
-    fn is_chosen(&self) -> bool {
+    fn is_sampled(&self) -> bool {
         let Some(number) = self.sampler.choose() else {
             return false;
         };
         // Without writes, reads age the counts.
-        if number % (SAMPLED_ONE_IN * SAMPLES_AN_AGE) < SAMPLED_ONE_IN {
-            self.age();
+        if number % (SAMPLED_ONE_IN * SAMPLES_PER_EPOCH) < SAMPLED_ONE_IN {
+            self.decay();
         }
         true
     }
@@ -120,15 +120,16 @@ impl HeatMap {
     pub(crate) fn written(&self, table: &TableMeta) {
         let slots = self.slots.of_table(table);
         let share = table.size / slots.len().max(1) as u64;
-        for counted in &self.heat[slots] {
-            counted.written.fetch_add(share, Ordering::Relaxed);
+        for counters in &self.heat[slots] {
+            counters.written.fetch_add(share, Ordering::Relaxed);
         }
     }
 
     /// Ages the counts after every few flushed memtables.
     pub(crate) fn flushed(&self) {
-        if self.flushes.fetch_add(1, Ordering::Relaxed) % FLUSHES_AN_AGE == FLUSHES_AN_AGE - 1 {
-            self.age();
+        if self.flushes.fetch_add(1, Ordering::Relaxed) % FLUSHES_PER_EPOCH == FLUSHES_PER_EPOCH - 1
+        {
+            self.decay();
         }
     }
 
@@ -139,8 +140,8 @@ impl HeatMap {
     /// The heat of `slots` together.
     pub(crate) fn of(&self, slots: Range<usize>) -> Heat {
         let mut sum = Heat::default();
-        for counted in &self.heat[slots] {
-            let heat = counted.load();
+        for counters in &self.heat[slots] {
+            let heat = counters.load();
             sum.written += heat.written;
             sum.gets += heat.gets;
             sum.scans += heat.scans;
@@ -153,10 +154,10 @@ impl HeatMap {
     }
 
     /// Halves everything.
-    pub(crate) fn age(&self) {
+    pub(crate) fn decay(&self) {
         self.epoch.fetch_add(1, Ordering::Relaxed);
-        for counted in &self.heat {
-            for count in [&counted.written, &counted.gets, &counted.scans] {
+        for counters in &self.heat {
+            for count in [&counters.written, &counters.gets, &counters.scans] {
                 count.store(count.load(Ordering::Relaxed) / 2, Ordering::Relaxed);
             }
         }
@@ -173,7 +174,7 @@ impl Heat {
     }
 }
 
-impl Counted {
+impl AtomicHeat {
     fn load(&self) -> Heat {
         Heat {
             written: self.written.load(Ordering::Relaxed),
@@ -202,6 +203,6 @@ impl Sampler {
     }
 }
 
-const SAMPLES_AN_AGE: u64 = 4096;
+const SAMPLES_PER_EPOCH: u64 = 4096;
 const SAMPLED_ONE_IN: u64 = 64;
-const FLUSHES_AN_AGE: u64 = 4;
+const FLUSHES_PER_EPOCH: u64 = 4;

@@ -31,14 +31,14 @@ pub(crate) struct Levels {
     /// Counts the changes.
     pub(crate) generation: u64,
     /// Level 0, the newest run first.
-    pub(crate) fresh: Vec<Arc<Run>>,
+    pub(crate) level0: Vec<Arc<Run>>,
     /// The maximum number of level 0 runs that overlap one slot of the last level.
-    pub(crate) fresh_depth: u32,
+    pub(crate) level0_depth: u32,
     /// Levels 1 and up, each with lane 0 first.
     sorted: [Vec<Arc<Run>>; LEVEL_COUNT - 1],
     guards: Arc<BTreeMap<Bytes, u8>>,
     /// By the number of a table: when its newest entry was written, if that was recorded.
-    born: Arc<BTreeMap<u64, WallMs>>,
+    written_at: Arc<BTreeMap<u64, WallMs>>,
     slots: [Arc<Slots>; LEVEL_COUNT - 1],
     pub(crate) heat: Arc<HeatMap>,
     pub(crate) gaps: Arc<Gaps>,
@@ -122,11 +122,11 @@ impl Levels {
         let heat = HeatMap::new(Arc::clone(&slots[usize::from(LEVEL_MAX) - 1]));
         Self {
             generation: 0,
-            fresh: Vec::new(),
-            fresh_depth: 0,
+            level0: Vec::new(),
+            level0_depth: 0,
             sorted: core::array::from_fn(|_| Vec::new()),
             guards: Arc::default(),
-            born: Arc::default(),
+            written_at: Arc::default(),
             slots,
             heat: Arc::new(heat),
             gaps: Arc::default(),
@@ -166,13 +166,13 @@ impl Levels {
         next.generation += 1;
         next.values = self.values_after(&gone, opened);
 
-        for run in &mut next.fresh {
+        for run in &mut next.level0 {
             if run.tables.iter().any(|table| removed(0, table)) {
                 let kept = run.tables.iter().filter(|table| !removed(0, table));
                 *run = Arc::new(Run::new(run.id, kept.cloned().collect()));
             }
         }
-        next.fresh.retain(|run| !run.tables.is_empty());
+        next.level0.retain(|run| !run.tables.is_empty());
         let mut added: Vec<(u64, u64)> = edit
             .added
             .iter()
@@ -182,11 +182,11 @@ impl Levels {
         added.sort_unstable();
         for group in added.chunk_by(|a, b| a.0 == b.0) {
             let tables = group.iter().map(|(_, number)| find(*number)).collect();
-            next.fresh.push(Arc::new(Run::new(group[0].0, tables)));
+            next.level0.push(Arc::new(Run::new(group[0].0, tables)));
         }
-        next.fresh.sort_by_key(|run| core::cmp::Reverse(run.id));
+        next.level0.sort_by_key(|run| core::cmp::Reverse(run.id));
         #[cfg(feature = "mutants")]
-        mutants::put_oldest_run_first(&mut next.fresh);
+        mutants::put_oldest_run_first(&mut next.level0);
 
         for (level, lanes) in (1_u8..).zip(&mut next.sorted) {
             let added = || edit.added.iter().filter(|table| table.level == level);
@@ -213,18 +213,18 @@ impl Levels {
                 .collect();
         }
         next.set_guards(&edit.guards);
-        let noted = edit.added.iter().filter_map(|table| table.born);
-        if !self.born.is_empty() || noted.count() > 0 {
-            let mut born = (*self.born).clone();
+        let noted = edit.added.iter().filter_map(|table| table.written_at);
+        if !self.written_at.is_empty() || noted.count() > 0 {
+            let mut written_at = (*self.written_at).clone();
             for (_, number) in &edit.removed {
-                born.remove(number);
+                written_at.remove(number);
             }
             let added = edit.added.iter();
-            born.extend(added.filter_map(|table| Some((table.number, table.born?))));
-            next.born = Arc::new(born);
+            written_at.extend(added.filter_map(|table| Some((table.number, table.written_at?))));
+            next.written_at = Arc::new(written_at);
         }
-        let fresh = cells(&next, 0, next.slots(LEVEL_MAX));
-        next.fresh_depth = count(fresh.iter().map(|cell| cell.runs).max().unwrap_or(0));
+        let level0 = cells(&next, 0, next.slots(LEVEL_MAX));
+        next.level0_depth = count(level0.iter().map(|cell| cell.runs).max().unwrap_or(0));
         next
     }
 
@@ -302,14 +302,14 @@ impl Levels {
     /// Every run, the newest first.
     pub(crate) fn runs(&self) -> impl Iterator<Item = &Arc<Run>> {
         let sorted = self.sorted.iter().flat_map(|lanes| lanes.iter().rev());
-        self.fresh.iter().chain(sorted)
+        self.level0.iter().chain(sorted)
     }
 
     /// The runs of `level`. In level 0 the newest run comes first. In other levels lane 0 comes
     /// first.
     pub(crate) fn lanes(&self, level: u8) -> &[Arc<Run>] {
         match level {
-            0 => &self.fresh,
+            0 => &self.level0,
             _ => &self.sorted[usize::from(level) - 1],
         }
     }
@@ -346,8 +346,8 @@ impl Levels {
     }
 
     /// When the newest entry of the table was written, if that was recorded.
-    pub(crate) fn born(&self, number: u64) -> Option<WallMs> {
-        self.born.get(&number).copied()
+    pub(crate) fn written_at(&self, number: u64) -> Option<WallMs> {
+        self.written_at.get(&number).copied()
     }
 
     pub(crate) fn bytes(&self, level: u8) -> u64 {

@@ -77,7 +77,7 @@ impl Manifest {
         // manifest that reappears after a crash must find its successor.
         for number in recovered.old {
             manifest.store.barrier()?;
-            manifest.forget(number)?;
+            manifest.delete_manifest(number)?;
         }
         manifest.rollover_bytes = rollover_bytes.max(2 * manifest.base_end);
         Ok(manifest)
@@ -216,7 +216,7 @@ impl Manifest {
         // Each number is tried once: a failed attempt may have left an object behind.
         self.number_max += 1;
         let number = self.number_max;
-        let named = self.write_and_name(number, live);
+        let named = self.write_successor(number, live);
         let next = match named {
             Ok(next) => next,
             Err(error) => {
@@ -224,7 +224,7 @@ impl Manifest {
                 // keep it, since this manifest may name it. The next open then decides, and both
                 // have the same tables.
                 if !self.failed {
-                    let _ = self.forget(number);
+                    let _ = self.delete_manifest(number);
                 }
                 return Err(error);
             }
@@ -239,7 +239,7 @@ impl Manifest {
         };
         // If a deletion fails, the later manifests stay too; the next rollover or open tries again.
         while let Some(oldest) = self.superseded.first().copied() {
-            if self.store.barrier().is_err() || self.forget(oldest).is_err() {
+            if self.store.barrier().is_err() || self.delete_manifest(oldest).is_err() {
                 break;
             }
             self.superseded.remove(0);
@@ -248,7 +248,7 @@ impl Manifest {
     }
 
     /// Writes manifest `number` and makes this one name it.
-    fn write_and_name(&mut self, number: u64, live: LiveSet) -> Result<Self, Error> {
+    fn write_successor(&mut self, number: u64, live: LiveSet) -> Result<Self, Error> {
         let next = Self::create(
             Arc::clone(&self.store),
             Arc::clone(&self.entropy),
@@ -262,7 +262,7 @@ impl Manifest {
         Ok(next)
     }
 
-    fn forget(&self, number: u64) -> Result<(), Error> {
+    fn delete_manifest(&self, number: u64) -> Result<(), Error> {
         match self.store.delete(ObjectId::manifest(number)) {
             Err(error) if error.kind != IoErrorKind::NotFound => Err(error.into()),
             _ => Ok(()),

@@ -27,7 +27,7 @@ pub(super) fn put_oldest_run_first(runs: &mut [Arc<Run>]) {
 /// The most runs that a look-up searches.
 pub(super) fn runs_searched(levels: &Levels) -> usize {
     if breaks(Mutant::LowerLevelsNotSearched) {
-        levels.fresh.len() + 1
+        levels.level0.len() + 1
     } else {
         usize::MAX
     }

@@ -145,17 +145,17 @@ impl RunWriter {
 
     /// Ends the table under construction if `key` does not belong in it.
     fn cut_before(&mut self, tree: &Tree, key: &[u8]) -> Result<(), Error> {
-        let is_behind = |border: &Option<Bytes>| border.as_ref().is_some_and(|at| **at <= *key);
+        let is_past = |border: &Option<Bytes>| border.as_ref().is_some_and(|at| **at <= *key);
         if let Some(builder) = &self.builder {
-            if is_behind(&self.guard) {
+            if is_past(&self.guard) {
                 self.end_slots(tree, Some(key))?;
-            } else if is_behind(&self.border) {
+            } else if is_past(&self.border) {
                 if builder.size_estimate() >= self.border_bytes {
                     // Range tombstones after the border belong to the next table.
                     let border = self.border.take();
                     self.cut(border.as_deref())?;
                 } else {
-                    self.border = self.border_behind(key);
+                    self.border = self.border_after(key);
                 }
             }
         } else {
@@ -163,13 +163,13 @@ impl RunWriter {
         }
         if self.builder.is_none() {
             self.guard = self.guards.guards().get(self.guards.of(key)).cloned();
-            self.border = self.border_behind(key);
+            self.border = self.border_after(key);
         }
         Ok(())
     }
 
     /// The first border after `key`: of a slot below, or of its keyspace.
-    fn border_behind(&self, key: &[u8]) -> Option<Bytes> {
+    fn border_after(&self, key: &[u8]) -> Option<Bytes> {
         let end = keys::end_of(keys::id_of(key));
         let slot = self.borders.guards().get(self.borders.of(key));
         slot.into_iter().cloned().chain([end]).min()

@@ -66,7 +66,7 @@ impl TableFile {
 
     /// Its bytes and those of the values that it points to.
     pub(crate) fn bytes(&self) -> u64 {
-        let values: u64 = self.refs.iter().map(|known| known.bytes).sum();
+        let values: u64 = self.refs.iter().map(|value_ref| value_ref.bytes).sum();
         self.meta().size + values
     }
 
@@ -88,10 +88,10 @@ impl TableFile {
         self.obsolete.store(true, Ordering::Release);
     }
 
-    pub(crate) fn as_live(&self, level: u8, run: u64, born: Option<WallMs>) -> LiveTable {
+    pub(crate) fn as_live(&self, level: u8, run: u64, written_at: Option<WallMs>) -> LiveTable {
         let refs = self.refs.iter();
         let mut refs: Vec<_> = refs
-            .map(|known| (known.values.number, known.bytes))
+            .map(|value_ref| (value_ref.values.number, value_ref.bytes))
             .collect();
         refs.sort_unstable();
         LiveTable {
@@ -99,7 +99,7 @@ impl TableFile {
             run,
             number: self.number,
             meta: self.meta().clone(),
-            born,
+            written_at,
             refs,
         }
     }

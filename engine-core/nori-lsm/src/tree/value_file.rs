@@ -55,9 +55,9 @@ pub(crate) struct ValueFiles {
 /// A value as its source has it.
 #[derive(Debug, Clone)]
 pub(crate) enum Stored {
-    Here(Bytes),
+    Inline(Bytes),
     /// The pointer, and the file that it leads into.
-    There(Arc<ValueFileHandle>, Bytes),
+    InFile(Arc<ValueFileHandle>, Bytes),
 }
 
 impl ValueFileHandle {
@@ -158,8 +158,8 @@ impl ValueReaders {
 impl Stored {
     pub(crate) fn read(self) -> Result<Bytes, Error> {
         match self {
-            Self::Here(value) => Ok(value),
-            Self::There(values, pointer) => values.read(&pointer, true),
+            Self::Inline(value) => Ok(value),
+            Self::InFile(values, pointer) => values.read(&pointer, true),
         }
     }
 }

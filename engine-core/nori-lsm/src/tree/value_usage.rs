@@ -17,7 +17,7 @@ use crate::tree::version_edit::LiveValues;
 /// The value files of the live tables.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct ValueUsage {
-    by_number: BTreeMap<u64, Used>,
+    by_number: BTreeMap<u64, FileUsage>,
     /// Bytes of the values in all files.
     bytes: u64,
     /// Of these, what tables point to.
@@ -25,13 +25,13 @@ pub(crate) struct ValueUsage {
 }
 
 #[derive(Debug, Clone)]
-struct Used {
+struct FileUsage {
     values: Arc<ValueFileHandle>,
     referenced: u64,
     tables: u64,
 }
 
-impl Used {
+impl FileUsage {
     fn garbage(&self) -> u64 {
         self.values
             .meta()
@@ -48,35 +48,35 @@ impl Used {
 impl ValueUsage {
     /// Counts a table that became live.
     pub(crate) fn add(&mut self, table: &TableFile) {
-        for known in &table.refs {
+        for value_ref in &table.refs {
             let used = self
                 .by_number
-                .entry(known.values.number)
+                .entry(value_ref.values.number)
                 .or_insert_with(|| {
-                    self.bytes += known.values.meta().data_bytes;
-                    Used {
-                        values: Arc::clone(&known.values),
+                    self.bytes += value_ref.values.meta().data_bytes;
+                    FileUsage {
+                        values: Arc::clone(&value_ref.values),
                         referenced: 0,
                         tables: 0,
                     }
                 });
-            used.referenced += known.bytes;
+            used.referenced += value_ref.bytes;
             used.tables += 1;
-            self.referenced += known.bytes;
+            self.referenced += value_ref.bytes;
         }
     }
 
     /// Counts a table that is no longer live.
     pub(crate) fn remove(&mut self, table: &TableFile) {
-        for known in &table.refs {
-            let number = known.values.number;
+        for value_ref in &table.refs {
+            let number = value_ref.values.number;
             let used = self.by_number.get_mut(&number);
             let used = used.expect("a removed table was added before");
-            used.referenced -= known.bytes;
+            used.referenced -= value_ref.bytes;
             used.tables -= 1;
-            self.referenced -= known.bytes;
+            self.referenced -= value_ref.bytes;
             if used.tables == 0 {
-                self.bytes -= known.values.meta().data_bytes;
+                self.bytes -= value_ref.values.meta().data_bytes;
                 self.by_number.remove(&number);
             }
         }
@@ -92,7 +92,7 @@ impl ValueUsage {
     /// in all files.
     pub(crate) fn garbage_percent(&self, one_in: u64) -> u64 {
         let due = self.by_number.values().filter(|used| used.is_due(one_in));
-        let garbage: u64 = due.map(Used::garbage).sum();
+        let garbage: u64 = due.map(FileUsage::garbage).sum();
         garbage.saturating_mul(100) / self.referenced.max(1)
     }
 
@@ -101,7 +101,7 @@ impl ValueUsage {
         let counted = self.by_number.iter();
         let counted = counted.map(|(number, used)| (*number, used.referenced));
         let stated = live.iter();
-        let stated = stated.map(|(number, known)| (*number, known.referenced));
+        let stated = stated.map(|(number, value_file)| (*number, value_file.referenced));
         assert!(counted.eq(stated), "the manifest counts as the levels do");
     }
 
@@ -123,6 +123,6 @@ impl ValueUsage {
 /// Bytes of `table`'s values in the files `due`.
 pub(crate) fn due_bytes(table: &TableFile, due: &BTreeSet<u64>) -> u64 {
     let refs = table.refs.iter();
-    let due = refs.filter(|known| due.contains(&known.values.meta().uid));
-    due.map(|known| known.bytes).sum()
+    let due = refs.filter(|value_ref| due.contains(&value_ref.values.meta().uid));
+    due.map(|value_ref| value_ref.bytes).sum()
 }

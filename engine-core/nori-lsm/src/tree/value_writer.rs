@@ -76,7 +76,7 @@ impl ValueWriter {
     ) -> Result<(InternalKeyRef<'a>, &'a [u8]), Error> {
         let (time, rest) = value.split_at(time_bytes(key.kind).min(value.len()));
         if !key.kind.is_pointer() {
-            return if self.takes(tree, key.kind, rest.len()) {
+            return if self.should_separate(tree, key.kind, rest.len()) {
                 self.separate(tree, key, time, rest)
             } else {
                 Ok((key, value))
@@ -97,7 +97,7 @@ impl ValueWriter {
             _ => ValueKind::Put,
         };
         let key = InternalKeyRef { kind, ..key };
-        if self.takes(tree, kind, moved.len()) {
+        if self.should_separate(tree, kind, moved.len()) {
             return self.separate(tree, key, time, &moved);
         }
         self.stored.clear();
@@ -107,7 +107,7 @@ impl ValueWriter {
     }
 
     /// Whether a value of this size belongs in a value file.
-    fn takes(&self, tree: &Tree, kind: ValueKind, bytes: usize) -> bool {
+    fn should_separate(&self, tree: &Tree, kind: ValueKind, bytes: usize) -> bool {
         matches!(kind, ValueKind::Put | ValueKind::Expiring)
             && (tree.context.options.value_separation)
                 .is_some_and(|least| bytes as u64 >= u64::from(least))

@@ -53,7 +53,7 @@ pub(crate) struct LiveTable {
     pub(crate) number: u64,
     pub(crate) meta: TableMeta,
     /// When its newest entry was written. Recorded only if tables are dropped by age.
-    pub(crate) born: Option<WallMs>,
+    pub(crate) written_at: Option<WallMs>,
     /// The value files that the table points into, as (file number, referenced bytes), in
     /// ascending order of the numbers.
     pub(crate) refs: Vec<(u64, u64)>,
@@ -106,7 +106,7 @@ mod tag {
     pub(super) const KEYSPACE_DROPPED: u64 = 8;
     pub(super) const VALUES: u64 = 9;
     pub(super) const REFS: u64 = 10;
-    pub(super) const BORN: u64 = 11;
+    pub(super) const WRITTEN_AT: u64 = 11;
     pub(super) const LOG_FROM: u64 = 12;
     pub(super) const TAKEN: u64 = 15;
 }
@@ -165,10 +165,10 @@ impl VersionEdit {
             });
         }
         for table in &self.added {
-            if let Some(born) = table.born {
-                put_field(&mut out, tag::BORN, |field| {
+            if let Some(written_at) = table.written_at {
+                put_field(&mut out, tag::WRITTEN_AT, |field| {
                     varint::put(field, table.number);
-                    varint::put(field, born.0);
+                    varint::put(field, written_at.0);
                 });
             }
         }
@@ -186,9 +186,9 @@ impl VersionEdit {
         let mut reader = Reader::new(bytes);
         let mut edit = Self::default();
         let mut last = 0;
-        // Positions in the list of added tables, for the next REFS field and the next BORN field.
-        let mut referring = 0;
-        let mut noted = 0;
+        // Positions in the list of added tables, for the next REFS and WRITTEN_AT fields.
+        let mut refs_index = 0;
+        let mut written_at_index = 0;
         while !reader.is_empty() {
             let tag = reader.varint()?;
             // The first three fields appear once each, followed by any number of the others.
@@ -214,7 +214,7 @@ impl VersionEdit {
                     run: field.varint()?,
                     number: field.varint()?,
                     meta: meta(&mut field)?,
-                    born: None,
+                    written_at: None,
                     refs: Vec::new(),
                 }),
                 tag::GUARD => {
@@ -232,12 +232,12 @@ impl VersionEdit {
                 }
                 tag::VALUES => edit.values.push((field.varint()?, values(&mut field)?)),
                 tag::REFS => {
-                    let table = next_of(&mut edit.added, &mut referring, field.varint()?)?;
+                    let table = next_of(&mut edit.added, &mut refs_index, field.varint()?)?;
                     table.refs = refs(&mut field)?;
                 }
-                tag::BORN => {
-                    let table = next_of(&mut edit.added, &mut noted, field.varint()?)?;
-                    table.born = Some(WallMs(field.varint()?));
+                tag::WRITTEN_AT => {
+                    let table = next_of(&mut edit.added, &mut written_at_index, field.varint()?)?;
+                    table.written_at = Some(WallMs(field.varint()?));
                 }
                 tag::LOG_FROM if edit.log_from.is_none() => {
                     edit.log_from = Some(Lsn(field.varint()?));
@@ -301,33 +301,35 @@ impl LiveSet {
                 referenced: 0,
                 tables: 0,
             };
-            let figures = [meta.size, meta.values];
+            let quantities = [meta.size, meta.values];
             if *number >= ObjectId::NUMBER_MAX
-                || figures.into_iter().any(|figure| figure > FIGURE_MAX)
+                || quantities
+                    .into_iter()
+                    .any(|quantity| quantity > QUANTITY_MAX)
                 || meta.data_bytes > meta.size
                 || self.values.insert(*number, values).is_some()
             {
                 return Err(Damage::Edit);
             }
         }
-        let mut let_go = Vec::new();
+        let mut released = Vec::new();
         for key in &edit.removed {
             let removed = self.tables.remove(key).ok_or(Damage::Edit)?;
-            let_go.extend(removed.refs);
+            released.extend(removed.refs);
         }
         for table in &edit.added {
             let key = (table.level, table.number);
             if table.meta.smallest > table.meta.largest
                 || (table.meta.largest_is_exclusive && table.meta.smallest == table.meta.largest)
                 || (table.level > 0 && table.run >= LANES_MAX)
-                || !is_countable(table)
+                || !is_within_limits(table)
                 || self.tables.insert(key, table.clone()).is_some()
             {
                 return Err(Damage::Edit);
             }
         }
         let added = edit.added.iter().flat_map(|table| &table.refs);
-        self.refer(added, &let_go, &edit.values)?;
+        self.update_value_refs(added, &released, &edit.values)?;
         guards::apply(&mut self.guards, &edit.guards).ok_or(Damage::Edit)?;
         for (id, name) in &edit.keyspaces {
             let is_bad = *id == DEFAULT
@@ -365,13 +367,13 @@ impl LiveSet {
     }
 
     /// Updates the counts of value files after tables were added and removed.
-    fn refer<'a>(
+    fn update_value_refs<'a>(
         &mut self,
         added: impl Iterator<Item = &'a (u64, u64)>,
-        let_go: &[(u64, u64)],
+        released: &[(u64, u64)],
         new: &[(u64, ValueFileMeta)],
     ) -> Result<(), Damage> {
-        for (number, bytes) in let_go {
+        for (number, bytes) in released {
             let values = self.values.get_mut(number).ok_or(Damage::Edit)?;
             values.referenced -= bytes;
             values.tables -= 1;
@@ -379,21 +381,21 @@ impl LiveSet {
         for (number, bytes) in added {
             let values = self.values.get_mut(number).ok_or(Damage::Edit)?;
             // Only `verify`, which reads all pointers, can check that the sum fits the file.
-            if *bytes > FIGURE_MAX {
+            if *bytes > QUANTITY_MAX {
                 return Err(Damage::Edit);
             }
             values.referenced += bytes;
             values.tables += 1;
         }
         let is_used = |values: &LiveValues| values.tables > 0;
-        for (number, _) in let_go {
+        for (number, _) in released {
             if !self.values.get(number).is_none_or(is_used) {
                 self.values.remove(number);
             }
         }
         // A new file has to have a table that points into it.
-        let is_there = |number| self.values.get(number).is_some_and(is_used);
-        if new.iter().all(|(number, _)| is_there(number)) {
+        let is_live = |number| self.values.get(number).is_some_and(is_used);
+        if new.iter().all(|(number, _)| is_live(number)) {
             Ok(())
         } else {
             Err(Damage::Edit)
@@ -420,17 +422,17 @@ impl LiveSet {
 
     /// The run number for the next run of level 0.
     pub(crate) fn next_run(&self) -> u64 {
-        let fresh = self.tables.range(..(1, 0)).map(|(_, table)| table.run);
-        let newest = fresh.max();
+        let level0 = self.tables.range(..(1, 0)).map(|(_, table)| table.run);
+        let newest = level0.max();
         newest.unwrap_or(0) + 1
     }
 }
 
 /// Whether the table's numbers are small enough that sums over tables and later table and run
 /// numbers cannot overflow.
-fn is_countable(table: &LiveTable) -> bool {
+fn is_within_limits(table: &LiveTable) -> bool {
     let meta = &table.meta;
-    let figures = [
+    let quantities = [
         meta.size,
         meta.entries,
         meta.tombstones,
@@ -438,7 +440,9 @@ fn is_countable(table: &LiveTable) -> bool {
     ];
     table.number < ObjectId::NUMBER_MAX
         && table.run < ObjectId::NUMBER_MAX
-        && figures.into_iter().all(|figure| figure <= FIGURE_MAX)
+        && quantities
+            .into_iter()
+            .all(|quantity| quantity <= QUANTITY_MAX)
 }
 
 /// Appends `tag ‖ length ‖ what put gives`.
@@ -501,8 +505,8 @@ fn next_of<'a>(
     at: &mut usize,
     number: u64,
 ) -> Option<&'a mut LiveTable> {
-    let mut behind = added[*at..].iter();
-    *at += behind.position(|table| table.number == number)? + 1;
+    let mut remaining = added[*at..].iter();
+    *at += remaining.position(|table| table.number == number)? + 1;
     added.get_mut(*at - 1)
 }
 
@@ -549,7 +553,7 @@ fn level(reader: &mut Reader<'_>) -> Option<u8> {
 }
 
 /// Larger than any figure of a table.
-const FIGURE_MAX: u64 = 1 << 48;
+const QUANTITY_MAX: u64 = 1 << 48;
 
 #[cfg(test)]
 pub(crate) mod tests;

@@ -4,7 +4,7 @@ use super::*;
 
 proptest! {
     #[test]
-    fn what_was_put_is_read_back(value: u64) {
+    fn varint_round_trips(value: u64) {
         let mut out = Vec::new();
         put(&mut out, value);
         let mut reader = Reader::new(&out);
@@ -17,7 +17,7 @@ proptest! {
 }
 
 #[test]
-fn a_number_has_one_encoding() {
+fn non_canonical_varints_are_refused() {
     assert_eq!(Reader::new(&[0x80, 0x00]).varint(), None);
     assert_eq!(Reader::new(&[0xff; 11]).varint(), None);
     assert_eq!(Reader::new(&[0]).varint(), Some(0));
@@ -29,7 +29,7 @@ fn a_number_has_one_encoding() {
 }
 
 #[test]
-fn a_slice_longer_than_the_bytes_is_refused() {
+fn slice_length_past_end_of_input_is_refused() {
     let mut out = Vec::new();
     put(&mut out, u64::MAX);
     assert_eq!(Reader::new(&out).slice(), None);

@@ -27,7 +27,7 @@ pub(crate) struct Staging {
     /// The last number that was given.
     last: SeqNo,
     /// The last commit failed, so staged batches may still become durable.
-    behind: bool,
+    commit_failed: bool,
     /// The last seqno of a batch that was checked against what its writer had read.
     pub(crate) last_checked: SeqNo,
     /// Ranges that directly installed tables are about to change.
@@ -87,10 +87,10 @@ impl Writer {
     fn write_logged(&self, wal: &Wal, batch: Batch, watch: Option<&Watch>) -> Result<SeqNo, Error> {
         let (end, last) = {
             let mut staging = self.staging.lock();
-            if staging.behind {
+            if staging.commit_failed {
                 // Commit the staged batches before anything new.
                 self.add_committed(wal.commit()?);
-                staging.behind = false;
+                staging.commit_failed = false;
             }
             batch.check_keyspaces(|| Arc::clone(&self.current.view().rules))?;
             if watch.is_some_and(Watch::is_hit) {
@@ -117,7 +117,7 @@ impl Writer {
                 Ok(last)
             }
             Err(error) => {
-                self.staging.lock().behind = true;
+                self.staging.lock().commit_failed = true;
                 Err(error.into())
             }
         }
@@ -166,7 +166,7 @@ impl Writer {
         let mut staging = self.staging.lock();
         if let Some(wal) = &self.wal {
             self.add_committed(wal.commit()?);
-            staging.behind = false;
+            staging.commit_failed = false;
         }
         let filling = self.filling.lock();
         assert_eq!(
@@ -186,7 +186,7 @@ impl Staging {
     pub(super) const fn new(last: SeqNo) -> Self {
         Self {
             last,
-            behind: false,
+            commit_failed: false,
             last_checked: SeqNo(0),
             announced: Vec::new(),
             watches: Vec::new(),
@@ -209,6 +209,6 @@ impl Staging {
         if was_checked {
             self.last_checked = last;
         }
-        self.tell_watches(|reads| reads.is_written_by(sealed));
+        self.notify_watches(|reads| reads.is_written_by(sealed));
     }
 }

@@ -46,7 +46,7 @@ impl Watch {
 
 impl Staging {
     /// Compares a change with all watches at the moment when it is ordered among the writes.
-    pub(crate) fn tell_watches(&mut self, changes: impl Fn(&ReadSet) -> bool) {
+    pub(crate) fn notify_watches(&mut self, changes: impl Fn(&ReadSet) -> bool) {
         self.watches.retain(|watch| {
             let watch = watch.upgrade();
             watch.inspect(|watch| watch.hit_if(&changes)).is_some()
@@ -79,7 +79,7 @@ impl Writer {
         let watch = Arc::new(Watch { reads, is_hit });
         let mut staging = self.staging.lock();
         for ranges in &staging.announced {
-            watch.hit_if(|reads| reads.meets_any(ranges));
+            watch.hit_if(|reads| reads.overlaps_any(ranges));
         }
         // A batch becomes visible before it is removed from `staged`.
         for staged in self.staged.lock().iter() {
@@ -119,7 +119,7 @@ impl Writer {
                 return Ok(None);
             }
         }
-        staging.tell_watches(|reads| reads.meets_any(&ranges));
+        staging.notify_watches(|reads| reads.overlaps_any(&ranges));
         staging.announced.push(Arc::clone(&ranges));
         drop(staging);
         Ok(Some(Announced {

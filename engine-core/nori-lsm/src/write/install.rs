@@ -60,7 +60,7 @@ impl Writer {
         let before = Arc::clone(&self.current.view().levels);
         let flush = flushed.map(|memtable| FlushPoint {
             last: memtable.last(),
-            log_from: self.log_behind(memtable),
+            log_from: self.log_needed_from(memtable),
         });
         let levels = Arc::new(manifest.commit_change(&before, change, flush)?);
         let heat = Arc::clone(&levels.heat);
@@ -84,7 +84,7 @@ impl Writer {
 
     /// The LSN from which the log is needed once `flushed` is in tables. At most the durable end of
     /// the log: a log that ends below this LSN after a power cut would count as damaged.
-    fn log_behind(&self, flushed: &Memtable) -> Option<Lsn> {
+    fn log_needed_from(&self, flushed: &Memtable) -> Option<Lsn> {
         let wal = self.wal.as_ref()?;
         Some(flushed.log_end().min(wal.durable_lsn()))
     }

@@ -57,12 +57,12 @@ impl ReadSet {
         before.next_back().is_some_and(|(_, end)| *key < **end)
     }
 
-    fn holds(&self, key: &[u8]) -> bool {
+    fn contains(&self, key: &[u8]) -> bool {
         self.keys.contains(key) || self.is_in_range(key)
     }
 
     /// Whether any key of it lies at or after `start` and before `end`.
-    fn meets(&self, start: &[u8], end: &[u8]) -> bool {
+    fn overlaps(&self, start: &[u8], end: &[u8]) -> bool {
         let key = self
             .keys
             .range::<[u8], _>((Included(start), Unbounded))
@@ -107,19 +107,19 @@ impl ReadSet {
     fn rewritten(&self, old: &View, new: &View) -> Result<Self, Error> {
         let mut parts = Self::default();
         let (before, after) = (tables(&old.levels), tables(&new.levels));
-        let gone = before
+        let removed = before
             .iter()
             .filter(|(number, _)| !after.contains_key(number));
-        let come = after
+        let added = after
             .iter()
             .filter(|(number, _)| !before.contains_key(number));
-        for (_, file) in gone.chain(come) {
+        for (_, file) in removed.chain(added) {
             let meta = file.meta();
-            let behind = keys::successor(&meta.largest);
-            let ranges = self.ranges.range(..behind.clone()).rev();
+            let table_end = keys::successor(&meta.largest);
+            let ranges = self.ranges.range(..table_end.clone()).rev();
             for (start, end) in ranges.take_while(|(_, end)| **end > meta.smallest) {
-                let (start, end) = (start.max(&meta.smallest), end.min(&behind));
-                if let Some((start, end)) = reach_in(file, start, end)? {
+                let (start, end) = (start.max(&meta.smallest), end.min(&table_end));
+                if let Some((start, end)) = affected_range(file, start, end)? {
                     parts.add_range(start, end);
                 }
             }
@@ -136,9 +136,9 @@ impl ReadSet {
     }
 
     /// Whether a range of `ranges` holds any key of this set.
-    pub(crate) fn meets_any(&self, ranges: &Self) -> bool {
+    pub(crate) fn overlaps_any(&self, ranges: &Self) -> bool {
         let mut ranges = ranges.ranges.iter();
-        ranges.any(|(start, end)| self.meets(start, end))
+        ranges.any(|(start, end)| self.overlaps(start, end))
     }
 
     /// Whether the memtables of `view` hold a write to this set after `since`.
@@ -163,8 +163,8 @@ impl ReadSet {
         let mut is_written = false;
         batch::for_each(sealed, |_, kind, key, value| {
             is_written |= match kind {
-                WriteKind::Version(_) => self.holds(key),
-                WriteKind::RangeDelete => self.meets(key, value),
+                WriteKind::Version(_) => self.contains(key),
+                WriteKind::RangeDelete => self.overlaps(key, value),
             };
         });
         is_written
@@ -179,7 +179,11 @@ fn tables(levels: &Levels) -> BTreeMap<u64, &TableFile> {
 
 /// The part of `start..end` on which `file` has an effect. A small table may span several keyspaces
 /// and have one key in each.
-fn reach_in(file: &TableFile, start: &Bytes, end: &Bytes) -> Result<Option<(Bytes, Bytes)>, Error> {
+fn affected_range(
+    file: &TableFile,
+    start: &Bytes,
+    end: &Bytes,
+) -> Result<Option<(Bytes, Bytes)>, Error> {
     if file.meta().range_tombstones > 0 {
         return Ok(Some((start.clone(), end.clone())));
     }

@@ -27,7 +27,7 @@ fn keys(entries: impl Iterator<Item = <Entries as Iterator>::Item>) -> Vec<Bytes
 }
 
 #[test]
-fn ranges_take_keys_of_any_type_and_go_both_ways() {
+fn ranges_accept_any_key_type_and_iterate_both_ways() {
     let lsm = letters();
     assert_eq!(keys(lsm.range(..)), ["a", "b", "bb", "c"]);
     assert_eq!(keys(lsm.range(b"a"..b"c")), ["a", "b", "bb"]);
@@ -48,7 +48,7 @@ fn ranges_take_keys_of_any_type_and_go_both_ways() {
 }
 
 #[test]
-fn an_error_is_the_last_entry() {
+fn iterator_ends_after_an_error() {
     let lsm = letters();
     lsm.merge(b"b", b"without an operator").unwrap();
     let all: Vec<_> = lsm.range(..).map(|entry| entry.is_ok()).take(5).collect();
@@ -56,7 +56,7 @@ fn an_error_is_the_last_entry() {
 }
 
 #[test]
-fn clearing_to_the_end_stops_at_the_end_of_the_keyspace() {
+fn unbounded_clear_stays_inside_keyspace() {
     let lsm = letters();
     let next = lsm.keyspace("next").unwrap();
     next.put(b"", b"stays").unwrap();
@@ -73,7 +73,7 @@ fn clearing_to_the_end_stops_at_the_end_of_the_keyspace() {
 }
 
 #[test]
-fn values_are_read_together_and_end_after_their_time() {
+fn multi_get_keeps_key_order_and_ttl_expires_values() {
     let lsm = letters();
     lsm.advance_expiry(WallMs(1_000));
     lsm.put_with_ttl(b"a", b"2", Duration::from_secs(1))
@@ -86,7 +86,7 @@ fn values_are_read_together_and_end_after_their_time() {
 }
 
 #[test]
-fn an_update_is_tried_until_it_commits_and_ends_with_its_own_error() {
+fn update_retries_conflicts_and_returns_closure_error() {
     let lsm = letters();
     let append = || {
         lsm.update(|transaction| {
@@ -110,7 +110,7 @@ fn an_update_is_tried_until_it_commits_and_ends_with_its_own_error() {
 }
 
 #[test]
-fn a_synced_write_is_durable_in_a_store_that_does_not_sync() {
+fn write_synced_is_durable_with_sync_policy_never() {
     for log in [Log::Inside, Log::External] {
         let options = Options {
             sync: SyncPolicy::Never,
@@ -125,7 +125,7 @@ fn a_synced_write_is_durable_in_a_store_that_does_not_sync() {
 }
 
 #[test]
-fn only_writes_up_to_the_first_key_conflict_with_reading_it() {
+fn reading_first_key_conflicts_only_with_writes_up_to_it() {
     for (written, expected) in [("a0", false), ("b", false), ("b0", true), ("a", true)] {
         let lsm = letters();
         let mut transaction = lsm.transaction();

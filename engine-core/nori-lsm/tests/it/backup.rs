@@ -12,14 +12,14 @@ use crate::support::{disk, dump, mem, open, tiny, work};
 
 type Content = Vec<(Bytes, Bytes)>;
 
-fn own(store: &Arc<dyn BlockStore>) -> Options {
+fn with_own_log(store: &Arc<dyn BlockStore>) -> Options {
     tiny(Log::Own(Arc::clone(store)))
 }
 
 /// A store with `count` keys.
 fn filled(count: u32) -> (Arc<dyn BlockStore>, Lsm) {
     let store = mem();
-    let lsm = open(&store, own(&store), 1).unwrap();
+    let lsm = open(&store, with_own_log(&store), 1).unwrap();
     fill(&lsm, 0, count);
     (store, lsm)
 }
@@ -40,7 +40,7 @@ fn content(lsm: &Lsm) -> Content {
 }
 
 fn reopened(store: &Arc<dyn BlockStore>) -> Content {
-    let lsm = open(store, own(store), 9).unwrap();
+    let lsm = open(store, with_own_log(store), 9).unwrap();
     content(&lsm)
 }
 
@@ -53,7 +53,7 @@ fn numbers(generations: &[Generation]) -> Vec<u64> {
 }
 
 #[test]
-fn a_checkpoint_opens_as_a_store_and_the_two_go_their_own_ways() {
+fn checkpoint_opens_as_independent_store() {
     let (_, lsm) = filled(200);
     let before = content(&lsm);
     let target: Arc<dyn BlockStore> = mem();
@@ -67,10 +67,10 @@ fn a_checkpoint_opens_as_a_store_and_the_two_go_their_own_ways() {
     assert!(reports.is_sorted_by_key(|it| it.done));
     fill(&lsm, 200, 300);
 
-    let second = open(&target, own(&target), 2);
+    let second = open(&target, with_own_log(&target), 2);
     assert!(second.is_err(), "it is locked by who made it");
     let target = unlocked(&target);
-    let second = open(&target, own(&target), 2).unwrap();
+    let second = open(&target, with_own_log(&target), 2).unwrap();
     assert_eq!(content(&second), before);
     assert_eq!(second.visible_seqno(), seqno);
     second.put(b"another", b"way").unwrap();
@@ -127,8 +127,8 @@ fn a_checkpoint_of_a_directory_links_its_tables() {
     assert_eq!(lsm.checkpoint(&path).unwrap_err().to_string(), fenced());
     drop(second);
     assert_eq!(lsm.checkpoint(&path).unwrap_err(), Error::NotEmpty);
-    let own = lsm.checkpoint(root.path().join("store")).unwrap_err();
-    assert_eq!(own.to_string(), fenced(), "not onto itself");
+    let onto_itself = lsm.checkpoint(root.path().join("store")).unwrap_err();
+    assert_eq!(onto_itself.to_string(), fenced(), "not onto itself");
 }
 
 fn fenced() -> String {
@@ -136,7 +136,7 @@ fn fenced() -> String {
 }
 
 #[test]
-fn generations_share_tables_and_each_restores_what_was_there() {
+fn generations_share_tables_and_each_restores_its_state() {
     let (_, lsm) = filled(150);
     let store = mem();
     let backups = backups(&store, 3);
@@ -194,10 +194,10 @@ fn generations_share_tables_and_each_restores_what_was_there() {
     assert_eq!(store.list().unwrap(), []);
 }
 
-/// Takes two backups, the second with the faults of `happen`; returns whether that one succeeded.
+/// Takes two backups, the second after `inject_faults`; returns whether that one succeeded.
 fn second_backup(
     context: &str,
-    happen: impl Fn(&SimDisk),
+    inject_faults: impl Fn(&SimDisk),
     check: impl Fn(&Arc<dyn BlockStore>, &[u64]),
 ) -> bool {
     let (_, lsm) = filled(60);
@@ -206,7 +206,7 @@ fn second_backup(
     let first = content(&lsm);
     fill(&lsm, 60, 90);
     let second = content(&lsm);
-    happen(&sim);
+    inject_faults(&sim);
     let taken = lsm.backup(&backups(&store, 1), &mut |_| ());
     sim.clear_failures();
     sim.crash(&mut Prng::new(1));
@@ -239,7 +239,7 @@ fn second_backup(
 }
 
 #[test]
-fn a_backup_that_a_crash_cuts_off_leaves_the_older_ones_good() {
+fn crash_during_backup_leaves_older_generations_intact() {
     let mut outcomes = [0, 0];
     for cut in 0..80 {
         let context = format!("cut {cut}");
@@ -250,7 +250,7 @@ fn a_backup_that_a_crash_cuts_off_leaves_the_older_ones_good() {
 }
 
 #[test]
-fn a_backup_without_room_or_whose_sync_fails_leaves_the_older_ones_good() {
+fn io_error_during_backup_leaves_older_generations_intact() {
     let mut failed = 0;
     for (op, kind) in [
         (IoOp::Append, IoErrorKind::NoSpace),
@@ -270,9 +270,9 @@ fn a_backup_without_room_or_whose_sync_fails_leaves_the_older_ones_good() {
 }
 
 #[test]
-fn damage_in_the_store_or_on_the_way_is_noticed_when_the_backup_is_taken() {
+fn backup_of_corrupt_table_fails_and_leaves_nothing() {
     let (sim, store) = disk();
-    let lsm = open(&store, own(&store), 1).unwrap();
+    let lsm = open(&store, with_own_log(&store), 1).unwrap();
     fill(&lsm, 0, 60);
     lsm.flush().unwrap();
     work(&lsm).unwrap();
@@ -291,7 +291,7 @@ fn damage_in_the_store_or_on_the_way_is_noticed_when_the_backup_is_taken() {
 }
 
 #[test]
-fn a_damaged_generation_is_not_restored_and_names_what_is_damaged() {
+fn restore_of_corrupt_generation_fails_and_names_object() {
     let (_, lsm) = filled(60);
     let (sim, store) = disk();
     let all = backups(&store, 1);
@@ -320,7 +320,7 @@ fn a_damaged_generation_is_not_restored_and_names_what_is_damaged() {
 }
 
 #[test]
-fn nothing_is_restored_over_what_is_there() {
+fn restore_into_non_empty_target_is_refused() {
     let (live, lsm) = filled(30);
     let store = mem();
     let all = backups(&store, 1);
@@ -337,7 +337,7 @@ fn nothing_is_restored_over_what_is_there() {
 }
 
 #[test]
-fn two_cannot_write_backups_at_once() {
+fn second_backup_writer_is_fenced() {
     let (_, lsm) = filled(10);
     let store = mem();
     store.acquire(Owner(77)).unwrap();
@@ -352,7 +352,7 @@ fn two_cannot_write_backups_at_once() {
 }
 
 #[test]
-fn pruning_that_a_crash_cuts_off_keeps_what_is_to_be_kept() {
+fn crash_during_prune_keeps_retained_generation() {
     let mut outcomes = [0, 0];
     for cut in 0..30 {
         let (_, lsm) = filled(60);
@@ -385,10 +385,10 @@ fn pruning_that_a_crash_cuts_off_keeps_what_is_to_be_kept() {
 }
 
 #[test]
-fn keyspaces_deleted_ranges_and_ends_of_values_are_restored_too() {
+fn restore_preserves_keyspaces_range_deletes_and_expiring_values() {
     let store = mem();
     let clock = WallMs(1_000);
-    let lsm = open(&store, own(&store), 1).unwrap();
+    let lsm = open(&store, with_own_log(&store), 1).unwrap();
     let users = lsm.keyspace("users").unwrap();
     let gone = lsm.keyspace("gone").unwrap();
     for number in 0..40_u32 {
@@ -411,7 +411,7 @@ fn keyspaces_deleted_ranges_and_ends_of_values_are_restored_too() {
     lsm.checkpoint_in(&checkpoint, &mut |_| ()).unwrap();
     for copy in [restored, checkpoint] {
         let copy = unlocked(&copy);
-        let lsm = open(&copy, own(&copy), 2).unwrap();
+        let lsm = open(&copy, with_own_log(&copy), 2).unwrap();
         assert!(lsm.verify(&mut |_| ()).unwrap().findings.is_empty());
         assert_eq!(lsm.keyspaces(), names);
         let users = lsm.keyspace("users").unwrap();

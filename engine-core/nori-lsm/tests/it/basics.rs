@@ -10,7 +10,7 @@ fn key(number: u32) -> Vec<u8> {
 }
 
 #[test]
-fn what_was_written_is_read_before_and_after_flush_compaction_and_reopening() {
+fn writes_survive_flush_compaction_and_reopen() {
     let (data, log) = (mem(), mem());
     let lsm = open(&data, small(Log::Own(Arc::clone(&log))), 1).unwrap();
     for round in 0..4_u32 {
@@ -71,7 +71,7 @@ fn without_a_log_the_flushed_prefix_survives() {
 }
 
 #[test]
-fn a_snapshot_shows_the_store_as_it_was_whatever_happens_to_its_tables() {
+fn snapshot_is_stable_across_flushes_and_compactions() {
     let data = mem();
     let lsm = open(&data, small(Log::External), 1).unwrap();
     for number in 0..100 {
@@ -104,7 +104,7 @@ fn a_snapshot_shows_the_store_as_it_was_whatever_happens_to_its_tables() {
 }
 
 #[test]
-fn a_batch_is_one_write_and_its_last_word_counts() {
+fn last_write_to_a_key_in_a_batch_wins() {
     let lsm = open(&mem(), small(Log::External), 1).unwrap();
     let mut batch = WriteBatch::new();
     batch
@@ -164,7 +164,7 @@ fn ranges_and_prefixes_have_exact_bounds() {
 }
 
 #[test]
-fn a_scan_passes_the_many_versions_of_a_key_in_every_snapshot() {
+fn scan_skips_other_versions_of_hot_keys_in_every_snapshot() {
     let data = mem();
     let lsm = open(&data, small(Log::External), 1).unwrap();
     let write = |number: u32, version: u32| {
@@ -199,7 +199,7 @@ fn a_scan_passes_the_many_versions_of_a_key_in_every_snapshot() {
 /// Found by the exhaustive runs: the batch that empties a keyspace was refused, because a keyspace
 /// that is being dropped takes no writes.
 #[test]
-fn a_dropped_keyspace_is_gone_and_its_name_may_be_given_again() {
+fn dropped_keyspace_name_can_be_reused() {
     let store = mem();
     let lsm = open(&store, small(Log::Own(store.clone())), 1).unwrap();
     let side = lsm.keyspace("side").unwrap();

@@ -38,7 +38,7 @@ fn fill(lsm: &Lsm, from: u32, step: usize) {
 }
 
 #[test]
-fn a_flush_is_cut_where_slots_of_the_level_below_end() {
+fn flush_splits_tables_at_base_level_slot_boundaries() {
     let store = mem();
     let options = Options {
         level_base_bytes: 1 << 20,
@@ -79,7 +79,7 @@ fn a_flush_is_cut_where_slots_of_the_level_below_end() {
 }
 
 #[test]
-fn tables_end_where_keyspaces_end() {
+fn tables_are_split_at_keyspace_boundaries() {
     let store = mem();
     let lsm = open(&store, options(), 1).unwrap();
     let spaces = ["one", "two", "three"].map(|name| lsm.keyspace(name).unwrap());

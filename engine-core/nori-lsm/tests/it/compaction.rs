@@ -75,7 +75,7 @@ fn every_style_keeps_the_newest_version_of_each_key() {
 }
 
 #[test]
-fn a_store_may_change_its_style_whenever_it_is_opened() {
+fn compaction_style_can_change_on_reopen() {
     let data = mem();
     let mut expected = vec![u64::MAX; 200];
     for (seed, style) in (1..).zip(styles().into_iter().cycle().take(5)) {
@@ -97,11 +97,11 @@ fn tiered_levels_have_several_runs_and_leveled_ones_do_not() {
             ..options(style)
         };
         let lsm = open(&mem(), options, 1).unwrap();
-        let mut most = 0;
+        let mut runs_max = 0;
         for seed in 0..20 {
             overwrite(&lsm, 400, 100, seed);
             work(&lsm).unwrap();
-            most = most.max(
+            runs_max = runs_max.max(
                 lsm.stats().levels[1..]
                     .iter()
                     .map(|level| level.runs)
@@ -109,14 +109,14 @@ fn tiered_levels_have_several_runs_and_leveled_ones_do_not() {
                     .unwrap(),
             );
         }
-        most
+        runs_max
     };
     assert_eq!(runs(Compaction::Leveled), 1);
     assert!(runs(Compaction::Tiered { last: false }) > 1);
 }
 
 #[test]
-fn a_store_that_settles_takes_little_more_than_what_is_in_it() {
+fn settled_store_has_bounded_space_amplification() {
     let lsm = open(&mem(), options(Compaction::Adaptive), 1).unwrap();
     for seed in 0..30 {
         overwrite(&lsm, 400, 200, seed);
@@ -132,7 +132,7 @@ fn a_store_that_settles_takes_little_more_than_what_is_in_it() {
 
 /// Widening each slot anew, table by table, would take minutes.
 #[test]
-fn thousands_of_slots_that_wait_for_one_compaction_do_not_hold_up_the_picker() {
+fn picker_is_fast_with_thousands_of_blocked_slots() {
     let options = Options {
         table_bytes: 256,
         level_base_bytes: 1 << 30,

@@ -27,7 +27,7 @@ fn ingest(lsm: &Lsm, value: &'static str) -> nori_lsm::Ingestion {
 }
 
 #[test]
-fn a_transaction_sees_a_replacement_that_was_numbered_before_it_began() {
+fn transaction_conflicts_with_replacement_that_has_an_earlier_seqno() {
     for log in [Log::External, Log::Own(mem())] {
         let lsm = open(&mem(), tiny(log), 1).unwrap();
         lsm.put(b"r1", b"old").unwrap();
@@ -48,17 +48,17 @@ fn a_transaction_sees_a_replacement_that_was_numbered_before_it_began() {
 }
 
 /// A function to call at the next sync of the store's manifest.
-type Then = Arc<Mutex<Option<Box<dyn FnOnce() + Send>>>>;
+type SyncHook = Arc<Mutex<Option<Box<dyn FnOnce() + Send>>>>;
 
-fn watched(log: Log) -> (Lsm, Then) {
-    let then = Then::default();
+fn watched(log: Log) -> (Lsm, SyncHook) {
+    let on_sync = SyncHook::default();
     let store = WatchedStore::new(MemStore::new(), {
-        let then = Arc::clone(&then);
+        let on_sync = Arc::clone(&on_sync);
         move |step| {
             if let StoreStep::Syncing(id) = step
                 && id.kind == ObjectKind::Manifest
             {
-                let now = then.lock().take();
+                let now = on_sync.lock().take();
                 now.into_iter().for_each(|now| now());
             }
         }
@@ -68,18 +68,18 @@ fn watched(log: Log) -> (Lsm, Then) {
         ..tiny(Log::External)
     };
     let store: Arc<dyn nori_env::BlockStore> = store;
-    (open(&store, options, 1).unwrap(), then)
+    (open(&store, options, 1).unwrap(), on_sync)
 }
 
 #[test]
-fn a_compare_and_set_does_not_come_between_an_ingestion_and_its_place() {
+fn compare_and_set_conflicts_with_ingestion_being_installed() {
     for log in [Log::External, Log::Own(mem())] {
-        let (lsm, then) = watched(log);
+        let (lsm, on_sync) = watched(log);
         let version = lsm.put(b"r2", b"old").unwrap();
         lsm.flush().unwrap();
         let ingestion = ingest(&lsm, "ingested");
         let result = Arc::new(Mutex::new(None));
-        *then.lock() = Some(Box::new({
+        *on_sync.lock() = Some(Box::new({
             let (lsm, result) = (lsm.clone(), Arc::clone(&result));
             move || {
                 let set = lsm.compare_and_set(b"r2", Some(version), Some(b"because it was old"));
@@ -95,7 +95,7 @@ fn a_compare_and_set_does_not_come_between_an_ingestion_and_its_place() {
 }
 
 #[test]
-fn an_ingestion_stands_above_what_was_written_because_of_what_it_changes() {
+fn ingestion_is_ordered_after_concurrent_compare_and_set() {
     for log in [Log::External, Log::Own(mem())] {
         let lsm = open(&mem(), tiny(log), 1).unwrap();
         let version = lsm.put(b"r2", b"old").unwrap();
@@ -112,7 +112,7 @@ fn an_ingestion_stands_above_what_was_written_because_of_what_it_changes() {
 }
 
 #[test]
-fn a_snapshot_shows_every_write_up_to_the_one_that_it_names() {
+fn snapshot_includes_every_write_up_to_its_seqno() {
     let options = Options {
         memtable_bytes: 1,
         memtables_waiting_max: 64,
@@ -120,11 +120,11 @@ fn a_snapshot_shows_every_write_up_to_the_one_that_it_names() {
     };
     let lsm = open(&mem(), options, 1).unwrap();
     lsm.put(b"key", b"value").unwrap();
-    let ended = AtomicBool::new(false);
+    let stop = AtomicBool::new(false);
     thread::scope(|scope| {
         for _ in 0..4 {
             scope.spawn(|| {
-                while !ended.load(Ordering::Relaxed) {
+                while !stop.load(Ordering::Relaxed) {
                     // Transactions detect conflicts by this number.
                     let snapshot = lsm.snapshot();
                     let mut key = lsm.cursor(&snapshot);
@@ -140,16 +140,16 @@ fn a_snapshot_shows_every_write_up_to_the_one_that_it_names() {
                 while job.step(64).unwrap() == JobState::More {}
             }
         }
-        ended.store(true, Ordering::Relaxed);
+        stop.store(true, Ordering::Relaxed);
     });
 }
 
 /// A store without a cache whose keyspace `jobs` fills several tables, and a function to call at
 /// each read of a table.
-fn with_jobs(reading: impl Fn() + Send + Sync + 'static) -> (Lsm, Keyspace) {
+fn with_jobs(on_read: impl Fn() + Send + Sync + 'static) -> (Lsm, Keyspace) {
     let store = WatchedStore::new(MemStore::new(), move |step| {
         if matches!(step, StoreStep::Reading(id) if id.kind == ObjectKind::Table) {
-            reading();
+            on_read();
         }
     });
     let options = Options {
@@ -177,7 +177,7 @@ fn take_first(lsm: &Lsm, jobs: &Keyspace) -> Transaction {
 }
 
 #[test]
-fn a_commit_reads_no_table_that_is_unchanged() {
+fn commit_does_not_read_unchanged_tables() {
     let reads = Arc::new(AtomicU32::new(0));
     let counted = Arc::clone(&reads);
     let (lsm, jobs) = with_jobs(move || _ = counted.fetch_add(1, Ordering::Relaxed));
@@ -190,7 +190,7 @@ fn a_commit_reads_no_table_that_is_unchanged() {
 }
 
 #[test]
-fn a_commit_reads_little_under_a_table_that_only_spans_its_range() {
+fn commit_reads_few_blocks_when_a_new_table_only_spans_its_range() {
     let reads = Arc::new(AtomicU32::new(0));
     let counted = Arc::clone(&reads);
     let (lsm, jobs) = with_jobs(move || _ = counted.fetch_add(1, Ordering::Relaxed));
@@ -204,7 +204,7 @@ fn a_commit_reads_little_under_a_table_that_only_spans_its_range() {
 }
 
 #[test]
-fn writers_go_on_while_a_commit_reads_tables_and_are_not_missed() {
+fn writes_during_commit_validation_proceed_and_can_conflict() {
     for (written, expected) in [("other", Ok(())), ("jobs", Err(Error::Conflict))] {
         let each = Arc::new(Mutex::new(None::<(Lsm, Keyspace)>));
         let called = Arc::clone(&each);
@@ -231,7 +231,7 @@ fn writers_go_on_while_a_commit_reads_tables_and_are_not_missed() {
 }
 
 #[test]
-fn a_key_that_was_read_conflicts_when_no_trace_of_it_is_left() {
+fn delete_conflicts_even_after_its_tombstone_is_compacted_away() {
     let lsm = open(&mem(), tiny(Log::External), 1).unwrap();
     lsm.put(b"job", b"1").unwrap();
     let mut transaction = lsm.transaction();

@@ -16,7 +16,7 @@ type State = BTreeMap<Bytes, Bytes>;
 
 /// What a run began and acknowledged.
 #[derive(Debug, Default, Clone)]
-struct Told {
+struct History {
     /// Batches that were acknowledged, and that were begun.
     acknowledged: usize,
     begun: usize,
@@ -59,7 +59,7 @@ fn state(batches: usize) -> State {
     state
 }
 
-impl Told {
+impl History {
     fn write(&mut self, lsm: &Lsm) -> Result<(), Error> {
         self.begun += 1;
         let (number, after) = (self.begun, state(self.begun));
@@ -76,11 +76,11 @@ impl Told {
     }
 }
 
-type Run = fn(&CrashDisk, &CrashDisk, &mut Told) -> Result<(), Error>;
-type Judge = fn(&CrashDisk, &CrashDisk, &Told, &str);
+type Run = fn(&CrashDisk, &CrashDisk, &mut History) -> Result<(), Error>;
+type Check = fn(&CrashDisk, &CrashDisk, &History, &str);
 
 /// Cuts the power at every operation of `run` on either disk.
-fn everywhere(run: Run, judge: Judge) {
+fn every_crash_point(run: Run, check: Check) {
     let mut checked = 0;
     for (unit, psow, recycle) in [(512, true, true), (256, false, false), (64, true, false)] {
         let pair = || {
@@ -88,13 +88,13 @@ fn everywhere(run: Run, judge: Judge) {
             let other = disk.beside();
             (disk, other)
         };
-        let (whole, other) = pair();
-        run(&whole, &other, &mut Told::default()).unwrap();
-        for op in 0..whole.ops() {
+        let (fault_free, other) = pair();
+        run(&fault_free, &other, &mut History::default()).unwrap();
+        for op in 0..fault_free.ops() {
             let (disk, other) = pair();
             disk.arm(op, CrashFault::PowerCut);
-            let mut told = Told::default();
-            let _ = run(&disk, &other, &mut told);
+            let mut history = History::default();
+            let _ = run(&disk, &other, &mut history);
             assert!(!disk.armed(), "a run repeats");
             let mut prng = Prng::new(op);
             let own = disk.undecided();
@@ -103,7 +103,7 @@ fn everywhere(run: Run, judge: Judge) {
                 let context =
                     format!("unit {unit} psow {psow} recycle {recycle} cut at {op} {fates:?}");
                 let (disk, other) = (disk.crash_as(&fates[..own]), other.crash_as(&fates[own..]));
-                judge(&disk, &other, &told, &context);
+                check(&disk, &other, &history, &context);
             }
         }
     }
@@ -111,10 +111,10 @@ fn everywhere(run: Run, judge: Judge) {
 }
 
 /// Opens the store that was copied, and checks that it has every acknowledged batch.
-fn source(disk: &CrashDisk, told: &Told, context: &str) -> Lsm {
+fn check_source(disk: &CrashDisk, history: &History, context: &str) -> Lsm {
     let lsm = open(&store(disk), options(), 100).unwrap_or_else(|e| panic!("{context}: {e}"));
     let found = content(&lsm);
-    let mut expected = told.acknowledged..=told.begun;
+    let mut expected = history.acknowledged..=history.begun;
     assert!(
         expected.any(|batches| found == state(batches)),
         "{context}: {found:?}"
@@ -123,7 +123,7 @@ fn source(disk: &CrashDisk, told: &Told, context: &str) -> Lsm {
 }
 
 /// Checks that the copy is `state(batches)`. Without an acknowledgement it may fail to open.
-fn copy(disk: &CrashDisk, batches: usize, told: &Told, context: &str) {
+fn check_copy(disk: &CrashDisk, batches: usize, history: &History, context: &str) {
     let read_only = Options {
         mode: OpenMode::ReadOnly,
         ..options()
@@ -131,7 +131,10 @@ fn copy(disk: &CrashDisk, batches: usize, told: &Told, context: &str) {
     match open(&store(disk), read_only, 101) {
         Ok(lsm) => assert_eq!(content(&lsm), state(batches), "{context}"),
         Err(error) => {
-            assert!(told.copied.is_empty(), "{context}: acknowledged, {error}");
+            assert!(
+                history.copied.is_empty(),
+                "{context}: acknowledged, {error}"
+            );
             return;
         }
     }
@@ -141,33 +144,33 @@ fn copy(disk: &CrashDisk, batches: usize, told: &Told, context: &str) {
     assert_eq!(content(&lsm), state(batches), "{context}");
 }
 
-fn checkpointing(disk: &CrashDisk, target: &CrashDisk, told: &mut Told) -> Result<(), Error> {
+fn checkpointing(disk: &CrashDisk, target: &CrashDisk, history: &mut History) -> Result<(), Error> {
     let lsm = open(&store(disk), options(), 1)?;
-    told.write(&lsm)?;
+    history.write(&lsm)?;
     lsm.flush()?;
-    told.write(&lsm)?;
+    history.write(&lsm)?;
     lsm.checkpoint_in(&store(target), &mut |_| ())?;
-    told.copied.push(2);
-    told.write(&lsm)
+    history.copied.push(2);
+    history.write(&lsm)
 }
 
 #[test]
-fn a_checkpoint_that_is_cut_off_anywhere_is_whole_or_does_not_open() {
-    everywhere(checkpointing, |disk, target, told, context| {
-        drop(source(disk, told, context));
-        copy(target, 2, told, context);
+fn interrupted_checkpoint_is_complete_or_does_not_open() {
+    every_crash_point(checkpointing, |disk, target, history, context| {
+        drop(check_source(disk, history, context));
+        check_copy(target, 2, history, context);
     });
 }
 
-fn backing_up(disk: &CrashDisk, other: &CrashDisk, told: &mut Told) -> Result<(), Error> {
+fn backing_up(disk: &CrashDisk, other: &CrashDisk, history: &mut History) -> Result<(), Error> {
     let (lsm, backups) = (open(&store(disk), options(), 1)?, backups(other, 2));
     for _ in 0..3 {
-        told.write(&lsm)?;
+        history.write(&lsm)?;
         let taken = lsm.backup(&backups, &mut |_| ())?;
-        assert_eq!(taken.number, told.acknowledged as u64);
-        told.copied.push(told.acknowledged);
+        assert_eq!(taken.number, history.acknowledged as u64);
+        history.copied.push(history.acknowledged);
     }
-    told.pruned = true;
+    history.pruned = true;
     backups.prune(2).map(drop)
 }
 
@@ -181,8 +184,8 @@ fn restored(backups: &Backups, number: u64, context: &str) -> State {
 }
 
 #[test]
-fn a_backup_that_is_cut_off_anywhere_takes_nothing_from_those_before_it() {
-    everywhere(backing_up, |disk, other, told, context| {
+fn interrupted_backup_preserves_earlier_generations() {
+    every_crash_point(backing_up, |disk, other, history, context| {
         let backups = backups(other, 104);
         let listed = backups.generations().unwrap();
         for generation in &listed {
@@ -190,13 +193,18 @@ fn a_backup_that_is_cut_off_anywhere_takes_nothing_from_those_before_it() {
             let found = restored(&backups, generation.number, context);
             assert_eq!(found, state(batches), "{context}");
         }
-        let kept = told.copied.len() - if told.pruned { 2 } else { told.copied.len() };
-        for copied in &told.copied[kept..] {
+        let kept = history.copied.len()
+            - if history.pruned {
+                2
+            } else {
+                history.copied.len()
+            };
+        for copied in &history.copied[kept..] {
             let is_listed = listed.iter().any(|it| it.number == *copied as u64);
             assert!(is_listed, "{context}: generation {copied} is not there");
         }
         // The next backup succeeds too.
-        let lsm = source(disk, told, context);
+        let lsm = check_source(disk, history, context);
         let next = lsm.backup(&backups, &mut |_| ());
         let next = next.unwrap_or_else(|e| panic!("{context}: {e}"));
         let found = restored(&backups, next.number, context);
@@ -204,19 +212,19 @@ fn a_backup_that_is_cut_off_anywhere_takes_nothing_from_those_before_it() {
     });
 }
 
-fn restoring(_: &CrashDisk, target: &CrashDisk, told: &mut Told) -> Result<(), Error> {
+fn restoring(_: &CrashDisk, target: &CrashDisk, history: &mut History) -> Result<(), Error> {
     // Restoring only reads the backups, so they are on a disk without faults.
     let other = CrashDisk::new(512, true, false);
-    backing_up(&other.beside(), &other, &mut Told::default())?;
+    backing_up(&other.beside(), &other, &mut History::default())?;
     backups(&other, 3).restore(2, &store(target), &mut |_| ())?;
-    told.copied.push(2);
+    history.copied.push(2);
     Ok(())
 }
 
 #[test]
-fn a_restore_that_is_cut_off_anywhere_is_whole_or_does_not_open() {
-    everywhere(restoring, |_, target, told, context| {
-        copy(target, 2, told, context);
+fn interrupted_restore_is_complete_or_does_not_open() {
+    every_crash_point(restoring, |_, target, history, context| {
+        check_copy(target, 2, history, context);
     });
 }
 

@@ -21,7 +21,7 @@ fn disk(psow: bool) -> (SimDisk, Arc<dyn BlockStore>) {
     (disk.clone(), Arc::new(disk))
 }
 
-fn own(store: &Arc<dyn BlockStore>) -> Options {
+fn with_own_log(store: &Arc<dyn BlockStore>) -> Options {
     tiny(Log::Own(Arc::clone(store)))
 }
 
@@ -29,7 +29,7 @@ fn own(store: &Arc<dyn BlockStore>) -> Options {
 fn every_crash_point(psow: bool, seed: u64) {
     let total = {
         let (sim, store) = disk(psow);
-        let lsm = open(&store, own(&store), seed).unwrap();
+        let lsm = open(&store, with_own_log(&store), seed).unwrap();
         Workload::new(seed, BATCHES).run(&lsm, 0).1.unwrap();
         sim.counters().mutations
     };
@@ -43,17 +43,18 @@ fn every_crash_point(psow: bool, seed: u64) {
         let mut prng = Prng::new(seed ^ cut);
         let (sim, store) = disk(psow);
         sim.power_off_after(cut);
-        let acknowledged = match open(&store, own(&store), seed) {
+        let acknowledged = match open(&store, with_own_log(&store), seed) {
             Ok(lsm) => workload.run(&lsm, 0).0,
             Err(_) => 0,
         };
         sim.crash(&mut prng);
         if cut % 3 == 0 {
             sim.power_off_after(prng.below(12));
-            drop(open(&store, own(&store), seed + 1));
+            drop(open(&store, with_own_log(&store), seed + 1));
             sim.crash(&mut prng);
         }
-        let lsm = open(&store, own(&store), seed + 2).unwrap_or_else(|e| panic!("{context}: {e}"));
+        let lsm = open(&store, with_own_log(&store), seed + 2)
+            .unwrap_or_else(|e| panic!("{context}: {e}"));
         let recovered = workload.state_of(&lsm).unwrap();
         assert!(
             recovered >= acknowledged && recovered <= acknowledged + 1,
@@ -63,7 +64,8 @@ fn every_crash_point(psow: bool, seed: u64) {
         // The recovered batches are durable, and the store accepts new ones.
         drop(lsm);
         sim.crash(&mut prng);
-        let lsm = open(&store, own(&store), seed + 3).unwrap_or_else(|e| panic!("{context}: {e}"));
+        let lsm = open(&store, with_own_log(&store), seed + 3)
+            .unwrap_or_else(|e| panic!("{context}: {e}"));
         assert_eq!(workload.state_of(&lsm).unwrap(), recovered, "{context}");
         let (done, result) = workload.run(&lsm, recovered);
         result.unwrap();
@@ -73,12 +75,12 @@ fn every_crash_point(psow: bool, seed: u64) {
 }
 
 #[test]
-fn every_crash_point_keeps_what_was_acknowledged() {
+fn acknowledged_writes_survive_every_crash_point() {
     every_crash_point(true, 11);
 }
 
 #[test]
-fn every_crash_point_keeps_what_was_acknowledged_without_power_safe_overwrite() {
+fn acknowledged_writes_survive_every_crash_point_without_power_safe_overwrite() {
     every_crash_point(false, 12);
 }
 
@@ -108,7 +110,7 @@ fn without_a_log_a_crash_leaves_the_flushed_prefix_or_more() {
 }
 
 #[test]
-fn a_replacement_that_a_crash_interrupts_is_there_whole_or_not_at_all() {
+fn replace_ranges_is_atomic_across_crashes() {
     let pairs = |word: &str, step: usize| {
         (0..30_usize)
             .step_by(step)
@@ -126,7 +128,7 @@ fn a_replacement_that_a_crash_interrupts_is_there_whole_or_not_at_all() {
     let mut outcomes = [0, 0];
     for cut in 0..60 {
         let (sim, store) = disk(true);
-        let lsm = open(&store, own(&store), 1).unwrap();
+        let lsm = open(&store, with_own_log(&store), 1).unwrap();
         lsm.put(b"q", b"stays").unwrap();
         for (key, value) in pairs("old", 1) {
             lsm.put(&key, &value).unwrap();
@@ -135,7 +137,7 @@ fn a_replacement_that_a_crash_interrupts_is_there_whole_or_not_at_all() {
         let result = lsm.replace_ranges(&range(), &mut entries(pairs("new", 2)));
         drop(lsm);
         sim.crash(&mut Prng::new(cut));
-        let lsm = open(&store, own(&store), 2).unwrap();
+        let lsm = open(&store, with_own_log(&store), 2).unwrap();
         let is_new = content(&lsm) == pairs("new", 2);
         assert!(
             is_new || content(&lsm) == pairs("old", 1),
@@ -152,11 +154,11 @@ fn a_replacement_that_a_crash_interrupts_is_there_whole_or_not_at_all() {
 }
 
 #[test]
-fn numbers_of_orphans_are_not_used_again_and_orphans_are_deleted() {
+fn orphan_tables_are_deleted_and_their_numbers_not_reused() {
     let (sim, store) = disk(true);
     let options = Options {
         memtables_waiting_max: 100,
-        ..own(&store)
+        ..with_own_log(&store)
     };
     let lsm = open(&store, options, 1).unwrap();
     for number in 0..20_u32 {
@@ -174,7 +176,7 @@ fn numbers_of_orphans_are_not_used_again_and_orphans_are_deleted() {
     drop((job, lsm));
     let orphans = tables();
     assert!(!orphans.is_empty());
-    let lsm = open(&store, own(&store), 2).unwrap();
+    let lsm = open(&store, with_own_log(&store), 2).unwrap();
     lsm.flush().unwrap();
     let new = tables()
         .into_iter()

@@ -37,14 +37,14 @@ fn reopen(store: &Arc<dyn BlockStore>) -> Result<Lsm, Error> {
     open(store, options, 7)
 }
 
-/// Opens a copy of the disk after `harm` and reads everything: what is read must be right.
+/// Opens a copy of the disk after `corrupt` and reads everything: what is read must be right.
 fn read_after(
     sim: &SimDisk,
     workload: &Workload,
-    harm: impl FnOnce(&SimDisk),
+    corrupt: impl FnOnce(&SimDisk),
 ) -> Result<(), Error> {
     let copy = sim.fork();
-    harm(&copy);
+    corrupt(&copy);
     let store: Arc<dyn BlockStore> = Arc::new(copy);
     let lsm = reopen(&store)?;
     let expected = workload.states.last().unwrap();
@@ -112,7 +112,7 @@ fn a_missing_object_is_corruption_and_never_an_empty_store() {
 }
 
 #[test]
-fn a_log_of_which_segments_were_taken_away_by_hand_never_opens_as_if_they_had_not_been_there() {
+fn missing_log_segments_never_cause_silent_data_loss() {
     let disk = CrashDisk::new(512, true, false);
     let options = || Options {
         memtable_bytes: 1 << 20,
@@ -140,7 +140,7 @@ fn a_log_of_which_segments_were_taken_away_by_hand_never_opens_as_if_they_had_no
             lsm = open(&store, options(), 2).unwrap();
         }
         put(&lsm, flushed, 40);
-        let whole = dump(&lsm, &lsm.snapshot()).unwrap();
+        let intact = dump(&lsm, &lsm.snapshot()).unwrap();
         drop(lsm);
         let logs: Vec<_> = (store.list().unwrap().into_iter())
             .filter(|id| id.kind == ObjectKind::Log)
@@ -160,7 +160,7 @@ fn a_log_of_which_segments_were_taken_away_by_hand_never_opens_as_if_they_had_no
                     match open(&store, options, 3) {
                         Ok(lsm) => {
                             let found = dump(&lsm, &lsm.snapshot()).unwrap();
-                            assert_eq!(found, whole, "{context}");
+                            assert_eq!(found, intact, "{context}");
                         }
                         Err(error) => {
                             assert!(matches!(error, Error::Log(_)), "{context}: {error}");

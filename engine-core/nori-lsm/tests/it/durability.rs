@@ -25,7 +25,7 @@ fn disk() -> (SimDisk, Arc<dyn BlockStore>) {
 }
 
 #[test]
-fn the_tail_of_a_burst_is_synced_by_a_job_when_time_is_up() {
+fn sync_job_syncs_log_tail_after_interval() {
     let (sim, store) = disk();
     let clock = Arc::new(VirtualClock::new(WallMs(0)));
     let options = Options {
@@ -61,7 +61,7 @@ fn the_tail_of_a_burst_is_synced_by_a_job_when_time_is_up() {
 }
 
 #[test]
-fn a_job_for_a_sync_that_is_given_up_is_handed_out_again() {
+fn dropped_sync_job_is_rescheduled() {
     let (_, store) = disk();
     let options = Options {
         sync: SyncPolicy::Interval(Duration::ZERO),
@@ -75,7 +75,7 @@ fn a_job_for_a_sync_that_is_given_up_is_handed_out_again() {
 }
 
 #[test]
-fn a_power_cut_leaves_a_prefix_that_holds_all_that_was_called_durable() {
+fn power_cut_leaves_prefix_that_includes_durable_seqno() {
     for (seed, sync) in [
         (21, SyncPolicy::Interval(Duration::ZERO)),
         (22, SyncPolicy::Interval(INTERVAL)),
@@ -127,7 +127,7 @@ fn a_power_cut_leaves_a_prefix_that_holds_all_that_was_called_durable() {
 }
 
 #[test]
-fn the_threads_of_a_store_sync_what_nobody_waits_for() {
+fn background_threads_sync_log_on_interval() {
     let dir = tempfile::tempdir().unwrap();
     let options = Options {
         owner: None,
@@ -148,7 +148,7 @@ fn the_threads_of_a_store_sync_what_nobody_waits_for() {
 }
 
 #[test]
-fn the_threads_of_a_store_set_the_next_segment_of_its_log_aside() {
+fn background_threads_preallocate_next_log_segment() {
     let dir = tempfile::tempdir().unwrap();
     let options = Options {
         owner: None,
@@ -180,7 +180,7 @@ fn the_threads_of_a_store_set_the_next_segment_of_its_log_aside() {
 }
 
 #[test]
-fn batches_that_become_shorter_are_compressed_in_the_log_and_come_back() {
+fn compressed_batches_shrink_log_and_are_replayed() {
     let bytes = |log_compress_min| {
         let (data, log) = (mem(), mem());
         let options = Options {

@@ -86,7 +86,7 @@ fn apply(state: &mut State, op: &Op) {
 
 /// What a run began and acknowledged.
 #[derive(Debug, Default, Clone, Copy)]
-struct Told {
+struct History {
     /// Changes that were acknowledged, and that were begun.
     acknowledged: usize,
     begun: usize,
@@ -147,17 +147,17 @@ impl Script {
         }
     }
 
-    /// Runs the script, and repeats a failed change up to `patience` times.
+    /// Runs the script, and repeats a failed change up to `retries` times.
     fn run(
         &self,
         disk: &CrashDisk,
         seed: u64,
-        told: &mut Told,
-        patience: u32,
+        history: &mut History,
+        retries: u32,
     ) -> Result<(), Error> {
         let store: Arc<dyn BlockStore> = Arc::new(disk.clone());
-        let again = |action: &mut dyn FnMut() -> Result<(), Error>| {
-            let mut left = patience;
+        let retry = |action: &mut dyn FnMut() -> Result<(), Error>| {
+            let mut left = retries;
             loop {
                 match action() {
                     Err(_) if left > 0 => left -= 1,
@@ -166,25 +166,25 @@ impl Script {
             }
         };
         let mut lsm = None;
-        again(&mut || open(&store, self.options(), seed).map(|opened| lsm = Some(opened)))?;
+        retry(&mut || open(&store, self.options(), seed).map(|opened| lsm = Some(opened)))?;
         for (number, step) in (0..).zip(&self.steps) {
             let open_now = lsm.as_ref().unwrap();
             match step {
                 Step::Write(_) | Step::Ingest(_) | Step::Batch(_) | Step::DropSide => {
-                    told.begun += 1;
-                    again(&mut || change(open_now, step))?;
-                    told.acknowledged = told.begun;
+                    history.begun += 1;
+                    retry(&mut || change(open_now, step))?;
+                    history.acknowledged = history.begun;
                 }
                 Step::Rotate => open_now.rotate(),
                 // A failed job loses no data.
                 Step::Work => drop(work(open_now)),
                 Step::Compact => drop(open_now.compact_range(b"", None)),
-                Step::Flush => again(&mut || open_now.flush())?,
-                Step::Close => again(&mut || open_now.close())?,
+                Step::Flush => retry(&mut || open_now.flush())?,
+                Step::Close => retry(&mut || open_now.close())?,
                 Step::Reopen => {
                     lsm = None;
                     let seed = seed + number;
-                    again(&mut || {
+                    retry(&mut || {
                         open(&store, self.options(), seed).map(|opened| lsm = Some(opened))
                     })?;
                 }
@@ -194,9 +194,9 @@ impl Script {
     }
 
     /// The state of `lsm`, which must be one that the caller may expect.
-    fn state_of(&self, lsm: &Lsm, told: Told, context: &str) -> State {
-        let found = everything_of(lsm).unwrap();
-        let expected = &self.states[told.acknowledged..=told.begun];
+    fn state_of(&self, lsm: &Lsm, history: History, context: &str) -> State {
+        let found = dump_all_keyspaces(lsm).unwrap();
+        let expected = &self.states[history.acknowledged..=history.begun];
         assert!(
             expected.contains(&found),
             "{context}: {found:?} where {expected:?} was told"
@@ -213,7 +213,7 @@ impl Script {
 }
 
 /// Both keyspaces in one snapshot.
-fn everything_of(lsm: &Lsm) -> Result<State, Error> {
+fn dump_all_keyspaces(lsm: &Lsm) -> Result<State, Error> {
     let snapshot = lsm.snapshot();
     let mut all: State = dump(lsm, &snapshot)?.into_iter().collect();
     if lsm.keyspaces().iter().any(|name| **name == *"side") {
@@ -243,8 +243,8 @@ fn change(lsm: &Lsm, step: &Step) -> Result<(), Error> {
                     Op::Merge(side, key, operand) => {
                         batch.merge_in(of(side), key.as_bytes(), operand.as_bytes())
                     }
-                    Op::Expiring(side, key, value, ended) => {
-                        let at = WallMs(if ended { 1 } else { 1_000_000 });
+                    Op::Expiring(side, key, value, expired) => {
+                        let at = WallMs(if expired { 1 } else { 1_000_000 });
                         batch.put_expiring_in(of(side), key.as_bytes(), value.as_bytes(), at)
                     }
                 };
@@ -301,20 +301,20 @@ fn options() -> Options {
 /// Cuts the power at every operation of `script`; returns how many outcomes were checked. In one of
 /// `deep_in` outcomes, the power is cut during recovery too.
 fn every_crash_point(script: &Script, unit: u32, psow: bool, recycle: bool, deep_in: u64) -> u64 {
-    let whole = CrashDisk::new(unit, psow, recycle);
-    let mut told = Told::default();
-    let result = script.run(&whole, SEED, &mut told, 0);
-    result.unwrap_or_else(|error| panic!("after change {}: {error}", told.acknowledged));
+    let fault_free = CrashDisk::new(unit, psow, recycle);
+    let mut history = History::default();
+    let result = script.run(&fault_free, SEED, &mut history, 0);
+    result.unwrap_or_else(|error| panic!("after change {}: {error}", history.acknowledged));
     let is_values = |id: &ObjectId| id.kind == ObjectKind::Values;
-    let has_values = whole.list().unwrap().iter().any(is_values);
+    let has_values = fault_free.list().unwrap().iter().any(is_values);
     assert_eq!(has_values, script.separates);
     let mut checked = 0;
-    for op in 0..whole.ops() {
+    for op in 0..fault_free.ops() {
         let disk = CrashDisk::new(unit, psow, recycle);
         disk.arm(op, CrashFault::PowerCut);
-        let mut told = Told::default();
+        let mut history = History::default();
         // A failure in a background job need not fail the run.
-        let _ = script.run(&disk, SEED, &mut told, 0);
+        let _ = script.run(&disk, SEED, &mut history, 0);
         assert!(!disk.armed(), "a run repeats");
         let mut prng = Prng::new(op);
         for fates in fates(disk.undecided(), DRAWS, &mut prng) {
@@ -326,7 +326,7 @@ fn every_crash_point(script: &Script, unit: u32, psow: bool, recycle: bool, deep
             };
             let context =
                 format!("unit {unit} psow {psow} recycle {recycle} cut at {op} {fates:?}");
-            recover(script, &disk, &fates, told, deep, &context);
+            recover(script, &disk, &fates, history, deep, &context);
         }
     }
     checked
@@ -338,7 +338,7 @@ fn recover(
     script: &Script,
     disk: &CrashDisk,
     fates: &[UnitFate],
-    told: Told,
+    history: History,
     deep: usize,
     context: &str,
 ) {
@@ -347,19 +347,19 @@ fn recover(
         open(&store, script.options(), seed)
     };
     let after = disk.crash_as(fates);
-    let calm = after.fork();
-    let lsm = reopen(&calm, 100).unwrap_or_else(|error| panic!("{context}: {error}"));
-    let state = script.state_of(&lsm, told, context);
-    let opened = calm.ops();
+    let uninterrupted = after.fork();
+    let lsm = reopen(&uninterrupted, 100).unwrap_or_else(|error| panic!("{context}: {error}"));
+    let state = script.state_of(&lsm, history, context);
+    let opened = uninterrupted.ops();
     // The recovered state is durable, and the store accepts new writes.
     lsm.put(b"after", b"the crash").unwrap();
     drop(lsm);
-    let lost = vec![UnitFate::Lost; calm.undecided()];
-    let lsm =
-        reopen(&calm.crash_as(&lost), 101).unwrap_or_else(|error| panic!("{context}: {error}"));
+    let lost = vec![UnitFate::Lost; uninterrupted.undecided()];
+    let lsm = reopen(&uninterrupted.crash_as(&lost), 101)
+        .unwrap_or_else(|error| panic!("{context}: {error}"));
     let mut expected = state.clone();
     expected.insert("after".into(), "the crash".into());
-    let found = everything_of(&lsm).unwrap();
+    let found = dump_all_keyspaces(&lsm).unwrap();
     assert_eq!(found, expected, "{context}: and again");
     drop(lsm);
     if deep == 0 {
@@ -376,13 +376,13 @@ fn recover(
             let context = format!("{context}, opening cut at {again} {fates:?}");
             let lsm = reopen(&second.crash_as(fates), 102);
             let lsm = lsm.unwrap_or_else(|error| panic!("{context}: {error}"));
-            let found = everything_of(&lsm).unwrap();
+            let found = dump_all_keyspaces(&lsm).unwrap();
             assert_eq!(found, state, "{context}");
         }
     }
 }
 
-fn everywhere(script: &Script) {
+fn check_all_geometries(script: &Script) {
     let mut checked = 0;
     for (unit, psow, recycle) in [(512, true, true), (256, false, false), (64, true, false)] {
         checked += every_crash_point(script, unit, psow, recycle, 24);
@@ -392,7 +392,7 @@ fn everywhere(script: &Script) {
 
 #[test]
 #[ignore = "takes minutes; `cargo xtask nightly` runs it"]
-fn an_opening_after_any_crash_that_is_cut_anywhere_itself_gives_the_same_the_next_time() {
+fn crash_during_recovery_does_not_change_recovered_state() {
     let script = Script::new(vec![
         put(&[("a", "1")]),
         put(&[("b", "1")]),
@@ -406,37 +406,37 @@ fn an_opening_after_any_crash_that_is_cut_anywhere_itself_gives_the_same_the_nex
 
 #[test]
 fn a_short_run_survives_every_crash_point() {
-    everywhere(&short());
+    check_all_geometries(&short());
 }
 
 #[test]
 #[ignore = "takes minutes; `cargo xtask nightly` runs it"]
-fn a_run_with_compactions_and_manifests_survives_every_crash_point() {
-    everywhere(&long());
+fn compactions_and_manifest_rollovers_survive_every_crash_point() {
+    check_all_geometries(&long());
 }
 
 #[test]
 #[ignore = "takes minutes; `cargo xtask nightly` runs it"]
-fn deleted_ranges_operands_values_that_end_and_keyspaces_survive_every_crash_point() {
-    everywhere(&everything());
+fn range_deletes_merges_expiry_and_keyspaces_survive_every_crash_point() {
+    check_all_geometries(&everything());
 }
 
 #[test]
-fn an_ingestion_survives_every_crash_point_whole_or_not_at_all() {
-    everywhere(&ingesting());
-}
-
-#[test]
-#[ignore = "takes minutes; `cargo xtask nightly` runs it"]
-fn a_run_with_values_in_value_files_survives_every_crash_point() {
-    everywhere(&long().separated());
+fn ingestion_is_atomic_at_every_crash_point() {
+    check_all_geometries(&ingesting());
 }
 
 #[test]
 #[ignore = "takes minutes; `cargo xtask nightly` runs it"]
-fn all_that_can_be_done_with_values_in_value_files_survives_every_crash_point() {
-    everywhere(&everything().separated());
-    everywhere(&ingesting().separated());
+fn compactions_with_value_separation_survive_every_crash_point() {
+    check_all_geometries(&long().separated());
+}
+
+#[test]
+#[ignore = "takes minutes; `cargo xtask nightly` runs it"]
+fn all_operations_with_value_separation_survive_every_crash_point() {
+    check_all_geometries(&everything().separated());
+    check_all_geometries(&ingesting().separated());
 }
 
 /// The scripts that are run with faults, and whether the disk recycles objects.
@@ -454,65 +454,69 @@ fn runs() -> [(Script, bool); 8] {
 }
 
 #[test]
-fn no_space_at_any_operation_loses_nothing_and_the_store_goes_on() {
+fn no_space_at_any_operation_is_recoverable_without_data_loss() {
     for (script, recycle) in runs() {
-        let whole = CrashDisk::new(512, true, recycle);
-        script.run(&whole, SEED, &mut Told::default(), 0).unwrap();
-        let mut met = 0;
-        for op in 0..whole.ops() {
+        let fault_free = CrashDisk::new(512, true, recycle);
+        script
+            .run(&fault_free, SEED, &mut History::default(), 0)
+            .unwrap();
+        let mut injected = 0;
+        for op in 0..fault_free.ops() {
             let context = format!("recycle {recycle}, no space at {op}");
             let disk = CrashDisk::new(512, true, recycle);
             disk.arm(op, CrashFault::NoSpace);
-            let mut told = Told::default();
-            let result = script.run(&disk, SEED, &mut told, 3);
+            let mut history = History::default();
+            let result = script.run(&disk, SEED, &mut history, 3);
             result.unwrap_or_else(|error| panic!("{context}: {error}"));
-            met += u32::from(!disk.armed());
-            let told = Told {
+            injected += u32::from(!disk.armed());
+            let history = History {
                 acknowledged: script.states.len() - 1,
                 begun: script.states.len() - 1,
             };
             let lost = vec![UnitFate::Lost; disk.undecided()];
-            recover(&script, &disk, &lost, told, 0, &context);
+            recover(&script, &disk, &lost, history, 0, &context);
         }
-        assert!(met > 5, "{met}");
+        assert!(injected > 5, "{injected}");
     }
 }
 
 #[test]
-fn a_failed_sync_at_any_operation_loses_nothing_acknowledged_and_what_opening_shows_is_durable() {
+fn failed_sync_keeps_acknowledged_writes_and_reopened_state_is_durable() {
     for (script, recycle) in runs() {
-        let whole = CrashDisk::new(512, true, recycle);
-        script.run(&whole, SEED, &mut Told::default(), 0).unwrap();
-        let mut met = 0;
-        for op in 0..whole.ops() {
+        let fault_free = CrashDisk::new(512, true, recycle);
+        script
+            .run(&fault_free, SEED, &mut History::default(), 0)
+            .unwrap();
+        let mut injected = 0;
+        for op in 0..fault_free.ops() {
             let context = format!("recycle {recycle}, failed sync at {op}");
             let disk = CrashDisk::new(512, true, recycle);
             disk.arm(op, CrashFault::SyncFailed);
-            let mut told = Told::default();
-            let _ = script.run(&disk, SEED, &mut told, 0);
+            let mut history = History::default();
+            let _ = script.run(&disk, SEED, &mut history, 0);
             if disk.armed() {
                 continue;
             }
-            met += 1;
+            injected += 1;
             for lost in [UnitFate::Lost, UnitFate::Kept] {
                 let fates = vec![lost; disk.undecided()];
-                recover(&script, &disk, &fates, told, 0, &context);
+                recover(&script, &disk, &fates, history, 0, &context);
             }
             // Only the process restarts: the caches still show data that the disk lost.
             let cached = disk.restart();
             let store: Arc<dyn BlockStore> = Arc::new(cached.clone());
             let lsm = open(&store, script.options(), 100);
             let lsm = lsm.unwrap_or_else(|error| panic!("{context}: {error}"));
-            let state = script.state_of(&lsm, told, &context);
+            let state = script.state_of(&lsm, history, &context);
             drop(lsm);
             let lost = vec![UnitFate::Lost; cached.undecided()];
             let store: Arc<dyn BlockStore> = Arc::new(cached.crash_as(&lost));
             let lsm = open(&store, script.options(), 101);
             let lsm = lsm.unwrap_or_else(|error| panic!("{context}, then a crash: {error}"));
-            let found = everything_of(&lsm).unwrap();
+            let found = dump_all_keyspaces(&lsm).unwrap();
             assert_eq!(found, state, "{context}, then a crash");
         }
-        assert!(met > 5, "{met}");
+        assert!(injected > 5, "{injected}");
     }
 }
 

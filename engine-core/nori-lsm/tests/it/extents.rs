@@ -23,7 +23,7 @@ fn store(device: &Arc<dyn BlockDevice>) -> Arc<dyn BlockStore> {
     Arc::new(ExtentStore::open_or_format(Arc::clone(device)).unwrap())
 }
 
-fn runs_and_is_there_after_opening_anew(device: &Arc<dyn BlockDevice>) {
+fn check_workload_survives_reopen(device: &Arc<dyn BlockDevice>) {
     for seed in 0..4 {
         let mut workload = Workload::new(seed, 60);
         {
@@ -49,18 +49,18 @@ fn runs_and_is_there_after_opening_anew(device: &Arc<dyn BlockDevice>) {
 
 #[test]
 fn the_store_runs_on_a_device_in_memory() {
-    runs_and_is_there_after_opening_anew(&(Arc::new(MemDevice::new(2_048)) as _));
+    check_workload_survives_reopen(&(Arc::new(MemDevice::new(2_048)) as _));
 }
 
 #[test]
 fn the_store_runs_on_a_device_in_a_file() {
     let root = tempfile::tempdir().unwrap();
     let device = FileDevice::create(root.path().join("device"), 1_024).unwrap();
-    runs_and_is_there_after_opening_anew(&(Arc::new(device) as _));
+    check_workload_survives_reopen(&(Arc::new(device) as _));
 }
 
 #[test]
-fn a_store_on_a_device_has_threads_that_flush() {
+fn store_on_a_device_flushes_in_background() {
     let device: Arc<dyn BlockDevice> = Arc::new(MemDevice::new(2_048));
     let lsm = Lsm::open_on(store(&device), options()).unwrap();
     let written = lsm.put(b"k", b"v").unwrap();
@@ -83,10 +83,10 @@ fn the_store_survives_every_crash_point_of_its_device() {
         let store = store(&(Arc::new(device.clone()) as _));
         open(&store, options(), 1).map_or(0, |lsm| workload.run(&lsm, 0).0)
     };
-    let whole = CrashDevice::new(512, 1_024, true);
-    run(&whole, &mut Workload::new(9, 16));
+    let fault_free = CrashDevice::new(512, 1_024, true);
+    run(&fault_free, &mut Workload::new(9, 16));
     // The first ten operations format the device.
-    for op in 10..whole.ops() {
+    for op in 10..fault_free.ops() {
         let device = CrashDevice::new(512, 1_024, true);
         device.arm(op, CrashFault::PowerCut);
         let mut workload = Workload::new(9, 16);

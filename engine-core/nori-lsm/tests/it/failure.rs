@@ -15,7 +15,7 @@ fn reopen(store: &Arc<dyn BlockStore>, seed: u64) -> Result<Lsm, Error> {
 }
 
 #[test]
-fn a_full_disk_at_any_moment_loses_nothing_and_work_goes_on_once_there_is_room() {
+fn full_disk_loses_nothing_and_writes_resume_once_space_is_free() {
     for op in [IoOp::Append, IoOp::Create] {
         for skip in 0..90 {
             let context = format!("{op} {skip}");
@@ -110,7 +110,7 @@ fn an_interrupted_append_at_any_moment_changes_nothing() {
 }
 
 #[test]
-fn a_flush_without_room_keeps_its_memtable_and_is_handed_out_again_after_a_pause() {
+fn flush_on_full_disk_keeps_memtable_and_retries_after_backoff() {
     let (sim, store) = disk();
     let clock = Arc::new(norikv_testkit::VirtualClock::new(norikv_types::WallMs(0)));
     let options = tiny(Log::External);
@@ -143,7 +143,7 @@ fn a_flush_without_room_keeps_its_memtable_and_is_handed_out_again_after_a_pause
 /// Found by the storage world, seed 42: tables of failed compactions were deleted only when there
 /// was nothing left to compact, which never happened.
 #[test]
-fn what_a_failing_compaction_leaves_behind_does_not_fill_the_disk() {
+fn outputs_of_failed_compactions_do_not_accumulate() {
     let (sim, store) = disk();
     let clock = Arc::new(norikv_testkit::VirtualClock::new(norikv_types::WallMs(0)));
     let options = nori_lsm::Options {
@@ -190,7 +190,7 @@ fn what_a_failing_compaction_leaves_behind_does_not_fill_the_disk() {
 /// Found by the storage world, seed 477: each opening added segments, and only flushes released
 /// any.
 #[test]
-fn a_store_that_is_opened_and_closed_again_and_again_keeps_a_short_log() {
+fn repeated_reopens_do_not_accumulate_log_segments() {
     let (_, store) = disk();
     for seed in 0..30 {
         let lsm = reopen(&store, seed).unwrap();
@@ -209,7 +209,7 @@ fn a_store_that_is_opened_and_closed_again_and_again_keeps_a_short_log() {
 /// Found by the exhaustive runs: after a failed barrier, an old manifest remained that named a
 /// manifest which the next rollover deleted. The store no longer opened.
 #[test]
-fn manifests_that_could_not_be_deleted_still_lead_to_the_one_that_counts() {
+fn store_reopens_after_failed_manifest_deletion() {
     for (op, error) in [
         (IoOp::Barrier, IoErrorKind::SyncFailed),
         (IoOp::Delete, IoErrorKind::Other),

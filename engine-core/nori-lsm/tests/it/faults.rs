@@ -77,7 +77,7 @@ fn an_acknowledged_key_is_found_at_every_moment_of_its_flush_and_compaction() {
 }
 
 #[test]
-fn after_compactions_the_newer_of_two_versions_wins_and_snapshots_keep_theirs() {
+fn compaction_keeps_newest_version_and_snapshots_keep_theirs() {
     let lsm = open(&mem(), &clock(), &tiny(Log::External));
     lsm.put(b"key", b"old").unwrap();
     let old = lsm.snapshot();
@@ -98,7 +98,7 @@ fn after_compactions_the_newer_of_two_versions_wins_and_snapshots_keep_theirs() 
 }
 
 #[test]
-fn scans_never_give_deleted_keys_wherever_the_deletion_lies() {
+fn scans_skip_deleted_keys_before_and_after_flush() {
     let lsm = open(&mem(), &clock(), &tiny(Log::External));
     for key in ["a", "b", "c", "d", "e", "f"] {
         lsm.put(key.as_bytes(), b"value").unwrap();
@@ -113,7 +113,7 @@ fn scans_never_give_deleted_keys_wherever_the_deletion_lies() {
 }
 
 #[test]
-fn what_one_end_of_an_iterator_has_given_the_other_does_not_give_again() {
+fn exhausted_iterator_returns_nothing_from_other_end() {
     let lsm = open(&mem(), &clock(), &tiny(Log::External));
     for key in ["a", "b", "c"] {
         lsm.put(key.as_bytes(), b"value").unwrap();
@@ -128,7 +128,7 @@ fn what_one_end_of_an_iterator_has_given_the_other_does_not_give_again() {
 }
 
 #[test]
-fn a_deleted_range_does_not_delete_what_is_written_after_it_and_is_seen_as_of_its_place() {
+fn range_delete_covers_only_earlier_writes_in_batch() {
     let lsm = open(&mem(), &clock(), &tiny(Log::External));
     let mut batch = WriteBatch::new();
     batch
@@ -164,7 +164,7 @@ fn an_iterator_jumps_over_a_large_deleted_range_without_reading_its_keys() {
         };
         (0..5).map(once).min().unwrap()
     };
-    let (whole, count) = read();
+    let (full_scan, count) = read();
     assert_eq!(count, 20_000);
     lsm.delete_range(&1_u32.to_be_bytes(), &19_999_u32.to_be_bytes())
         .unwrap();
@@ -172,13 +172,13 @@ fn an_iterator_jumps_over_a_large_deleted_range_without_reading_its_keys() {
     let (jumped, count) = read();
     assert_eq!(count, 2);
     assert!(
-        jumped < whole / 4,
-        "{jumped} ns against {whole} for all keys"
+        jumped < full_scan / 4,
+        "{jumped} ns against {full_scan} for all keys"
     );
 }
 
 #[test]
-fn a_value_that_ends_survives_log_flush_compaction_and_restart_and_uncovers_nothing() {
+fn expiry_survives_flush_and_restart_and_hides_older_value() {
     let (data, log, clock) = (mem(), mem(), clock());
     let options = tiny(Log::Own(log));
     let mut lsm = open(&data, &clock, &options);
@@ -215,12 +215,12 @@ fn a_value_that_ends_survives_log_flush_compaction_and_restart_and_uncovers_noth
 }
 
 #[test]
-fn a_keyspace_where_values_end_ends_them_and_the_time_may_be_the_hosts() {
-    let ending = KeyspaceOptions {
+fn keyspace_ttl_follows_time_supplied_by_host() {
+    let with_ttl = KeyspaceOptions {
         ttl: Some(Duration::from_millis(100)),
         ..KeyspaceOptions::default()
     };
-    let mut options = with_default(tiny(Log::External), ending);
+    let mut options = with_default(tiny(Log::External), with_ttl);
     options.expiry = Expiry::Stamp;
     let clock = clock();
     let lsm = open(&mem(), &clock, &options);
@@ -237,7 +237,7 @@ fn a_keyspace_where_values_end_ends_them_and_the_time_may_be_the_hosts() {
 }
 
 #[test]
-fn what_has_ended_stays_so_when_the_wall_clock_goes_back() {
+fn expired_value_stays_expired_when_clock_goes_back() {
     let (data, clock) = (mem(), clock());
     let lsm = open(&data, &clock, &tiny(Log::External));
     lsm.put_expiring(b"key", b"short", WallMs(1_500)).unwrap();
@@ -260,7 +260,7 @@ fn what_has_ended_stays_so_when_the_wall_clock_goes_back() {
 }
 
 #[test]
-fn versions_stay_what_they_were_over_flush_compaction_and_restart() {
+fn versions_are_stable_across_flush_compaction_and_restart() {
     let (data, log, clock) = (mem(), mem(), clock());
     let options = with_default(tiny(Log::Own(log)), merging());
     let mut lsm = open(&data, &clock, &options);
@@ -291,7 +291,7 @@ fn versions_stay_what_they_were_over_flush_compaction_and_restart() {
 }
 
 #[test]
-fn of_many_threads_that_expect_one_version_one_succeeds() {
+fn exactly_one_concurrent_compare_and_set_succeeds() {
     for log in [Log::External, Log::Own(mem())] {
         let lsm = open(&mem(), &clock(), &small(log));
         let mut version = None;
@@ -318,7 +318,7 @@ fn of_many_threads_that_expect_one_version_one_succeeds() {
 }
 
 #[test]
-fn transactions_of_many_threads_lose_no_increment_while_tables_come_and_go() {
+fn concurrent_transactions_lose_no_increment_during_compactions() {
     let lsm = open(&mem(), &clock(), &tiny(Log::Own(mem())));
     let count = |bytes: Option<Bytes>| {
         bytes.map_or(0, |bytes| u32::from_be_bytes(bytes[..].try_into().unwrap()))
@@ -348,7 +348,7 @@ fn transactions_of_many_threads_lose_no_increment_while_tables_come_and_go() {
 }
 
 #[test]
-fn two_transactions_that_read_what_the_other_writes_do_not_both_commit() {
+fn write_skew_is_a_conflict() {
     let lsm = open(&mem(), &clock(), &tiny(Log::External));
     let (mut left, mut right) = (lsm.transaction(), lsm.transaction());
     assert_eq!(
@@ -382,7 +382,7 @@ impl MergeOperator for Numbers {
 }
 
 #[test]
-fn operands_that_cannot_be_merged_are_a_typed_error_that_a_put_cures() {
+fn merge_failure_is_a_typed_error_until_next_put() {
     let numbers = KeyspaceOptions {
         merge_operator: Some(Arc::new(Numbers)),
         ..KeyspaceOptions::default()
@@ -428,7 +428,7 @@ impl CompactionFilter for NoDebug {
 }
 
 #[test]
-fn what_a_filter_removes_brings_no_older_value_back() {
+fn filter_removal_does_not_resurrect_older_value() {
     let filtered = KeyspaceOptions {
         compaction_filter: Some(Arc::new(NoDebug)),
         ..KeyspaceOptions::default()
@@ -453,7 +453,7 @@ fn what_a_filter_removes_brings_no_older_value_back() {
 }
 
 #[test]
-fn a_dropped_keyspace_stays_gone_over_restarts_and_its_number_is_not_given_again() {
+fn dropped_keyspace_stays_dropped_across_restarts_and_keeps_its_id_reserved() {
     let (data, log, clock) = (mem(), mem(), clock());
     let options = tiny(Log::Own(log));
     let mut lsm = open(&data, &clock, &options);
@@ -491,7 +491,7 @@ fn a_dropped_keyspace_stays_gone_over_restarts_and_its_number_is_not_given_again
 }
 
 #[test]
-fn keyspaces_that_are_made_and_dropped_at_once_stay_closed_once_they_are_dropped() {
+fn concurrently_dropped_keyspaces_refuse_writes() {
     let lsm = open(&mem(), &clock(), &small(Log::External));
     thread::scope(|scope| {
         for thread in 0..4 {

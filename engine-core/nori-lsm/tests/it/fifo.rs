@@ -95,7 +95,7 @@ impl Model {
 }
 
 #[test]
-fn what_is_dropped_reads_as_not_found_and_tables_stay_within_their_bytes() {
+fn dropped_keys_read_as_not_found_and_size_limit_holds() {
     for seed in 0..4 {
         let lsm = open(&mem(), options(fifo(12 << 10)), seed).unwrap();
         let (mut model, mut prng) = (Model::default(), Prng::new(seed));
@@ -117,7 +117,7 @@ fn what_is_dropped_reads_as_not_found_and_tables_stay_within_their_bytes() {
 }
 
 #[test]
-fn keys_that_ascend_are_dropped_in_their_order_and_never_rewritten() {
+fn ascending_keys_are_dropped_in_order_and_never_rewritten() {
     let lsm = open(&mem(), options(fifo(16 << 10)), 1).unwrap();
     let mut first = 0;
     for key in 0..4_000_u64 {
@@ -140,8 +140,8 @@ fn keys_that_ascend_are_dropped_in_their_order_and_never_rewritten() {
 }
 
 #[test]
-fn a_byte_is_rewritten_a_few_times_however_much_is_written() {
-    for (runs, most) in [(4, 9), (8, 5), (16, 3)] {
+fn write_amplification_is_bounded() {
+    for (runs, limit) in [(4, 9), (8, 5), (16, 3)] {
         let options = Options {
             fresh_runs_min: runs,
             fresh_runs_max: 2 * runs,
@@ -156,26 +156,26 @@ fn a_byte_is_rewritten_a_few_times_however_much_is_written() {
         let stats = lsm.stats();
         assert!(stats.compaction_bytes > 0, "{stats:?}");
         assert!(
-            stats.compaction_bytes <= most * stats.flush_bytes,
+            stats.compaction_bytes <= limit * stats.flush_bytes,
             "{runs} runs: {stats:?}"
         );
     }
 }
 
 #[test]
-fn writers_without_background_work_go_on_for_ever() {
+fn size_stays_bounded_without_background_work() {
     for fresh in [2, 4] {
         let options = Options {
             fresh_runs_min: fresh,
             fresh_runs_max: fresh + 1,
             ..options(fifo(8 << 10))
         };
-        let most = (8 << 10) + (u64::from(fresh) + 4) * (4 << 10);
+        let limit = (8 << 10) + (u64::from(fresh) + 4) * (4 << 10);
         let lsm = open(&mem(), options, 1).unwrap();
         let (mut model, mut prng) = (Model::default(), Prng::new(9));
         for _ in 0..3_000 {
             model.write(&lsm, &mut prng, 500).unwrap();
-            assert!(bytes(&lsm) <= most, "{:?}", lsm.stats());
+            assert!(bytes(&lsm) <= limit, "{:?}", lsm.stats());
         }
         model.check(&lsm, 20);
         lsm.compact_range(b"", None).unwrap();
@@ -187,7 +187,7 @@ fn writers_without_background_work_go_on_for_ever() {
 }
 
 #[test]
-fn styles_may_change_to_and_from_first_in_first_out() {
+fn compaction_style_can_change_to_and_from_fifo() {
     let (data, mut model, mut prng) = (mem(), Model::default(), Prng::new(3));
     let styles = [
         Compaction::Tiered { last: true },
@@ -219,7 +219,7 @@ fn styles_may_change_to_and_from_first_in_first_out() {
 }
 
 #[test]
-fn tables_go_when_all_in_them_is_old_however_often_the_store_is_opened() {
+fn table_ttl_holds_across_reopens() {
     let data = mem();
     let clock = Arc::new(VirtualClock::new(WallMs(1_000_000)));
     let open = |style, seed| {
@@ -242,12 +242,12 @@ fn tables_go_when_all_in_them_is_old_however_often_the_store_is_opened() {
             .unwrap();
         lsm.flush().unwrap();
         work(&lsm).unwrap();
-        let is_there = |key: &[u8]| lsm.get(key).unwrap().is_some();
-        assert_eq!(is_there(b"unknown"), number < 6, "{number}");
-        assert!(is_there(b"written again and again"));
+        let exists = |key: &[u8]| lsm.get(key).unwrap().is_some();
+        assert_eq!(exists(b"unknown"), number < 6, "{number}");
+        assert!(exists(b"written again and again"));
         // Nothing is dropped early: a merged table stays as long as its newest entry.
         for key in 0..=number {
-            assert!(number - key >= 6 || is_there(&key.to_be_bytes()), "{key}");
+            assert!(number - key >= 6 || exists(&key.to_be_bytes()), "{key}");
         }
         drop(lsm);
         clock.jump_wall(10_000);
@@ -266,7 +266,7 @@ fn tables_go_when_all_in_them_is_old_however_often_the_store_is_opened() {
 }
 
 #[test]
-fn a_crash_brings_nothing_back_that_is_older_than_what_was_acknowledged() {
+fn crash_does_not_resurrect_older_values() {
     let options = |store: &Arc<dyn BlockStore>| Options {
         compaction: Compaction::Fifo {
             bytes_max: 2 << 10,
@@ -341,7 +341,7 @@ fn a_crash_brings_nothing_back_that_is_older_than_what_was_acknowledged() {
 }
 
 #[test]
-fn tables_are_as_old_in_a_checkpoint() {
+fn checkpoint_preserves_table_age() {
     let clock = Arc::new(VirtualClock::new(WallMs(1_000_000)));
     let style = Compaction::Fifo {
         bytes_max: u64::MAX,

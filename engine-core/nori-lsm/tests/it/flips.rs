@@ -60,7 +60,7 @@ fn built(psow: bool, closed: bool, separates: bool) -> (CrashDisk, Vec<State>) {
 }
 
 /// The object and the first damaged byte that an error names.
-fn place(error: &Error) -> Option<(ObjectId, u64)> {
+fn error_location(error: &Error) -> Option<(ObjectId, u64)> {
     match error {
         Error::Corrupt { object, offset, .. }
         | Error::Table(nori_sstable::Error::Corrupt { object, offset, .. }) => {
@@ -105,7 +105,7 @@ fn flip_all(separates: bool, kinds: &[ObjectKind]) {
         };
         let last = &allowed[allowed.len() - 1..];
         read(&disk.restart(), separates, last, "whole").unwrap();
-        let mut noticed = BTreeMap::new();
+        let mut detected = BTreeMap::new();
         for id in disk.list().unwrap() {
             let len = disk.open(id).unwrap().len().unwrap();
             for byte in 0..len {
@@ -115,7 +115,7 @@ fn flip_all(separates: bool, kinds: &[ObjectKind]) {
                 let store: Arc<dyn BlockStore> = Arc::new(copy.restart());
                 let found = verify_store(&*store, Some(&*store), &mut |_| {}).unwrap();
                 for finding in &found.findings {
-                    let Some((object, _)) = place(&finding.error) else {
+                    let Some((object, _)) = error_location(&finding.error) else {
                         panic!("{context}: {:?}", finding.error);
                     };
                     assert_eq!(object, id, "{context}: {:?}", finding.error);
@@ -123,8 +123,8 @@ fn flip_all(separates: bool, kinds: &[ObjectKind]) {
                 let Err(error) = read(&copy, separates, allowed, &context) else {
                     continue;
                 };
-                *noticed.entry(id.kind).or_insert(0) += 1;
-                let Some((object, start)) = place(&error) else {
+                *detected.entry(id.kind).or_insert(0) += 1;
+                let Some((object, start)) = error_location(&error) else {
                     panic!("{context}: {error:?}");
                 };
                 assert_eq!(object, id, "{context}: {error:?}");
@@ -136,7 +136,7 @@ fn flip_all(separates: bool, kinds: &[ObjectKind]) {
             }
         }
         for kind in kinds {
-            assert!(noticed[kind] > 100, "{noticed:?}");
+            assert!(detected[kind] > 100, "{detected:?}");
         }
     }
 }

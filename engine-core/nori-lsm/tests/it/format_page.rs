@@ -65,7 +65,7 @@ fn written() -> MemStore {
 }
 
 #[test]
-fn the_worked_example_is_what_is_written() {
+fn encoding_matches_documented_example() {
     let bytes = bytes_of(&written(), ObjectId::manifest(1));
     let hex = bytes.iter().enumerate().map(|(at, byte)| {
         let end = if at % 16 == 15 { "\n" } else { " " };
@@ -75,7 +75,7 @@ fn the_worked_example_is_what_is_written() {
 }
 
 #[test]
-fn the_worked_example_is_read() {
+fn documented_example_is_readable() {
     let store = MemStore::new();
     for (id, bytes) in [
         (ObjectId::manifest(1), example()),

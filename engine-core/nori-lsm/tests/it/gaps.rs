@@ -108,7 +108,7 @@ fn all_deleted() -> Lsm {
 }
 
 #[test]
-fn an_ingestion_fills_a_gap_that_was_found_after_it_began() {
+fn ingested_key_is_visible_in_gap_recorded_during_ingestion() {
     let lsm = all_deleted();
     let mut ingestion = lsm.ingest().unwrap();
     ingestion.put(&key(70), b"new").unwrap();
@@ -119,7 +119,7 @@ fn an_ingestion_fills_a_gap_that_was_found_after_it_began() {
 }
 
 #[test]
-fn a_transaction_reads_its_own_writes_in_a_gap_and_leaves_no_gap_of_its_own() {
+fn transaction_sees_own_writes_in_gap_and_records_no_gap() {
     let lsm = all_deleted();
     assert_eq!(dump(&lsm, &lsm.snapshot()).unwrap(), []);
     lsm.put(&key(90), b"stays").unwrap();

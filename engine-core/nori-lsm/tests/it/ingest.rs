@@ -12,7 +12,7 @@ use norikv_types::Prng;
 
 use crate::support::{disk, dump, mem, open, small, tiny, work};
 
-fn own(store: &Arc<dyn BlockStore>) -> Options {
+fn with_own_log(store: &Arc<dyn BlockStore>) -> Options {
     tiny(Log::Own(Arc::clone(store)))
 }
 
@@ -26,9 +26,9 @@ fn tables(store: &Arc<dyn BlockStore>) -> usize {
 }
 
 #[test]
-fn what_is_ingested_covers_what_was_there_and_is_covered_by_what_comes_later() {
+fn ingestion_shadows_earlier_writes_but_not_later_ones() {
     let store = mem();
-    let lsm = open(&store, own(&store), 1).unwrap();
+    let lsm = open(&store, with_own_log(&store), 1).unwrap();
     let mut model = BTreeMap::new();
     let mut prng = Prng::new(7);
     for round in 0..12_u32 {
@@ -76,7 +76,7 @@ fn what_is_ingested_covers_what_was_there_and_is_covered_by_what_comes_later() {
         }
     }
     drop(lsm);
-    let lsm = open(&store, own(&store), 2);
+    let lsm = open(&store, with_own_log(&store), 2);
     assert!(lsm.is_ok(), "the same owner opens it again");
     let expected: Vec<_> = model.into_iter().collect();
     let lsm = lsm.unwrap();
@@ -84,11 +84,11 @@ fn what_is_ingested_covers_what_was_there_and_is_covered_by_what_comes_later() {
 }
 
 #[test]
-fn what_is_written_while_it_goes_on_counts_as_written_before_or_after_all_of_it() {
+fn concurrent_write_is_ordered_before_or_after_entire_ingestion() {
     // The number of writes, and whether they are flushed before the ingestion ends.
     for (writes, flush) in [(1, false), (1, true), (40, false), (40, true)] {
         let store = mem();
-        let lsm = open(&store, own(&store), 1).unwrap();
+        let lsm = open(&store, with_own_log(&store), 1).unwrap();
         lsm.put(&key(5), b"before").unwrap();
         let mut ingestion = lsm.ingest().unwrap();
         for number in 0..10 {
@@ -119,16 +119,16 @@ fn what_is_written_while_it_goes_on_counts_as_written_before_or_after_all_of_it(
 }
 
 #[test]
-fn with_others_writing_all_the_time_each_key_has_one_of_the_two_values_and_keeps_the_later() {
+fn concurrent_writers_read_their_own_or_ingested_values() {
     let store = mem();
-    let lsm = open(&store, own(&store), 1).unwrap();
-    let ended = AtomicBool::new(false);
+    let lsm = open(&store, with_own_log(&store), 1).unwrap();
+    let stop = AtomicBool::new(false);
     std::thread::scope(|scope| {
         for writer in 0..2_u32 {
-            let (lsm, ended) = (lsm.clone(), &ended);
+            let (lsm, stop) = (lsm.clone(), &stop);
             scope.spawn(move || {
                 let mut round = 0_u32;
-                while !ended.load(Ordering::Relaxed) {
+                while !stop.load(Ordering::Relaxed) {
                     // Each writer reads its own last write, or a value that was ingested since.
                     let key = key(writer + 2 * (round % 40));
                     let value = format!("{round:08}");
@@ -155,7 +155,7 @@ fn with_others_writing_all_the_time_each_key_has_one_of_the_two_values_and_keeps
                 Err(error) => assert_eq!(error, Error::Overtaken),
             }
         }
-        ended.store(true, Ordering::Relaxed);
+        stop.store(true, Ordering::Relaxed);
         assert!(done > 0);
     });
     lsm.settle().unwrap();
@@ -163,9 +163,9 @@ fn with_others_writing_all_the_time_each_key_has_one_of_the_two_values_and_keeps
 }
 
 #[test]
-fn entries_that_do_not_ascend_are_refused_one_by_one() {
+fn out_of_order_entry_is_refused_and_ingestion_continues() {
     let store = mem();
-    let lsm = open(&store, own(&store), 1).unwrap();
+    let lsm = open(&store, with_own_log(&store), 1).unwrap();
     let mut ingestion = lsm.ingest().unwrap();
     ingestion.put(b"b", b"1").unwrap();
     assert_eq!(ingestion.put(b"a", b"2"), Err(Error::BadEntry { index: 1 }));
@@ -186,7 +186,7 @@ fn entries_that_do_not_ascend_are_refused_one_by_one() {
 #[test]
 fn an_ingestion_that_is_dropped_or_empty_leaves_nothing() {
     let store = mem();
-    let lsm = open(&store, own(&store), 1).unwrap();
+    let lsm = open(&store, with_own_log(&store), 1).unwrap();
     let mut ingestion = lsm.ingest().unwrap();
     for number in 0..200 {
         ingestion.put(&key(number), &[7; 40]).unwrap();
@@ -198,18 +198,18 @@ fn an_ingestion_that_is_dropped_or_empty_leaves_nothing() {
     assert_eq!(tables(&store), 0);
 }
 
-/// Ingests 60 entries into a store of 60 keys, with the faults of `happen`; half of the keys are
+/// Ingests 60 entries into a store of 60 keys, after `inject_faults`; half of the keys are
 /// the same. Returns whether it succeeded, and whether the entries are there after a crash.
-fn ingest_and_crash(context: &str, happen: impl Fn(&SimDisk)) -> [bool; 2] {
+fn ingest_and_crash(context: &str, inject_faults: impl Fn(&SimDisk)) -> [bool; 2] {
     let (sim, store) = disk();
-    let lsm = open(&store, own(&store), 1).unwrap();
+    let lsm = open(&store, with_own_log(&store), 1).unwrap();
     let mut old = BTreeMap::new();
     for number in 0..60 {
         lsm.put(&key(number), b"old").unwrap();
         old.insert(Bytes::from(key(number)), Bytes::from("old"));
     }
     let mut new = old.clone();
-    happen(&sim);
+    inject_faults(&sim);
     let ingest = |lsm: &Lsm| {
         let mut ingestion = lsm.ingest()?;
         for number in (0..120).step_by(2) {
@@ -224,7 +224,8 @@ fn ingest_and_crash(context: &str, happen: impl Fn(&SimDisk)) -> [bool; 2] {
     drop(lsm);
     sim.clear_failures();
     sim.crash(&mut Prng::new(1));
-    let lsm = open(&store, own(&store), 2).unwrap_or_else(|error| panic!("{context}: {error}"));
+    let lsm =
+        open(&store, with_own_log(&store), 2).unwrap_or_else(|error| panic!("{context}: {error}"));
     let found: BTreeMap<_, _> = dump(&lsm, &lsm.snapshot()).unwrap().into_iter().collect();
     assert!(
         found == new || (found == old && !done),
@@ -245,17 +246,18 @@ fn ingest_and_crash(context: &str, happen: impl Fn(&SimDisk)) -> [bool; 2] {
 }
 
 #[test]
-fn an_ingestion_that_a_crash_cuts_off_is_there_whole_or_not_at_all() {
+fn ingestion_is_atomic_across_crashes() {
     let mut outcomes = [0, 0];
     for cut in (0..400).step_by(3) {
-        let [_, there] = ingest_and_crash(&format!("cut {cut}"), |sim| sim.power_off_after(cut));
-        outcomes[usize::from(there)] += 1;
+        let [_, is_present] =
+            ingest_and_crash(&format!("cut {cut}"), |sim| sim.power_off_after(cut));
+        outcomes[usize::from(is_present)] += 1;
     }
     assert!(outcomes[0] > 10 && outcomes[1] > 5, "{outcomes:?}");
 }
 
 #[test]
-fn an_ingestion_without_room_or_whose_sync_fails_changes_nothing_else() {
+fn ingestion_is_atomic_on_io_errors() {
     let mut failed = 0;
     for (op, kind) in [
         (IoOp::Append, IoErrorKind::NoSpace),
@@ -274,9 +276,9 @@ fn an_ingestion_without_room_or_whose_sync_fails_changes_nothing_else() {
 }
 
 #[test]
-fn every_keyspace_takes_in_entries_tells_its_size_and_is_compacted_for_itself() {
+fn ingestion_size_estimate_and_compaction_are_per_keyspace() {
     let store = mem();
-    let lsm = open(&store, own(&store), 1).unwrap();
+    let lsm = open(&store, with_own_log(&store), 1).unwrap();
     let (left, right) = (
         lsm.keyspace("left").unwrap(),
         lsm.keyspace("right").unwrap(),
@@ -298,18 +300,18 @@ fn every_keyspace_takes_in_entries_tells_its_size_and_is_compacted_for_itself() 
     );
     assert_eq!(dump(&lsm, &lsm.snapshot()).unwrap().len(), 1);
     work(&lsm).unwrap();
-    let (whole, half) = (
+    let (total, half) = (
         right.approximate_size(..).unwrap(),
         right.approximate_size(Bytes::from(key(50))..).unwrap(),
     );
     assert!(
-        whole > 4_000 && half * 3 < whole * 2 && half * 3 > whole,
-        "{half} of {whole}"
+        total > 4_000 && half * 3 < total * 2 && half * 3 > total,
+        "{half} of {total}"
     );
-    assert!(lsm.approximate_size(..).unwrap() < whole);
+    assert!(lsm.approximate_size(..).unwrap() < total);
     left.delete_range(&key(0), &key(90)).unwrap();
     left.compact_range(b"", None).unwrap();
-    assert!(left.approximate_size(..).unwrap() * 3 < whole);
+    assert!(left.approximate_size(..).unwrap() * 3 < total);
 
     // An ingestion into a dropped keyspace fails; a new keyspace of that name stays empty.
     let mut late = left.ingest().unwrap();
@@ -321,7 +323,7 @@ fn every_keyspace_takes_in_entries_tells_its_size_and_is_compacted_for_itself() 
 }
 
 #[test]
-fn the_size_of_a_range_is_about_that_of_its_tables_share() {
+fn approximate_size_is_proportional_to_range() {
     let lsm = open(&mem(), small(Log::External), 1).unwrap();
     let key = |number| Bytes::from(key(number));
     let mut ingestion = lsm.ingest().unwrap();

@@ -26,7 +26,7 @@ fn make_and_drop(lsm: &Lsm, name: &str) -> u16 {
 }
 
 #[test]
-fn a_number_is_given_again_once_nothing_can_reach_its_old_keys() {
+fn keyspace_id_is_reused_only_once_old_keys_are_unreachable() {
     let (store, options) = (mem(), options());
     let lsm = open(&store, options.clone(), 1).unwrap();
     let free = make_and_drop(&lsm, "free");
@@ -69,7 +69,7 @@ fn a_number_is_given_again_once_nothing_can_reach_its_old_keys() {
 }
 
 #[test]
-fn keys_whose_range_tombstone_a_crash_took_do_not_appear_in_a_new_keyspace() {
+fn reused_keyspace_id_shows_no_old_keys_after_tombstone_is_lost() {
     let store = mem();
     let options = Options {
         log: Log::External,
@@ -91,7 +91,7 @@ fn keys_whose_range_tombstone_a_crash_took_do_not_appear_in_a_new_keyspace() {
 }
 
 #[test]
-fn a_keyspace_gets_its_options_when_it_is_made() {
+fn keyspace_options_apply_to_all_handles() {
     let lsm = open(&mem(), options(), 1).unwrap();
     let ends = KeyspaceOptions {
         ttl: Some(Duration::from_millis(5)),

@@ -22,7 +22,7 @@ fn fill(lsm: &Lsm, keys: u32) -> Result<(), Error> {
 }
 
 #[test]
-fn a_store_far_larger_than_its_memory_stays_within_it() {
+fn memory_stays_within_budget_for_much_larger_store() {
     let bytes = 256 << 10;
     let options = Options {
         // The top index and the filter of every open table stay in memory.
@@ -47,7 +47,7 @@ fn a_store_far_larger_than_its_memory_stays_within_it() {
 }
 
 #[test]
-fn the_least_memory_is_enough_to_work_with() {
+fn store_works_with_minimum_memory_budget() {
     let options = small(Log::Inside).with_memory(Options::MEMORY_BYTES_MIN);
     let lsm = crate::support::open(&mem(), options, 1).unwrap();
     fill(&lsm, 3_000).unwrap();
@@ -57,7 +57,7 @@ fn the_least_memory_is_enough_to_work_with() {
 
 #[test]
 #[should_panic(expected = "MEMORY_BYTES_MIN")]
-fn less_memory_than_a_store_needs_is_refused() {
+fn memory_budget_below_minimum_panics() {
     let _options = Options::default().with_memory(Options::MEMORY_BYTES_MIN - 1);
 }
 
@@ -79,7 +79,7 @@ fn limited(store: Arc<dyn BlockStore>, rate: u64) -> (Lsm, Arc<VirtualClock>) {
 }
 
 #[test]
-fn compactions_take_the_time_that_their_rate_says() {
+fn compactions_obey_rate_limit() {
     let rate = 10_000;
     let (lsm, clock) = limited(mem(), rate);
     let start = clock.now();
@@ -122,7 +122,7 @@ fn compactions_take_the_time_that_their_rate_says() {
 }
 
 #[test]
-fn a_writer_that_would_stall_does_not_wait_for_the_rate_of_compactions() {
+fn stalled_writer_bypasses_compaction_rate_limit() {
     // At one byte a second, compactions would take hours, and this clock stands still.
     let (lsm, _clock) = limited(mem(), 1);
     fill(&lsm, 2_000).unwrap();
@@ -131,7 +131,7 @@ fn a_writer_that_would_stall_does_not_wait_for_the_rate_of_compactions() {
 }
 
 #[test]
-fn flushes_are_not_held_back_by_the_rate_of_compactions() {
+fn flushes_bypass_compaction_rate_limit() {
     let (lsm, _clock) = limited(mem(), 1);
     fill(&lsm, 500).unwrap();
     work(&lsm).unwrap();
@@ -147,7 +147,7 @@ fn flushes_are_not_held_back_by_the_rate_of_compactions() {
 }
 
 #[test]
-fn a_store_tells_what_happened_in_order() {
+fn events_are_reported_in_order() {
     let lsm = crate::support::open(&mem(), small(Log::Inside), 1).unwrap();
     lsm.put(b"a", b"1").unwrap();
     lsm.rotate();
@@ -183,7 +183,7 @@ fn a_store_tells_what_happened_in_order() {
 }
 
 #[test]
-fn events_that_nobody_asked_for_are_counted() {
+fn overflowing_events_are_dropped_and_counted() {
     let lsm = crate::support::open(&mem(), small(Log::Inside), 1).unwrap();
     fill(&lsm, 3_000).unwrap();
     let events = lsm.drain_events();
@@ -192,7 +192,7 @@ fn events_that_nobody_asked_for_are_counted() {
 }
 
 #[test]
-fn the_longest_value_and_a_batch_of_many_puts_survive_in_small_segments() {
+fn largest_value_and_large_batch_survive_with_small_log_segments() {
     let value = vec![7; VALUE_BYTES_MAX as usize];
     for sync in [SyncPolicy::Group, SyncPolicy::Never] {
         let folder = tempfile::tempdir().unwrap();
@@ -221,7 +221,7 @@ fn the_longest_value_and_a_batch_of_many_puts_survive_in_small_segments() {
 }
 
 #[test]
-fn a_batch_says_at_once_that_it_is_too_long_and_grows_no_further() {
+fn oversized_batch_reports_refusal_and_stops_growing() {
     let (mut batch, value) = (WriteBatch::new(), vec![0; VALUE_BYTES_MAX as usize]);
     for puts in 1..=20 {
         batch.put(b"key", &value);

@@ -45,7 +45,7 @@ fn with(operator: Arc<dyn MergeOperator>, options: Options) -> Lsm {
 }
 
 #[test]
-fn an_operator_hears_of_no_value_only_where_there_is_none() {
+fn operator_gets_no_base_only_if_key_has_no_value() {
     let lsm = with(Arc::new(Points), small(Log::Inside));
     let check = |when: &str, ann: &str, bob: &str| {
         assert_eq!(lsm.get(b"ann").unwrap().unwrap(), ann.as_bytes(), "{when}");
@@ -70,7 +70,7 @@ fn an_operator_hears_of_no_value_only_where_there_is_none() {
 }
 
 #[test]
-fn many_operands_are_copied_a_few_times_each() {
+fn merging_many_operands_copies_each_byte_few_times() {
     let append = Arc::new(Append::default());
     let options = Options {
         memtable_bytes: 16 << 20,
@@ -91,9 +91,9 @@ fn many_operands_are_copied_a_few_times_each() {
 
 /// Panics on its first two calls, like an operator with a bug.
 #[derive(Debug, Default)]
-struct Mistaken(AtomicUsize);
+struct PanicsTwice(AtomicUsize);
 
-impl MergeOperator for Mistaken {
+impl MergeOperator for PanicsTwice {
     fn merge(&self, _: &[u8], older: Option<&[u8]>, newer: &[u8]) -> Result<Vec<u8>, MergeRefused> {
         let calls = self.0.fetch_add(1, Ordering::Relaxed);
         assert!(calls >= 2, "a mistake that shows twice");
@@ -102,8 +102,8 @@ impl MergeOperator for Mistaken {
 }
 
 #[test]
-fn an_operator_that_panics_stops_no_background_work() {
-    let lsm = with(Arc::new(Mistaken::default()), small(Log::Inside));
+fn panicking_operator_does_not_stop_background_work() {
+    let lsm = with(Arc::new(PanicsTwice::default()), small(Log::Inside));
     for _ in 0..3 {
         lsm.merge(b"list", b"ab").unwrap();
         lsm.merge(b"list", b"cd").unwrap();

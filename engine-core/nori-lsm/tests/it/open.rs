@@ -31,7 +31,7 @@ fn count(dir: &TempDir, word: &str) -> usize {
 }
 
 #[test]
-fn what_was_written_to_a_directory_is_there_when_it_is_opened_again() {
+fn writes_to_a_directory_survive_reopen() {
     let dir = tempfile::tempdir().unwrap();
     for round in 0..3_u8 {
         let lsm = Lsm::open(dir.path(), options()).unwrap();
@@ -48,7 +48,7 @@ fn what_was_written_to_a_directory_is_there_when_it_is_opened_again() {
 }
 
 #[test]
-fn the_threads_do_all_work_that_comes_up_and_nobody_asks_them() {
+fn background_threads_flush_compact_and_delete_obsolete_tables() {
     let dir = tempfile::tempdir().unwrap();
     let lsm = Lsm::open(dir.path(), options()).unwrap();
     for number in 0..2_000_u32 {
@@ -71,7 +71,7 @@ fn the_threads_do_all_work_that_comes_up_and_nobody_asks_them() {
 }
 
 #[test]
-fn a_directory_that_is_open_cannot_be_opened_again_until_its_last_handle_is_dropped() {
+fn directory_is_locked_until_last_handle_is_dropped() {
     let dir = tempfile::tempdir().unwrap();
     let lsm = Lsm::open(dir.path(), options()).unwrap();
     let another = lsm.clone();
@@ -140,7 +140,7 @@ fn a_path_that_is_a_file_is_refused_and_left_alone() {
 }
 
 #[test]
-fn a_log_elsewhere_is_opened_with_the_store() {
+fn log_in_separate_directory_is_replayed_on_open() {
     let (dir, log) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let options = || Options {
         log: Log::Own(Arc::new(nori_env::DirStore::open(log.path()).unwrap())),

@@ -10,7 +10,7 @@ fn batch(number: u32) -> WriteBatch {
     batch
 }
 
-fn filled() -> Lsm {
+fn stalled_store() -> Lsm {
     let lsm = open(&mem(), tiny(Log::External), 1).unwrap();
     let mut number = 0;
     while lsm.pressure().level < PressureLevel::Stalled {
@@ -21,7 +21,7 @@ fn filled() -> Lsm {
 }
 
 #[test]
-fn a_write_that_nobody_helps_does_the_work_itself() {
+fn stalled_writer_runs_jobs_itself() {
     let lsm = open(&mem(), tiny(Log::External), 1).unwrap();
     for number in 0..2_000 {
         lsm.write(batch(number)).unwrap();
@@ -35,8 +35,8 @@ fn a_write_that_nobody_helps_does_the_work_itself() {
 }
 
 #[test]
-fn try_write_says_stalled_and_writes_nothing() {
-    let lsm = filled();
+fn try_write_returns_stalled_and_writes_nothing() {
+    let lsm = stalled_store();
     let before = lsm.visible_seqno();
     assert_eq!(lsm.try_write(batch(0)), Err(Error::Stalled));
     assert_eq!(lsm.visible_seqno(), before);
@@ -45,8 +45,8 @@ fn try_write_says_stalled_and_writes_nothing() {
 }
 
 #[test]
-fn a_job_that_its_holder_does_not_step_stalls_nobody() {
-    let lsm = filled();
+fn idle_job_holder_does_not_block_writers() {
+    let lsm = stalled_store();
     let mut held = lsm.next_job().unwrap();
     assert_eq!(held.kind(), JobKind::Flush);
     held.step(1).unwrap();
@@ -58,8 +58,8 @@ fn a_job_that_its_holder_does_not_step_stalls_nobody() {
 }
 
 #[test]
-fn a_stalled_write_waits_for_those_who_work() {
-    let lsm = filled();
+fn stalled_write_completes_with_concurrent_worker() {
+    let lsm = stalled_store();
     std::thread::scope(|scope| {
         let worker = scope.spawn(|| {
             for _ in 0..200 {
@@ -91,9 +91,9 @@ fn modest() -> nori_lsm::Options {
 }
 
 #[test]
-fn a_fast_writer_is_slowed_down_and_never_stalls_while_somebody_works_slowly() {
+fn slow_background_work_delays_writer_without_stalling_it() {
     let options = modest();
-    let most = options.memtable_bytes * u64::from(options.memtables_waiting_max)
+    let debt_max = options.memtable_bytes * u64::from(options.memtables_waiting_max)
         + options.memtable_bytes * u64::from(options.fresh_runs_max);
     let lsm = open(&mem(), options, 1).unwrap();
     let mut jobs = vec![];
@@ -110,7 +110,7 @@ fn a_fast_writer_is_slowed_down_and_never_stalls_while_somebody_works_slowly() {
         jobs.retain_mut(|job| job.step(64).unwrap() == JobState::More);
         let pressure = lsm.pressure();
         assert!(pressure.level < PressureLevel::Stalled, "{pressure:?}");
-        assert!(pressure.debt_bytes <= most, "{pressure:?}");
+        assert!(pressure.debt_bytes <= debt_max, "{pressure:?}");
     }
     let stats = lsm.stats();
     assert_eq!(stats.stalls, 0, "{stats:?}");
@@ -119,7 +119,7 @@ fn a_fast_writer_is_slowed_down_and_never_stalls_while_somebody_works_slowly() {
 }
 
 #[test]
-fn the_delay_of_a_write_grows_smoothly_and_is_not_nothing() {
+fn write_delay_grows_smoothly_with_backlog() {
     let lsm = open(&mem(), modest(), 1).unwrap();
     let mut delays = vec![];
     for number in 0_u32.. {

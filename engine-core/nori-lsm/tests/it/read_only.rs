@@ -10,22 +10,22 @@ use norikv_types::Prng;
 
 use crate::support::{disk, dump, entries, open, tiny, work};
 
-fn own(store: &Arc<dyn BlockStore>) -> Options {
+fn with_own_log(store: &Arc<dyn BlockStore>) -> Options {
     tiny(Log::Own(Arc::clone(store)))
 }
 
-fn to_read(store: &Arc<dyn BlockStore>) -> Options {
+fn read_only_options(store: &Arc<dyn BlockStore>) -> Options {
     Options {
         mode: OpenMode::ReadOnly,
-        ..own(store)
+        ..with_own_log(store)
     }
 }
 
 #[test]
-fn a_store_opened_to_be_read_shows_tables_and_log_and_changes_nothing() {
+fn read_only_store_reads_tables_and_log_without_writing() {
     for cut in (0..200).step_by(7) {
         let (sim, store) = disk();
-        let lsm = open(&store, own(&store), cut).unwrap();
+        let lsm = open(&store, with_own_log(&store), cut).unwrap();
         for number in 0..8_u8 {
             lsm.put(&[number], b"first").unwrap();
         }
@@ -44,7 +44,7 @@ fn a_store_opened_to_be_read_shows_tables_and_log_and_changes_nothing() {
         // Readers ignore a writer's lock, and take none themselves.
         store.acquire(Owner(9)).unwrap();
         let before = sim.counters().mutations;
-        let reader = open(&store, to_read(&store), 1).unwrap();
+        let reader = open(&store, read_only_options(&store), 1).unwrap();
         let read = dump(&reader, &reader.snapshot()).unwrap();
         assert!(read.len() >= 8, "cut {cut}");
         assert!(reader.next_job().is_none());
@@ -54,15 +54,15 @@ fn a_store_opened_to_be_read_shows_tables_and_log_and_changes_nothing() {
             "cut {cut}: nothing is written"
         );
         sim.restart();
-        let lsm = open(&store, own(&store), 2).unwrap();
+        let lsm = open(&store, with_own_log(&store), 2).unwrap();
         assert_eq!(dump(&lsm, &lsm.snapshot()).unwrap(), read, "cut {cut}");
     }
 }
 
 #[test]
-fn whatever_would_write_is_refused() {
+fn all_writes_are_refused() {
     let store = crate::support::mem();
-    let lsm = open(&store, own(&store), 1).unwrap();
+    let lsm = open(&store, with_own_log(&store), 1).unwrap();
     lsm.keyspace("users").unwrap();
     for number in 0..60_u8 {
         lsm.put(&[number], &[number; 40]).unwrap();
@@ -72,7 +72,7 @@ fn whatever_would_write_is_refused() {
     let options = Options {
         // The log fills more memtables than a writer may have waiting.
         memtable_bytes: 100,
-        ..to_read(&store)
+        ..read_only_options(&store)
     };
     let lsm = open(&store, options, 2).unwrap();
     let mut batch = WriteBatch::new();
@@ -100,9 +100,9 @@ fn whatever_would_write_is_refused() {
 }
 
 #[test]
-fn where_there_is_no_store_none_is_made() {
+fn read_only_open_does_not_create_a_store() {
     let store = crate::support::mem();
-    let refused = open(&store, to_read(&store), 1).unwrap_err();
+    let refused = open(&store, read_only_options(&store), 1).unwrap_err();
     assert_eq!(refused, Error::NoStore);
     let dir = tempfile::tempdir().unwrap();
     let options = || Options {

@@ -202,8 +202,8 @@ impl Run {
                     let expected = seen.get(*space, &key, now).map(|(value, _)| value);
                     assert_eq!(got, expected);
                     if !own.contains(&(*space, *number)) {
-                        let behind = [&key[..], &[0]].concat().into();
-                        read.push((*space, key, behind));
+                        let successor = [&key[..], &[0]].concat().into();
+                        read.push((*space, key, successor));
                     }
                 }
                 Act::Range(space, from, to) => {
@@ -347,7 +347,7 @@ impl Run {
             };
             at = next.filter(|at| *at < all.len());
             assert_eq!(moved.unwrap(), at.is_some());
-            check_place(&mut cursor, at.map(|at| &all[at]));
+            check_position(&mut cursor, at.map(|at| &all[at]));
         }
     }
 
@@ -412,8 +412,8 @@ impl Run {
         }
         // The old store is gone before the new one opens.
         self.spaces.clear();
-        let nowhere = Self::new(false, false);
-        drop(std::mem::replace(&mut self.lsm, nowhere.lsm));
+        let placeholder = Self::new(false, false);
+        drop(std::mem::replace(&mut self.lsm, placeholder.lsm));
         self.lsm = open(&self.data, &self.options, &self.clock, 100 + number);
         self.spaces = spaces(&self.lsm);
         self.check_all();
@@ -429,7 +429,7 @@ impl Run {
     }
 }
 
-fn check_place(cursor: &mut Cursor, expected: Option<&(Bytes, Bytes)>) {
+fn check_position(cursor: &mut Cursor, expected: Option<&(Bytes, Bytes)>) {
     assert_eq!(cursor.is_valid(), expected.is_some());
     if let Some((key, value)) = expected {
         assert_eq!(cursor.key(), key);
@@ -464,17 +464,17 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 120, ..ProptestConfig::default() })]
 
     #[test]
-    fn all_that_can_be_done_to_keys_agrees_with_a_btree_map(steps in steps()) {
+    fn all_operations_match_model(steps in steps()) {
         run(steps, true, false);
     }
 
     #[test]
-    fn without_a_log_all_that_can_be_done_to_keys_agrees_with_a_btree_map(steps in steps()) {
+    fn all_operations_match_model_without_log(steps in steps()) {
         run(steps, false, false);
     }
 
     #[test]
-    fn with_values_in_value_files_all_that_can_be_done_to_keys_agrees_with_a_btree_map(
+    fn all_operations_match_model_with_value_separation(
         steps in steps(),
         own_log in any::<bool>(),
     ) {

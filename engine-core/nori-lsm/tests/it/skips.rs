@@ -43,7 +43,7 @@ fn damaged(options: Options, keys: impl Iterator<Item = Bytes>) -> (Lsm, Arc<dyn
 }
 
 #[test]
-fn a_table_that_a_range_tombstone_covers_whole_is_read_by_nobody() {
+fn table_fully_covered_by_range_tombstone_is_never_read() {
     let (lsm, store) = damaged(options(), (0..400).map(key));
     let old = lsm.snapshot();
     assert!(matches!(dump(&lsm, &old), Err(Error::Table(_))));
@@ -75,7 +75,7 @@ fn a_table_that_a_range_tombstone_covers_whole_is_read_by_nobody() {
 }
 
 #[test]
-fn a_table_of_which_only_a_part_is_covered_is_read() {
+fn partly_covered_table_is_read() {
     let (lsm, _) = damaged(options(), (0..400).map(key));
     lsm.delete_range(&key(1), b"kez").unwrap();
     let snapshot = lsm.snapshot();
@@ -86,7 +86,7 @@ fn a_table_of_which_only_a_part_is_covered_is_read() {
 }
 
 #[test]
-fn an_iterator_over_a_prefix_passes_by_tables_whose_filters_do_not_know_it() {
+fn prefix_iterator_skips_tables_excluded_by_filter() {
     let extracting = |extractor| Options {
         table: TableOptions {
             prefix_extractor: Some(extractor),
@@ -110,7 +110,7 @@ fn an_iterator_over_a_prefix_passes_by_tables_whose_filters_do_not_know_it() {
     ] {
         let (lsm, _) = damaged(extracting(extractor), keys());
         let snapshot = lsm.snapshot();
-        let (mut passed, mut read) = (0, 0);
+        let (mut skipped, mut read) = (0, 0);
         for user in 0..400_u32 {
             let prefix = format!("user {user:05}/");
             let both = [
@@ -121,7 +121,7 @@ fn an_iterator_over_a_prefix_passes_by_tables_whose_filters_do_not_know_it() {
                 match found {
                     Ok(found) if user % 4 == 0 => {
                         assert_eq!(found, []);
-                        passed += 1;
+                        skipped += 1;
                     }
                     // The key is in a block that is not damaged.
                     Ok(found) => assert_eq!(found.len(), 1, "{user}"),
@@ -129,7 +129,10 @@ fn an_iterator_over_a_prefix_passes_by_tables_whose_filters_do_not_know_it() {
                 }
             }
         }
-        assert!(passed > 190 && read > 5, "{extractor:?}: {passed}, {read}");
+        assert!(
+            skipped > 190 && read > 5,
+            "{extractor:?}: {skipped}, {read}"
+        );
         // This prefix is too short for the filters, so tables are read.
         assert!(forward(lsm.iter_prefix(b"user", &snapshot)).is_err());
         let mut none = lsm.iter_prefix(b"user 00004/", &snapshot);

@@ -48,7 +48,7 @@ fn live_tables(lsm: &Lsm) -> usize {
 }
 
 #[test]
-fn snapshots_hold_little_memory_however_many_they_are() {
+fn memory_held_by_snapshots_is_bounded() {
     let store = mem();
     let lsm = open(&store, options(), 1).unwrap();
     let mut held = Vec::new();
@@ -67,7 +67,7 @@ fn snapshots_hold_little_memory_however_many_they_are() {
 }
 
 #[test]
-fn the_stats_show_a_memtable_that_only_a_reader_holds() {
+fn stats_count_flushed_memtable_held_by_reader() {
     let lsm = open(&mem(), options(), 1).unwrap();
     let cursor = lsm.cursor(&overwrite(&lsm, 1));
     let bytes = lsm.stats().memtable_bytes;
@@ -79,7 +79,7 @@ fn the_stats_show_a_memtable_that_only_a_reader_holds() {
 }
 
 #[test]
-fn the_next_open_deletes_the_tables_of_snapshots() {
+fn reopen_deletes_spilled_tables() {
     let store = mem();
     let lsm = open(&store, options(), 1).unwrap();
     let held: Vec<_> = (0..20).map(|round| overwrite(&lsm, round)).collect();

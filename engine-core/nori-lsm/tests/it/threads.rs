@@ -81,19 +81,19 @@ fn run(log: Log) -> Lsm {
 }
 
 #[test]
-fn readers_beside_writers_and_jobs_see_whole_batches_that_never_go_back() {
+fn concurrent_readers_see_atomic_batches_in_order() {
     let lsm = run(Log::External);
     assert!(lsm.stats().flushes > 10, "{:?}", lsm.stats());
 }
 
 #[test]
-fn the_same_with_a_log() {
+fn concurrent_readers_see_atomic_batches_in_order_with_log() {
     let lsm = run(Log::Own(mem()));
     assert_eq!(u64::from(4 * WRITERS * ROUNDS), lsm.visible_seqno().0);
 }
 
 #[test]
-fn jobs_run_on_a_pool_while_replacements_and_writes_share_the_store() {
+fn replace_ranges_works_with_concurrent_writes_and_jobs() {
     let lsm = open(&mem(), small(Log::External), 1).unwrap();
     let pool = WorkerPool::new("jobs", 2).unwrap();
     let lsm = Arc::new(lsm);
@@ -137,7 +137,7 @@ fn jobs_run_on_a_pool_while_replacements_and_writes_share_the_store() {
 }
 
 #[test]
-fn a_range_is_compacted_while_others_write_and_ingest() {
+fn compact_range_succeeds_with_concurrent_writes_and_ingestions() {
     let options = Options {
         memtable_bytes: 4 << 10,
         table_bytes: 4 << 10,
@@ -145,9 +145,9 @@ fn a_range_is_compacted_while_others_write_and_ingest() {
         ..Options::default()
     };
     let lsm = Lsm::open_on(mem(), options).unwrap();
-    let ended = AtomicBool::new(false);
+    let stop = AtomicBool::new(false);
     let failed = thread::scope(|scope| {
-        let numbers = || (0_u32..).take_while(|_| !ended.load(Ordering::Relaxed));
+        let numbers = || (0_u32..).take_while(|_| !stop.load(Ordering::Relaxed));
         let lsm = &lsm;
         scope.spawn(move || {
             for number in numbers() {
@@ -166,7 +166,7 @@ fn a_range_is_compacted_while_others_write_and_ingest() {
             lsm.put(b"own", b"write").unwrap();
             lsm.compact_range(b"", None).err()
         });
-        ended.store(true, Ordering::Relaxed);
+        stop.store(true, Ordering::Relaxed);
         failed
     });
     assert_eq!(failed, None);

@@ -73,7 +73,7 @@ fn bytes_of(store: &Arc<dyn BlockStore>, kind: ObjectKind) -> u64 {
 }
 
 #[test]
-fn large_values_lie_in_value_files_and_small_ones_in_tables() {
+fn only_large_values_go_to_value_files() {
     let store = mem();
     let lsm = open(&store, separated(Log::External), 1).unwrap();
     lsm.put(b"large", &[7; 100]).unwrap();
@@ -110,7 +110,7 @@ fn compactions_do_not_copy_values() {
 }
 
 #[test]
-fn what_is_overwritten_gives_its_space_back() {
+fn space_of_overwritten_values_is_reclaimed() {
     let store = mem();
     let lsm = open(&store, separated(Log::External), 1).unwrap();
     let mut prng = Prng::new(3);
@@ -150,7 +150,7 @@ fn what_is_overwritten_gives_its_space_back() {
 }
 
 #[test]
-fn a_value_file_stays_while_a_snapshot_shows_its_values() {
+fn value_file_is_kept_while_a_snapshot_references_it() {
     let store = mem();
     let lsm = open(&store, separated(Log::External), 1).unwrap();
     fill(&lsm, 0..40, 1);
@@ -171,7 +171,7 @@ fn a_value_file_stays_while_a_snapshot_shows_its_values() {
 }
 
 #[test]
-fn a_value_is_read_when_it_is_asked_for_and_its_damage_told_then() {
+fn values_are_read_lazily_and_report_corruption_on_access() {
     let (disk, store) = disk();
     let lsm = open(&store, separated(Log::External), 1).unwrap();
     for number in 0..3 {
@@ -184,27 +184,33 @@ fn a_value_is_read_when_it_is_asked_for_and_its_damage_told_then() {
     let snapshot = lsm.snapshot();
     let mut cursor = lsm.cursor(&snapshot);
     assert!(cursor.first().unwrap() && cursor.next().unwrap());
-    let place = |error: Error| match error {
+    let error_location = |error: Error| match error {
         Error::Table(nori_sstable::Error::Corrupt { object, offset, .. }) => (object, offset),
         error => panic!("{error}"),
     };
-    assert_eq!(place(cursor.value().unwrap_err()), (file, second));
+    assert_eq!(error_location(cursor.value().unwrap_err()), (file, second));
     assert!(cursor.is_valid() && cursor.key() == key(1));
-    assert_eq!(place(cursor.value_bytes().unwrap_err()), (file, second));
+    assert_eq!(
+        error_location(cursor.value_bytes().unwrap_err()),
+        (file, second)
+    );
     assert!(cursor.next().unwrap());
     assert_eq!(cursor.value().unwrap(), value(2, 1));
     assert!(cursor.prev().unwrap());
-    assert_eq!(place(cursor.value().unwrap_err()), (file, second));
+    assert_eq!(error_location(cursor.value().unwrap_err()), (file, second));
 
     let mut iter = lsm.iter(.., &snapshot);
     assert!(iter.next().unwrap().is_some());
-    assert_eq!(iter.next().map_err(place), Err((file, second)));
+    assert_eq!(iter.next().map_err(error_location), Err((file, second)));
     assert_eq!(
-        iter.next().map_err(place),
+        iter.next().map_err(error_location),
         Err((file, second)),
         "nothing is skipped"
     );
-    assert_eq!(place(lsm.get(&key(1)).unwrap_err()), (file, second));
+    assert_eq!(
+        error_location(lsm.get(&key(1)).unwrap_err()),
+        (file, second)
+    );
     assert!(lsm.get(&key(0)).unwrap().is_some());
     // Comparing versions does not read the value.
     let held = lsm.get_versioned(&key(2)).unwrap().unwrap();
@@ -224,7 +230,7 @@ fn a_value_is_read_when_it_is_asked_for_and_its_damage_told_then() {
 }
 
 #[test]
-fn expired_values_go_without_being_read() {
+fn expired_values_are_dropped_without_being_read() {
     let (disk, store) = disk();
     let clock = Arc::new(VirtualClock::new(WallMs(0)));
     let entropy = Arc::new(SimEntropy::new(1));
@@ -291,14 +297,14 @@ fn filters_and_merge_operators_see_values_and_not_pointers() {
     assert_eq!(read(b'm', 1).unwrap(), merged(1));
     lsm.compact_range(b"", None).unwrap();
     for first in 0..8_u8 {
-        for (letter, whole) in [
+        for (letter, original) in [
             (b'p', vec![first; 200]),
             (b'x', vec![first; 200]),
             (b'm', merged(first)),
         ] {
             let expected = match first % 4 {
                 0 => Some(Bytes::new()),
-                2 => Some(whole.into()),
+                2 => Some(original.into()),
                 _ => None,
             };
             assert_eq!(read(letter, first), expected, "{letter} {first}");
@@ -307,10 +313,10 @@ fn filters_and_merge_operators_see_values_and_not_pointers() {
 }
 
 #[test]
-fn a_store_opens_with_separation_on_or_off_and_values_come_back_as_files_are_given_back() {
+fn value_separation_can_be_toggled_on_reopen() {
     let store = mem();
-    let options = |least| Options {
-        value_separation: least,
+    let options = |threshold| Options {
+        value_separation: threshold,
         ..separated(Log::External)
     };
     let lsm = open(&store, options(None), 1).unwrap();
@@ -341,7 +347,7 @@ fn a_store_opens_with_separation_on_or_off_and_values_come_back_as_files_are_giv
 }
 
 #[test]
-fn orphans_are_deleted_at_the_next_opening_and_their_numbers_not_used_again() {
+fn orphan_value_files_are_deleted_and_their_numbers_not_reused() {
     let store = mem();
     let lsm = open(&store, separated(Log::External), 1).unwrap();
     fill(&lsm, 0..20, 1);
@@ -364,7 +370,7 @@ fn orphans_are_deleted_at_the_next_opening_and_their_numbers_not_used_again() {
 }
 
 #[test]
-fn a_missing_value_file_is_corruption_and_no_store_without_its_values_opens() {
+fn missing_value_file_fails_open_as_corruption() {
     let store = mem();
     let lsm = open(&store, separated(Log::External), 1).unwrap();
     fill(&lsm, 0..20, 1);
@@ -378,7 +384,7 @@ fn a_missing_value_file_is_corruption_and_no_store_without_its_values_opens() {
 }
 
 #[test]
-fn ingested_and_replaced_values_lie_in_files_and_survive_being_overtaken() {
+fn ingestion_and_replacement_work_with_value_separation() {
     let store = mem();
     let lsm = open(&store, separated(Log::External), 1).unwrap();
     let mut ingestion = lsm.ingest().unwrap();
@@ -418,7 +424,7 @@ fn ingested_and_replaced_values_lie_in_files_and_survive_being_overtaken() {
 }
 
 #[test]
-fn checkpoints_and_backups_take_value_files_along_and_share_them() {
+fn checkpoints_and_backups_include_value_files() {
     let store = mem();
     let lsm = open(&store, separated(Log::External), 1).unwrap();
     fill(&lsm, 0..100, 1);
@@ -479,7 +485,7 @@ fn a_read_only_store_reads_values_and_changes_nothing() {
 }
 
 #[test]
-fn a_scrub_reads_value_files_too_and_finds_rot_in_them() {
+fn scrub_detects_corruption_in_value_files() {
     let (disk, store) = disk();
     let clock = Arc::new(VirtualClock::new(WallMs(0)));
     let options = Options {
@@ -511,7 +517,7 @@ fn a_scrub_reads_value_files_too_and_finds_rot_in_them() {
 }
 
 #[test]
-fn with_fifo_value_files_go_with_their_tables_and_count_for_what_they_take() {
+fn fifo_counts_value_files_and_drops_them_with_their_tables() {
     let store = mem();
     let options = Options {
         compaction: Compaction::Fifo {
@@ -521,14 +527,14 @@ fn with_fifo_value_files_go_with_their_tables_and_count_for_what_they_take() {
         ..separated(Log::External)
     };
     let lsm = open(&store, options, 1).unwrap();
-    let mut most = 0;
+    let mut peak = 0;
     for number in 0..600_u32 {
         lsm.put(&number.to_be_bytes(), &value(number, 1)).unwrap();
         work(&lsm).unwrap();
         let took = bytes_of(&store, ObjectKind::Values) + bytes_of(&store, ObjectKind::Table);
-        most = most.max(took);
+        peak = peak.max(took);
     }
-    assert!(most > 15_000 && most < 30_000, "{most}");
+    assert!(peak > 15_000 && peak < 30_000, "{peak}");
     assert_eq!(
         lsm.get(&599_u32.to_be_bytes()).unwrap().unwrap(),
         value(599, 1)
@@ -562,7 +568,7 @@ fn a_full_disk_during_a_flush_or_a_compaction_leaves_no_value_files_behind() {
 }
 
 #[test]
-fn how_much_a_range_takes_counts_its_values() {
+fn approximate_size_includes_value_files() {
     let store = mem();
     let options = Options {
         table_bytes: 16 << 10,
@@ -586,7 +592,7 @@ fn how_much_a_range_takes_counts_its_values() {
 }
 
 #[test]
-fn a_run_repeats_with_value_files() {
+fn run_with_value_files_is_deterministic() {
     let run = || {
         let store = mem();
         let options = Options {

@@ -13,14 +13,14 @@ use norikv_types::{Prng, WallMs};
 
 use crate::support::{disk, open, tiny, work};
 
-fn own(store: &Arc<dyn BlockStore>) -> Options {
+fn with_own_log(store: &Arc<dyn BlockStore>) -> Options {
     tiny(Log::Own(Arc::clone(store)))
 }
 
 /// A store with several tables, edits in its manifest and records in its log.
 fn filled() -> (SimDisk, Arc<dyn BlockStore>, Lsm) {
     let (sim, store) = disk();
-    let lsm = open(&store, own(&store), 1).unwrap();
+    let lsm = open(&store, with_own_log(&store), 1).unwrap();
     for number in 0..80_u32 {
         lsm.put(&(number * 7 % 50).to_be_bytes(), &[7; 30]).unwrap();
         work(&lsm).unwrap();
@@ -40,7 +40,7 @@ fn offline(store: &Arc<dyn BlockStore>) -> Verified {
 }
 
 #[test]
-fn a_sound_store_is_read_whole_while_it_is_open_and_when_it_is_not() {
+fn intact_store_verifies_online_and_offline() {
     let (sim, store, lsm) = filled();
     let mut reports = Vec::new();
     let live = lsm.verify(&mut |it| reports.push(it)).unwrap();
@@ -62,7 +62,7 @@ fn a_sound_store_is_read_whole_while_it_is_open_and_when_it_is_not() {
 }
 
 #[test]
-fn every_flipped_byte_of_a_closed_store_is_found_where_it_is() {
+fn flipped_byte_in_closed_store_is_reported_at_its_location() {
     let (sim, store, lsm) = filled();
     lsm.close().unwrap();
     drop(lsm);
@@ -95,10 +95,10 @@ fn every_flipped_byte_of_a_closed_store_is_found_where_it_is() {
 }
 
 #[test]
-fn a_log_is_read_without_the_store_that_it_belongs_to() {
+fn log_can_be_verified_without_its_store() {
     let (_, store) = disk();
     let (sim, log) = disk();
-    let lsm = open(&store, own(&log), 1).unwrap();
+    let lsm = open(&store, with_own_log(&log), 1).unwrap();
     lsm.put(b"key", &[7; 300]).unwrap();
     lsm.close().unwrap();
     drop(lsm);
@@ -124,7 +124,7 @@ fn a_log_is_read_without_the_store_that_it_belongs_to() {
 }
 
 #[test]
-fn every_damaged_block_of_a_table_is_told_of() {
+fn every_corrupt_block_of_a_table_is_reported() {
     let sim = SimDisk::new(DiskOptions::default());
     let store: Arc<dyn BlockStore> = Arc::new(sim.clone());
     let options = Options {
@@ -163,7 +163,7 @@ fn every_damaged_block_of_a_table_is_told_of() {
 }
 
 #[test]
-fn damage_to_several_objects_is_told_of_each_and_of_a_missing_one() {
+fn every_corrupt_or_missing_object_is_reported() {
     let (sim, store, lsm) = filled();
     let tables = listed(&store, ObjectKind::Table);
     let [first, second, ..] = tables[..] else {
@@ -188,14 +188,14 @@ fn damage_to_several_objects_is_told_of_each_and_of_a_missing_one() {
 }
 
 #[test]
-fn a_store_that_does_not_open_is_verified_as_far_as_it_goes() {
+fn tables_are_verified_even_without_a_valid_manifest() {
     let (sim, store, lsm) = filled();
     drop(lsm);
     sim.restart();
     for manifest in listed(&store, ObjectKind::Manifest) {
         assert!(sim.flip_bit(manifest, 9));
     }
-    assert!(open(&store, own(&store), 2).is_err());
+    assert!(open(&store, with_own_log(&store), 2).is_err());
     let found = offline(&store).findings;
     assert!(
         found
@@ -226,7 +226,7 @@ fn a_store_that_does_not_open_is_verified_as_far_as_it_goes() {
 }
 
 #[test]
-fn what_the_host_fails_to_do_is_an_error_and_no_finding() {
+fn io_failure_is_an_error_and_not_a_finding() {
     let (sim, _, lsm) = filled();
     sim.fail(FailPoint::nth(IoOp::Read, 3, IoErrorKind::Other));
     let failed = lsm.verify(&mut |_| ());
@@ -235,7 +235,7 @@ fn what_the_host_fails_to_do_is_an_error_and_no_finding() {
 }
 
 #[test]
-fn a_manifest_is_taken_apart_byte_by_byte_whole_or_damaged() {
+fn inspect_manifest_covers_every_byte_and_locates_corruption() {
     let (sim, store, lsm) = filled();
     let live: u32 = lsm.stats().levels.iter().map(|level| level.tables).sum();
     let [id] = listed(&store, ObjectKind::Manifest)[..] else {
@@ -277,7 +277,7 @@ fn a_manifest_is_taken_apart_byte_by_byte_whole_or_damaged() {
 }
 
 #[test]
-fn the_scrub_finds_damage_keeps_to_its_rate_and_yields_to_other_work() {
+fn scrub_finds_corruption_obeys_rate_and_yields_to_other_jobs() {
     let sim = SimDisk::new(DiskOptions {
         recycle: false,
         ..DiskOptions::default()
@@ -286,7 +286,7 @@ fn the_scrub_finds_damage_keeps_to_its_rate_and_yields_to_other_work() {
     let clock = Arc::new(VirtualClock::new(WallMs(0)));
     let options = Options {
         scrub_bytes_per_second: 256 << 10,
-        ..own(&store)
+        ..with_own_log(&store)
     };
     let entropy = Arc::new(SimEntropy::new(1));
     let lsm = Lsm::open_in(Arc::clone(&store), clock.clone(), entropy, options).unwrap();
@@ -336,7 +336,7 @@ fn the_scrub_finds_damage_keeps_to_its_rate_and_yields_to_other_work() {
 }
 
 #[test]
-fn backups_are_verified_all_together() {
+fn verify_store_checks_all_backup_generations() {
     let (_, _, lsm) = filled();
     let (sim, store) = {
         let sim = SimDisk::new(DiskOptions::default());

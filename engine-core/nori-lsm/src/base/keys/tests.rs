@@ -5,7 +5,7 @@ fn range(range: impl KeyBounds) -> (Bytes, Bytes) {
 }
 
 #[test]
-fn ranges_of_a_keyspace_stay_inside_it() {
+fn tree_range_stays_inside_keyspace() {
     let (a, b) = (Bytes::from("a"), Bytes::from("b"));
     assert_eq!(range(..), (Bytes::from("\0\x03"), Bytes::from("\0\x04")));
     assert_eq!(
@@ -19,7 +19,7 @@ fn ranges_of_a_keyspace_stay_inside_it() {
 }
 
 #[test]
-fn a_prefix_of_highest_bytes_ends_with_the_keyspace() {
+fn prefix_of_0xff_bytes_ends_at_keyspace_end() {
     let of = |prefix: &[u8]| tree_range_of_prefix(3, prefix).1;
     assert_eq!(of(b"ab"), Bytes::from("\0\x03ac"));
     assert_eq!(of(b"a\xff"), Bytes::from("\0\x03b"));
@@ -34,7 +34,7 @@ fn a_prefix_of_highest_bytes_ends_with_the_keyspace() {
 }
 
 #[test]
-fn keys_are_put_together_the_same_on_the_stack_and_on_the_heap() {
+fn stack_and_heap_tree_keys_are_equal() {
     for len in [0, 1, SHORT_BYTES - ID_BYTES, SHORT_BYTES - 1, 300] {
         let key = alloc::vec![7; len];
         with_tree_key(0x0102, &key, |tree| {

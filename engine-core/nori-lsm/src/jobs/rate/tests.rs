@@ -9,7 +9,7 @@ fn at(ms: u64) -> Mono {
 }
 
 #[test]
-fn what_was_read_is_paid_with_time() {
+fn charged_bytes_delay_next_step() {
     let rate = Rate::new(1_000_000);
     assert_eq!(rate.due(at(0)), None);
     rate.charge(at(0), 100_000);
@@ -20,21 +20,21 @@ fn what_was_read_is_paid_with_time() {
 }
 
 #[test]
-fn time_in_which_nothing_was_read_is_not_saved_up() {
+fn idle_time_earns_no_credit() {
     let rate = Rate::new(1_000);
     rate.charge(at(60_000), 1_000);
     assert_eq!(rate.due(at(60_000)), Some(at(61_000)));
 }
 
 #[test]
-fn without_a_rate_everything_is_due() {
+fn zero_rate_never_delays() {
     let rate = Rate::new(0);
     rate.charge(at(0), u64::MAX);
     assert_eq!(rate.due(at(0)), None);
 }
 
 #[test]
-fn a_rate_of_a_byte_a_second_owes_an_hour_at_most_for_a_piece() {
+fn single_charge_is_capped_at_one_hour() {
     let rate = Rate::new(1);
     rate.charge(at(0), u64::MAX);
     assert_eq!(rate.due(at(0)), Some(at(3_600_000)));

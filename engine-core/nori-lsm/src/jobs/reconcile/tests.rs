@@ -55,12 +55,12 @@ fn rules() -> Arc<Rules> {
 }
 
 fn decide(
-    by: By,
+    caller: Caller,
     covering: Option<u64>,
     is_below: bool,
     versions: &[(u64, ValueKind, &[u8])],
 ) -> Vec<(u64, ValueKind, Vec<u8>)> {
-    let mut reconcile = Reconcile::new(rules(), NOW, by, Arc::default());
+    let mut reconcile = Reconcile::new(rules(), NOW, caller, Arc::default());
     reconcile.begin(KEY, covering.map(SeqNo));
     for (seqno, kind, value) in versions {
         if reconcile.wants(SeqNo(*seqno)) {
@@ -78,7 +78,7 @@ fn compacted(
     is_below: bool,
     versions: &[(u64, ValueKind, &[u8])],
 ) -> Vec<(u64, ValueKind, Vec<u8>)> {
-    decide(By::Compaction, None, is_below, versions)
+    decide(Caller::Compaction, None, is_below, versions)
 }
 
 #[test]
@@ -90,14 +90,14 @@ fn the_newest_put_shadows_everything_older() {
 }
 
 #[test]
-fn a_tombstone_stays_while_something_may_lie_below() {
+fn tombstone_is_kept_while_older_versions_may_exist() {
     let versions: [(_, _, &[u8]); 2] = [(8, TOMBSTONE, b""), (7, PUT, b"a")];
     assert_eq!(compacted(true, &versions), [(8, TOMBSTONE, vec![])]);
     assert_eq!(compacted(false, &versions), []);
 }
 
 #[test]
-fn operands_are_merged_onto_their_value_in_the_order_of_writing() {
+fn operands_are_merged_onto_base_in_write_order() {
     let versions: [(_, _, &[u8]); 4] = [
         (9, MERGE, b"c"),
         (8, MERGE, b"b"),
@@ -108,7 +108,7 @@ fn operands_are_merged_onto_their_value_in_the_order_of_writing() {
 }
 
 #[test]
-fn operands_without_a_value_stay_operands_while_something_may_lie_below() {
+fn operands_are_partially_merged_while_a_base_may_exist() {
     let versions: [(_, _, &[u8]); 2] = [(9, MERGE, b"c"), (8, MERGE, b"b")];
     assert_eq!(compacted(true, &versions), [(9, MERGE, b"bc".to_vec())]);
     assert_eq!(compacted(false, &versions), [(9, PUT, b"bc".to_vec())]);
@@ -128,11 +128,14 @@ fn operands_that_the_operator_refuses_are_kept_with_their_value() {
 
 #[test]
 fn an_expired_value_becomes_a_tombstone_and_uncovers_nothing() {
-    let gone = expiring(NOW.0, b"v");
-    let versions: [(_, _, &[u8]); 2] = [(9, EXPIRING, &gone), (8, PUT, b"old")];
-    for by in [By::Flush, By::Compaction] {
-        assert_eq!(decide(by, None, true, &versions), [(9, TOMBSTONE, vec![])]);
-        assert_eq!(decide(by, None, false, &versions), []);
+    let expired = expiring(NOW.0, b"v");
+    let versions: [(_, _, &[u8]); 2] = [(9, EXPIRING, &expired), (8, PUT, b"old")];
+    for caller in [Caller::Flush, Caller::Compaction] {
+        assert_eq!(
+            decide(caller, None, true, &versions),
+            [(9, TOMBSTONE, vec![])]
+        );
+        assert_eq!(decide(caller, None, false, &versions), []);
     }
     let alive = expiring(NOW.0 + 1, b"v");
     assert_eq!(
@@ -149,27 +152,27 @@ fn operands_do_not_expire_with_the_value_under_them() {
         compacted(false, &versions),
         [(9, MERGE, b"bc".to_vec()), (7, EXPIRING, alive.clone())]
     );
-    let gone = expiring(NOW.0, b"v");
-    let versions: [(_, _, &[u8]); 2] = [(9, MERGE, b"c"), (7, EXPIRING, &gone)];
+    let expired = expiring(NOW.0, b"v");
+    let versions: [(_, _, &[u8]); 2] = [(9, MERGE, b"c"), (7, EXPIRING, &expired)];
     assert_eq!(compacted(true, &versions), [(9, PUT, b"c".to_vec())]);
 }
 
 #[test]
-fn what_a_range_tombstone_covers_goes_and_what_is_newer_stays() {
+fn range_tombstone_drops_only_older_versions() {
     let versions: [(_, _, &[u8]); 3] = [(9, MERGE, b"c"), (7, PUT, b"a"), (5, PUT, b"b")];
     assert_eq!(
-        decide(By::Flush, Some(8), true, &versions),
+        decide(Caller::Flush, Some(8), true, &versions),
         [(9, PUT, b"c".to_vec())]
     );
-    assert_eq!(decide(By::Flush, Some(10), true, &versions), []);
+    assert_eq!(decide(Caller::Flush, Some(10), true, &versions), []);
     assert_eq!(
-        decide(By::Flush, Some(6), true, &versions),
+        decide(Caller::Flush, Some(6), true, &versions),
         [(9, PUT, b"ac".to_vec())]
     );
 }
 
 #[test]
-fn the_filter_removes_and_changes_at_compactions_only() {
+fn compaction_filter_runs_in_compactions_but_not_flushes() {
     assert_eq!(
         compacted(true, &[(9, PUT, b"x1")]),
         [(9, TOMBSTONE, vec![])]
@@ -185,14 +188,14 @@ fn the_filter_removes_and_changes_at_compactions_only() {
         [(9, EXPIRING, changed)]
     );
     assert_eq!(
-        decide(By::Flush, None, true, &[(9, PUT, b"x1")]),
+        decide(Caller::Flush, None, true, &[(9, PUT, b"x1")]),
         [(9, PUT, b"x1".to_vec())]
     );
 }
 
 #[test]
-fn keys_of_a_dropped_keyspace_go() {
-    let mut reconcile = Reconcile::new(rules(), NOW, By::Flush, Arc::default());
+fn keys_of_dropped_keyspace_are_discarded() {
+    let mut reconcile = Reconcile::new(rules(), NOW, Caller::Flush, Arc::default());
     reconcile.begin(b"\0\x07key", None);
     assert!(!reconcile.wants(SeqNo(1)));
     assert!(reconcile.end(|_| true).unwrap().iter().next().is_none());

@@ -7,7 +7,7 @@ use super::*;
 use crate::{BATCH_BYTES_MAX, KeyspaceOptions, WriteBatch};
 
 #[test]
-fn the_layout_is_the_documented_one() {
+fn encoding_matches_documented_layout() {
     let mut batch = WriteBatch::new();
     batch
         .put(b"ab", b"xyz")
@@ -37,7 +37,7 @@ fn documented() -> Vec<u8> {
 }
 
 #[test]
-fn the_worked_example_is_what_is_written() {
+fn encoding_matches_documented_example() {
     let mut batch = WriteBatch::new();
     batch
         .put(b"a", b"1")
@@ -51,7 +51,7 @@ fn the_worked_example_is_what_is_written() {
 }
 
 #[test]
-fn every_truncation_and_every_flip_of_a_batch_is_refused_or_reads_without_panic() {
+fn truncated_batch_is_refused_and_bit_flips_never_panic() {
     let mut batch = WriteBatch::new();
     batch
         .put(b"key", b"value")
@@ -75,7 +75,7 @@ fn every_truncation_and_every_flip_of_a_batch_is_refused_or_reads_without_panic(
 }
 
 #[test]
-fn a_batch_with_a_key_over_the_limit_is_refused_whole() {
+fn oversized_key_fails_entire_batch() {
     let mut batch = WriteBatch::new();
     batch.put(&vec![0; KEY_BYTES_MAX as usize + 1], b"");
     batch.put(b"fine", b"");
@@ -89,7 +89,7 @@ fn a_batch_with_a_key_over_the_limit_is_refused_whole() {
 }
 
 #[test]
-fn an_empty_range_is_no_write_and_one_that_goes_back_is_not_read() {
+fn empty_range_delete_is_neither_encoded_nor_decoded() {
     let mut batch = WriteBatch::new();
     batch.delete_range(b"b", b"b").delete_range(b"c", b"b");
     assert!(batch.is_empty());
@@ -101,7 +101,7 @@ fn an_empty_range_is_no_write_and_one_that_goes_back_is_not_read() {
 }
 
 #[test]
-fn a_keyspace_where_values_end_gives_puts_an_end_and_leaves_the_rest() {
+fn keyspace_ttl_applies_only_to_plain_puts() {
     let options = KeyspaceOptions {
         ttl: Some(Duration::from_millis(30)),
         ..KeyspaceOptions::default()
@@ -125,7 +125,7 @@ fn a_keyspace_where_values_end_gives_puts_an_end_and_leaves_the_rest() {
 
 proptest! {
     #[test]
-    fn what_was_put_is_decoded(
+    fn batch_round_trips(
         writes in prop::collection::vec((prop::collection::vec(any::<u8>(), 0..20), prop::option::of(prop::collection::vec(any::<u8>(), 0..200))), 1..20),
         first in 1_u64..1 << 50,
     ) {
@@ -151,7 +151,7 @@ proptest! {
     }
 
     #[test]
-    fn bytes_from_outside_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..64)) {
+    fn decoding_arbitrary_bytes_never_panics(bytes in prop::collection::vec(any::<u8>(), 0..64)) {
         let mut bytes = bytes;
         if let Some(first) = bytes.first_mut() {
             *first = BATCH_VERSION;

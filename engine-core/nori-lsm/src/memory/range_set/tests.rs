@@ -16,7 +16,7 @@ fn tombstone(start: u64, end: u64, seqno: u64) -> RangeTombstone {
 }
 
 #[test]
-fn every_reader_finds_the_newest_tombstone_that_it_sees() {
+fn lookup_returns_newest_tombstone_visible_at_seqno() {
     let (set, mut prng, mut all) = (RangeSet::default(), Prng::new(1), Vec::new());
     for seqno in (2..140).step_by(2) {
         let start = prng.below(40);
@@ -35,7 +35,7 @@ fn every_reader_finds_the_newest_tombstone_that_it_sees() {
 }
 
 #[test]
-fn trims_of_a_queue_are_stored_once_each_at_most() {
+fn nested_tombstones_take_linear_space() {
     let set = RangeSet::default();
     (1..=1_000).for_each(|head| set.add(tombstone(0, head, head)));
     let nodes = set.nodes.read();

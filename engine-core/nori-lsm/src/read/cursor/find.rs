@@ -26,13 +26,13 @@ use crate::tree::value_file::Stored;
 impl Cursor {
     /// Goes forward to the next key that exists; versions of `key` are skipped.
     pub(super) fn find_next(&mut self) -> Result<Option<Value>, Error> {
-        let (mut passed, mut unseen, mut entries) = (0, 0, 0);
+        let (mut skipped, mut invisible, mut entries) = (0, 0, 0);
         while let Some(source) = self.merge().current() {
             let key = source.key();
             let (seqno, kind) = (key.seqno, key.kind);
             if *key.user == *self.key {
-                passed += 1;
-                self.pass_version(passed > PASSED_STEPS_MAX)?;
+                skipped += 1;
+                self.skip_version(skipped > SKIP_STEPS_MAX)?;
                 continue;
             }
             if *key.user >= *self.upper {
@@ -42,12 +42,12 @@ impl Cursor {
             if entries % GAP_ENTRIES_MIN == 0 && self.cross_gap()? {
                 continue;
             }
-            if !self.sees(seqno) {
-                unseen += 1;
-                self.pass_unseen(unseen % PASSED_STEPS_MAX == 0)?;
+            if !self.is_visible(seqno) {
+                invisible += 1;
+                self.skip_invisible(invisible % SKIP_STEPS_MAX == 0)?;
                 continue;
             }
-            if !self.covers.is_empty() && self.pass_covered()? {
+            if !self.covers.is_empty() && self.skip_covered()? {
                 continue;
             }
             let merge = self.merge.as_ref().expect("the cursor was positioned");
@@ -61,13 +61,13 @@ impl Cursor {
             }
             match kind {
                 ValueKind::Put => return Ok(Some(Value::Current(0))),
-                ValueKind::Pointer => return Ok(Some(Value::Pointed(0))),
+                ValueKind::Pointer => return Ok(Some(Value::Separated(0))),
                 ValueKind::Expiring | ValueKind::ExpiringPointer
                     if !expiry::is_expired(source.value_ref(), self.now) =>
                 {
                     return Ok(Some(match kind {
                         ValueKind::Expiring => Value::Current(expiry::TIME_BYTES),
-                        _ => Value::Pointed(expiry::TIME_BYTES),
+                        _ => Value::Separated(expiry::TIME_BYTES),
                     }));
                 }
                 ValueKind::Tombstone | ValueKind::Expiring | ValueKind::ExpiringPointer => {
@@ -75,7 +75,7 @@ impl Cursor {
                 }
                 ValueKind::Merge => {
                     if let Some(value) = self.fold_forward()? {
-                        return Ok(Some(Value::Held(value)));
+                        return Ok(Some(Value::Owned(value)));
                     }
                 }
             }
@@ -85,21 +85,21 @@ impl Cursor {
 
     /// Skips one version of `key`, or with `all` every version that its source has: a key that is
     /// written often has thousands in a memtable.
-    fn pass_version(&mut self, all: bool) -> Result<(), Error> {
+    fn skip_version(&mut self, all: bool) -> Result<(), Error> {
         let merge = self.merge.as_mut().expect("the cursor was positioned");
         if !all {
             return merge.next();
         }
         // Appending a zero byte gives the next possible key.
         self.key.push(0);
-        let passed = merge.jump(&self.key);
+        let skipped = merge.jump(&self.key);
         self.key.pop();
-        passed
+        skipped
     }
 
     /// Skips a version that was written after the snapshot, or with `all` every such version of its
     /// key in its source.
-    fn pass_unseen(&mut self, all: bool) -> Result<(), Error> {
+    fn skip_invisible(&mut self, all: bool) -> Result<(), Error> {
         let merge = self.merge.as_mut().expect("the cursor was positioned");
         if !all {
             return merge.next();
@@ -122,7 +122,7 @@ impl Cursor {
             && *source.key().user == *self.key
         {
             let (seqno, now) = (source.key().seqno, self.now);
-            if self.sees(seqno) {
+            if self.is_visible(seqno) {
                 let raw = raw(source)?;
                 resolve.cover(self.covering());
                 base = resolve.offer(raw, || now);
@@ -151,7 +151,7 @@ impl Cursor {
             }
             // Check before reading any version, since a jump must not skip only some versions of a
             // key.
-            if !self.covers.is_empty() && self.sees(seqno) && self.pass_covered()? {
+            if !self.covers.is_empty() && self.is_visible(seqno) && self.skip_covered()? {
                 continue;
             }
             let merge = self.merge.as_ref().expect("the cursor was positioned");
@@ -165,7 +165,7 @@ impl Cursor {
             };
             if let Some((version, value)) = read {
                 self.version = version;
-                return Ok(Some(Value::Held(value)));
+                return Ok(Some(Value::Owned(value)));
             }
         }
         Ok(None)
@@ -175,16 +175,16 @@ impl Cursor {
     /// too many to visit.
     fn gather_versions(&mut self) -> Result<bool, Error> {
         self.versions.clear();
-        let mut passed = 0;
+        let mut skipped = 0;
         while let Some(source) = self.merge().current()
             && *source.key().user == *self.key
         {
-            passed += 1;
-            if passed > 2 * PASSED_STEPS_MAX {
+            skipped += 1;
+            if skipped > 2 * SKIP_STEPS_MAX {
                 return Ok(false);
             }
             let (seqno, kind) = (source.key().seqno, source.key().kind);
-            if self.sees(seqno) && !self.is_covered(seqno) {
+            if self.is_visible(seqno) && !self.is_covered(seqno) {
                 if kind != ValueKind::Merge {
                     // It shadows the older ones.
                     self.versions.clear();
@@ -227,7 +227,7 @@ impl Cursor {
     /// Returns whether a range tombstone covers the merge's current entry, and if so advances the
     /// merge. It advances by one entry. If the tombstone is from a newer source, it may instead
     /// skip all covered entries of the entry's source.
-    fn pass_covered(&mut self) -> Result<bool, Error> {
+    fn skip_covered(&mut self) -> Result<bool, Error> {
         let merge = self.merge.as_mut().expect("the cursor was positioned");
         let (Some(source), Some(index)) = (merge.current(), merge.current_index()) else {
             return Ok(false);
@@ -322,7 +322,7 @@ impl Cursor {
         self.covering().is_some_and(|covering| seqno < covering)
     }
 
-    fn sees(&self, seqno: SeqNo) -> bool {
+    fn is_visible(&self, seqno: SeqNo) -> bool {
         seqno <= self.at || (OWN_SEQNO_MIN <= seqno && seqno <= self.own)
     }
 }
@@ -339,6 +339,6 @@ fn raw(source: &Source) -> Result<RawVersion, Error> {
 }
 
 /// Versions to skip one by one before a search is worth it.
-const PASSED_STEPS_MAX: u32 = 8;
+const SKIP_STEPS_MAX: u32 = 8;
 /// Covered entries to skip one by one before a search for the tombstone's end is worth it.
 const COVERED_STEPS_MAX: u32 = 4;

@@ -46,7 +46,7 @@ fn a_key_with_many_versions_is_found_in_few_moves() {
 }
 
 #[test]
-fn a_cursor_of_a_transaction_skips_the_writes_that_followed_it() {
+fn transaction_cursor_skips_later_writes_in_few_moves() {
     let lsm = store();
     let mut transaction = lsm.transaction();
     transaction.put(b"a", b"seen");
@@ -62,7 +62,7 @@ fn a_cursor_of_a_transaction_skips_the_writes_that_followed_it() {
 }
 
 #[test]
-fn the_head_of_a_queue_is_found_in_few_moves_however_it_is_removed() {
+fn queue_head_is_found_in_few_moves_after_point_or_range_deletes() {
     let removals: [fn(&Lsm, u32); 3] = [
         |lsm, head| _ = lsm.delete(&key(head)).unwrap(),
         |lsm, head| _ = lsm.delete_range(b"", &key(head + 1)).unwrap(),
@@ -89,7 +89,7 @@ fn the_head_of_a_queue_is_found_in_few_moves_however_it_is_removed() {
 }
 
 #[test]
-fn the_last_key_is_found_in_few_moves_below_deleted_ones() {
+fn last_key_is_found_in_few_moves_despite_trailing_tombstones() {
     let lsm = store();
     for number in 0..2_000 {
         lsm.put(&key(number), b"job").unwrap();

@@ -32,7 +32,7 @@ fn range(from: &str, to: Option<&str>) -> KeyRange {
 }
 
 #[test]
-fn the_key_of_a_guard_belongs_to_its_right() {
+fn guard_key_belongs_to_right_slot() {
     let slots = Slots::new(vec![key("g"), key("m")]);
     assert_eq!(slots.len(), 3);
     let of = |text: &str| slots.of(text.as_bytes());
@@ -67,7 +67,7 @@ fn ranges_overlap_where_they_share_a_key() {
 }
 
 #[test]
-fn a_guard_is_one_of_every_level_below_its_own() {
+fn guard_applies_to_all_lower_levels() {
     let mut guards = BTreeMap::new();
     apply(&mut guards, &[(6, key("c")), (6, key("g")), (4, key("m"))]).unwrap();
     let slots = slots(&guards).map(|slots| slots.guards().len());

@@ -229,7 +229,7 @@ impl Contents {
     fn read_past_damage(&mut self, bytes: &[u8], damaged: u64) -> Result<(), Unreadable> {
         let id = ObjectId::manifest(self.head.number);
         let mut durable_to = 0;
-        let mut strange = false;
+        let mut unexpected = false;
         let mut at = damaged + u64::from(self.head.align);
         while at < bytes.len() as u64 {
             match record::decode(&self.head, bytes, at) {
@@ -239,10 +239,10 @@ impl Contents {
                     match record.kind {
                         Kind::Superseded => {
                             let successor = Successor::decode(record.payload);
-                            strange |= successor.is_none();
+                            unexpected |= successor.is_none();
                             self.successor = successor.or(self.successor);
                         }
-                        Kind::Base | Kind::Edit | Kind::Seal => strange = true,
+                        Kind::Base | Kind::Edit | Kind::Seal => unexpected = true,
                     }
                     at = align_up(record.end, self.head.align);
                 }
@@ -250,7 +250,7 @@ impl Contents {
         }
         // A successor holds everything that this manifest held, so damage here does not matter
         // then.
-        if self.successor.is_none() && (durable_to > damaged || strange) {
+        if self.successor.is_none() && (durable_to > damaged || unexpected) {
             return Err(Unreadable::Failed(corrupt(id, damaged, Damage::Record)));
         }
         if self.successor.is_some() {

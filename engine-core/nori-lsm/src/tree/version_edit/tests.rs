@@ -20,7 +20,7 @@ pub(crate) fn table(level: u8, run: u64, number: u64, from: &str, to: &str) -> L
             seqno_max: SeqNo(130),
             footer_checksum: 0xaabb_ccdd,
         },
-        born: None,
+        written_at: None,
         refs: vec![],
     }
 }
@@ -42,7 +42,7 @@ fn example() -> VersionEdit {
 }
 
 #[test]
-fn an_edit_is_read_back_and_no_truncation_of_it_is() {
+fn edit_round_trips_only_at_its_exact_length() {
     let edit = example();
     let encoded = edit.encode();
     assert_eq!(VersionEdit::decode(&encoded).as_ref(), Some(&edit));
@@ -103,7 +103,7 @@ fn flipped_bits_never_panic() {
 }
 
 #[test]
-fn an_edit_that_does_not_fit_is_refused() {
+fn edit_inconsistent_with_live_set_is_refused() {
     let mut set = LiveSet::default();
     let add = VersionEdit {
         added: vec![table(1, 0, 7, "a", "b")],
@@ -134,7 +134,7 @@ fn an_edit_that_does_not_fit_is_refused() {
 }
 
 #[test]
-fn a_set_is_rebuilt_by_its_own_edit() {
+fn live_set_round_trips_through_as_edit() {
     let mut set = LiveSet::default();
     let mut edit = example();
     edit.removed.clear();
@@ -149,7 +149,7 @@ fn a_set_is_rebuilt_by_its_own_edit() {
 const GOLDEN: &[u8] = include_bytes!("../../../tests/golden/edit-v1.bin");
 
 #[test]
-fn the_golden_edit_is_read_and_written_alike() {
+fn golden_edit_round_trips() {
     assert_eq!(VersionEdit::decode(GOLDEN), Some(example()));
     assert_eq!(example().encode(), GOLDEN);
 }
@@ -158,17 +158,20 @@ fn the_golden_edit_is_read_and_written_alike() {
 const GOLDEN_VALUES: &[u8] = include_bytes!("../../../tests/golden/edit-values-v1.bin");
 
 #[test]
-fn the_golden_edit_with_value_files_is_read_and_written_alike() {
-    assert_eq!(VersionEdit::decode(GOLDEN_VALUES), Some(pointing()));
-    assert_eq!(pointing().encode(), GOLDEN_VALUES);
+fn golden_edit_with_value_files_round_trips() {
+    assert_eq!(
+        VersionEdit::decode(GOLDEN_VALUES),
+        Some(example_with_values())
+    );
+    assert_eq!(example_with_values().encode(), GOLDEN_VALUES);
 }
 
 #[test]
-fn what_is_said_of_the_age_of_tables_is_read_back_and_of_others_refused() {
+fn table_write_times_round_trip_and_invalid_ones_are_refused() {
     let mut edit = example();
     edit.added.push(table(2, 0, 9, "b", "c"));
-    edit.added[1].born = Some(WallMs(u64::MAX));
-    edit.added[2].born = Some(WallMs(0));
+    edit.added[1].written_at = Some(WallMs(u64::MAX));
+    edit.added[2].written_at = Some(WallMs(0));
     let encoded = edit.encode();
     assert_eq!(VersionEdit::decode(&encoded).as_ref(), Some(&edit));
     let with = |fields: &[[u8; 4]]| {
@@ -178,12 +181,16 @@ fn what_is_said_of_the_age_of_tables_is_read_back_and_of_others_refused() {
         };
         VersionEdit::decode(&[edit.encode(), fields.concat()].concat())
     };
-    let born = |number: u8| [11, 2, number, 5];
-    assert!(with(&[born(7), born(8)]).is_some());
-    assert!(with(&[born(8)]).is_some());
-    assert_eq!(with(&[born(9)]), None, "a table that is not added");
-    assert_eq!(with(&[born(7), born(7)]), None, "twice");
-    assert_eq!(with(&[born(8), born(7)]), None, "not in their order");
+    let written_at = |number: u8| [11, 2, number, 5];
+    assert!(with(&[written_at(7), written_at(8)]).is_some());
+    assert!(with(&[written_at(8)]).is_some());
+    assert_eq!(with(&[written_at(9)]), None, "a table that is not added");
+    assert_eq!(with(&[written_at(7), written_at(7)]), None, "twice");
+    assert_eq!(
+        with(&[written_at(8), written_at(7)]),
+        None,
+        "not in their order"
+    );
 }
 
 fn values(uid: u64) -> ValueFileMeta {
@@ -197,7 +204,7 @@ fn values(uid: u64) -> ValueFileMeta {
 }
 
 /// Two tables that point into two value files.
-fn pointing() -> VersionEdit {
+fn example_with_values() -> VersionEdit {
     let mut edit = VersionEdit {
         added: vec![
             table(0, 2, 7, "a", "mm"),
@@ -209,13 +216,13 @@ fn pointing() -> VersionEdit {
     };
     edit.added[0].refs = vec![(5, 400), (6, 300)];
     edit.added[2].refs = vec![(5, 600)];
-    edit.added[2].born = Some(WallMs(3));
+    edit.added[2].written_at = Some(WallMs(3));
     edit
 }
 
 #[test]
-fn what_tables_point_to_is_read_back_and_anything_else_refused() {
-    let edit = pointing();
+fn value_refs_round_trip_and_invalid_ones_are_refused() {
+    let edit = example_with_values();
     let encoded = edit.encode();
     assert_eq!(VersionEdit::decode(&encoded).as_ref(), Some(&edit));
     let with = |fields: &[&[u8]]| {
@@ -237,9 +244,9 @@ fn what_tables_point_to_is_read_back_and_anything_else_refused() {
 }
 
 #[test]
-fn a_value_file_is_live_from_the_first_table_that_points_into_it_to_the_last() {
+fn value_file_is_live_while_a_table_references_it() {
     let mut set = LiveSet::default();
-    set.apply(&pointing()).unwrap();
+    set.apply(&example_with_values()).unwrap();
     let referenced = |set: &LiveSet| {
         let values = set.values.iter();
         values
@@ -273,9 +280,9 @@ fn a_value_file_is_live_from_the_first_table_that_points_into_it_to_the_last() {
 }
 
 #[test]
-fn value_files_that_do_not_fit_are_refused() {
+fn inconsistent_value_files_are_refused() {
     let refused = |change: &dyn Fn(&mut VersionEdit)| {
-        let mut edit = pointing();
+        let mut edit = example_with_values();
         change(&mut edit);
         assert_eq!(LiveSet::default().apply(&edit), Err(Damage::Edit));
     };
@@ -289,7 +296,7 @@ fn value_files_that_do_not_fit_are_refused() {
 }
 
 #[test]
-fn tables_in_the_wrong_place_are_refused_at_opening() {
+fn misplaced_tables_are_refused_on_open() {
     let check = |tables: &[LiveTable], guard: Option<&'static [u8]>| {
         let mut set = LiveSet::default();
         let edit = VersionEdit {

@@ -7,7 +7,7 @@ const HEAD: Head = Head {
 };
 
 #[test]
-fn a_head_is_read_back_and_every_flip_and_truncation_is_refused() {
+fn head_round_trips_and_refuses_bit_flips_and_truncation() {
     let bytes = HEAD.encode();
     assert_eq!(Head::decode(7, &bytes), Ok(HEAD));
     assert_eq!(Head::decode(8, &bytes), Err(HeadError::Damaged));
@@ -22,7 +22,7 @@ fn a_head_is_read_back_and_every_flip_and_truncation_is_refused() {
 }
 
 #[test]
-fn another_format_version_is_named() {
+fn unknown_format_version_is_reported() {
     let mut bytes = HEAD.encode();
     bytes[8] = 2;
     let checksum = HEAD.checksum(&bytes);
@@ -31,7 +31,7 @@ fn another_format_version_is_named() {
 }
 
 #[test]
-fn a_record_verifies_only_whole_unflipped_and_in_its_place() {
+fn record_verifies_only_if_intact_and_at_its_offset() {
     let mut bytes = alloc::vec![0; 40];
     bytes.extend_from_slice(&encode(&HEAD, 40, Kind::Edit, 33, b"payload"));
     let record = decode(&HEAD, &bytes, 40).unwrap();
