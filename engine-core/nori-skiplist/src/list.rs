@@ -14,8 +14,8 @@ use spin::Mutex;
 
 use crate::iter::Iter;
 use crate::sync::{AtomicU32, AtomicU64, Ordering};
-use crate::tower::{Kept, Memory, Node, Rung, Target};
-use crate::writer::{Writer, Writing};
+use crate::tower::{Memory, Node, NodePtr, Rung, Target};
+use crate::writer::{Writer, WriterState};
 
 /// An ordered multi-version map: key ascending, then tag descending. Append-only.
 ///
@@ -28,20 +28,20 @@ pub struct SkipList {
     /// Distinguishes the positions of this list from positions of other lists.
     id: u64,
     /// The sentinel before the first node. It has [`HEIGHT_MAX`] levels and no entry.
-    pub(crate) head: Kept,
+    pub(crate) head: NodePtr,
     /// Number of entries.
     pub(crate) len: AtomicU32,
     /// Levels in use, at least 1.
     pub(crate) height: AtomicU32,
     pub(crate) bytes: AtomicU64,
     /// Locked while inserting; owns the memory.
-    writing: Mutex<Writing>,
+    state: Mutex<WriterState>,
 }
 
 /// The position of an entry. It stays valid for the life of the list that returned it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Position {
-    node: Kept,
+    node: NodePtr,
     list: u64,
 }
 
@@ -71,16 +71,16 @@ impl SkipList {
         let mut memory = Memory::default();
         // SAFETY: the list keeps the memory, and every use of the head borrows the list.
         let head = unsafe { memory.node(b"", 0, b"", HEIGHT_MAX) };
-        let head = head.into_head().keep();
+        let head = head.into_head().as_node_ptr();
         Self {
             seed,
             prefix: prefix.into(),
-            id: LISTS.fetch_add(1, Ordering::Relaxed),
+            id: NEXT_LIST_ID.fetch_add(1, Ordering::Relaxed),
             head,
             len: AtomicU32::new(0),
             height: AtomicU32::new(1),
             bytes: AtomicU64::new(0),
-            writing: Mutex::new(Writing::new(memory, head)),
+            state: Mutex::new(WriterState::new(memory, head)),
         }
     }
 
@@ -90,8 +90,8 @@ impl SkipList {
     /// When another [`Writer`] of the list exists.
     #[must_use]
     pub fn writer(&self) -> Writer<'_> {
-        let writing = self.writing.try_lock().expect("two inserts at once");
-        Writer::new(self, writing)
+        let state = self.state.try_lock().expect("two inserts at once");
+        Writer::new(self, state)
     }
 
     /// Adds a version of `key`. For several inserts, [`writer`](Self::writer) is a little faster.
@@ -106,8 +106,8 @@ impl SkipList {
     /// `tag`, or else the newest version of the next key. Costs O(log n).
     #[must_use]
     pub fn lower_bound(&self, key: &[u8], tag: u64) -> Option<Position> {
-        let (_, behind) = self.search(&self.target(key, tag));
-        behind.map(|node| self.position(node))
+        let (_, successor) = self.search(&self.target(key, tag));
+        successor.map(|node| self.position(node))
     }
 
     /// The last entry before (`key`, `tag`). Costs O(log n).
@@ -119,7 +119,7 @@ impl SkipList {
     /// The first entry.
     #[must_use]
     pub fn first(&self) -> Option<Position> {
-        let first = self.head().ground().next();
+        let first = self.head().bottom().next();
         first.map(|node| self.position(node))
     }
 
@@ -144,7 +144,7 @@ impl SkipList {
     /// When `at` comes from another list.
     #[must_use]
     pub fn next(&self, at: Position) -> Option<Position> {
-        let next = self.node(at).ground().next();
+        let next = self.node(at).bottom().next();
         next.map(|node| self.position(node))
     }
 
@@ -226,7 +226,7 @@ impl SkipList {
         }
         // A hint may be older than its link, so the search may have stopped too early.
         while let Some(next) = known.filter(|next| next.is_before(target)) {
-            rung = next.ground();
+            rung = next.bottom();
             known = rung.next();
         }
         (rung.node(), known)
@@ -244,17 +244,17 @@ impl SkipList {
 
     pub(crate) fn head(&self) -> Node<'_> {
         // SAFETY: the head belongs to this list.
-        unsafe { Node::recall(self.head) }
+        unsafe { Node::from_node_ptr(self.head) }
     }
 
     fn node(&self, at: Position) -> Node<'_> {
         assert_eq!(at.list, self.id, "a position of another list");
         // SAFETY: only this list creates positions with its id, and only from its own nodes.
-        unsafe { Node::recall(at.node) }
+        unsafe { Node::from_node_ptr(at.node) }
     }
 
     fn position(&self, node: Node<'_>) -> Position {
-        let (node, list) = (node.keep(), self.id);
+        let (node, list) = (node.as_node_ptr(), self.id);
         Position { node, list }
     }
 
@@ -276,7 +276,7 @@ impl fmt::Debug for SkipList {
 /// million entries.
 pub(crate) const HEIGHT_MAX: usize = 20;
 /// The source of list ids. A 64-bit counter never wraps in practice.
-static LISTS: AtomicU64 = AtomicU64::new(0);
+static NEXT_LIST_ID: AtomicU64 = AtomicU64::new(0);
 
 #[cfg(all(loom, test))]
 mod loom_tests;

@@ -25,12 +25,12 @@ use crate::sync::{AtomicPtr, AtomicUsize, Ordering, Written};
 /// The header of a node. The node's links follow it in the same allocation.
 #[derive(Debug)]
 #[repr(transparent)]
-struct Header(Written<Place>);
+struct Header(Written<EntryLocation>);
 
 /// The location of a node's entry.
 #[derive(Debug)]
 #[repr(C)]
-struct Place {
+struct EntryLocation {
     /// Points to the tag (`u64`), which is followed by the key and the value.
     entry: NonNull<u8>,
     key_len: u32,
@@ -87,13 +87,13 @@ pub(crate) struct Target<'k> {
 
 /// A node pointer that does not borrow its list. Dereferencing it is unsafe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Kept(NonNull<Header>);
+pub(crate) struct NodePtr(NonNull<Header>);
 
 // SAFETY: this is only an address. The unsafe functions that dereference it require the list to be
 // alive.
-unsafe impl Send for Kept {}
+unsafe impl Send for NodePtr {}
 // SAFETY: as above.
-unsafe impl Sync for Kept {}
+unsafe impl Sync for NodePtr {}
 
 impl Memory {
     /// Makes a node of `height` levels that is not linked yet.
@@ -132,7 +132,7 @@ impl Memory {
         // SAFETY: the piece has room for a header and for `height` links at the offsets that
         // `link_at` computes. It is not used elsewhere.
         unsafe {
-            header.write(Header(Written::new(Place {
+            header.write(Header(Written::new(EntryLocation {
                 entry,
                 key_len,
                 value_len,
@@ -160,7 +160,7 @@ impl<'a> NewNode<'a> {
     /// Each `before[level]` must be a node of the same list with a height greater than `level`. The
     /// new node must sort between that node and its successor on that level. No other thread may
     /// link nodes into this list concurrently.
-    pub(crate) unsafe fn publish(self, hint: usize, before: &mut [Kept]) {
+    pub(crate) unsafe fn publish(self, hint: usize, before: &mut [NodePtr]) {
         let before = &mut before[..self.height];
         for (level, left) in before.iter().enumerate() {
             // SAFETY: both nodes are alive and have a link on `level`.
@@ -180,7 +180,7 @@ impl<'a> NewNode<'a> {
             from.next
                 .store(self.node.header.as_ptr(), Ordering::Release);
             from.hint.store(hint, Ordering::Release);
-            *left = self.node.keep();
+            *left = self.node.as_node_ptr();
         }
     }
 
@@ -191,25 +191,25 @@ impl<'a> NewNode<'a> {
 }
 
 impl<'a> Node<'a> {
-    /// Drops the borrow of the list. [`recall`](Self::recall) restores it.
-    pub(crate) const fn keep(self) -> Kept {
-        Kept(self.header)
+    /// Drops the borrow of the list. [`from_node_ptr`](Self::from_node_ptr) restores it.
+    pub(crate) const fn as_node_ptr(self) -> NodePtr {
+        NodePtr(self.header)
     }
 
-    /// Restores a node from a [`Kept`] pointer.
+    /// Restores a node from a [`NodePtr`].
     ///
     /// # Safety
-    /// `kept` must come from a list that lives as long as `'a`.
-    pub(crate) const unsafe fn recall(kept: Kept) -> Self {
+    /// `node_ptr` must come from a list that lives as long as `'a`.
+    pub(crate) const unsafe fn from_node_ptr(node_ptr: NodePtr) -> Self {
         let list = PhantomData;
         Self {
-            header: kept.0,
+            header: node_ptr.0,
             list,
         }
     }
 
     /// Its rung on level 0: every node has one.
-    pub(crate) const fn ground(self) -> Rung<'a> {
+    pub(crate) const fn bottom(self) -> Rung<'a> {
         Rung {
             node: self,
             level: 0,
@@ -218,24 +218,24 @@ impl<'a> Node<'a> {
 
     pub(crate) fn tag(self) -> u64 {
         // SAFETY: a complete node's entry begins with its tag, aligned.
-        unsafe { self.place().entry.cast::<u64>().read() }
+        unsafe { self.location().entry.cast::<u64>().read() }
     }
 
     pub(crate) fn key(self) -> &'a [u8] {
-        let place = self.place();
+        let location = self.location();
         // SAFETY: the tag is followed by `key_len` bytes, which never change.
         unsafe {
-            let key = place.entry.add(TAG_BYTES);
-            core::slice::from_raw_parts(key.as_ptr(), place.key_len as usize)
+            let key = location.entry.add(TAG_BYTES);
+            core::slice::from_raw_parts(key.as_ptr(), location.key_len as usize)
         }
     }
 
     pub(crate) fn value(self) -> &'a [u8] {
-        let place = self.place();
+        let location = self.location();
         // SAFETY: the key is followed by `value_len` bytes, which never change.
         unsafe {
-            let value = place.entry.add(TAG_BYTES + place.key_len as usize);
-            core::slice::from_raw_parts(value.as_ptr(), place.value_len as usize)
+            let value = location.entry.add(TAG_BYTES + location.key_len as usize);
+            core::slice::from_raw_parts(value.as_ptr(), location.value_len as usize)
         }
     }
 
@@ -249,7 +249,7 @@ impl<'a> Node<'a> {
         self.cmp(target).is_lt()
     }
 
-    fn place(self) -> &'a Place {
+    fn location(self) -> &'a EntryLocation {
         // SAFETY: a `Node` is a complete node; its header never changes and lives as long as `'a`.
         let header: &'a Header = unsafe { self.header.as_ref() };
         header.0.get()
@@ -337,7 +337,7 @@ impl<'a> Rung<'a> {
     }
 
     /// Whether the node on the right may be equal to `target`.
-    pub(crate) fn may_name(self, target: &Target<'_>) -> bool {
+    pub(crate) fn may_match(self, target: &Target<'_>) -> bool {
         self.link().hint.load(Ordering::Acquire) == target.hint
     }
 

@@ -14,25 +14,25 @@ use spin::MutexGuard;
 
 use crate::list::{HEIGHT_MAX, Position, SkipList};
 use crate::sync::Ordering;
-use crate::tower::{Kept, Memory, Node, Rung, Target};
+use crate::tower::{Memory, Node, NodePtr, Rung, Target};
 
 /// The right to insert into a list; at most one exists at a time.
 pub struct Writer<'a> {
     list: &'a SkipList,
-    writing: MutexGuard<'a, Writing>,
+    state: MutexGuard<'a, WriterState>,
 }
 
 /// State that only the writer accesses.
-pub(crate) struct Writing {
+pub(crate) struct WriterState {
     memory: Memory,
     /// The hint of the node at `before[0]`, or a greater one.
     last_hint: usize,
-    before: [Kept; HEIGHT_MAX],
+    before: [NodePtr; HEIGHT_MAX],
 }
 
 impl<'a> Writer<'a> {
-    pub(crate) const fn new(list: &'a SkipList, writing: MutexGuard<'a, Writing>) -> Self {
-        Self { list, writing }
+    pub(crate) const fn new(list: &'a SkipList, state: MutexGuard<'a, WriterState>) -> Self {
+        Self { list, state }
     }
 
     /// Adds a version of `key`; both slices are copied. Costs O(log n), or less if the entry
@@ -44,23 +44,25 @@ impl<'a> Writer<'a> {
     pub fn insert(&mut self, key: &[u8], tag: u64, value: &[u8]) {
         let list = self.list;
         let target = list.target(key, tag);
-        self.find_place(&target);
-        let place = self.place();
-        let named = place.next().filter(|_| place.may_name(&target));
+        self.find_predecessors(&target);
+        let predecessor = self.predecessor();
+        let candidate = predecessor
+            .next()
+            .filter(|_| predecessor.may_match(&target));
         assert!(
-            named.is_none_or(|node| node.cmp(&target).is_ne()),
+            candidate.is_none_or(|node| node.cmp(&target).is_ne()),
             "a version is inserted once"
         );
         let index = list.len.load(Ordering::Relaxed);
         assert!(index < u32::MAX, "the list is full");
         let height = height_of(list.seed, index);
-        let writing = &mut *self.writing;
+        let state = &mut *self.state;
         // SAFETY: the list owns the memory, and every use of a node borrows the list.
-        let new = unsafe { writing.memory.node(key, tag, value, height) };
-        // SAFETY: `find_place` found the predecessors in this list on every level in use. On all
-        // higher levels, the predecessor is the head. No other thread writes.
-        unsafe { new.publish(target.hint(), &mut writing.before) };
-        writing.last_hint = target.hint();
+        let new = unsafe { state.memory.node(key, tag, value, height) };
+        // SAFETY: `find_predecessors` found the predecessors in this list on every level in use. On
+        // all higher levels, the predecessor is the head. No other thread writes.
+        unsafe { new.publish(target.hint(), &mut state.before) };
+        state.last_hint = target.hint();
 
         // Only the writer stores these.
         if height > list.height.load(Ordering::Relaxed) as usize {
@@ -74,24 +76,25 @@ impl<'a> Writer<'a> {
     /// The position of the entry that the last [`insert`](Self::insert) added.
     #[must_use]
     pub fn inserted(&self) -> Option<Position> {
-        self.list.not_head(self.place().node())
+        self.list.not_head(self.predecessor().node())
     }
 
     /// Finds the predecessors of `target` and stores them in `before`.
-    fn find_place(&mut self, target: &Target<'_>) {
-        let place = self.place();
-        let is_behind = self.writing.last_hint < target.hint() || place.node().is_before(target);
-        if is_behind && place.ends_at(target) {
+    fn find_predecessors(&mut self, target: &Target<'_>) {
+        let predecessor = self.predecessor();
+        let is_after_last =
+            self.state.last_hint < target.hint() || predecessor.node().is_before(target);
+        if is_after_last && predecessor.ends_at(target) {
             return;
         }
         // Reset the hint: if this insert panics, `before[0]` may no longer be the hint's node.
-        self.writing.last_hint = usize::MAX;
+        self.state.last_hint = usize::MAX;
         let mut rung = self.list.top();
         let mut known = None;
         loop {
             rung = rung.advance(target, known);
             known = rung.next();
-            self.writing.before[rung.level()] = rung.node().keep();
+            self.state.before[rung.level()] = rung.node().as_node_ptr();
             if rung.level() == 0 {
                 return;
             }
@@ -100,14 +103,14 @@ impl<'a> Writer<'a> {
     }
 
     /// The level-0 rung of the predecessor, `before[0]`.
-    fn place(&self) -> Rung<'a> {
+    fn predecessor(&self) -> Rung<'a> {
         // SAFETY: `before` holds nodes of this list, which lives as long as `'a`.
-        unsafe { Node::recall(self.writing.before[0]) }.ground()
+        unsafe { Node::from_node_ptr(self.state.before[0]) }.bottom()
     }
 }
 
-impl Writing {
-    pub(crate) const fn new(memory: Memory, head: Kept) -> Self {
+impl WriterState {
+    pub(crate) const fn new(memory: Memory, head: NodePtr) -> Self {
         Self {
             memory,
             last_hint: 0,

@@ -3,7 +3,7 @@ use std::vec::Vec;
 use super::*;
 
 #[test]
-fn pieces_of_every_size_are_aligned_and_apart() {
+fn allocations_are_aligned_and_disjoint() {
     let mut arena = Arena::default();
     let mut pieces = Vec::new();
     for (number, byte) in (0..400_usize).zip((0..=u8::MAX).cycle()) {
@@ -29,7 +29,7 @@ fn pieces_of_every_size_are_aligned_and_apart() {
 }
 
 #[test]
-fn a_large_piece_leaves_the_chunk_before_it_in_use() {
+fn large_allocation_keeps_current_chunk_in_use() {
     let mut arena = Arena::default();
     let small = Layout::new::<u64>();
     let first = arena.piece(small);

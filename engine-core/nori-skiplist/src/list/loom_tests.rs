@@ -9,7 +9,11 @@ use loom::thread;
 use super::*;
 
 /// Runs `reader` beside inserts of `keys`, after `before` were inserted.
-fn beside(before: &'static [&'static [u8]], keys: &'static [&'static [u8]], reader: fn(&SkipList)) {
+fn read_during_inserts(
+    before: &'static [&'static [u8]],
+    keys: &'static [&'static [u8]],
+    reader: fn(&SkipList),
+) {
     let mut builder = loom::model::Builder::new();
     builder.preemption_bound = Some(3);
     builder.check(move || {
@@ -33,8 +37,8 @@ fn beside(before: &'static [&'static [u8]], keys: &'static [&'static [u8]], read
 }
 
 #[test]
-fn loom_a_scan_is_in_order_and_sees_whole_entries() {
-    beside(&[b"b"], &[b"a", b"c"], |list| {
+fn loom_scan_is_sorted_and_sees_complete_entries() {
+    read_during_inserts(&[b"b"], &[b"a", b"c"], |list| {
         let seen: Vec<&[u8]> = list
             .iter()
             .map(|entry| {
@@ -48,8 +52,8 @@ fn loom_a_scan_is_in_order_and_sees_whole_entries() {
 }
 
 #[test]
-fn loom_a_search_finds_what_was_there_and_never_what_lies_before() {
-    beside(&[b"a", b"d"], &[b"b", b"c"], |list| {
+fn loom_search_respects_bounds_during_inserts() {
+    read_during_inserts(&[b"a", b"d"], &[b"b", b"c"], |list| {
         let found = list.lower_bound(b"c", u64::MAX).expect("d is there");
         assert!([b"c", b"d"].contains(&list.entry(found).key.try_into().expect("one byte")));
         let before = list.before(b"c", u64::MAX).expect("a is there");
@@ -59,8 +63,8 @@ fn loom_a_search_finds_what_was_there_and_never_what_lies_before() {
 
 /// The new node is taller than the list was.
 #[test]
-fn loom_a_search_from_a_level_that_is_new_finds_what_was_there() {
-    beside(&[b"m"], &[b"c", b"x", b"e"], |list| {
+fn loom_search_finds_existing_key_while_height_grows() {
+    read_during_inserts(&[b"m"], &[b"c", b"x", b"e"], |list| {
         let found = list.lower_bound(b"m", u64::MAX).expect("m is there");
         assert_eq!(list.entry(found).key, b"m");
         assert!(list.last().is_some_and(|last| list.entry(last).key >= b"m"));
@@ -68,7 +72,7 @@ fn loom_a_search_from_a_level_that_is_new_finds_what_was_there() {
 }
 
 #[test]
-fn loom_the_seed_makes_towers() {
+fn loom_seed_yields_expected_heights() {
     let heights: Vec<usize> = (0..4)
         .map(|index| crate::writer::height_of(SEED, index))
         .collect();

@@ -25,7 +25,7 @@ fn versions_of_a_key_come_newest_first() {
 }
 
 #[test]
-fn keys_that_share_zero_padded_prefixes_are_told_apart() {
+fn keys_that_differ_only_in_zero_padding_are_distinct() {
     let list = SkipList::new(1);
     let keys: [&[u8]; 6] = [b"", b"\0", b"\0\0", b"a", b"a\0", b"a\0\0\0\0\0\0\0\0"];
     for key in keys.iter().rev() {
@@ -37,14 +37,14 @@ fn keys_that_share_zero_padded_prefixes_are_told_apart() {
 
 #[test]
 #[should_panic(expected = "a version is inserted once")]
-fn the_same_version_twice_is_refused() {
+fn duplicate_version_panics() {
     let list = SkipList::new(1);
     list.insert(b"k", 1, b"a");
     list.insert(b"k", 1, b"b");
 }
 
 #[test]
-fn after_a_refused_insert_the_next_one_finds_its_place() {
+fn insert_after_a_panicked_insert_keeps_order() {
     let list = SkipList::new(1);
     list.insert(b"a", 1, b"");
     list.insert(b"z", 1, b"");
@@ -74,7 +74,7 @@ fn a_position_of_another_list_is_refused() {
 }
 
 #[test]
-fn bytes_are_those_of_the_entry_and_of_its_links() {
+fn size_counts_entry_and_links() {
     let list = SkipList::new(1);
     list.insert(b"key", 1, b"value");
     let height = height_of(1, 0) as u64;
@@ -83,7 +83,7 @@ fn bytes_are_those_of_the_entry_and_of_its_links() {
 }
 
 #[test]
-fn heights_depend_on_the_seed_and_the_number_alone() {
+fn heights_depend_only_on_seed_and_index() {
     let heights = |seed| -> Vec<usize> { (0..64).map(|index| height_of(seed, index)).collect() };
     assert_eq!(heights(7), heights(7));
     assert_ne!(heights(7), heights(8));
@@ -95,7 +95,7 @@ fn heights_depend_on_the_seed_and_the_number_alone() {
 }
 
 #[test]
-fn values_that_need_chunks_of_their_own_are_kept() {
+fn large_values_round_trip() {
     let list = SkipList::new(1);
     let value = |number: u8| vec![number; usize::from(number) * 30_000];
     for number in [7, 0, 90, 3, 40] {
@@ -107,7 +107,7 @@ fn values_that_need_chunks_of_their_own_are_kept() {
 }
 
 #[test]
-fn the_common_prefix_is_that_of_all_keys() {
+fn common_prefix_is_shared_by_all_keys() {
     let list = SkipList::new(1);
     assert_eq!(list.common_prefix(), b"");
     list.insert(b"user:17", 1, b"");
@@ -172,7 +172,7 @@ proptest! {
 
 /// A reader sees entries in order, and at least those that were inserted before it began.
 #[test]
-fn readers_beside_a_writer_see_all_that_was_there_when_they_began() {
+fn concurrent_reader_sees_all_earlier_inserts() {
     const COUNT: u32 = if cfg!(miri) { 60 } else { 20_000 };
     let list = Arc::new(SkipList::new(3));
     #[expect(clippy::disallowed_methods, reason = "the test is about threads")]
