@@ -50,7 +50,7 @@ impl Bucket {
     /// cannot be written.
     pub fn set(&self, key: &str, value: &[u8]) -> Result<(), Error> {
         self.keyspace.put(key.as_bytes(), value)?;
-        self.shared.written();
+        self.shared.after_write();
         Ok(())
     }
 
@@ -60,7 +60,7 @@ impl Bucket {
     /// `Other` when the store cannot be written.
     pub fn delete(&self, key: &str) -> Result<(), Error> {
         self.keyspace.delete(key.as_bytes())?;
-        self.shared.written();
+        self.shared.after_write();
         Ok(())
     }
 
@@ -164,7 +164,7 @@ impl Bucket {
             };
         }
         self.shared.lsm.write(batch)?;
-        self.shared.written();
+        self.shared.after_write();
         Ok(())
     }
 }

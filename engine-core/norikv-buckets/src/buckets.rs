@@ -105,7 +105,7 @@ impl Buckets {
 
 impl Shared {
     /// Must be called after each write. Does the background work if there are no threads for it.
-    pub(crate) fn written(&self) {
+    pub(crate) fn after_write(&self) {
         if self.has_threads {
             return;
         }

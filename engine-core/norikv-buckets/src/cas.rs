@@ -76,7 +76,7 @@ impl Bucket {
     ) -> Result<(), nori_lsm::Error> {
         self.keyspace
             .compare_and_set(key.as_bytes(), seen, Some(value))?;
-        self.shared.written();
+        self.shared.after_write();
         Ok(())
     }
 }

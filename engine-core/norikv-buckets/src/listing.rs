@@ -26,18 +26,18 @@ pub struct KeyPage<C> {
 /// The positions of listings with numeric cursors. A host whose buckets are not backed by a local
 /// store keeps its own `Listings`.
 #[derive(Debug, Default)]
-pub struct Listings(Mutex<Places>);
+pub struct Listings(Mutex<Positions>);
 
 #[derive(Debug, Default)]
-struct Places {
+struct Positions {
     /// The oldest first.
-    places: VecDeque<Place>,
+    positions: VecDeque<Position>,
     /// The number of the latest listing.
     count: u64,
 }
 
 #[derive(Debug)]
-struct Place {
+struct Position {
     cursor: u64,
     bucket: u16,
     /// The last key that was returned.
@@ -64,12 +64,12 @@ pub(crate) fn after(
 ) -> Result<KeyPage<String>, Error> {
     let limit = limit.max(1);
     let mut all = bucket.keyspace.cursor(&bucket.shared.lsm.snapshot());
-    let mut is_there = match cursor {
+    let mut is_valid = match cursor {
         None => all.first()?,
         Some(last) => all.seek(last.as_bytes())? && (all.key() != last.as_bytes() || all.next()?),
     };
     let mut keys = Vec::new();
-    while is_there {
+    while is_valid {
         // Skip keys that are not UTF-8. A native program can write them, but a guest cannot name
         // them.
         if let Ok(key) = str::from_utf8(all.key()) {
@@ -82,7 +82,7 @@ pub(crate) fn after(
                 keys.push(key.into());
             }
         }
-        is_there = all.next()?;
+        is_valid = all.next()?;
     }
     Ok(KeyPage { keys, cursor: None })
 }
@@ -107,7 +107,7 @@ impl Listings {
         let behind = cursor.and_then(|cursor| self.0.lock().key(cursor, bucket));
         let skipped = match behind {
             Some(_) => 0,
-            None => given(cursor),
+            None => returned_count(cursor),
         };
         Resumed {
             cursor,
@@ -121,10 +121,10 @@ impl Listings {
     /// at which the page began.
     #[must_use]
     pub fn pause(&self, from: &Resumed, page: KeyPage<String>) -> KeyPage<u64> {
-        let given = given(from.cursor) + page.keys.len() as u64;
+        let returned_count = returned_count(from.cursor) + page.keys.len() as u64;
         let next = |last| {
-            let mut places = self.0.lock();
-            places.remember(from.cursor, given, from.bucket, last)
+            let mut positions = self.0.lock();
+            positions.remember(from.cursor, returned_count, from.bucket, last)
         };
         KeyPage {
             keys: page.keys,
@@ -134,35 +134,41 @@ impl Listings {
 }
 
 /// How many keys a listing has returned before `cursor`.
-fn given(cursor: Option<u64>) -> u64 {
-    cursor.unwrap_or(0) % LISTING
+fn returned_count(cursor: Option<u64>) -> u64 {
+    cursor.unwrap_or(0) % LISTING_STRIDE
 }
 
-impl Places {
+impl Positions {
     fn key(&self, cursor: u64, bucket: u16) -> Option<String> {
-        let mut places = self.places.iter();
-        let place = places.find(|it| it.cursor == cursor && it.bucket == bucket)?;
-        Some(place.key.clone())
+        let mut positions = self.positions.iter();
+        let position = positions.find(|it| it.cursor == cursor && it.bucket == bucket)?;
+        Some(position.key.clone())
     }
 
     /// Remembers a position and returns its cursor. The listing continued from the cursor `before`
-    /// and has returned `given` keys, the last of which is `key`.
-    fn remember(&mut self, before: Option<u64>, given: u64, bucket: u16, key: String) -> u64 {
+    /// and has returned `returned_count` keys, the last of which is `key`.
+    fn remember(
+        &mut self,
+        before: Option<u64>,
+        returned_count: u64,
+        bucket: u16,
+        key: String,
+    ) -> u64 {
         let listing = match before {
-            Some(cursor) => cursor / LISTING,
+            Some(cursor) => cursor / LISTING_STRIDE,
             None => {
                 self.count = self.count % LISTINGS_MAX + 1;
                 self.count
             }
         };
-        let cursor = listing * LISTING + given;
+        let cursor = listing * LISTING_STRIDE + returned_count;
         // A page that is requested again gets the same cursor.
-        self.places
+        self.positions
             .retain(|it| it.cursor != cursor || it.bucket != bucket);
-        if self.places.len() == PLACES_MAX {
-            self.places.pop_front();
+        if self.positions.len() == POSITIONS_MAX {
+            self.positions.pop_front();
         }
-        self.places.push_back(Place {
+        self.positions.push_back(Position {
             cursor,
             bucket,
             key,
@@ -171,10 +177,10 @@ impl Places {
     }
 }
 
-/// A cursor is `listing * LISTING + count`, where `listing` is the listing's number and `count` is
-/// the number of keys returned so far. `count` is below 2⁴⁰.
-const LISTING: u64 = 1 << 40;
+/// A cursor is `listing * LISTING_STRIDE + count`, where `listing` is the listing's number and
+/// `count` is the number of keys returned so far. `count` is below 2⁴⁰.
+const LISTING_STRIDE: u64 = 1 << 40;
 /// The highest listing number. After it, numbering wraps around to 1.
 const LISTINGS_MAX: u64 = (1 << 24) - 1;
 /// How many positions are remembered.
-const PLACES_MAX: usize = 64;
+const POSITIONS_MAX: usize = 64;

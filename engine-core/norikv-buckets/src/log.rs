@@ -14,7 +14,7 @@ pub fn shorten_log(lsm: &Lsm, store: &dyn BlockStore) {
     let objects = store.list().unwrap_or_default();
     let segments = objects.iter().filter(|id| id.kind == ObjectKind::Log);
     if segments.count() > SEGMENTS_MAX {
-        let _stays_in_the_log = lsm.flush();
+        let _flushed = lsm.flush();
     }
 }
 

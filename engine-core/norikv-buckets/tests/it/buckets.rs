@@ -5,7 +5,7 @@ use norikv_buckets::{Buckets, Error, Grants};
 use crate::{buckets, lsm};
 
 #[test]
-fn no_bucket_shows_the_keys_of_another() {
+fn buckets_are_isolated() {
     let buckets = buckets(Grants::Any);
     let names = ["", "default", "Default", "a", "a:b", "café"];
     for name in names {
@@ -23,7 +23,7 @@ fn no_bucket_shows_the_keys_of_another() {
 }
 
 #[test]
-fn a_name_that_was_not_granted_is_denied_and_nothing_is_made() {
+fn ungranted_name_is_denied_and_creates_no_bucket() {
     let lsm = lsm();
     let granted = Grants::Only(["mine".into()].into());
     let buckets = Buckets::without_threads(lsm.clone(), granted);
@@ -35,7 +35,7 @@ fn a_name_that_was_not_granted_is_denied_and_nothing_is_made() {
 }
 
 #[test]
-fn a_name_that_no_bucket_has_is_unknown_where_none_are_made() {
+fn existing_grant_does_not_create_buckets() {
     let lsm = lsm();
     let existing = Buckets::without_threads(lsm.clone(), Grants::Existing);
     existing.open("").unwrap();
@@ -49,7 +49,7 @@ fn a_name_that_no_bucket_has_is_unknown_where_none_are_made() {
 }
 
 #[test]
-fn a_name_that_no_bucket_can_have_is_unknown() {
+fn invalid_name_is_no_such_store() {
     let buckets = buckets(Grants::Any);
     buckets.open(&"n".repeat(255)).unwrap();
     for name in ["default\0", "\0", &"n".repeat(256)] {

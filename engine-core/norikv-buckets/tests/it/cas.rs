@@ -13,7 +13,7 @@ fn failed(swapped: Result<(), CasError>) -> norikv_buckets::Cas {
 }
 
 #[test]
-fn a_swap_fails_after_any_write_of_another_and_its_new_handle_succeeds() {
+fn swap_fails_after_concurrent_write_and_retry_succeeds() {
     let writes: [fn(&Bucket); 3] = [
         |bucket| bucket.set("k", b"theirs").unwrap(),
         // The same value again is a write too.
@@ -36,7 +36,7 @@ fn a_swap_fails_after_any_write_of_another_and_its_new_handle_succeeds() {
 }
 
 #[test]
-fn a_key_that_was_missing_is_swapped_only_while_it_is() {
+fn swap_of_missing_key_fails_once_key_exists() {
     let bucket = bucket();
     bucket.cas("k").unwrap().swap(b"first").unwrap();
     let cas = bucket.cas("other").unwrap();
@@ -46,7 +46,7 @@ fn a_key_that_was_missing_is_swapped_only_while_it_is() {
 }
 
 #[test]
-fn a_swap_is_about_the_value_that_was_looked_at_last() {
+fn swap_compares_with_last_read_version() {
     let bucket = bucket();
     let mut cas = bucket.cas("k").unwrap();
     bucket.set("k", b"theirs").unwrap();

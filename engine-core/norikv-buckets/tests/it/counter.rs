@@ -7,7 +7,7 @@ use norikv_buckets::Error;
 use crate::bucket;
 
 #[test]
-fn a_counter_begins_at_zero_and_is_text() {
+fn counter_starts_at_zero_and_is_stored_as_text() {
     let bucket = bucket();
     assert_eq!(bucket.increment("n", 5).unwrap(), 5);
     assert_eq!(bucket.increment("n", -7).unwrap(), -2);
@@ -17,7 +17,7 @@ fn a_counter_begins_at_zero_and_is_text() {
 }
 
 #[test]
-fn what_is_no_number_or_does_not_fit_stays_as_it_is() {
+fn non_numeric_value_or_overflow_fails_and_keeps_value() {
     let bucket = bucket();
     for value in ["", "one", "1.5", " 1", "9223372036854775807", "\u{1}"] {
         bucket.set("n", value.as_bytes()).unwrap();
@@ -35,7 +35,7 @@ fn what_is_no_number_or_does_not_fit_stays_as_it_is() {
 }
 
 #[test]
-fn every_increment_of_several_threads_counts() {
+fn concurrent_increments_are_not_lost() {
     let bucket = bucket();
     thread::scope(|scope| {
         for _ in 0..4 {

@@ -30,7 +30,7 @@ fn filled(bucket: &Bucket, count: u32) -> Vec<String> {
 }
 
 #[test]
-fn a_listing_gives_every_key_once_and_ends() {
+fn listing_returns_every_key_once_and_terminates() {
     let bucket = bucket();
     for count in [0, 1, 9, 10, 11, 30] {
         let keys = filled(&bucket, count);
@@ -42,7 +42,7 @@ fn a_listing_gives_every_key_once_and_ends() {
 }
 
 #[test]
-fn keys_that_are_deleted_and_written_meanwhile_hide_no_other() {
+fn writes_between_pages_skip_no_keys() {
     let bucket = bucket();
     let keys = filled(&bucket, 30);
     let delete = |page: &[String]| {
@@ -58,7 +58,7 @@ fn keys_that_are_deleted_and_written_meanwhile_hide_no_other() {
 }
 
 #[test]
-fn listings_with_numbers_go_on_where_they_stand_beside_others_and_after_a_restart() {
+fn numeric_cursor_survives_other_listings_and_restart() {
     let lsm = lsm();
     let open = |name| {
         let buckets = Buckets::without_threads(lsm.clone(), Grants::Any);
@@ -80,7 +80,7 @@ fn listings_with_numbers_go_on_where_they_stand_beside_others_and_after_a_restar
 }
 
 #[test]
-fn a_cursor_of_nothing_ends_the_listing() {
+fn cursor_past_last_key_returns_empty_page() {
     let bucket = bucket();
     filled(&bucket, 3);
     assert_eq!(bucket.keys(Some("~"), 0).unwrap().keys, [""; 0]);
@@ -92,7 +92,7 @@ fn a_cursor_of_nothing_ends_the_listing() {
 }
 
 #[test]
-fn keys_that_no_guest_can_name_are_passed_over() {
+fn listing_skips_non_utf8_keys() {
     let lsm = lsm();
     let bucket = Buckets::without_threads(lsm.clone(), Grants::Any)
         .open("")

@@ -20,7 +20,7 @@ fn a_missing_key_is_none_and_can_be_deleted() {
 }
 
 #[test]
-fn keys_and_values_may_be_empty_and_as_long_as_the_engine_has_them() {
+fn empty_and_large_keys_and_values_round_trip() {
     let bucket = bucket();
     let (long, value) = ("k".repeat(65_533), vec![7; 8_000_000]);
     for key in ["", &long] {
@@ -34,7 +34,7 @@ fn keys_and_values_may_be_empty_and_as_long_as_the_engine_has_them() {
 }
 
 #[test]
-fn what_is_over_a_limit_is_refused_by_its_name_and_nothing_of_it_is_written() {
+fn oversized_key_or_value_is_refused_and_nothing_is_written() {
     let bucket = bucket();
     let key = "k".repeat(65_534);
     for refused in [
@@ -56,7 +56,7 @@ fn what_is_over_a_limit_is_refused_by_its_name_and_nothing_of_it_is_written() {
 }
 
 #[test]
-fn many_are_read_in_the_order_that_was_asked_for() {
+fn get_many_returns_values_in_request_order() {
     let bucket = bucket();
     bucket
         .set_many(&[("a", "1"), ("b", "2"), ("a", "3")])
@@ -69,7 +69,7 @@ fn many_are_read_in_the_order_that_was_asked_for() {
 }
 
 #[test]
-fn many_may_be_longer_than_a_batch_of_the_engine() {
+fn set_many_accepts_several_large_values() {
     let bucket = bucket();
     let pairs: Vec<_> = (0..5).map(|n| (n.to_string(), vec![n; 3 << 20])).collect();
     bucket.set_many(&pairs).unwrap();
