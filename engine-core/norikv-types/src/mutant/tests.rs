@@ -1,7 +1,7 @@
 use super::{Mutant, breaks};
 
 #[test]
-fn a_mutant_lives_as_long_as_its_guard() {
+fn mutant_is_active_until_its_guard_is_dropped() {
     let (one, other) = (Mutant::ALL[0], Mutant::ALL[1]);
     assert!(!breaks(one));
     {
