@@ -43,7 +43,7 @@ impl Wal {
 
     /// Returns once `target` is written, and synced if the policy requires it. The caller either
     /// writes as the leader or waits for the current leader.
-    pub(crate) fn reach<'a>(
+    pub(crate) fn wait_written<'a>(
         &'a self,
         mut state: MutexGuard<'a, State>,
         target: u64,
@@ -56,7 +56,7 @@ impl Wal {
 
     /// Returns once `target`, which must already be written, is durable. The caller either syncs or
     /// waits for a running sync.
-    pub(crate) fn reach_durable<'a>(
+    pub(crate) fn wait_durable<'a>(
         &'a self,
         mut state: MutexGuard<'a, State>,
         target: u64,
@@ -120,7 +120,7 @@ impl Wal {
             let next = if unwritten {
                 self.lead_or_wait(state)
             } else {
-                self.reach_durable(state, target)
+                self.wait_durable(state, target)
             };
             state = match next {
                 Ok(state) => state,

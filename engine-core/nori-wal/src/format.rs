@@ -35,7 +35,7 @@ pub(crate) struct SegmentHeader {
     /// Frames of older segments at or above this position are cut.
     pub base: u64,
     pub watermark: u64,
-    pub predecessor: Option<Name>,
+    pub predecessor: Option<SegmentName>,
     pub predecessor_end: u64,
     pub torn_end: u64,
     pub data_start: u32,
@@ -48,7 +48,7 @@ pub(crate) struct SegmentHeader {
 
 /// A segment's number and uid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Name {
+pub(crate) struct SegmentName {
     pub number: u64,
     pub uid: u64,
 }
@@ -151,7 +151,7 @@ impl SegmentHeader {
     }
 
     /// Returns the uid from a damaged header of segment `number`, if the uid can still be read.
-    pub(crate) fn claimed_uid(bytes: &[u8; HEADER_LEN], number: u64) -> Option<u64> {
+    pub(crate) fn unverified_uid(bytes: &[u8; HEADER_LEN], number: u64) -> Option<u64> {
         (u64_at(bytes, 16) == number).then(|| u64_at(bytes, 8))
     }
 
@@ -171,7 +171,7 @@ impl SegmentHeader {
             return Err(NotAHeader::Version(version));
         }
         let flags = u16_at(bytes, 6);
-        let predecessor = Name {
+        let predecessor = SegmentName {
             number: u64_at(bytes, 40),
             uid: u64_at(bytes, 48),
         };
@@ -243,11 +243,11 @@ impl FrameHeader {
             Kind::Group => {
                 let mut records = Records::new(self.lsn, body);
                 let mut count = 0_u32;
-                let whole = records.by_ref().all(|record| {
+                let all_valid = records.by_ref().all(|record| {
                     count += 1;
-                    record.is_whole()
+                    record.is_readable()
                 });
-                whole && count == self.count && records.is_at_end()
+                all_valid && count == self.count && records.is_at_end()
             }
             Kind::Link => body.len() == LINK_BODY_LEN && self.count == 0,
             Kind::Table => self.count == 0,
@@ -303,7 +303,7 @@ impl FrameBuf {
     }
 
     /// The frame that names the successor.
-    pub(crate) fn link(lsn: u64, to: Name) -> Self {
+    pub(crate) fn link(lsn: u64, to: SegmentName) -> Self {
         let mut body = [0; LINK_BODY_LEN];
         body[..8].copy_from_slice(&to.number.to_le_bytes());
         body[8..].copy_from_slice(&to.uid.to_le_bytes());
@@ -331,7 +331,7 @@ impl FrameBuf {
     }
 
     /// The minimum length of the finished frame in bytes.
-    pub(crate) fn room(&self) -> u64 {
+    pub(crate) fn unpadded_len(&self) -> u64 {
         self.len().max(self.len_min)
     }
 
@@ -345,7 +345,7 @@ impl FrameBuf {
         if self.kind == Kind::Group {
             record::finish(&mut self.bytes[FRAME_HEADER_LEN..], uid, self.lsn);
         }
-        let end = aligned(offset + self.room(), align);
+        let end = aligned(offset + self.unpadded_len(), align);
         let len = u32::try_from(end - offset).expect("the batch limit is below 4 GiB");
         self.bytes.resize(len as usize, 0);
         let body_crc = checksum(uid, offset, &self.bytes[FRAME_HEADER_LEN..]);
@@ -384,8 +384,8 @@ impl FrameBuf {
 }
 
 /// The successor that a link frame's body names.
-pub(crate) fn link_target(body: &[u8]) -> Name {
-    Name {
+pub(crate) fn link_target(body: &[u8]) -> SegmentName {
+    SegmentName {
         number: u64_at(body, 0),
         uid: u64_at(body, 8),
     }

@@ -51,7 +51,7 @@ fn records(bytes: &[u8]) {
     for record in Records::new(0, bytes) {
         assert!(record.len() > 0);
         taken += record.len();
-        let _ = (record.verifies(1), record.is_whole(), record.payload());
+        let _ = (record.verifies(1), record.is_readable(), record.payload());
     }
     assert!(taken <= bytes.len() as u64);
 }

@@ -244,7 +244,7 @@ impl Wal {
             };
             let body = Vec::from(frame.body);
             let half: Vec<_> = walker.half.iter().skip(halves).copied().collect();
-            tell_bad(&mut at, offset, &half, see);
+            report_bad(&mut at, offset, &half, see);
             see(Inspected::Frame(info));
             if header.kind == Kind::Group {
                 for record in Records::new(header.lsn, &body) {
@@ -285,7 +285,7 @@ impl Wal {
         let recovery = match read_all(store, OpenMode::Salvage, &mut |_| {}) {
             Ok(recovery) => Ok(recovery),
             // The log is too damaged to find its beginning, but each segment can still be checked.
-            Err(Error::Corrupt(range)) => Ok(Recovery::hopeless(range)),
+            Err(Error::Corrupt(range)) => Ok(Recovery::unrecoverable(range)),
             Err(error) => Err(error),
         }?;
         let mut segments = Vec::new();
@@ -375,18 +375,18 @@ impl FrameKind {
 }
 
 /// Reports the bad bytes between `at` and the frame at `offset`.
-fn tell_bad(at: &mut u64, offset: u64, half: &[(u64, u64)], see: &mut dyn FnMut(Inspected<'_>)) {
+fn report_bad(at: &mut u64, offset: u64, half: &[(u64, u64)], see: &mut dyn FnMut(Inspected<'_>)) {
     for (start, len) in half {
-        tell_gap(*at, *start, see);
+        report_gap(*at, *start, see);
         let (start, end) = (*start, start + len);
         let part = BadPart::Body;
         see(Inspected::Bad { start, end, part });
         *at = end;
     }
-    tell_gap(*at, offset, see);
+    report_gap(*at, offset, see);
 }
 
-fn tell_gap(start: u64, end: u64, see: &mut dyn FnMut(Inspected<'_>)) {
+fn report_gap(start: u64, end: u64, see: &mut dyn FnMut(Inspected<'_>)) {
     if start < end {
         let part = if start == 0 {
             BadPart::Header

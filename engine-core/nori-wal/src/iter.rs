@@ -48,14 +48,14 @@ impl Wal {
             return Err(none);
         };
         let offset = segment.offset(lsn.0);
-        let room = segment.end() - lsn.0;
+        let remaining = segment.end() - lsn.0;
         let mut head = [0; RECORD_HEADER_LEN];
-        if room < RECORD_HEADER_LEN as u64 || lsn.0 - segment.base < FRAME_HEADER_LEN as u64 {
+        if remaining < RECORD_HEADER_LEN as u64 || lsn.0 - segment.base < FRAME_HEADER_LEN as u64 {
             return Err(none);
         }
         self.read_bytes(segment, offset, &mut head)?;
         let len = stated_len(&head);
-        if len > room {
+        if len > remaining {
             return Err(none);
         }
         let mut bytes = vec![0; usize::try_from(len).unwrap_or(usize::MAX)];
@@ -64,7 +64,7 @@ impl Wal {
         if let Some(payload) = record.and_then(|record| record.payload()) {
             return Ok(payload.into_owned());
         }
-        self.why(segment, lsn.0, none)
+        self.diagnose_read(segment, lsn.0, none)
     }
 
     /// All durable records, oldest first, each with its position.
@@ -97,12 +97,13 @@ impl Wal {
     }
 
     fn read_bytes(&self, segment: &Segment, offset: u64, dst: &mut [u8]) -> Result<(), Error> {
-        (segment.object.read_at(offset, dst)).map_err(|error| media(segment, offset, error))
+        (segment.object.read_at(offset, dst))
+            .map_err(|error| map_media_error(segment, offset, error))
     }
 
     /// Determines why the bytes at `lsn` did not verify: the segment was released concurrently, no
     /// record starts there, or the enclosing frame is damaged.
-    fn why(&self, segment: &Segment, lsn: u64, none: Error) -> Result<Vec<u8>, Error> {
+    fn diagnose_read(&self, segment: &Segment, lsn: u64, none: Error) -> Result<Vec<u8>, Error> {
         let mut walker = segment.walk_near(lsn, self.store.geometry().unit)?;
         while let Some(frame) = walker.next()? {
             if frame.header.end() > lsn {
@@ -186,7 +187,9 @@ impl<'a> Iter<'a> {
                 }
                 continue;
             }
-            let frame = walker.next().map_err(|error| media(&segment, 0, error))?;
+            let frame = walker
+                .next()
+                .map_err(|error| map_media_error(&segment, 0, error))?;
             let Some(frame) = frame else {
                 return Err(self.wal.damaged(&segment, self.next));
             };
@@ -230,11 +233,11 @@ impl<'a> Iter<'a> {
                 Ok(true)
             }
             // The records here were lost to damage before the log was opened.
-            Some(behind) if self.next >= held.start.0 => Err(Error::Corrupt(CorruptRange {
-                object: ObjectId::log(behind.number),
+            Some(successor) if self.next >= held.start.0 => Err(Error::Corrupt(CorruptRange {
+                object: ObjectId::log(successor.number),
                 start: 0,
                 end: 0,
-                lsns: LsnRange::new(self.next, behind.base),
+                lsns: LsnRange::new(self.next, successor.base),
                 damage: Damage::Missing,
             })),
             _ => Err(Error::NoRecord {
@@ -261,7 +264,7 @@ impl Iterator for Iter<'_> {
 }
 
 /// Reports bytes that the device cannot read as corruption, with their position.
-fn media(segment: &Segment, offset: u64, error: IoError) -> Error {
+fn map_media_error(segment: &Segment, offset: u64, error: IoError) -> Error {
     if error.kind != IoErrorKind::Media {
         return error.into();
     }

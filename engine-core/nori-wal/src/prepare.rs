@@ -25,7 +25,7 @@ impl Wal {
     /// segments are not preallocated.
     pub fn wants_segment_at(&self) -> Option<Lsn> {
         let state = self.state.lock();
-        self.sets_aside().then(|| {
+        self.should_preallocate().then(|| {
             let active = state.active();
             let half_way = active.base + active.capacity / 2;
             let next_half = active.capacity / 2 + state.next_size() / 2;
@@ -39,7 +39,7 @@ impl Wal {
         let state = self.state.lock();
         let active = state.active();
         let is_half_full = state.written >= active.base + active.capacity / 2;
-        self.sets_aside() && is_half_full && !state.is_ready() && state.check().is_ok()
+        self.should_preallocate() && is_half_full && !state.is_ready() && state.check().is_ok()
     }
 
     /// Preallocates the next segment and fills it with zeros, if one is wanted; returns whether it
@@ -84,7 +84,7 @@ impl Wal {
     }
 
     /// Whether commits are faster in a preallocated segment.
-    fn sets_aside(&self) -> bool {
+    fn should_preallocate(&self) -> bool {
         preallocates(self.store.as_ref(), &self.options)
     }
 }

@@ -109,7 +109,7 @@ impl<'a> Record<'a> {
     }
 
     /// Whether the payload can be read.
-    pub(crate) fn is_whole(&self) -> bool {
+    pub(crate) fn is_readable(&self) -> bool {
         self.raw_len.is_none() || self.payload().is_some()
     }
 }

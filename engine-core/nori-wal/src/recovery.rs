@@ -60,7 +60,7 @@ pub struct Recovery {
 
 impl Recovery {
     /// The result for a log that cannot be opened even in salvage mode.
-    pub(crate) fn hopeless(range: CorruptRange) -> Self {
+    pub(crate) fn unrecoverable(range: CorruptRange) -> Self {
         Self {
             uncertain: None,
             corrupt: Vec::from([range]),
@@ -77,7 +77,7 @@ impl Recovery {
     /// # Errors
     /// `Corrupt`: segments are missing at its beginning, or all of it.
     pub fn holds_from(&self, from: Lsn) -> Result<(), Error> {
-        match lacks(self.first.0, self.end.0, from) {
+        match missing_range(self.first.0, self.end.0, from) {
             Some(range) => Err(Error::Corrupt(range)),
             None => Ok(()),
         }
@@ -85,7 +85,7 @@ impl Recovery {
 }
 
 /// Returns the range at or after `from` that is missing from a log that spans `first..end`.
-fn lacks(first: u64, end: u64, from: Lsn) -> Option<CorruptRange> {
+fn missing_range(first: u64, end: u64, from: Lsn) -> Option<CorruptRange> {
     let is_held = first <= from.0 && from.0 <= end;
     (from.0 > 0 && !is_held).then(|| CorruptRange {
         object: ObjectId::log(0),
@@ -134,9 +134,9 @@ pub(crate) fn open(
     let mut found = Replay::new(&inventory, options.mode, inventory.watermark(newest)?);
     found.run(chain, replay)?;
     let first = found.first();
-    match lacks(first, found.at, options.from) {
+    match missing_range(first, found.at, options.from) {
         Some(range) if options.mode == OpenMode::Strict => return Err(Error::Corrupt(range)),
-        lacks => found.corrupt.extend(lacks),
+        missing_range => found.corrupt.extend(missing_range),
     }
     let mut table = Vec::new();
     replay(Replayed::End { table: &mut table });

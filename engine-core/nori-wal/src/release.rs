@@ -38,8 +38,8 @@ impl Wal {
         };
         self.release(|oldest| {
             let done = |log, end| released.get(&log).is_some_and(|below| end <= *below);
-            let tenants = oldest.tenants();
-            (tenants.into_iter()).all(|(log, end)| end == 0 || done(log, end))
+            let log_ends = oldest.log_ends();
+            (log_ends.into_iter()).all(|(log, end)| end == 0 || done(log, end))
         })
     }
 
@@ -57,7 +57,7 @@ impl Wal {
                 // Without its predecessor, only a frame in the active segment proves that it was
                 // linked.
                 drop(state);
-                self.prove()?;
+                self.write_durability_proof()?;
                 continue;
             }
             // If commits do not wait for syncs, a spare saves nothing. It would also be too short,
@@ -66,7 +66,7 @@ impl Wal {
                 && self.options.sync.is_durable()
                 && oldest.capacity >= self.options.segment_bytes
                 && state.spares.len() < self.options.spares_max as usize;
-            let spare = keep.then(|| state.allot());
+            let spare = keep.then(|| state.allocate_number());
             drop(state);
             let spare = free(self.store.as_ref(), oldest.number, spare)?;
             // Record the spare before anything can fail. A forgotten spare would have a lower

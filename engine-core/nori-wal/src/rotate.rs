@@ -11,7 +11,7 @@ use nori_env::{BlockObject, BlockStore, IoError, IoErrorKind, ObjectId};
 use crate::commit::append;
 use crate::event::Event;
 use crate::format::{
-    FRAME_HEADER_LEN, FrameBuf, HEADER_LEN, Kind, Name, SegmentHeader, aligned, copy_at,
+    FRAME_HEADER_LEN, FrameBuf, HEADER_LEN, Kind, SegmentHeader, SegmentName, aligned, copy_at,
 };
 use crate::prepare::Spare;
 use crate::segment::Segment;
@@ -23,10 +23,10 @@ use crate::{Error, Lsn, Options, Wal};
 /// The header fields and the table of a new segment.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Head<'a> {
-    pub name: Name,
+    pub name: SegmentName,
     pub base: u64,
     pub watermark: u64,
-    pub predecessor: Option<Name>,
+    pub predecessor: Option<SegmentName>,
     pub predecessor_end: u64,
     pub table: &'a [u8],
     /// No object of the store has a valid header yet.
@@ -35,7 +35,7 @@ pub(crate) struct Head<'a> {
 
 /// An object for a new segment.
 #[derive(Debug)]
-pub(crate) struct Blank {
+pub(crate) struct SegmentObject {
     pub object: Arc<dyn BlockObject>,
     pub capacity: u64,
     /// Preallocated bytes; 0: the object grows.
@@ -63,11 +63,11 @@ impl Wal {
             .as_ref()
             .map(|spare| spare.object.id().number)
             .filter(|number| *number > old.number);
-        let number = kept.unwrap_or_else(|| state.allot());
+        let number = kept.unwrap_or_else(|| state.allocate_number());
         let leader = self.lead(&mut state);
         drop(state);
 
-        let name = Name {
+        let name = SegmentName {
             number,
             uid: self.entropy.draw(),
         };
@@ -109,7 +109,7 @@ impl Wal {
         &self,
         old: &Segment,
         link_lsn: u64,
-        name: Name,
+        name: SegmentName,
         (size, spare): (Size, Option<Spare>),
         table: &[u8],
     ) -> Result<Segment, IoError> {
@@ -120,7 +120,7 @@ impl Wal {
             name,
             base: link_lsn + link.len(),
             watermark: link_lsn,
-            predecessor: Some(Name {
+            predecessor: Some(SegmentName {
                 number: old.number,
                 uid: old.uid,
             }),
@@ -150,7 +150,7 @@ impl Wal {
     }
 
     /// Writes a frame that proves that all earlier commits are durable.
-    pub(crate) fn prove(&self) -> Result<(), Error> {
+    pub(crate) fn write_durability_proof(&self) -> Result<(), Error> {
         let state = self.stop_staging()?;
         if state.sealed && state.rooted {
             self.reopen_staging(state);
@@ -170,7 +170,7 @@ impl Wal {
             self.roll(&[], Some(0))?;
             return match kind {
                 Kind::Close => self.close(),
-                _ => self.prove(),
+                _ => self.write_durability_proof(),
             };
         }
         match self.mark(state, kind) {
@@ -197,7 +197,7 @@ pub(crate) fn blank(
     size: Size,
     spare: Option<Spare>,
     number: u64,
-) -> Result<Blank, IoError> {
+) -> Result<SegmentObject, IoError> {
     if let Some(Spare { object, stale }) = spare {
         let capacity = object.len()?;
         if capacity >= size.bytes_min {
@@ -210,7 +210,7 @@ pub(crate) fn blank(
             // Make the spare's new name durable first. Otherwise a crash could bring the segment
             // back under its old name, with an overwritten header.
             object.sync()?;
-            return Ok(Blank {
+            return Ok(SegmentObject {
                 object,
                 capacity,
                 reserve: capacity,
@@ -221,7 +221,7 @@ pub(crate) fn blank(
         store.delete(object.id())?;
     }
     let reserve = preallocates(store, options).then_some(size.bytes);
-    Ok(Blank {
+    Ok(SegmentObject {
         object: store.create(ObjectId::log(number), reserve)?,
         capacity: size.bytes,
         reserve: reserve.unwrap_or(0),
@@ -237,7 +237,7 @@ pub(crate) fn begin(
     spare: Option<Spare>,
     head: Head<'_>,
 ) -> Result<Segment, IoError> {
-    let Name { number, uid } = head.name;
+    let SegmentName { number, uid } = head.name;
     let blank = blank(store, options, size, spare, number)?;
     let align = frame_align(store);
     let data_start = data_start(store);

@@ -24,8 +24,8 @@ pub(crate) struct Segment {
     pub capacity: u64,
     end: AtomicU64,
     /// Which logs have records in it, and where the last record of each ends.
-    tenants: Mutex<BTreeMap<LogId, u64>>,
-    /// The log that wrote last, and where its record ends; not in `tenants` yet.
+    log_ends: Mutex<BTreeMap<LogId, u64>>,
+    /// The log that wrote last, and where its record ends; not in `log_ends` yet.
     last: Mutex<(LogId, u64)>,
     /// Positions of some frames, at least [`MARK_DISTANCE`] apart: a read starts at one of them.
     marks: Mutex<Vec<u64>>,
@@ -59,7 +59,7 @@ impl Segment {
             object,
             capacity,
             end: AtomicU64::new(base),
-            tenants: Mutex::default(),
+            log_ends: Mutex::default(),
             last: Mutex::default(),
             marks: Mutex::new(Vec::new()),
         }
@@ -96,17 +96,17 @@ impl Segment {
     pub(crate) fn note(&self, log: LogId, end: u64) {
         let mut last = self.last.lock();
         if last.0 != log {
-            self.tenants.lock().insert(last.0, last.1);
+            self.log_ends.lock().insert(last.0, last.1);
         }
         *last = (log, end);
     }
 
     /// Where the last record of each log in it ends; the list may also contain earlier ends, and
     /// zero.
-    pub(crate) fn tenants(&self) -> Vec<(LogId, u64)> {
+    pub(crate) fn log_ends(&self) -> Vec<(LogId, u64)> {
         let last = *self.last.lock();
-        let tenants = self.tenants.lock();
-        let others = tenants.iter().map(|(log, end)| (*log, *end));
+        let log_ends = self.log_ends.lock();
+        let others = log_ends.iter().map(|(log, end)| (*log, *end));
         others.chain([last]).collect()
     }
 

@@ -79,7 +79,7 @@ impl State {
     /// Allocates an object number. Spares must have higher numbers than all segments that were ever
     /// part of the log, because recovery treats any segment that is missing above the lowest number
     /// as lost.
-    pub(crate) fn allot(&mut self) -> u64 {
+    pub(crate) fn allocate_number(&mut self) -> u64 {
         self.reserved.next().unwrap_or_else(|| {
             self.next_number += 1;
             self.next_number - 1
@@ -94,18 +94,18 @@ impl State {
 
     /// The end of the last staged batch.
     pub(crate) fn staged_end(&self) -> u64 {
-        let room = if self.open.is_empty() {
+        let staged_len = if self.open.is_empty() {
             0
         } else {
             self.open.len()
         };
-        self.open.lsn + room
+        self.open.lsn + staged_len
     }
 
     pub(crate) fn next_sync(&self, policy: SyncPolicy) -> Option<Mono> {
         let waiting = self.written - self.durable;
         match policy {
-            _ if waiting == 0 || self.syncing || self.check_sound().is_err() => None,
+            _ if waiting == 0 || self.syncing || self.check_not_poisoned().is_err() => None,
             _ if waiting >= Wal::UNSYNCED_BYTES_MAX => Some(Mono::ZERO),
             SyncPolicy::Interval(interval) => Some(self.synced_at + interval),
             SyncPolicy::Always | SyncPolicy::Group | SyncPolicy::Never => None,
@@ -113,7 +113,7 @@ impl State {
     }
 
     /// Whether no append and no sync has failed.
-    pub(crate) const fn check_sound(&self) -> Result<(), Error> {
+    pub(crate) const fn check_not_poisoned(&self) -> Result<(), Error> {
         match self.health {
             Health::Live | Health::Closed => Ok(()),
             Health::Poisoned => Err(Error::Poisoned),

@@ -180,7 +180,7 @@ impl Wal {
     pub fn commit(&self) -> Result<Lsn, Error> {
         let state = self.state.lock();
         let target = state.staged_end();
-        self.reach(state, target)
+        self.wait_written(state, target)
     }
 
     /// [`stage`](Self::stage) and [`commit`](Self::commit); returns the end of the batch.
@@ -200,7 +200,7 @@ impl Wal {
     /// As [`append`](Self::append).
     pub fn append_to(&self, log: LogId, batch: &[&[u8]]) -> Result<Lsn, Error> {
         let end = self.stage_to(log, batch)?;
-        self.reach(self.state.lock(), end.0)?;
+        self.wait_written(self.state.lock(), end.0)?;
         Ok(end)
     }
 
@@ -210,7 +210,7 @@ impl Wal {
     /// As [`commit`](Self::commit).
     pub fn sync(&self) -> Result<Lsn, Error> {
         let target = self.commit()?;
-        let state = self.reach_durable(self.state.lock(), target.0)?;
+        let state = self.wait_durable(self.state.lock(), target.0)?;
         Ok(Lsn(state.durable))
     }
 
@@ -228,7 +228,7 @@ impl Wal {
     /// `Io`: the log is poisoned, and time counts from the last successful sync. `Poisoned`.
     pub fn sync_due(&self, now: Mono) -> Result<bool, Error> {
         let state = self.state.lock();
-        state.check_sound()?;
+        state.check_not_poisoned()?;
         let next = state.next_sync(self.options.sync);
         if next.is_none_or(|at| at > now) {
             return Ok(false);
@@ -260,7 +260,7 @@ impl Wal {
     /// # Errors
     /// As [`commit`](Self::commit).
     pub fn seal(&self) -> Result<(), Error> {
-        self.prove()
+        self.write_durability_proof()
     }
 
     /// Commits, marks the log as cleanly closed, and accepts nothing more.

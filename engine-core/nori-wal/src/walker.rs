@@ -76,7 +76,7 @@ impl Walker {
     }
 
     /// Tells the walker that everything after `offset` is zero.
-    pub(crate) fn zero_behind(&mut self, offset: u64) {
+    pub(crate) fn set_zero_after(&mut self, offset: u64) {
         self.content = self.content.min(offset);
     }
 
@@ -131,7 +131,7 @@ impl Walker {
 
     /// The highest watermark in any bytes that look like a frame header; 0 if there are none. Used
     /// for segments whose uid is lost, where no frame can be verified.
-    pub(crate) fn claimed_watermark(&mut self) -> Result<u64, IoError> {
+    pub(crate) fn unverified_watermark(&mut self) -> Result<u64, IoError> {
         let mut highest = 0;
         while self.seek()? {
             let mut head = [0; FRAME_HEADER_LEN];
@@ -222,7 +222,7 @@ impl Walker {
     }
 
     /// Whether any bytes between the two offsets look like the start of a group frame.
-    pub(crate) fn names_group(&mut self, from: u64, to: u64) -> Result<bool, IoError> {
+    pub(crate) fn has_group_magic(&mut self, from: u64, to: u64) -> Result<bool, IoError> {
         let to = to.min(self.extent);
         if from >= to {
             return Ok(false);

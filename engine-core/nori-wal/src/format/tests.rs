@@ -11,7 +11,7 @@ fn header() -> SegmentHeader {
         number: 9,
         base: 1000,
         watermark: 900,
-        predecessor: Some(Name { number: 7, uid: 11 }),
+        predecessor: Some(SegmentName { number: 7, uid: 11 }),
         predecessor_end: 990,
         torn_end: 995,
         data_start: 1024,
@@ -32,12 +32,12 @@ fn frame() -> FrameBuf {
 fn decode(bytes: &[u8], uid: u64, offset: u64) -> Option<FrameHeader> {
     let (head, rest) = bytes.split_first_chunk()?;
     let header = FrameHeader::decode(head, uid, offset)?;
-    let whole = header.len as usize == bytes.len();
-    (whole && header.verifies(rest, uid, offset)).then_some(header)
+    let is_complete = header.len as usize == bytes.len();
+    (is_complete && header.verifies(rest, uid, offset)).then_some(header)
 }
 
 #[test]
-fn a_header_comes_back_and_every_flipped_bit_is_noticed() {
+fn header_round_trips_and_detects_every_bit_flip() {
     let bytes = header().encode(0);
     assert_eq!(SegmentHeader::decode(&bytes, 9, 0), Ok(header()));
     for bit in 0..HEADER_LEN * 8 {
@@ -52,13 +52,13 @@ fn a_header_comes_back_and_every_flipped_bit_is_noticed() {
 }
 
 #[test]
-fn a_header_of_another_number_is_one_of_an_earlier_life() {
+fn header_with_another_segment_number_is_refused() {
     let bytes = header().encode(0);
     assert_eq!(SegmentHeader::decode(&bytes, 10, 0), Err(NotAHeader::Bad));
 }
 
 #[test]
-fn a_copy_verifies_only_in_its_own_place_and_object() {
+fn header_copy_verifies_only_at_its_offset_and_segment() {
     let head = header().head();
     let copy = head[512..][..HEADER_LEN].try_into().unwrap();
     assert_eq!(SegmentHeader::decode(copy, 9, 512), Ok(header()));
@@ -69,7 +69,7 @@ fn a_copy_verifies_only_in_its_own_place_and_object() {
 }
 
 #[test]
-fn a_later_version_is_named() {
+fn newer_format_version_is_reported() {
     let mut bytes = header().encode(0);
     bytes[4] = 3;
     let crc = checksum(header().uid, 0, &bytes[..92]);
@@ -81,7 +81,7 @@ fn a_later_version_is_named() {
 }
 
 #[test]
-fn a_frame_comes_back_and_every_flipped_bit_is_noticed() {
+fn frame_round_trips_and_detects_every_bit_flip() {
     let mut frame = frame();
     frame.finish(77, 96, 400, 64);
     let bytes = frame.bytes();
@@ -105,7 +105,7 @@ fn a_frame_comes_back_and_every_flipped_bit_is_noticed() {
 }
 
 #[test]
-fn a_frame_of_another_file_or_place_does_not_verify() {
+fn frame_from_another_file_or_offset_does_not_verify() {
     let mut frame = frame();
     frame.finish(77, 96, 400, STEP);
     assert!(decode(frame.bytes(), 77, 96).is_some());
@@ -114,7 +114,7 @@ fn a_frame_of_another_file_or_place_does_not_verify() {
 }
 
 /// Lists variants of `$enum`, and does not compile unless they are all of them.
-macro_rules! every {
+macro_rules! all_variants {
     ($enum:ident: $($variant:ident),*) => {{
         let _exhaustive = |kind| match kind {
             $($enum::$variant)|* => (),
@@ -124,8 +124,8 @@ macro_rules! every {
 }
 
 #[test]
-fn the_page_lists_every_kind_of_frame() {
-    let kinds = every!(Kind: Group, Table, Seal, Link, Close);
+fn format_doc_lists_every_frame_kind() {
+    let kinds = all_variants!(Kind: Group, Table, Seal, Link, Close);
     let rows = PAGE.lines().skip_while(|line| *line != "| kind | body |");
     let rows: Vec<_> = rows.skip(2).take_while(|line| !line.is_empty()).collect();
     assert_eq!(rows.len(), kinds.len(), "{rows:#?}");

@@ -18,7 +18,7 @@ fn body(records: &[Outgoing<'_>]) -> Vec<u8> {
 }
 
 #[test]
-fn records_of_several_logs_come_back_compressed_or_not() {
+fn records_of_several_logs_round_trip_with_and_without_compression() {
     let long = vec![7; 1000];
     let noise: Vec<u8> = (0..1000u32)
         .map(|at| (at.wrapping_mul(2_654_435_761) >> 24) as u8)
@@ -45,7 +45,7 @@ fn records_of_several_logs_come_back_compressed_or_not() {
 }
 
 #[test]
-fn every_flipped_bit_of_a_record_is_noticed_without_its_group() {
+fn record_checksum_alone_detects_every_bit_flip() {
     let long = vec![1; 400];
     let records = [(LogId::MAIN, None), (LogId(3), Some(64))];
     for (log, compress_min) in records {
@@ -61,7 +61,7 @@ fn every_flipped_bit_of_a_record_is_noticed_without_its_group() {
 }
 
 #[test]
-fn lengths_from_outside_are_bounded_by_what_is_there() {
+fn record_lengths_are_checked_against_the_buffer() {
     let body = [vec![0xFF; 8], vec![1; 4]].concat();
     assert_eq!(Records::new(0, &body).count(), 0);
     assert_eq!(Records::new(0, &[]).count(), 0);
@@ -73,19 +73,22 @@ fn lengths_from_outside_are_bounded_by_what_is_there() {
 }
 
 #[test]
-fn a_forged_size_of_a_compressed_record_is_refused_before_memory_is_asked_for() {
+fn forged_uncompressed_size_is_refused() {
     let long = vec![7; 5000];
     let body = body(&[Outgoing::new(LogId::MAIN, &long, Some(0))]);
     for forged in [u32::MAX, 4999, 5001, 0, 1 << 30] {
         let mut bad = body.clone();
         bad[8..12].copy_from_slice(&forged.to_le_bytes());
         let record = Record::parse(0, &bad).unwrap();
-        assert!(record.payload().is_none() && !record.is_whole(), "{forged}");
+        assert!(
+            record.payload().is_none() && !record.is_readable(),
+            "{forged}"
+        );
     }
 }
 
 #[test]
-fn the_page_lists_every_flag_of_a_record() {
+fn format_doc_lists_every_record_flag() {
     // A further flag must take a bit from the length, and then the page has to change.
     assert_eq!(LEN_MASK | LZ4 | OTHER_LOG, u32::MAX);
     let page = include_str!("../../../../docs/formats/wal.md");

@@ -7,7 +7,7 @@ use nori_env::{BlockObject, BlockStore, Entropy, IoError, ObjectId};
 
 use crate::Options;
 use crate::commit::append;
-use crate::format::{FrameBuf, Name, STEP, SegmentHeader, copy_at};
+use crate::format::{FrameBuf, STEP, SegmentHeader, SegmentName, copy_at};
 use crate::rotate::{Head, begin, data_start};
 use crate::segment::Segment;
 use crate::sizing::Sizing;
@@ -18,7 +18,7 @@ use super::replay::Replay;
 
 /// The two segments that opening adds.
 #[derive(Debug)]
-pub(super) struct New {
+pub(super) struct NewSegments {
     pub bridge: Segment,
     pub active: Segment,
     pub next_number: u64,
@@ -31,13 +31,13 @@ pub(super) fn write(
     inventory: &Inventory,
     found: &mut Replay<'_>,
     table: &[u8],
-) -> Result<New, IoError> {
+) -> Result<NewSegments, IoError> {
     let number = inventory.next_number();
-    let bridge = Name {
+    let bridge = SegmentName {
         number,
         uid: entropy.draw(),
     };
-    let active = Name {
+    let active = SegmentName {
         number: number + 1,
         uid: entropy.draw(),
     };
@@ -97,7 +97,7 @@ pub(super) fn write(
     for record in found.carried.iter().flat_map(FrameBuf::records) {
         bridge.note(record.log, record.lsn + record.len());
     }
-    Ok(New {
+    Ok(NewSegments {
         bridge,
         active,
         next_number: number + 2,

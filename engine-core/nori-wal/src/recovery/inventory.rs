@@ -11,7 +11,7 @@ use core::cell::Cell;
 use nori_env::{BlockObject, BlockStore, IoError, IoErrorKind, ObjectId};
 
 use crate::format::{
-    HEADER_LEN, Kind, Name, NotAHeader, SegmentHeader, aligned, copy_at, link_target,
+    HEADER_LEN, Kind, NotAHeader, SegmentHeader, SegmentName, aligned, copy_at, link_target,
 };
 use crate::walker::Walker;
 use crate::{CorruptRange, Damage, Error, LsnRange};
@@ -38,7 +38,7 @@ pub(super) struct Item {
 /// One segment of the chain.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Piece<'a> {
-    pub name: Name,
+    pub name: SegmentName,
     /// `None` if the object is missing.
     pub item: Option<&'a Item>,
 }
@@ -109,7 +109,7 @@ impl Inventory {
     pub(super) fn newest(&self) -> Result<Option<&Item>, Error> {
         for item in self.items.iter().rev() {
             if let Some(header) = &item.header
-                && self.counts(item, header)?
+                && self.is_in_log(item, header)?
             {
                 return Ok(Some(item));
             }
@@ -122,7 +122,7 @@ impl Inventory {
                 let head = u64::from(copy_at(self.unit));
                 let end = walker.content_end(head)?;
                 // Until its header is durable, a first opening writes only to the header's units.
-                if end > head || walker.names_group(HEADER_LEN as u64, head)? {
+                if end > head || walker.has_group_magic(HEADER_LEN as u64, head)? {
                     return Err(Error::Corrupt(CorruptRange {
                         object: item.id,
                         start: 0,
@@ -140,7 +140,7 @@ impl Inventory {
     pub(super) fn chain<'a>(&'a self, newest: Option<&'a Item>) -> Result<Vec<Piece<'a>>, Error> {
         let mut pieces = Vec::new();
         let mut next = newest.map(|item| Piece {
-            name: Name {
+            name: SegmentName {
                 number: item.id.number,
                 uid: item.header.map_or(0, |header| header.uid),
             },
@@ -194,7 +194,7 @@ impl Inventory {
     }
 
     /// The segment `name`; `None` if it and all older ones were released.
-    pub(super) fn piece(&self, name: Name) -> Option<Piece<'_>> {
+    pub(super) fn piece(&self, name: SegmentName) -> Option<Piece<'_>> {
         let item = self.find(name.number);
         let oldest = self.items.first().map_or(0, |item| item.id.number);
         (item.is_some() || oldest < name.number).then_some(Piece { name, item })
@@ -208,7 +208,7 @@ impl Inventory {
             .filter(|item| item.id.number < number);
         older.find_map(|item| {
             let uid = item.header?.uid;
-            let name = Name {
+            let name = SegmentName {
                 number: item.id.number,
                 uid,
             };
@@ -254,9 +254,9 @@ impl Inventory {
     /// Preallocated objects, and recycled objects with their old header, are excluded. Unverified
     /// frame headers are trusted only if the device cannot read the segment header, which a crash
     /// never causes.
-    pub(super) fn nameless(&self, number: u64) -> Result<Vec<(&Item, u64)>, Error> {
+    pub(super) fn orphans(&self, number: u64) -> Result<Vec<(&Item, u64)>, Error> {
         let headless = |item: &&Item| item.id.number > number && item.header.is_none();
-        let mut nameless = Vec::new();
+        let mut orphans = Vec::new();
         for item in self.items.iter().filter(headless) {
             let walk = |uid| Walker::new(&item.object, uid, None, 0, self.unit);
             if read_header_at(&*item.object, item.id, 0)? == Err(NotAHeader::StaleVersion1) {
@@ -266,20 +266,20 @@ impl Inventory {
             for at in [0, u64::from(copy_at(self.unit))] {
                 let mut bytes = [0; HEADER_LEN];
                 synced = synced.max(match item.object.read_at(at, &mut bytes) {
-                    Ok(()) => match SegmentHeader::claimed_uid(&bytes, item.id.number) {
+                    Ok(()) => match SegmentHeader::unverified_uid(&bytes, item.id.number) {
                         Some(uid) => scan(&mut walk(uid)?)?.0,
                         None => 0,
                     },
                     Err(error) if error.kind == IoErrorKind::Media => {
-                        walk(0)?.claimed_watermark()?
+                        walk(0)?.unverified_watermark()?
                     }
                     Err(error) if error.kind == IoErrorKind::ShortRead => 0,
                     Err(error) => return Err(error.into()),
                 });
             }
-            nameless.push((item, synced));
+            orphans.push((item, synced));
         }
-        Ok(nameless)
+        Ok(orphans)
     }
 
     /// A walk over all frames of a segment whose header verified.
@@ -287,11 +287,11 @@ impl Inventory {
         let base = Some((header.base, header.data_start));
         let at = u64::from(header.data_start);
         let mut walker = Walker::new(&item.object, header.uid, base, at, self.unit)?;
-        walker.zero_behind(item.content.get());
+        walker.set_zero_after(item.content.get());
         Ok(walker)
     }
 
-    fn counts(&self, item: &Item, header: &SegmentHeader) -> Result<bool, Error> {
+    fn is_in_log(&self, item: &Item, header: &SegmentHeader) -> Result<bool, Error> {
         if header.bridge {
             return Ok(self.link_of(item, header, true)?.is_some());
         }
@@ -326,23 +326,23 @@ impl Inventory {
     }
 
     /// The segment with this number and uid, if its header verified.
-    fn named(&self, name: Name) -> Option<&Item> {
+    fn named(&self, name: SegmentName) -> Option<&Item> {
         let item = self.find(name.number)?;
         let header = item.header.as_ref()?;
         (header.uid == name.uid).then_some(item)
     }
 
-    /// The successor that the segment links to. With `whole`, a link after a bad frame is ignored.
+    /// The successor that the segment links to. With `require_intact`, a link after a bad frame is ignored.
     fn link_of(
         &self,
         item: &Item,
         header: &SegmentHeader,
-        whole: bool,
-    ) -> Result<Option<Name>, Error> {
+        require_intact: bool,
+    ) -> Result<Option<SegmentName>, Error> {
         let mut walker = self.walk(item, header)?;
         let mut at = u64::from(header.data_start);
         while let Some(frame) = walker.next()? {
-            if whole && frame.offset != at {
+            if require_intact && frame.offset != at {
                 return Ok(None);
             }
             at = frame.offset + u64::from(frame.header.len);
@@ -355,7 +355,7 @@ impl Inventory {
 }
 
 /// The highest watermark of the frames that verify, and the successor they name.
-fn scan(walker: &mut Walker) -> Result<(u64, Option<Name>), Error> {
+fn scan(walker: &mut Walker) -> Result<(u64, Option<SegmentName>), Error> {
     let (mut watermark, mut link) = (0, None);
     while let Some(frame) = walker.next()? {
         watermark = watermark.max(frame.header.watermark);

@@ -3,7 +3,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use crate::format::{FrameBuf, Kind, Name, link_target};
+use crate::format::{FrameBuf, Kind, SegmentName, link_target};
 use crate::record::Records;
 use crate::segment::Segment;
 use crate::walker::Walker;
@@ -24,17 +24,17 @@ pub(super) struct Replay<'a> {
     pub uncertain: Option<LsnRange>,
     pub corrupt: Vec<CorruptRange>,
     /// The number of corrupt ranges that were already passed to the callback.
-    told: usize,
+    emitted_count: usize,
     pub clean: bool,
     pub records: u64,
     /// Copies of the frames at and above the watermark.
     pub carried: Vec<FrameBuf>,
     /// The newest piece whose header verified.
-    pub last: Option<Name>,
+    pub last: Option<SegmentName>,
     /// Every segment walked, oldest first.
     pieces: Vec<Arc<Segment>>,
     /// The successor that the last frame named.
-    link: Option<Name>,
+    link: Option<SegmentName>,
     /// The end of the log was found; everything after it is ignored.
     ended: bool,
 }
@@ -48,7 +48,7 @@ impl<'a> Replay<'a> {
             at: 0,
             uncertain: None,
             corrupt: Vec::new(),
-            told: 0,
+            emitted_count: 0,
             clean: false,
             records: 0,
             carried: Vec::new(),
@@ -66,16 +66,16 @@ impl<'a> Replay<'a> {
         replay: &mut dyn FnMut(Replayed<'_>),
     ) -> Result<(), Error> {
         self.walk(chain, replay)?;
-        self.tell(replay);
+        self.emit_corrupt(replay);
         Ok(())
     }
 
     /// Passes the new corrupt ranges to `replay`.
-    fn tell(&mut self, replay: &mut dyn FnMut(Replayed<'_>)) {
-        for range in self.corrupt.iter().skip(self.told) {
+    fn emit_corrupt(&mut self, replay: &mut dyn FnMut(Replayed<'_>)) {
+        for range in self.corrupt.iter().skip(self.emitted_count) {
             replay(Replayed::Corrupt(*range));
         }
-        self.told = self.corrupt.len();
+        self.emitted_count = self.corrupt.len();
     }
 
     fn walk(
@@ -85,7 +85,7 @@ impl<'a> Replay<'a> {
     ) -> Result<(), Error> {
         let Some(oldest) = chain.first() else {
             self.clean = true;
-            return self.account();
+            return self.check_coverage();
         };
         let base = oldest
             .item
@@ -118,15 +118,15 @@ impl<'a> Replay<'a> {
             let item = self.inventory.find(name.number);
             self.piece(&Piece { name, item }, None, true, replay)?;
         }
-        self.account()
+        self.check_coverage()
     }
 
     /// No segment links to a bridge, and only the bridge links to the segment after it. If the
     /// headers of both are damaged, the chain ends before them as if they had never been written.
     /// Their frame headers still show how far the log was synced.
-    fn nameless(&mut self) -> Result<(), Error> {
+    fn orphans(&mut self) -> Result<(), Error> {
         let last = self.last.map_or(0, |name| name.number);
-        for (item, synced) in self.inventory.nameless(last)? {
+        for (item, synced) in self.inventory.orphans(last)? {
             if synced > self.at {
                 self.clean = false;
                 let extent = item.object.len()?;
@@ -141,9 +141,9 @@ impl<'a> Replay<'a> {
     /// Checks that every frame below the watermark was replayed or reported, and that every frame
     /// above it was copied for the bridge. A gap is damage that no single segment shows, for
     /// example after a disk lied about a sync.
-    fn account(&mut self) -> Result<(), Error> {
-        self.nameless()?;
-        let carried: u64 = self.carried.iter().map(FrameBuf::room).sum();
+    fn check_coverage(&mut self) -> Result<(), Error> {
+        self.orphans()?;
+        let carried: u64 = self.carried.iter().map(FrameBuf::unpadded_len).sum();
         let (end, damage) = if self.at < self.watermark {
             (self.watermark, Damage::Missing)
         } else if self.at != self.watermark + carried {
@@ -178,8 +178,8 @@ impl<'a> Replay<'a> {
     }
 
     /// The newest segment that stays.
-    pub(super) fn newest_kept(&self) -> Option<Name> {
-        self.kept().last().map(|segment| Name {
+    pub(super) fn newest_kept(&self) -> Option<SegmentName> {
+        self.kept().last().map(|segment| SegmentName {
             number: segment.number,
             uid: segment.uid,
         })
@@ -192,7 +192,7 @@ impl<'a> Replay<'a> {
         last: bool,
         replay: &mut dyn FnMut(Replayed<'_>),
     ) -> Result<(), Error> {
-        let named = self.link.take();
+        let linked = self.link.take();
         let Some(item) = piece.item else {
             let object = nori_env::ObjectId::log(piece.name.number);
             let end = limit.unwrap_or(self.at + UNKNOWN_EXTENT);
@@ -203,7 +203,7 @@ impl<'a> Replay<'a> {
             Some(header) => {
                 if header.base > self.at {
                     // The previous segment is missing frames: it ends before this segment's base.
-                    let missing = named.map_or(piece.name.number, |name| name.number);
+                    let missing = linked.map_or(piece.name.number, |name| name.number);
                     let missing = nori_env::ObjectId::log(missing);
                     self.report(missing, 0, 0, header.base, Damage::Missing)?;
                 }
@@ -221,7 +221,7 @@ impl<'a> Replay<'a> {
     fn frames(
         &mut self,
         item: &'a Item,
-        name: Name,
+        name: SegmentName,
         mut walker: Walker,
         limit: Option<u64>,
         last: bool,
@@ -292,7 +292,7 @@ impl<'a> Replay<'a> {
                 let new = Segment::new(name.number, name.uid, lsn, start, object, extent);
                 segment = Some(new);
             }
-            self.tell(replay);
+            self.emit_corrupt(replay);
             let kind = frame.header.kind;
             match kind {
                 Kind::Group => {
@@ -314,10 +314,10 @@ impl<'a> Replay<'a> {
             }
             self.clean = kind == Kind::Close;
             let end = frame.header.end();
-            let holds = matches!(kind, Kind::Group | Kind::Table);
+            let has_body = matches!(kind, Kind::Group | Kind::Table);
             if lsn >= self.watermark {
-                let kind = if holds { kind } else { Kind::Seal };
-                let body = if holds { frame.body } else { &[] };
+                let kind = if has_body { kind } else { Kind::Seal };
+                let body = if has_body { frame.body } else { &[] };
                 let mut copy = FrameBuf::with_body(kind, lsn, body, frame.header.count);
                 copy.pad_to(u64::from(frame.header.len));
                 self.carried.push(copy);
@@ -388,12 +388,12 @@ impl<'a> Replay<'a> {
         }
         // The rest of a recycled object holds stale bytes. Only a frame header with this position
         // is evidence of a torn write.
-        let room = walker.extent().saturating_sub(offset);
-        let ours = room >= 16 && {
+        let remaining = walker.extent().saturating_sub(offset);
+        let is_torn = remaining >= 16 && {
             let bytes = walker.bytes(offset, 16)?;
             Kind::of(bytes).is_some() && crate::format::u64_at(bytes, 8) == self.at
         };
-        Ok(ours.then(|| LsnRange::new(self.at, self.at + room)))
+        Ok(is_torn.then(|| LsnRange::new(self.at, self.at + remaining)))
     }
 
     fn end_torn(&mut self, start: u64, end: u64) {

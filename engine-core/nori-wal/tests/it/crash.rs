@@ -11,7 +11,7 @@ use crate::support::{Seeded, Seen, open};
 
 /// What a workload did, as its caller knows it.
 #[derive(Debug, Default, Clone)]
-struct Told {
+struct History {
     /// Every batch that was handed in, in order.
     batches: Vec<Vec<Vec<u8>>>,
     /// How many of them were acknowledged: a prefix.
@@ -32,8 +32,8 @@ fn options() -> Options {
     }
 }
 
-fn append(wal: &Wal, told: &mut Told, batch: &[&str]) -> Result<(), Error> {
-    told.batches.push(
+fn append(wal: &Wal, history: &mut History, batch: &[&str]) -> Result<(), Error> {
+    history.batches.push(
         batch
             .iter()
             .map(|record| record.as_bytes().to_vec())
@@ -41,41 +41,41 @@ fn append(wal: &Wal, told: &mut Told, batch: &[&str]) -> Result<(), Error> {
     );
     let bytes: Vec<&[u8]> = batch.iter().map(|record| record.as_bytes()).collect();
     wal.append(&bytes)?;
-    told.acknowledged = told.batches.len();
+    history.acknowledged = history.batches.len();
     Ok(())
 }
 
 /// Appends and a rotation with a table.
-fn short(disk: &CrashDisk, entropy: &Arc<Seeded>, told: &mut Told) -> Result<(), Error> {
+fn short(disk: &CrashDisk, entropy: &Arc<Seeded>, history: &mut History) -> Result<(), Error> {
     let (wal, ..) = open(Arc::new(disk.clone()), entropy, &options())?;
-    append(&wal, told, &["a"])?;
-    append(&wal, told, &["b", "bb", ""])?;
+    append(&wal, history, &["a"])?;
+    append(&wal, history, &["b", "bb", ""])?;
     wal.rotate(b"table one")?;
-    told.tables.push(b"table one".to_vec());
+    history.tables.push(b"table one".to_vec());
     wal.rotate(b"")?;
     wal.rotate(b"")?;
     wal.rotate(b"table two")?;
-    told.tables.push(b"table two".to_vec());
-    append(&wal, told, &["c"])?;
+    history.tables.push(b"table two".to_vec());
+    append(&wal, history, &["c"])?;
     wal.seal()?;
-    append(&wal, told, &["d"])?;
+    append(&wal, history, &["d"])?;
     drop(wal);
     let (wal, ..) = open(Arc::new(disk.clone()), entropy, &options())?;
-    append(&wal, told, &["e"])?;
+    append(&wal, history, &["e"])?;
     wal.close()
 }
 
 /// Rotations of full segments, releases that recycle, and reopenings in between.
-fn long(disk: &CrashDisk, entropy: &Arc<Seeded>, told: &mut Told) -> Result<(), Error> {
+fn long(disk: &CrashDisk, entropy: &Arc<Seeded>, history: &mut History) -> Result<(), Error> {
     let text = "0123456789012345678901234567890123456789012345678901234567890123456789";
     for round in 0..3 {
         let (wal, ..) = open(Arc::new(disk.clone()), entropy, &options())?;
         for number in 0..8 {
-            append(&wal, told, &[&format!("{round}.{number} {text}")])?;
+            append(&wal, history, &[&format!("{round}.{number} {text}")])?;
             if number == 5 {
                 // Released batches may disappear as soon as the call begins.
-                told.released = told.acknowledged;
-                told.tables.clear();
+                history.released = history.acknowledged;
+                history.tables.clear();
                 wal.release_before(wal.durable_lsn())?;
             }
         }
@@ -83,24 +83,24 @@ fn long(disk: &CrashDisk, entropy: &Arc<Seeded>, told: &mut Told) -> Result<(), 
     Ok(())
 }
 
-type Workload = fn(&CrashDisk, &Arc<Seeded>, &mut Told) -> Result<(), Error>;
+type Workload = fn(&CrashDisk, &Arc<Seeded>, &mut History) -> Result<(), Error>;
 
 /// Everything acknowledged and not released is there, in order, in whole batches, and nothing else.
-fn check(told: &Told, seen: &Seen, context: &str) {
+fn check(history: &History, seen: &Seen, context: &str) {
     let records = seen.payloads();
-    let all: Vec<Vec<&[u8]>> = (told.batches.iter())
+    let all: Vec<Vec<&[u8]>> = (history.batches.iter())
         .map(|batch| batch.iter().map(Vec::as_slice).collect())
         .collect();
-    let possible = (0..=told.released)
-        .flat_map(|from| (told.acknowledged.max(from)..=all.len()).map(move |to| (from, to)));
+    let possible = (0..=history.released)
+        .flat_map(|from| (history.acknowledged.max(from)..=all.len()).map(move |to| (from, to)));
     let fits = possible
         .into_iter()
         .any(|(from, to)| all[from..to].concat() == records);
-    assert!(fits, "{context}: {told:?} replayed as {seen:?}");
+    assert!(fits, "{context}: {history:?} replayed as {seen:?}");
     let tables: Vec<_> = seen.tables.iter().map(|(_, table)| table.clone()).collect();
     assert!(
-        tables.starts_with(&told.tables),
-        "{context}: {told:?} replayed as {seen:?}"
+        tables.starts_with(&history.tables),
+        "{context}: {history:?} replayed as {seen:?}"
     );
     assert!(seen.records.is_sorted_by_key(|(lsn, _)| *lsn), "{context}");
 }
@@ -128,19 +128,25 @@ fn cut_power_everywhere(workload: Workload, unit: u32, psow: bool, recycle: bool
     let seed = 0xC0FFEE;
     let mut prng = Prng::new(seed);
     let mut checked = 0;
-    let whole = CrashDisk::new(unit, psow, recycle);
-    workload(&whole, &Seeded::new(seed), &mut Told::default()).unwrap();
-    for op in 0..whole.ops() {
+    let dry_run = CrashDisk::new(unit, psow, recycle);
+    workload(&dry_run, &Seeded::new(seed), &mut History::default()).unwrap();
+    for op in 0..dry_run.ops() {
         let disk = CrashDisk::new(unit, psow, recycle);
         disk.arm(op, Fault::PowerCut);
         let entropy = Seeded::new(seed);
-        let mut told = Told::default();
-        workload(&disk, &entropy, &mut told).unwrap_err();
+        let mut history = History::default();
+        workload(&disk, &entropy, &mut history).unwrap_err();
         outcomes(&disk, 2_200, &mut prng.clone(), |after| {
             checked += 1;
             let context = format!("unit {unit} psow {psow} cut at {op} outcome {checked}");
             let deep = prng.below(8) == 0;
-            recover(&after, &entropy, &told, &context, deep.then_some(&mut prng));
+            recover(
+                &after,
+                &entropy,
+                &history,
+                &context,
+                deep.then_some(&mut prng),
+            );
         });
     }
     checked
@@ -150,20 +156,20 @@ fn cut_power_everywhere(workload: Workload, unit: u32, psow: bool, recycle: bool
 fn recover(
     disk: &CrashDisk,
     entropy: &Arc<Seeded>,
-    told: &Told,
+    history: &History,
     context: &str,
     prng: Option<&mut Prng>,
 ) {
-    let calm = disk.fork();
-    let opened = open(Arc::new(calm.clone()), entropy, &options());
+    let fault_free = disk.fork();
+    let opened = open(Arc::new(fault_free.clone()), entropy, &options());
     let (wal, _, seen) = opened.unwrap_or_else(|error| panic!("{context}: {error}"));
-    check(told, &seen, context);
+    check(history, &seen, context);
     // The replayed records are durable now, and the log continues after them.
     let first_op = disk.ops();
-    let opened_op = calm.ops();
+    let opened_op = fault_free.ops();
     wal.append(&[b"after"]).unwrap();
     drop(wal);
-    let again = calm.crash(|_| 0);
+    let again = fault_free.crash(|_| 0);
     let (_, _, more) = open(Arc::new(again), entropy, &options()).unwrap();
     let mut expected = seen.clone();
     let after = (
@@ -205,18 +211,18 @@ fn a_log_that_rotates_and_releases_survives_every_crash_point() {
 }
 
 #[test]
-fn after_a_failed_sync_nothing_is_acknowledged_and_what_opening_returns_is_durable() {
+fn failed_sync_stops_acknowledgements_and_recovered_records_are_durable() {
     for workload in [short as Workload, long] {
         let seed = 7;
-        let whole = CrashDisk::new(64, true, true);
-        workload(&whole, &Seeded::new(seed), &mut Told::default()).unwrap();
+        let dry_run = CrashDisk::new(64, true, true);
+        workload(&dry_run, &Seeded::new(seed), &mut History::default()).unwrap();
         let mut happened = 0;
-        for op in 0..whole.ops() {
+        for op in 0..dry_run.ops() {
             let disk = CrashDisk::new(64, true, true);
             disk.arm(op, Fault::SyncFailed);
             let entropy = Seeded::new(seed);
-            let mut told = Told::default();
-            let result = workload(&disk, &entropy, &mut told);
+            let mut history = History::default();
+            let result = workload(&disk, &entropy, &mut history);
             if disk.armed() {
                 assert_eq!(result, Ok(()), "the operation was not a sync");
                 continue;
@@ -226,7 +232,7 @@ fn after_a_failed_sync_nothing_is_acknowledged_and_what_opening_returns_is_durab
             // The caches still show data that the disk lost.
             let disk = disk.restart();
             let (_, _, seen) = open(Arc::new(disk.clone()), &entropy, &options()).unwrap();
-            check(&told, &seen, "restarted");
+            check(&history, &seen, "restarted");
             let (_, _, after) = open(Arc::new(disk.crash(|_| 0)), &entropy, &options()).unwrap();
             assert_eq!(after, seen, "failed sync at {op}");
         }
@@ -253,18 +259,18 @@ fn a_poisoned_log_refuses_everything() {
 }
 
 #[test]
-fn without_space_nothing_is_lost_and_the_log_goes_on_when_there_is_some() {
+fn full_disk_loses_nothing_and_log_resumes_when_space_returns() {
     for workload in [short as Workload, long] {
         let seed = 9;
-        let whole = CrashDisk::new(64, true, false);
-        workload(&whole, &Seeded::new(seed), &mut Told::default()).unwrap();
+        let dry_run = CrashDisk::new(64, true, false);
+        workload(&dry_run, &Seeded::new(seed), &mut History::default()).unwrap();
         let mut happened = 0;
-        for op in 0..whole.ops() {
+        for op in 0..dry_run.ops() {
             let disk = CrashDisk::new(64, true, false);
             disk.arm(op, Fault::NoSpace);
             let entropy = Seeded::new(seed);
-            let mut told = Told::default();
-            let result = workload(&disk, &entropy, &mut told);
+            let mut history = History::default();
+            let result = workload(&disk, &entropy, &mut history);
             if disk.armed() {
                 assert_eq!(result, Ok(()));
                 continue;
@@ -273,7 +279,7 @@ fn without_space_nothing_is_lost_and_the_log_goes_on_when_there_is_some() {
             assert!(matches!(result, Err(Error::Io(_))), "at {op}: {result:?}");
             for after in [disk.restart(), disk.crash(|_| 0), disk.crash(|_| 1)] {
                 let (_, _, seen) = open(Arc::new(after), &entropy, &options()).unwrap();
-                check(&told, &seen, "without space");
+                check(&history, &seen, "without space");
             }
         }
         assert!(happened > 10, "{happened}");
@@ -281,7 +287,7 @@ fn without_space_nothing_is_lost_and_the_log_goes_on_when_there_is_some() {
 }
 
 #[test]
-fn a_group_that_found_no_space_is_committed_later() {
+fn group_that_hit_a_full_disk_is_committed_later() {
     for offset in 0..12 {
         let disk = CrashDisk::new(64, true, false);
         let entropy = Seeded::new(10);
@@ -315,7 +321,7 @@ fn a_group_that_found_no_space_is_committed_later() {
 
 /// The contract that the documentation of `Wal::append` states.
 #[test]
-fn a_batch_whose_append_found_no_space_stays_staged() {
+fn batch_stays_staged_when_disk_is_full() {
     type Retry = fn(&Wal) -> Result<Lsn, Error>;
     let by_commit: Retry = Wal::commit;
     let by_append: Retry = |wal| wal.append(&[b"batch"]);

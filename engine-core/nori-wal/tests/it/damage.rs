@@ -98,11 +98,11 @@ fn opened(image: &Image, psow: bool, mode: OpenMode) -> Result<(Recovery, Seen),
     opened.map(|(_, recovery, seen)| (recovery, seen))
 }
 
-/// Checks that all records of `whole` are there, except in ranges that `recovery` reports.
-fn only_reported_records_are_missing(whole: &Seen, seen: &Seen, recovery: &Recovery, what: &str) {
+/// Checks that all records of `intact` are there, except in ranges that `recovery` reports.
+fn only_reported_records_are_missing(intact: &Seen, seen: &Seen, recovery: &Recovery, what: &str) {
     let mut ranges: Vec<_> = recovery.corrupt.iter().map(|range| range.lsns).collect();
     ranges.extend(recovery.uncertain);
-    for record in &whole.records {
+    for record in &intact.records {
         let there = seen.records.contains(record);
         let reported = ranges
             .iter()
@@ -115,7 +115,7 @@ fn only_reported_records_are_missing(whole: &Seen, seen: &Seen, recovery: &Recov
     }
     for record in &seen.records {
         assert!(
-            whole.records.contains(record),
+            intact.records.contains(record),
             "{what}: {record:?} was never written"
         );
     }
@@ -130,10 +130,16 @@ fn only_reported_records_are_missing(whole: &Seen, seen: &Seen, recovery: &Recov
 }
 
 /// Opens a damaged log in both modes; returns whether strict mode refused it.
-fn judge(image: &Image, psow: bool, whole: &Seen, unproven: usize, what: &str) -> bool {
+fn check_damaged_log(
+    image: &Image,
+    psow: bool,
+    intact: &Seen,
+    unproven: usize,
+    what: &str,
+) -> bool {
     let (recovery, seen) = opened(image, psow, OpenMode::Salvage)
         .unwrap_or_else(|error| panic!("{what}: salvage refused: {error}"));
-    only_reported_records_are_missing(whole, &seen, &recovery, what);
+    only_reported_records_are_missing(intact, &seen, &recovery, what);
     match opened(image, psow, OpenMode::Strict) {
         Ok((strict, same)) => {
             assert_eq!(
@@ -141,15 +147,15 @@ fn judge(image: &Image, psow: bool, whole: &Seen, unproven: usize, what: &str) -
                 (&recovery.corrupt, &seen),
                 "{what}"
             );
-            let proven = whole.records.len() - unproven;
-            let all = same.records == whole.records;
-            let but_the_last = same.records == whole.records[..proven];
+            let proven = intact.records.len() - unproven;
+            let all = same.records == intact.records;
+            let but_the_last = same.records == intact.records[..proven];
             assert!(all || but_the_last, "{what}: {same:?}");
             assert!(
                 all || strict.uncertain.is_some(),
                 "{what}: cut without a word"
             );
-            assert_eq!(same.tables, whole.tables, "{what}");
+            assert_eq!(same.tables, intact.tables, "{what}");
             false
         }
         Err(Error::Corrupt(range)) => {
@@ -172,7 +178,7 @@ fn every_flipped_bit_is_reported_or_harmless() {
         (true, End::Closed),
         (false, End::Crashed),
     ] {
-        let (image, whole, unproven) = log(psow, end);
+        let (image, intact, unproven) = log(psow, end);
         let (mut refused, mut flips) = (0, 0);
         for (id, bytes) in &image {
             for at in 0..bytes.len() {
@@ -181,7 +187,7 @@ fn every_flipped_bit_is_reported_or_harmless() {
                 damaged.get_mut(id).unwrap()[at] ^= 1 << (at % 8);
                 let what = format!("psow {psow} {end:?}: {id} byte {at}");
                 flips += 1;
-                refused += u32::from(judge(&damaged, psow, &whole, unproven, &what));
+                refused += u32::from(check_damaged_log(&damaged, psow, &intact, unproven, &what));
             }
         }
         assert!(refused > flips / 4, "{refused} of {flips} refused");
@@ -191,22 +197,22 @@ fn every_flipped_bit_is_reported_or_harmless() {
 #[test]
 fn every_truncation_is_reported_or_harmless() {
     for end in [End::Crashed, End::Sealed, End::Closed] {
-        let (image, whole, unproven) = log(true, end);
+        let (image, intact, unproven) = log(true, end);
         for (id, bytes) in &image {
             for len in 0..bytes.len() {
                 let mut damaged = image.clone();
                 damaged.get_mut(id).unwrap().truncate(len);
                 let what = format!("{end:?}: {id} cut to {len}");
-                judge(&damaged, true, &whole, unproven, &what);
+                check_damaged_log(&damaged, true, &intact, unproven, &what);
             }
         }
     }
 }
 
 #[test]
-fn every_unit_of_zeros_is_reported_or_harmless() {
+fn every_zeroed_unit_is_reported_or_harmless() {
     for end in [End::Crashed, End::Sealed, End::Closed] {
-        let (image, whole, unproven) = log(false, end);
+        let (image, intact, unproven) = log(false, end);
         for (id, bytes) in &image {
             for at in (0..bytes.len()).step_by(64) {
                 let mut damaged = image.clone();
@@ -214,7 +220,7 @@ fn every_unit_of_zeros_is_reported_or_harmless() {
                 let to = (at + 64).min(object.len());
                 object[at..to].fill(0);
                 let what = format!("{end:?}: {id} zeros at {at}");
-                judge(&damaged, false, &whole, unproven, &what);
+                check_damaged_log(&damaged, false, &intact, unproven, &what);
             }
         }
     }
@@ -223,7 +229,7 @@ fn every_unit_of_zeros_is_reported_or_harmless() {
 /// Found by the storage world with syncs that lie: only the heads of segments were left. They
 /// recorded how far the log was synced, and opening failed an assertion.
 #[test]
-fn a_log_of_which_only_the_heads_are_left_is_reported_and_not_taken_for_new() {
+fn log_with_only_segment_headers_left_is_reported_as_corrupt() {
     let (mut image, ..) = log(true, End::Sealed);
     for bytes in image.values_mut() {
         bytes[HEAD_BYTES..].fill(0);
@@ -237,7 +243,7 @@ fn a_log_of_which_only_the_heads_are_left_is_reported_and_not_taken_for_new() {
 
 #[test]
 fn a_missing_segment_is_reported() {
-    let (image, whole, _) = log(true, End::Crashed);
+    let (image, intact, _) = log(true, End::Crashed);
     let mut reported = 0;
     let oldest = *image.keys().next().unwrap();
     for id in image.keys() {
@@ -252,14 +258,14 @@ fn a_missing_segment_is_reported() {
                     "{what}"
                 );
                 let (recovery, seen) = opened(&damaged, true, OpenMode::Salvage).unwrap();
-                only_reported_records_are_missing(&whole, &seen, &recovery, &what);
+                only_reported_records_are_missing(&intact, &seen, &recovery, &what);
                 reported += 1;
             }
             Ok((_, seen)) if *id == oldest => {
                 // As if it had been released.
-                assert!(whole.records.ends_with(&seen.records), "{what}");
+                assert!(intact.records.ends_with(&seen.records), "{what}");
             }
-            Ok((_, seen)) => assert_eq!(seen, whole, "{what}: it was a spare"),
+            Ok((_, seen)) => assert_eq!(seen, intact, "{what}: it was a spare"),
             Err(error) => panic!("{what}: {error}"),
         }
     }
@@ -267,8 +273,8 @@ fn a_missing_segment_is_reported() {
 }
 
 #[test]
-fn a_salvaged_log_goes_on_and_keeps_reporting_what_is_damaged() {
-    let (mut image, whole, _) = log(true, End::Sealed);
+fn salvaged_log_accepts_appends_and_keeps_reporting_damage() {
+    let (mut image, intact, _) = log(true, End::Sealed);
     let damaged = *image.keys().nth(1).unwrap();
     image.get_mut(&damaged).unwrap()[HEAD_BYTES + 104] ^= 1;
     let disk = load(&image, true);
@@ -280,7 +286,7 @@ fn a_salvaged_log_goes_on_and_keeps_reporting_what_is_damaged() {
     for round in 0..3 {
         let opened = open(Arc::new(disk.clone()), &Seeded::new(50 + round), &options);
         let (wal, recovery, seen) = opened.unwrap();
-        assert!(seen.records.len() < whole.records.len() + usize::try_from(round).unwrap());
+        assert!(seen.records.len() < intact.records.len() + usize::try_from(round).unwrap());
         assert_eq!(
             seen.records.iter().filter(|(_, new)| new == b"new").count() as u64,
             round
@@ -296,11 +302,11 @@ fn a_salvaged_log_goes_on_and_keeps_reporting_what_is_damaged() {
         mode: OpenMode::Strict,
         ..options
     };
-    let behind = ranges[0][0].lsns.end;
+    let damage_end = ranges[0][0].lsns.end;
     let segments = wal.segments();
     let next = segments
         .iter()
-        .find(|segment| segment.base >= behind)
+        .find(|segment| segment.base >= damage_end)
         .unwrap();
     wal.release_before(next.base).unwrap();
     drop(wal);
@@ -309,8 +315,8 @@ fn a_salvaged_log_goes_on_and_keeps_reporting_what_is_damaged() {
 }
 
 #[test]
-fn a_second_salvage_replays_no_less_than_the_first_however_many_heads_are_damaged() {
-    let (image, whole, _) = log(true, End::Sealed);
+fn repeated_salvage_loses_no_more_records_with_any_damaged_headers() {
+    let (image, intact, _) = log(true, End::Sealed);
     let ids: Vec<_> = image.keys().copied().collect();
     assert!(ids.len() > 4, "{}", ids.len());
     let mut lossy = 0;
@@ -342,7 +348,7 @@ fn a_second_salvage_replays_no_less_than_the_first_however_many_heads_are_damage
                     record.0
                 );
             }
-            lossy += u32::from(again.records.len() < whole.records.len());
+            lossy += u32::from(again.records.len() < intact.records.len());
             seen = Some(again);
         }
     }
@@ -355,7 +361,7 @@ fn stale_bytes_of_a_recycled_segment_never_verify() {
     let disk = MemStore::new();
     let entropy = Seeded::new(44);
     let (wal, ..) = open(Arc::new(disk.clone()), &entropy, &options()).unwrap();
-    for life in 0..6 {
+    for generation in 0..6 {
         for number in 0..4u8 {
             wal.append(&[&[number; 100]]).unwrap();
         }
@@ -368,14 +374,14 @@ fn stale_bytes_of_a_recycled_segment_never_verify() {
             &options(),
         )
         .unwrap();
-        assert_eq!(seen.payloads(), [[0; 100]], "life {life}");
+        assert_eq!(seen.payloads(), [[0; 100]], "life {generation}");
         wal.rotate(b"").unwrap();
         wal.release_before(wal.durable_lsn()).unwrap();
     }
 }
 
 #[test]
-fn any_amount_of_damage_is_an_outcome_and_nothing_is_invented() {
+fn random_damage_never_panics_or_invents_records() {
     let logs = [
         log(true, End::Crashed),
         log(true, End::Closed),
@@ -384,7 +390,7 @@ fn any_amount_of_damage_is_an_outcome_and_nothing_is_invented() {
     for seed in 0..6_000 {
         let mut prng = Prng::new(seed);
         let psow = seed % 3 != 2;
-        let (image, whole, _) = &logs[usize::try_from(seed % 3).unwrap()];
+        let (image, intact, _) = &logs[usize::try_from(seed % 3).unwrap()];
         let mut damaged = image.clone();
         for _ in 0..=prng.below(6) {
             let nth = usize::try_from(prng.below(damaged.len() as u64)).unwrap();
@@ -407,7 +413,7 @@ fn any_amount_of_damage_is_an_outcome_and_nothing_is_invented() {
             match opened(&damaged, psow, mode) {
                 Ok((_, seen)) => {
                     for record in &seen.records {
-                        assert!(whole.records.contains(record), "seed {seed}: {record:?}");
+                        assert!(intact.records.contains(record), "seed {seed}: {record:?}");
                     }
                     assert!(
                         seen.records.is_sorted_by_key(|(lsn, _)| *lsn),
@@ -422,8 +428,8 @@ fn any_amount_of_damage_is_an_outcome_and_nothing_is_invented() {
 }
 
 #[test]
-fn a_unit_that_the_device_cannot_read_is_corruption_with_a_place() {
-    let (image, whole, _) = log(true, End::Sealed);
+fn unreadable_unit_is_reported_as_corruption_with_its_range() {
+    let (image, intact, _) = log(true, End::Sealed);
     let (mut refused, mut lost) = (0, 0);
     for (id, bytes) in &image {
         for start in (0..bytes.len() as u64).step_by(64) {
@@ -441,12 +447,12 @@ fn a_unit_that_the_device_cannot_read_is_corruption_with_a_place() {
             };
             let store = || Arc::new(disk.fork());
             let (_, recovery, seen) = open(store(), &Seeded::new(46), &salvage).unwrap();
-            only_reported_records_are_missing(&whole, &seen, &recovery, &what);
+            only_reported_records_are_missing(&intact, &seen, &recovery, &what);
             match open(store(), &Seeded::new(46), &options()) {
-                Ok((_, recovery, seen)) if seen != whole => {
+                Ok((_, recovery, seen)) if seen != intact => {
                     // The unit held the last group and the seal behind it.
-                    let without = whole.records.len() - 2;
-                    assert_eq!(seen.records, whole.records[..without], "{what}");
+                    let without = intact.records.len() - 2;
+                    assert_eq!(seen.records, intact.records[..without], "{what}");
                     assert!(recovery.uncertain.is_some(), "{what}");
                     lost += 1;
                 }
@@ -470,7 +476,7 @@ const COPY_AT: usize = 128;
 const HEAD_BYTES: usize = COPY_AT + 96;
 
 #[test]
-fn whoever_reads_on_where_a_segment_is_gone_hears_of_damage() {
+fn iterator_reports_missing_segment_as_corruption() {
     let (image, ..) = log(true, End::Sealed);
     let salvage = Options {
         mode: OpenMode::Salvage,

@@ -3,7 +3,7 @@
 use nori_wal::{Error, IoErrorKind, Wal, WalConfig};
 
 #[test]
-fn a_log_in_a_directory_gives_its_records_back_in_the_next_run() -> Result<(), Error> {
+fn log_in_a_directory_returns_its_records_after_reopen() -> Result<(), Error> {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("new/journal");
     for run in 0..3_u8 {

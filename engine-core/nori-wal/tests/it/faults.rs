@@ -57,7 +57,7 @@ fn with_flip(disk: &MemStore, object: ObjectId, at: usize) -> MemStore {
 }
 
 #[test]
-fn a_segment_cut_at_its_first_bad_record_leaves_no_silent_hole() {
+fn bad_record_in_a_middle_segment_is_reported() {
     let disk = recycling();
     written(&disk, 20);
     // In the middle of the second of several segments.
@@ -84,7 +84,7 @@ fn a_segment_cut_at_its_first_bad_record_leaves_no_silent_hole() {
 }
 
 #[test]
-fn acknowledged_records_behind_a_bad_spot_are_not_dropped_as_a_point_in_time() {
+fn acknowledged_records_after_corruption_are_not_dropped() {
     let disk = recycling();
     written(&disk, 20);
     for at in [238, 328, 458] {
@@ -105,7 +105,7 @@ fn acknowledged_records_behind_a_bad_spot_are_not_dropped_as_a_point_in_time() {
 }
 
 #[test]
-fn replay_does_not_stop_behind_the_first_segment() {
+fn replay_continues_past_the_first_segment() {
     let disk = recycling();
     written(&disk, 20);
     let (_, recovery, seen) = open(Arc::new(disk), &Seeded::new(2), &segments(&small())).unwrap();
@@ -113,7 +113,7 @@ fn replay_does_not_stop_behind_the_first_segment() {
 }
 
 #[test]
-fn a_record_of_any_size_that_is_accepted_is_read_back() {
+fn record_of_any_accepted_size_is_read_back() {
     let options = Options {
         segment_bytes: 1 << 20,
         first_segment_bytes: 1 << 20,
@@ -160,7 +160,7 @@ fn a_record_of_any_size_that_is_accepted_is_read_back() {
 }
 
 #[test]
-fn a_tail_of_zeros_that_was_set_aside_is_no_corruption() {
+fn preallocated_zero_tail_is_not_corruption() {
     for policy in [SyncPolicy::Group, SyncPolicy::Never] {
         let disk = recycling();
         let options = Options {
@@ -242,7 +242,7 @@ fn a_stale_record_of_a_recycled_segment_is_never_accepted() {
 }
 
 #[test]
-fn a_segment_whose_name_was_never_synced_loses_nothing_acknowledged() {
+fn losing_unsynced_directory_entries_loses_no_acknowledged_record() {
     // The crash loses every name that no sync and no barrier made durable.
     for policy in [SyncPolicy::Group, SyncPolicy::Always] {
         let disk = CrashDisk::new(64, true, true);
@@ -261,7 +261,7 @@ fn a_segment_whose_name_was_never_synced_loses_nothing_acknowledged() {
 }
 
 #[test]
-fn a_batch_is_never_there_in_part_after_a_crash() {
+fn batch_is_atomic_across_crashes() {
     let seed = 91;
     let mut prng = Prng::new(seed);
     for policy in [SyncPolicy::Group, SyncPolicy::Never] {
@@ -277,9 +277,9 @@ fn a_batch_is_never_there_in_part_after_a_crash() {
             }
             wal.close()
         };
-        let whole = CrashDisk::new(64, true, false);
-        run(&whole).unwrap();
-        for op in 0..whole.ops() {
+        let dry_run = CrashDisk::new(64, true, false);
+        run(&dry_run).unwrap();
+        for op in 0..dry_run.ops() {
             let disk = CrashDisk::new(64, true, false);
             disk.arm(op, Fault::PowerCut);
             run(&disk).unwrap_err();
@@ -300,7 +300,7 @@ fn a_batch_is_never_there_in_part_after_a_crash() {
 }
 
 #[test]
-fn the_order_of_the_log_is_the_order_in_which_batches_were_numbered() {
+fn log_order_matches_staging_order() {
     let disk = MemStore::new();
     let (wal, ..) = open(Arc::new(disk.clone()), &Seeded::new(1), &small()).unwrap();
     let numbers = std::sync::Mutex::new(0_u64);

@@ -57,7 +57,7 @@ fn examples() -> BTreeMap<ObjectId, Vec<u8>> {
 }
 
 #[test]
-fn the_worked_example_is_what_is_written() {
+fn written_bytes_match_the_documented_example() {
     let store = store();
     let entropy = Arc::new(Repeated::default());
     let opened = Wal::open(Arc::new(store.clone()), entropy, options(), &mut |_| {});
@@ -76,7 +76,7 @@ fn the_worked_example_is_what_is_written() {
 }
 
 #[test]
-fn the_worked_example_is_read() {
+fn documented_example_is_read() {
     let store = store();
     for (id, bytes) in examples() {
         let reserve = (id.number == 2).then_some(4096);

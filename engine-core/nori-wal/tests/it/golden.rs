@@ -133,7 +133,7 @@ fn load(files: &Image, unit: u32, psow: bool) -> MemStore {
 }
 
 #[test]
-fn files_of_version_2_are_read_and_the_same_bytes_are_written() {
+fn version_2_golden_files_are_read_and_written_identically() {
     for (name, unit, psow) in [("v2-power-safe", 128, true), ("v2-aligned", 64, false)] {
         let now = written(unit, psow, None);
         let (files, records) = golden(name, &now);
@@ -157,7 +157,7 @@ fn compressed_files_of_version_2_are_read() {
 }
 
 #[test]
-fn a_log_of_version_1_is_read_and_goes_on_in_its_recycled_segments() {
+fn version_1_log_is_read_and_its_segments_are_recycled() {
     for (name, unit, psow) in [
         ("v1-power-safe", 4096, true),
         ("v1-power-safe", 128, true),
@@ -189,7 +189,7 @@ fn a_log_of_version_1_is_read_and_goes_on_in_its_recycled_segments() {
 
 /// In a spare of version 1 the user's old bytes stand where version 2 has the copy.
 #[test]
-fn an_old_payload_is_not_taken_for_the_copy_of_a_header() {
+fn stale_payload_is_not_mistaken_for_a_header_copy() {
     let (old, _) = golden("v1-power-safe", &MemStore::new());
     let (mut files, _) = golden("v2-power-safe", &written(128, true, None));
     let (name, bytes) = files.iter_mut().next().unwrap();

@@ -23,7 +23,7 @@ fn stored_bytes(disk: &MemStore) -> u64 {
 }
 
 #[test]
-fn the_space_of_a_log_follows_what_was_written() {
+fn disk_usage_is_proportional_to_bytes_written() {
     let (disk, wal) = log(&Options::default());
     assert!(stored_bytes(&disk) < MIB + MIB / 8);
     while wal.written_lsn().0 < 12 * MIB {
@@ -35,7 +35,7 @@ fn the_space_of_a_log_follows_what_was_written() {
 }
 
 #[test]
-fn a_log_that_releases_at_once_reaches_the_full_size_and_then_only_recycles() {
+fn promptly_released_log_reaches_full_segment_size_then_only_recycles() {
     let (_, wal) = log(&Options {
         segment_bytes: 64 << 10,
         first_segment_bytes: 4 << 10,
@@ -63,7 +63,7 @@ fn a_log_that_releases_at_once_reaches_the_full_size_and_then_only_recycles() {
 }
 
 #[test]
-fn the_largest_batch_fits_into_a_new_log_and_behind_a_table() {
+fn largest_batch_fits_in_a_new_log_and_after_a_table() {
     let options = Options::default();
     let record = vec![7; options.batch_bytes_max as usize - 8];
     let (_, wal) = log(&options);
@@ -88,30 +88,33 @@ fn a_growing_log_opens_after_a_power_cut_at_every_point() {
         ..Options::default()
     };
     let record = |number: u8| vec![number; if number % 8 == 4 { 2000 } else { 150 }];
-    let run = |disk: &CrashDisk, told: &mut u8| -> Result<(), Error> {
+    let run = |disk: &CrashDisk, acknowledged: &mut u8| -> Result<(), Error> {
         let (wal, ..) = open(Arc::new(disk.clone()), &Seeded::new(5), &options)?;
         for number in 0..24 {
             wal.append(&[&record(number)])?;
-            *told = number + 1;
+            *acknowledged = number + 1;
             wal.prepare()?;
         }
         Ok(())
     };
     let mut prng = Prng::new(78);
     for psow in [true, false] {
-        let whole = CrashDisk::new(64, psow, true);
-        run(&whole, &mut 0).unwrap();
-        for op in 0..whole.ops() {
+        let dry_run = CrashDisk::new(64, psow, true);
+        run(&dry_run, &mut 0).unwrap();
+        for op in 0..dry_run.ops() {
             let disk = CrashDisk::new(64, psow, true);
             disk.arm(op, CrashFault::PowerCut);
-            let mut told = 0;
-            run(&disk, &mut told).unwrap_err();
+            let mut acknowledged = 0;
+            run(&disk, &mut acknowledged).unwrap_err();
             for _ in 0..10 {
                 let after = Arc::new(disk.crash(|choices| prng.below(choices)));
                 let (_, _, seen) = open(after, &Seeded::new(6), &options)
                     .unwrap_or_else(|error| panic!("psow {psow}, op {op}: {error}"));
                 let count = u8::try_from(seen.records.len()).unwrap();
-                assert!((told..=told + 1).contains(&count), "psow {psow}, op {op}");
+                assert!(
+                    (acknowledged..=acknowledged + 1).contains(&count),
+                    "psow {psow}, op {op}"
+                );
                 assert_eq!(seen.payloads(), (0..count).map(record).collect::<Vec<_>>());
             }
         }

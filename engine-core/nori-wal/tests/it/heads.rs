@@ -35,16 +35,16 @@ fn a_bridge_and_its_successor_that_lost_their_headers_are_reported() {
         });
         let entropy = Seeded::new(7);
         let read = |disk: SimDisk, mode| open(Arc::new(disk), &entropy, &options(mode));
-        for life in 0..2_u8 {
+        for session in 0..2_u8 {
             let (wal, ..) = read(disk.clone(), OpenMode::Strict).unwrap();
             for _ in 0..10 {
-                wal.append(&[&[life; 120]]).unwrap();
+                wal.append(&[&[session; 120]]).unwrap();
             }
             drop(wal);
             disk.restart();
         }
-        let (_, _, whole) = read(disk.fork(), OpenMode::Strict).unwrap();
-        assert_eq!(whole.records.len(), 20);
+        let (_, _, intact) = read(disk.fork(), OpenMode::Strict).unwrap();
+        assert_eq!(intact.records.len(), 20);
 
         let (bridge, active) = (ObjectId::log(3), ObjectId::log(4));
         assert!(is_hit(&disk, bridge) && is_hit(&disk, active));
@@ -67,7 +67,7 @@ fn a_bridge_and_its_successor_that_lost_their_headers_are_reported() {
 }
 
 /// A copy of `disk` in which these units are overwritten with `fill`.
-fn rotten(disk: &MemStore, units: &[(u64, usize)], fill: u8) -> MemStore {
+fn with_damaged_units(disk: &MemStore, units: &[(u64, usize)], fill: u8) -> MemStore {
     let copy = MemStore::with_geometry(disk.geometry());
     let unit = disk.geometry().unit as usize;
     for id in disk.list().unwrap() {
@@ -85,7 +85,7 @@ fn rotten(disk: &MemStore, units: &[(u64, usize)], fill: u8) -> MemStore {
 
 /// The header holds the uid, without which no frame verifies. The link holds the only other one.
 #[test]
-fn no_two_rotten_units_wind_the_log_back_without_a_word() {
+fn two_damaged_units_never_roll_the_log_back_silently() {
     for (psow, rotates) in [(true, false), (true, true), (false, false), (false, true)] {
         let disk = MemStore::with_geometry(Geometry {
             unit: 512,
@@ -95,17 +95,22 @@ fn no_two_rotten_units_wind_the_log_back_without_a_word() {
         });
         let entropy = Seeded::new(7);
         let strict = options(OpenMode::Strict);
-        for life in 0..2_u8 {
+        for session in 0..2_u8 {
             let (wal, ..) = open(Arc::new(disk.clone()), &entropy, &strict).unwrap();
             if rotates {
                 wal.append(&[b"before the link"]).unwrap();
                 wal.rotate(b"").unwrap();
             }
             for _ in 0..10 {
-                wal.append(&[&[life; 200]]).unwrap();
+                wal.append(&[&[session; 200]]).unwrap();
             }
         }
-        let (_, _, whole) = open(Arc::new(rotten(&disk, &[], 0)), &entropy, &strict).unwrap();
+        let (_, _, intact) = open(
+            Arc::new(with_damaged_units(&disk, &[], 0)),
+            &entropy,
+            &strict,
+        )
+        .unwrap();
         let newest = disk.list().unwrap().last().unwrap().number;
         let units = [newest - 1, newest].map(|number| (0..4).map(move |index| (number, index)));
         let units: Vec<_> = units.into_iter().flatten().collect();
@@ -115,9 +120,9 @@ fn no_two_rotten_units_wind_the_log_back_without_a_word() {
         {
             for fill in [0, 0xA5] {
                 let what = format!("psow {psow}, rotates {rotates}: {one:?}, {other:?}, {fill}");
-                let damaged = Arc::new(rotten(&disk, &[one, other], fill));
+                let damaged = Arc::new(with_damaged_units(&disk, &[one, other], fill));
                 match open(damaged, &entropy, &strict) {
-                    Ok((_, _, seen)) => assert!(seen == whole, "{what}: wound back"),
+                    Ok((_, _, seen)) => assert!(seen == intact, "{what}: wound back"),
                     // The first unit holds nothing but the header.
                     Err(Error::Corrupt(_)) => assert!(one.1 + other.1 > 0, "{what}: refused"),
                     Err(error) => panic!("{what}: {error}"),
@@ -128,7 +133,7 @@ fn no_two_rotten_units_wind_the_log_back_without_a_word() {
 }
 
 #[test]
-fn verify_reports_a_header_or_copy_that_the_other_stands_in_for() {
+fn verify_reports_a_damaged_header_or_header_copy() {
     let disk = MemStore::with_geometry(Geometry {
         unit: 512,
         psow: false,
@@ -138,7 +143,7 @@ fn verify_reports_a_header_or_copy_that_the_other_stands_in_for() {
     let strict = options(OpenMode::Strict);
     let (wal, ..) = open(Arc::new(disk.clone()), &Seeded::new(7), &strict).unwrap();
     let units = [(1, 0), (1, 1), (2, 0), (2, 1)];
-    let verify = |unit| Wal::verify(&rotten(&disk, &[unit], 0)).unwrap();
+    let verify = |unit| Wal::verify(&with_damaged_units(&disk, &[unit], 0)).unwrap();
     // So far nothing proves that they were synced: a crash may leave the same.
     assert!(units.into_iter().all(|unit| verify(unit).is_sound()));
     wal.append(&[b"one"]).unwrap();
@@ -154,7 +159,7 @@ fn verify_reports_a_header_or_copy_that_the_other_stands_in_for() {
 }
 
 #[test]
-fn the_copy_in_a_recycled_segment_does_not_bring_its_old_records_back() {
+fn header_copy_in_recycled_segment_does_not_revive_old_records() {
     let disk = MemStore::new();
     let strict = options(OpenMode::Strict);
     let (wal, ..) = open(Arc::new(disk.clone()), &Seeded::new(7), &strict).unwrap();
@@ -165,7 +170,7 @@ fn the_copy_in_a_recycled_segment_does_not_bring_its_old_records_back() {
     let spare = disk.list().unwrap().last().unwrap().number;
     assert!(spare > wal.segments().last().unwrap().number);
     // As a rotation leaves it that was cut short in the header's unit.
-    let torn = Arc::new(rotten(&disk, &[(spare, 0)], 0xA5));
+    let torn = Arc::new(with_damaged_units(&disk, &[(spare, 0)], 0xA5));
     let (_, _, seen) = open(torn, &Seeded::new(8), &strict).unwrap();
     assert_eq!(seen.payloads(), [b"kept"]);
 }

@@ -10,10 +10,10 @@ use crate::support::{Seeded, open, small};
 use norikv_testkit::CrashDisk;
 
 /// The parts of a segment, as text.
-fn words(store: &dyn BlockStore, id: ObjectId) -> Vec<String> {
-    let mut words = Vec::new();
+fn segment_parts(store: &dyn BlockStore, id: ObjectId) -> Vec<String> {
+    let mut segment_parts = Vec::new();
     Wal::inspect(store, id, &mut |seen| {
-        words.push(match seen {
+        segment_parts.push(match seen {
             Inspected::Header(header) => format!("header {} base {}", header.number, header.base),
             Inspected::Frame(frame) => match frame.kind {
                 FrameKind::Link { number, .. } => format!("link to {number}"),
@@ -34,7 +34,7 @@ fn words(store: &dyn BlockStore, id: ObjectId) -> Vec<String> {
         });
     })
     .unwrap();
-    words
+    segment_parts
 }
 
 fn written() -> (MemStore, Vec<u8>) {
@@ -64,11 +64,11 @@ fn changed(bytes: &[u8], changes: &[usize]) -> MemStore {
 }
 
 #[test]
-fn a_segment_is_told_frame_by_frame_with_what_is_bad_between_them() {
+fn inspect_lists_frames_and_damaged_ranges_in_order() {
     let (disk, bytes) = written();
-    let first = words(&disk, ObjectId::log(1));
+    let first = segment_parts(&disk, ObjectId::log(1));
     assert_eq!(first, ["header 1 base 0", "link to 2", "Zeros from 664"]);
-    let whole = [
+    let intact = [
         "header 2 base 56",
         "Group of 2 at 608",
         "7: one",
@@ -78,43 +78,46 @@ fn a_segment_is_told_frame_by_frame_with_what_is_bad_between_them() {
         "Close of 0 at 736",
         "Zeros from 776",
     ];
-    assert_eq!(words(&disk, ObjectId::log(2)), whole);
+    assert_eq!(segment_parts(&disk, ObjectId::log(2)), intact);
 
-    let mut bad_body = whole.to_vec();
+    let mut bad_body = intact.to_vec();
     bad_body.splice(1..4, ["bad Body 608..680"]);
     let disk = changed(&bytes, &[662]);
-    assert_eq!(words(&disk, ObjectId::log(2)), bad_body);
+    assert_eq!(segment_parts(&disk, ObjectId::log(2)), bad_body);
 
-    let mut bad_head = whole.to_vec();
+    let mut bad_head = intact.to_vec();
     bad_head.splice(1..4, ["bad Frames 608..680"]);
     let disk = changed(&bytes, &[612]);
-    assert_eq!(words(&disk, ObjectId::log(2)), bad_head);
+    assert_eq!(segment_parts(&disk, ObjectId::log(2)), bad_head);
 
     for (at, bad) in [(30, "bad Header 0..96"), (542, "bad Header 512..608")] {
-        let mut one_left = whole.to_vec();
+        let mut one_left = intact.to_vec();
         one_left.insert(1, bad);
-        assert_eq!(words(&changed(&bytes, &[at]), ObjectId::log(2)), one_left);
+        assert_eq!(
+            segment_parts(&changed(&bytes, &[at]), ObjectId::log(2)),
+            one_left
+        );
     }
 
-    let mut bad_header = whole.to_vec();
+    let mut bad_header = intact.to_vec();
     bad_header[0] = "bad Header 0..608";
     let disk = changed(&bytes, &[30, 542]);
-    assert_eq!(words(&disk, ObjectId::log(2)), bad_header);
+    assert_eq!(segment_parts(&disk, ObjectId::log(2)), bad_header);
 
     // With a wrong uid nothing verifies.
     let disk = changed(&bytes, &[9, 521]);
     let nothing = ["bad Header 0..96", "Torn from 0"];
-    assert_eq!(words(&disk, ObjectId::log(2)), nothing);
+    assert_eq!(segment_parts(&disk, ObjectId::log(2)), nothing);
 
     let disk = changed(&bytes, &[752]);
     assert_eq!(
-        words(&disk, ObjectId::log(2)).last().unwrap(),
+        segment_parts(&disk, ObjectId::log(2)).last().unwrap(),
         "Torn from 736"
     );
 }
 
 #[test]
-fn verify_reads_every_byte_and_names_what_is_wrong_although_the_log_does_not_open() {
+fn verify_locates_damage_in_a_log_that_does_not_open() {
     let (disk, bytes) = written();
     let sound = Wal::verify(&disk).unwrap();
     assert!(sound.is_sound() && sound.recovery.clean);
@@ -134,7 +137,7 @@ fn verify_reads_every_byte_and_names_what_is_wrong_although_the_log_does_not_ope
 }
 
 #[test]
-fn verify_finds_what_the_device_cannot_give_back_even_where_no_frame_stands() {
+fn verify_finds_unreadable_ranges_outside_frames() {
     let disk = CrashDisk::new(64, true, true);
     let (wal, ..) = open(Arc::new(disk.clone()), &Seeded::new(3), &small()).unwrap();
     wal.append(&[b"one"]).unwrap();
@@ -149,7 +152,7 @@ fn verify_finds_what_the_device_cannot_give_back_even_where_no_frame_stands() {
 }
 
 #[test]
-fn verify_tells_of_a_log_of_which_no_header_is_left() {
+fn verify_reports_a_log_without_valid_headers() {
     let (_, bytes) = written();
     let disk = changed(&bytes, &[9, 521]);
     assert!(open(Arc::new(disk.clone()), &Seeded::new(2), &small()).is_err());
@@ -159,7 +162,7 @@ fn verify_tells_of_a_log_of_which_no_header_is_left() {
 }
 
 #[test]
-fn a_damaged_header_of_the_only_small_segment_left_never_makes_the_log_new() {
+fn damaged_header_of_the_only_segment_is_not_mistaken_for_a_new_log() {
     let (_, bytes) = written();
     for bit in 0..96 * 8 {
         let mut image = bytes.clone();
@@ -172,15 +175,15 @@ fn a_damaged_header_of_the_only_small_segment_left_never_makes_the_log_new() {
 }
 
 #[test]
-fn a_torn_tail_is_no_damage() {
+fn torn_tail_is_not_corruption() {
     let (_, bytes) = written();
     let disk = MemStore::new();
     let object = disk.create(ObjectId::log(2), Some(4096)).unwrap();
     object.append(0, &[&bytes[..712]]).unwrap();
     let first = disk.create(ObjectId::log(1), None).unwrap();
-    let (whole, _) = written();
+    let (intact, _) = written();
     let mut bridge = vec![0; 664];
-    whole
+    intact
         .open(ObjectId::log(1))
         .unwrap()
         .read_at(0, &mut bridge)
@@ -189,7 +192,7 @@ fn a_torn_tail_is_no_damage() {
     let verified = Wal::verify(&disk).unwrap();
     assert!(verified.is_sound() && verified.recovery.uncertain.is_some());
     assert_eq!(
-        words(&disk, ObjectId::log(2)).last().unwrap(),
+        segment_parts(&disk, ObjectId::log(2)).last().unwrap(),
         "Torn from 680"
     );
 }

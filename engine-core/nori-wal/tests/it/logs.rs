@@ -24,7 +24,7 @@ fn replayed(disk: &MemStore) -> Logs {
 }
 
 #[test]
-fn each_of_the_logs_that_share_a_stream_reads_its_own_records_in_order() {
+fn multiplexed_logs_each_read_their_own_records_in_order() {
     let disk = MemStore::new();
     let seed = 31;
     let mut prng = Prng::new(seed);
@@ -87,7 +87,7 @@ fn a_segment_is_freed_once_every_log_in_it_has_released_it() {
 }
 
 #[test]
-fn long_records_are_compressed_and_come_back_from_every_reader() {
+fn long_records_are_compressed_and_every_reader_decodes_them() {
     let disk = MemStore::new();
     let options = Options {
         compress_min: Some(64),
@@ -120,7 +120,7 @@ fn long_records_are_compressed_and_come_back_from_every_reader() {
 }
 
 #[test]
-fn a_flipped_bit_in_a_compressed_log_is_never_a_wrong_record() {
+fn bit_flip_in_compressed_log_never_yields_a_wrong_record() {
     let disk = MemStore::new();
     let options = Options {
         compress_min: Some(16),

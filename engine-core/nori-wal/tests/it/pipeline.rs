@@ -79,13 +79,13 @@ fn syncs_of(policy: SyncPolicy, threads: u8) -> usize {
 }
 
 #[test]
-fn whoever_comes_while_a_group_syncs_shares_the_next_sync() {
+fn appends_during_a_sync_share_the_next_sync() {
     for threads in [1, 5, 15] {
         assert_eq!(syncs_of(SyncPolicy::Group, threads), 2);
     }
 }
 
 #[test]
-fn with_always_nobody_shares_a_sync() {
+fn always_policy_syncs_each_append_separately() {
     assert_eq!(syncs_of(SyncPolicy::Always, 5), 6);
 }

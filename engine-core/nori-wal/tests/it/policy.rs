@@ -44,7 +44,7 @@ fn after_power_cut(disk: &CrashDisk) -> Vec<Vec<u8>> {
 }
 
 #[test]
-fn always_syncs_every_batch_and_interval_and_never_none() {
+fn only_always_and_group_policies_sync_on_append() {
     for (policy, expected) in [
         (SyncPolicy::Always, 5),
         (SyncPolicy::Group, 5),
@@ -86,7 +86,7 @@ fn a_killed_process_loses_nothing_under_any_policy() {
 }
 
 #[test]
-fn what_opening_read_back_of_an_unsynced_log_is_durable_from_then_on() {
+fn open_makes_replayed_unsynced_records_durable() {
     let disk = CrashDisk::new(64, true, true);
     let wal = log(&disk, SyncPolicy::Never);
     wal.append(&[b"one"]).unwrap();
@@ -103,7 +103,7 @@ fn what_opening_read_back_of_an_unsynced_log_is_durable_from_then_on() {
 }
 
 #[test]
-fn the_tail_of_a_burst_is_synced_when_time_is_up_although_nobody_writes() {
+fn interval_policy_syncs_the_tail_without_further_appends() {
     let disk = CrashDisk::new(64, true, true);
     let wal = log(&disk, SyncPolicy::Interval(INTERVAL));
     assert_eq!(wal.next_sync(), None, "nothing to sync");
@@ -120,7 +120,7 @@ fn the_tail_of_a_burst_is_synced_when_time_is_up_although_nobody_writes() {
 }
 
 #[test]
-fn a_failed_sync_does_not_count_as_one_and_every_later_append_fails() {
+fn failed_sync_does_not_advance_durable_lsn_and_poisons_the_log() {
     let disk = CrashDisk::new(64, true, true);
     let wal = log(&disk, SyncPolicy::Interval(INTERVAL));
     wal.append(&[b"lost"]).unwrap();
@@ -140,7 +140,7 @@ fn a_failed_sync_does_not_count_as_one_and_every_later_append_fails() {
 }
 
 #[test]
-fn never_syncs_once_much_is_waiting_and_at_rotations() {
+fn never_policy_syncs_at_the_unsynced_limit_and_on_rotation() {
     let disk = CrashDisk::new(4096, true, false);
     let large = Options {
         segment_bytes: 64 << 20,
@@ -179,35 +179,35 @@ fn an_explicit_sync_makes_everything_durable_and_readable() {
 }
 
 /// Numbered batches over rotations, releases, seals and timed syncs.
-fn burst(disk: &CrashDisk, policy: SyncPolicy, told: &mut Burst) -> Result<(), Error> {
+fn burst(disk: &CrashDisk, policy: SyncPolicy, progress: &mut Burst) -> Result<(), Error> {
     let (wal, ..) = open(Arc::new(disk.clone()), &Seeded::new(6), &options(policy))?;
     for number in 0..14u8 {
-        told.handed_in = number + 1;
+        progress.submitted = number + 1;
         wal.append(&[&[number; 70], &[number]])?;
-        told.returned = told.handed_in;
-        told.note(&wal);
+        progress.returned = progress.submitted;
+        progress.note(&wal);
         match number {
             3 | 7 => {
                 wal.sync_due(at(u64::from(number) * 100))?;
             }
             9 => {
-                told.released = told.durable;
+                progress.released = progress.durable;
                 wal.release_before(wal.durable_lsn())?;
             }
             11 => wal.seal()?,
             _ => {}
         }
-        told.note(&wal);
+        progress.note(&wal);
     }
-    told.handed_in = 14;
+    progress.submitted = 14;
     wal.close()?;
-    told.note(&wal);
+    progress.note(&wal);
     Ok(())
 }
 
 #[derive(Debug, Default)]
 struct Burst {
-    handed_in: u8,
+    submitted: u8,
     /// Batches whose append returned.
     returned: u8,
     /// Batches that the log called durable.
@@ -219,7 +219,7 @@ struct Burst {
 impl Burst {
     fn note(&mut self, wal: &Wal) {
         self.ends
-            .resize(usize::from(self.handed_in), wal.end_lsn().0);
+            .resize(usize::from(self.submitted), wal.end_lsn().0);
         let durable = wal.durable_lsn().0;
         let count = self.ends.iter().filter(|end| **end <= durable).count();
         self.durable = u8::try_from(count).unwrap();
@@ -227,31 +227,31 @@ impl Burst {
 }
 
 #[test]
-fn a_prefix_that_holds_all_that_was_called_durable_survives_every_crash_point() {
+fn durable_prefix_survives_every_crash_point() {
     let seed = 0x5EED;
     let mut prng = Prng::new(seed);
     for policy in [SyncPolicy::Interval(INTERVAL), SyncPolicy::Never] {
         for (unit, psow, recycle) in [(64, true, true), (64, false, false), (512, false, true)] {
-            let whole = CrashDisk::new(unit, psow, recycle);
-            burst(&whole, policy, &mut Burst::default()).unwrap();
+            let dry_run = CrashDisk::new(unit, psow, recycle);
+            burst(&dry_run, policy, &mut Burst::default()).unwrap();
             let mut holes = 0;
-            for op in 0..whole.ops() {
+            for op in 0..dry_run.ops() {
                 let disk = CrashDisk::new(unit, psow, recycle);
                 disk.arm(op, Fault::PowerCut);
-                let mut told = Burst::default();
-                burst(&disk, policy, &mut told).unwrap_err();
+                let mut progress = Burst::default();
+                burst(&disk, policy, &mut progress).unwrap_err();
                 for _ in 0..60 {
                     let after = disk.crash(|choices| prng.below(choices));
                     let again = after.clone();
                     let context =
-                        format!("seed {seed} {policy:?} unit {unit} cut at {op}: {told:?}");
+                        format!("seed {seed} {policy:?} unit {unit} cut at {op}: {progress:?}");
                     let opened = open(Arc::new(after), &Seeded::new(7), &options(policy));
                     let (_, recovery, seen) =
                         opened.unwrap_or_else(|error| panic!("{context}: {error}"));
                     holes += u32::from(recovery.uncertain.is_some());
-                    let to = prefix(&seen, &told, &context);
+                    let to = prefix(&seen, &progress, &context);
                     assert!(
-                        (told.durable..=told.handed_in).contains(&to),
+                        (progress.durable..=progress.submitted).contains(&to),
                         "{context}: {to}"
                     );
                     // What opening returned is durable, and opening once more finds the same.
@@ -266,37 +266,37 @@ fn a_prefix_that_holds_all_that_was_called_durable_survives_every_crash_point() 
 }
 
 /// Checks that whole batches were replayed, without a gap after released ones; returns their end.
-fn prefix(seen: &Seen, told: &Burst, context: &str) -> u8 {
+fn prefix(seen: &Seen, progress: &Burst, context: &str) -> u8 {
     let payloads = seen.payloads();
     assert!(
         payloads.len().is_multiple_of(2),
         "{context}: a batch in halves"
     );
     let firsts: Vec<u8> = payloads.chunks(2).map(|pair| pair[0][0]).collect();
-    let from = firsts.first().copied().unwrap_or(told.durable);
+    let from = firsts.first().copied().unwrap_or(progress.durable);
     let to = from + u8::try_from(firsts.len()).unwrap();
     assert!(firsts.iter().copied().eq(from..to), "{context}: {firsts:?}");
-    assert!(from <= told.released, "{context}: {firsts:?}");
+    assert!(from <= progress.released, "{context}: {firsts:?}");
     to
 }
 
 #[test]
-fn no_space_and_failed_syncs_at_every_operation_lose_nothing_that_was_promised() {
+fn full_disk_or_failed_sync_at_any_operation_loses_no_durable_record() {
     for policy in [
         SyncPolicy::Interval(INTERVAL),
         SyncPolicy::Never,
         SyncPolicy::Always,
     ] {
-        let whole = CrashDisk::new(64, true, false);
-        burst(&whole, policy, &mut Burst::default()).unwrap();
+        let dry_run = CrashDisk::new(64, true, false);
+        burst(&dry_run, policy, &mut Burst::default()).unwrap();
         for fault in [Fault::NoSpace, Fault::SyncFailed] {
             let mut happened = 0;
-            for op in 0..whole.ops() {
+            for op in 0..dry_run.ops() {
                 let disk = CrashDisk::new(64, true, false);
                 disk.arm(op, fault);
-                let mut told = Burst::default();
-                let result = burst(&disk, policy, &mut told);
-                let context = format!("{policy:?} {fault:?} at {op}: {told:?}");
+                let mut progress = Burst::default();
+                let result = burst(&disk, policy, &mut progress);
+                let context = format!("{policy:?} {fault:?} at {op}: {progress:?}");
                 if disk.armed() {
                     assert_eq!(result, Ok(()), "{context}");
                     continue;
@@ -305,18 +305,21 @@ fn no_space_and_failed_syncs_at_every_operation_lose_nothing_that_was_promised()
                 assert!(matches!(result, Err(Error::Io(_))), "{context}: {result:?}");
                 // Batches whose append returned. After a failed sync caches promise nothing.
                 let returned = match fault {
-                    Fault::NoSpace => told.returned,
-                    _ => told.durable,
+                    Fault::NoSpace => progress.returned,
+                    _ => progress.durable,
                 };
                 for (after, least) in [
                     (disk.restart(), returned),
-                    (disk.crash(|_| 0), told.durable),
-                    (disk.crash(|_| 1), told.durable),
+                    (disk.crash(|_| 0), progress.durable),
+                    (disk.crash(|_| 1), progress.durable),
                 ] {
                     let opened = open(Arc::new(after), &Seeded::new(9), &options(policy));
                     let (_, _, seen) = opened.unwrap_or_else(|error| panic!("{context}: {error}"));
-                    let end = prefix(&seen, &told, &context);
-                    assert!((least..=told.handed_in).contains(&end), "{context}: {end}");
+                    let end = prefix(&seen, &progress, &context);
+                    assert!(
+                        (least..=progress.submitted).contains(&end),
+                        "{context}: {end}"
+                    );
                 }
             }
             assert!(happened > 3, "{policy:?} {fault:?}: {happened}");
@@ -325,7 +328,7 @@ fn no_space_and_failed_syncs_at_every_operation_lose_nothing_that_was_promised()
 }
 
 #[test]
-fn appends_go_on_while_a_sync_is_under_way() {
+fn appends_continue_during_a_sync() {
     let disk = CrashDisk::new(64, true, true);
     let wal = log(&disk, SyncPolicy::Interval(INTERVAL));
     std::thread::scope(|scope| {
@@ -345,7 +348,7 @@ fn appends_go_on_while_a_sync_is_under_way() {
 }
 
 #[test]
-fn a_flipped_bit_below_what_was_synced_is_corruption_and_above_it_a_torn_tail() {
+fn bit_flip_is_corruption_below_the_watermark_and_a_torn_tail_above() {
     /// Frames start behind the copy of the header, in the second unit.
     const DATA_START: u64 = 512 + 96;
     let disk = MemStore::new();

@@ -39,7 +39,7 @@ fn objects(disk: &CrashDisk) -> usize {
 }
 
 #[test]
-fn a_rotation_takes_the_segment_that_was_set_aside_and_creates_none() {
+fn rotation_uses_the_preallocated_segment() {
     let disk = CrashDisk::new(64, true, true);
     let wal = log(&disk, SyncPolicy::Group);
     assert!(!wal.wants_segment() && !wal.prepare().unwrap());
@@ -67,7 +67,7 @@ fn a_rotation_takes_the_segment_that_was_set_aside_and_creates_none() {
 }
 
 #[test]
-fn a_log_whose_commits_wait_for_no_sync_sets_nothing_aside() {
+fn never_policy_does_not_preallocate() {
     let disk = CrashDisk::new(64, true, true);
     let wal = log(&disk, SyncPolicy::Never);
     for _ in 0..30 {
@@ -82,7 +82,7 @@ fn a_log_whose_commits_wait_for_no_sync_sets_nothing_aside() {
 }
 
 #[test]
-fn a_segment_that_finds_no_room_is_asked_for_again_after_the_next_rotation() {
+fn failed_preallocation_is_retried_after_the_next_rotation() {
     let disk = CrashDisk::new(64, true, true);
     let wal = log(&disk, SyncPolicy::Group);
     fill_half(&wal);
@@ -99,7 +99,7 @@ fn a_segment_that_finds_no_room_is_asked_for_again_after_the_next_rotation() {
 }
 
 #[test]
-fn rotations_and_releases_while_a_segment_is_set_aside_leave_no_gap_before_what_is_left() {
+fn rotation_and_release_during_preallocation_leave_no_segment_gap() {
     for rotations in [1, 2, 3, 5, 40] {
         for spares_max in [0, 1, 3] {
             let disk = CrashDisk::new(64, true, true);
@@ -147,30 +147,30 @@ fn rotations_and_releases_while_a_segment_is_set_aside_leave_no_gap_before_what_
 }
 
 #[test]
-fn a_log_with_segments_set_aside_opens_after_a_power_cut_at_every_point() {
-    let run = |disk: &CrashDisk, told: &mut (u8, u8)| -> Result<(), Error> {
+fn log_with_preallocated_segments_opens_after_a_power_cut_at_every_point() {
+    let run = |disk: &CrashDisk, progress: &mut (u8, u8)| -> Result<(), Error> {
         let group = options(SyncPolicy::Group);
         let (wal, ..) = open(Arc::new(disk.clone()), &Seeded::new(5), &group)?;
         for number in 0..24u8 {
             wal.append(&[&[number; 100]])?;
-            told.0 = number + 1;
+            progress.0 = number + 1;
             wal.prepare()?;
             if number == 15 {
-                told.1 = told.0;
+                progress.1 = progress.0;
                 wal.release_before(wal.durable_lsn())?;
             }
         }
         Ok(())
     };
-    let whole = CrashDisk::new(64, true, true);
-    run(&whole, &mut (0, 0)).unwrap();
+    let dry_run = CrashDisk::new(64, true, true);
+    run(&dry_run, &mut (0, 0)).unwrap();
     let seed = 77;
     let mut prng = Prng::new(seed);
-    for op in 0..whole.ops() {
+    for op in 0..dry_run.ops() {
         let disk = CrashDisk::new(64, true, true);
         disk.arm(op, Fault::PowerCut);
-        let mut told = (0, 0);
-        run(&disk, &mut told).unwrap_err();
+        let mut progress = (0, 0);
+        run(&disk, &mut progress).unwrap_err();
         for _ in 0..20 {
             let after = disk.crash(|choices| prng.below(choices));
             let opened = open(
@@ -181,11 +181,11 @@ fn a_log_with_segments_set_aside_opens_after_a_power_cut_at_every_point() {
             let (wal, _, seen) =
                 opened.unwrap_or_else(|error| panic!("seed {seed} op {op}: {error}"));
             let numbers: Vec<u8> = seen.payloads().iter().map(|record| record[0]).collect();
-            let from = numbers.first().copied().unwrap_or(told.0);
+            let from = numbers.first().copied().unwrap_or(progress.0);
             let to = from + u8::try_from(numbers.len()).unwrap();
             assert!(numbers.iter().copied().eq(from..to), "op {op}: {numbers:?}");
             assert!(
-                from <= told.1 && to >= told.0 && to <= told.0 + 1,
+                from <= progress.1 && to >= progress.0 && to <= progress.0 + 1,
                 "op {op}"
             );
             wal.append(&[b"on"]).unwrap();

@@ -21,7 +21,7 @@ fn replayed(store: &dyn BlockStore) -> Vec<(Lsn, Vec<u8>)> {
 }
 
 #[test]
-fn a_log_that_is_only_read_gives_what_opening_it_would_and_stays_as_it_is() {
+fn read_only_replay_matches_open_and_writes_nothing() {
     for cut in 0..120 {
         let sim = SimDisk::new(DiskOptions {
             unit: 512,

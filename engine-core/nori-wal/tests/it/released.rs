@@ -16,7 +16,7 @@ use crate::support::{Seeded, open};
 struct Writer {
     disk: SimDisk,
     entropy: Arc<Seeded>,
-    handed_in: u32,
+    submitted: u32,
     acknowledged: u32,
     /// Records below this number may be gone.
     released: u32,
@@ -27,7 +27,7 @@ impl Writer {
         Self {
             disk: disk.clone(),
             entropy: Seeded::new(5),
-            handed_in: 0,
+            submitted: 0,
             acknowledged: 0,
             released: 0,
         }
@@ -39,10 +39,10 @@ impl Writer {
 
     fn append(&mut self, wal: &Wal, count: u32) -> Result<(), Error> {
         for _ in 0..count {
-            let record = self.handed_in.to_le_bytes().repeat(30);
-            self.handed_in += 1;
+            let record = self.submitted.to_le_bytes().repeat(30);
+            self.submitted += 1;
             wal.append(&[&record])?;
-            self.acknowledged = self.handed_in;
+            self.acknowledged = self.submitted;
         }
         Ok(())
     }
@@ -68,7 +68,7 @@ impl Writer {
             "{context}: {numbers:?}"
         );
         assert!(
-            first <= self.released && (self.acknowledged..=self.handed_in).contains(&end),
+            first <= self.released && (self.acknowledged..=self.submitted).contains(&end),
             "{context}: released {} acknowledged {} but {numbers:?}",
             self.released,
             self.acknowledged
@@ -100,7 +100,7 @@ fn disks() -> [DiskOptions; 4] {
 }
 
 /// Reopens a log with few records or none again and again, and releases all of them.
-fn little(writer: &mut Writer) -> Result<(), Error> {
+fn release_small_logs(writer: &mut Writer) -> Result<(), Error> {
     for count in [0, 0, 2, 0, 1] {
         let wal = writer.open()?;
         writer.append(&wal, count)?;
@@ -131,13 +131,13 @@ fn more(writer: &mut Writer) -> Result<(), Error> {
     Ok(())
 }
 
-fn cut_everywhere(workload: fn(&mut Writer) -> Result<(), Error>, draws: u64) {
+fn cut_power_everywhere(workload: fn(&mut Writer) -> Result<(), Error>, draws: u64) {
     for geometry in disks() {
-        let whole = SimDisk::new(geometry);
-        let mut writer = Writer::new(&whole);
+        let dry_run = SimDisk::new(geometry);
+        let mut writer = Writer::new(&dry_run);
         workload(&mut writer).unwrap();
         writer.check("whole");
-        let mutations = whole.counters().mutations;
+        let mutations = dry_run.counters().mutations;
         assert!(mutations > 50, "{mutations}");
         for at in 0..mutations {
             let disk = SimDisk::new(geometry);
@@ -166,16 +166,16 @@ fn cut_everywhere(workload: fn(&mut Writer) -> Result<(), Error>, draws: u64) {
 
 #[test]
 fn a_log_released_to_its_end_opens_after_a_power_cut_at_every_point() {
-    cut_everywhere(little, 60);
+    cut_power_everywhere(release_small_logs, 60);
 }
 
 #[test]
 fn a_released_log_that_writes_to_its_spares_opens_after_a_power_cut_at_every_point() {
-    cut_everywhere(more, 12);
+    cut_power_everywhere(more, 12);
 }
 
 #[test]
-fn writing_reopening_releasing_and_reopening_twice_keeps_what_was_not_released() {
+fn unreleased_records_survive_repeated_reopens() {
     for geometry in disks() {
         for rotates in [false, true] {
             let disk = SimDisk::new(geometry);
@@ -197,7 +197,7 @@ fn writing_reopening_releasing_and_reopening_twice_keeps_what_was_not_released()
 }
 
 #[test]
-fn a_rotation_in_the_middle_of_a_release_keeps_the_numbers_of_segments_growing() {
+fn rotation_during_release_keeps_segment_numbers_increasing() {
     let disk = SimDisk::new(DiskOptions::default());
     let rotated = Arc::new(Mutex::new(None::<Arc<Wal>>));
     let store = WatchedStore::new(disk.clone(), {
@@ -234,7 +234,7 @@ fn a_rotation_in_the_middle_of_a_release_keeps_the_numbers_of_segments_growing()
 }
 
 #[test]
-fn a_release_whose_barrier_failed_leaves_nothing_that_looks_like_loss() {
+fn failed_release_barrier_is_not_mistaken_for_data_loss() {
     for (geometry, nth) in disks().into_iter().flat_map(|disk| [(disk, 0), (disk, 1)]) {
         let disk = SimDisk::new(geometry);
         let mut writer = Writer::new(&disk);
@@ -257,7 +257,7 @@ fn a_release_whose_barrier_failed_leaves_nothing_that_looks_like_loss() {
 /// Found by the storage world, seed 331: the only frame that proved that the segment counts was
 /// damaged. Opening took the log for new, and failed an assertion.
 #[test]
-fn a_flipped_bit_in_all_that_is_left_of_a_released_log_never_makes_it_new() {
+fn bit_flip_in_a_released_log_is_not_mistaken_for_a_new_log() {
     for more in 0..3 {
         let disk = SimDisk::new(DiskOptions {
             unit: 512,
@@ -274,7 +274,7 @@ fn a_flipped_bit_in_all_that_is_left_of_a_released_log_never_makes_it_new() {
         drop(wal);
         disk.restart();
         let read = |disk: SimDisk| open(Arc::new(disk), &writer.entropy, &options());
-        let whole = read(disk.fork()).unwrap().2.records.len();
+        let total = read(disk.fork()).unwrap().2.records.len();
         let mut outcomes = [0, 0];
         for id in disk.list().unwrap() {
             for bit in 0..8 * 4096 {
@@ -286,8 +286,8 @@ fn a_flipped_bit_in_all_that_is_left_of_a_released_log_never_makes_it_new() {
                 outcomes[usize::from(opened.is_ok())] += 1;
                 if let Ok((_, recovery, seen)) = opened {
                     assert!(recovery.end >= first, "bit {bit} of {id}: {recovery:?}");
-                    let lost = whole - seen.records.len();
-                    assert!(lost <= 1, "bit {bit} of {id}: {lost} of {whole} are lost");
+                    let lost = total - seen.records.len();
+                    assert!(lost <= 1, "bit {bit} of {id}: {lost} of {total} are lost");
                 }
             }
         }
@@ -298,7 +298,7 @@ fn a_flipped_bit_in_all_that_is_left_of_a_released_log_never_makes_it_new() {
 /// The last unit that was written also holds stale bytes. If these are unreadable, the acknowledged
 /// records in the unit must still be read.
 #[test]
-fn what_is_written_to_a_recycled_segment_outlives_the_bad_sectors_of_its_earlier_life() {
+fn records_in_recycled_segment_survive_bad_sectors_in_stale_bytes() {
     let disk = SimDisk::new(DiskOptions {
         unit: 512,
         ..DiskOptions::default()

@@ -67,7 +67,7 @@ fn everything_appended_is_replayed_in_order_after_each_reopening() {
 }
 
 #[test]
-fn opening_again_and_again_does_not_pile_up_segments() {
+fn repeated_reopens_do_not_accumulate_segments() {
     let disk = MemStore::new();
     let entropy = Seeded::new(2);
     open(Arc::new(disk.clone()), &entropy, &small())
@@ -103,7 +103,7 @@ fn staged_batches_become_durable_together() {
 }
 
 #[test]
-fn what_was_staged_and_not_committed_is_not_there() {
+fn uncommitted_batch_is_absent_after_reopen() {
     let disk = MemStore::new();
     let entropy = Seeded::new(4);
     let (wal, ..) = open(Arc::new(disk.clone()), &entropy, &small()).unwrap();
@@ -114,7 +114,7 @@ fn what_was_staged_and_not_committed_is_not_there() {
 }
 
 #[test]
-fn tables_come_back_where_they_stood() {
+fn tables_are_replayed_at_their_positions() {
     let disk = MemStore::new();
     let entropy = Seeded::new(5);
     let (wal, ..) = open(Arc::new(disk.clone()), &entropy, &small()).unwrap();
@@ -134,7 +134,7 @@ fn tables_come_back_where_they_stood() {
 }
 
 #[test]
-fn released_segments_are_gone_and_their_space_is_used_again() {
+fn released_segments_are_removed_and_their_space_is_reused() {
     for disk in stores() {
         let entropy = Seeded::new(6);
         let (wal, ..) = open(Arc::new(disk.clone()), &entropy, &small()).unwrap();
@@ -163,7 +163,7 @@ fn released_segments_are_gone_and_their_space_is_used_again() {
 }
 
 #[test]
-fn a_segment_that_reaches_beyond_the_released_position_stays() {
+fn partly_released_segment_is_kept() {
     let disk = MemStore::new();
     let entropy = Seeded::new(12);
     let (wal, ..) = open(Arc::new(disk), &entropy, &small()).unwrap();
@@ -197,7 +197,7 @@ fn a_table_survives_the_release_of_everything_before_it() {
 }
 
 #[test]
-fn a_record_as_large_as_the_limit_fits_and_a_larger_one_is_refused_by_name() {
+fn record_at_the_limit_fits_and_larger_one_is_refused_with_the_limit() {
     for disk in stores() {
         let entropy = Seeded::new(8);
         let (wal, ..) = open(Arc::new(disk.clone()), &entropy, &small()).unwrap();
@@ -246,7 +246,7 @@ fn a_closed_log_accepts_nothing_and_opens_clean() {
 }
 
 #[test]
-fn a_second_opening_is_fenced() {
+fn second_open_is_fenced() {
     let disk = MemStore::new();
     let entropy = Seeded::new(10);
     let (_wal, ..) = open(Arc::new(disk.clone()), &entropy, &small()).unwrap();
@@ -255,7 +255,7 @@ fn a_second_opening_is_fenced() {
 }
 
 #[test]
-fn an_iterator_follows_the_log() {
+fn iterator_sees_later_appends() {
     let disk = MemStore::new();
     let entropy = Seeded::new(11);
     let (wal, ..) = open(Arc::new(disk), &entropy, &small()).unwrap();

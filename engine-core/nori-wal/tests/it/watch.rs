@@ -11,7 +11,7 @@ use norikv_testkit::{CrashDisk, CrashFault as Fault};
 use crate::support::{Seeded, open, small};
 
 #[test]
-fn a_reader_that_waits_sees_every_record_once_it_is_durable_and_ends_with_the_log() {
+fn waiting_reader_sees_every_durable_record_and_stops_at_close() {
     let (wal, ..) = open(Arc::new(MemStore::new()), &Seeded::new(1), &small()).unwrap();
     let mine = LogId(4);
     let total = 150_u32;
@@ -41,7 +41,7 @@ fn a_reader_that_waits_sees_every_record_once_it_is_durable_and_ends_with_the_lo
 }
 
 #[test]
-fn a_reader_does_not_wait_longer_than_it_is_told_to_nor_for_what_is_not_durable() {
+fn waiting_reader_times_out_until_records_are_durable() {
     let options = Options {
         sync: SyncPolicy::Never,
         ..small()
@@ -57,7 +57,7 @@ fn a_reader_does_not_wait_longer_than_it_is_told_to_nor_for_what_is_not_durable(
 }
 
 #[test]
-fn a_log_tells_what_happened_to_it() {
+fn log_emits_lifecycle_events() {
     let disk = CrashDisk::new(64, true, true);
     let options = Options {
         segment_bytes: 1024,
@@ -120,7 +120,7 @@ fn a_log_tells_what_happened_to_it() {
 }
 
 #[test]
-fn opening_tells_of_a_torn_tail_and_what_nobody_asks_for_is_forgotten_and_counted() {
+fn open_reports_torn_tail_and_overflowed_events_are_counted() {
     let disk = CrashDisk::new(64, true, true);
     let (wal, ..) = open(Arc::new(disk.clone()), &Seeded::new(1), &small()).unwrap();
     for _ in 0..300 {
