@@ -54,7 +54,7 @@ impl Cursor {
     /// Releases the block.
     pub(crate) fn leave(&mut self) {
         self.block = None;
-        self.stand_nowhere();
+        self.invalidate();
     }
 
     #[inline]
@@ -106,7 +106,7 @@ impl Cursor {
     }
 
     pub(crate) fn seek_to_first(&mut self) -> Result<(), Damage> {
-        self.stand_nowhere();
+        self.invalidate();
         if let Some(block) = &self.block {
             block.preload(0);
         }
@@ -114,7 +114,7 @@ impl Cursor {
     }
 
     pub(crate) fn seek_to_last(&mut self) -> Result<(), Damage> {
-        self.stand_nowhere();
+        self.invalidate();
         let Some(block) = &self.block else {
             return Ok(());
         };
@@ -128,7 +128,7 @@ impl Cursor {
 
     /// Moves to the first entry that is not before (`user`, `bound`); invalid if there is none.
     pub(crate) fn seek(&mut self, user: &[u8], bound: u64) -> Result<(), Damage> {
-        self.stand_nowhere();
+        self.invalidate();
         let Some(block) = &self.block else {
             return Ok(());
         };
@@ -169,7 +169,7 @@ impl Cursor {
         Ok(())
     }
 
-    fn stand_nowhere(&mut self) {
+    fn invalidate(&mut self) {
         self.entry = None;
         self.at = 0;
         self.key.clear();

@@ -67,7 +67,7 @@ impl Footer {
     }
 
     /// The uid and the checksum that a footer states, unchecked.
-    pub(crate) fn claims(bytes: &[u8; FOOTER_BYTES]) -> (u64, u32) {
+    pub(crate) fn decode_unverified(bytes: &[u8; FOOTER_BYTES]) -> (u64, u32) {
         let mut checksum = Fields(bytes.get(CHECKSUM_AT..).unwrap_or(&[]));
         (Fields(bytes).u64(), checksum.u32())
     }

@@ -132,9 +132,9 @@ fn compress(payload: &[u8], scratch: &mut Vec<u8>, table: &mut CompressTable) ->
     if u32::try_from(payload.len()).ok()? > UNCOMPRESSED_BYTES_MAX {
         return None;
     }
-    let room = get_maximum_output_size(payload.len());
-    if scratch.len() < room {
-        scratch.resize(room, 0);
+    let capacity = get_maximum_output_size(payload.len());
+    if scratch.len() < capacity {
+        scratch.resize(capacity, 0);
     }
     // The reused table only serves small payloads, so that it stays small.
     let length = if payload.len() < usize::from(u16::MAX) {

@@ -39,12 +39,12 @@ type Entries = BTreeMap<Vec<u8>, (u64, ValueKind, Vec<u8>)>;
 fn table(bytes: &[u8]) {
     let tape = &mut Tape::new(bytes);
     let (mut bytes, meta, entries) = built(tape);
-    let whole = bytes.clone();
+    let intact = bytes.clone();
     tape.damage(&mut bytes);
     let object = object_of(&bytes);
     let _ = inspect::meta_of(&object).map(|meta| open(&bytes, &meta).map(|table| walk(&table)));
     let Ok(table) = open(&bytes, &meta) else {
-        assert!(bytes != whole, "a table that nobody damaged opens");
+        assert!(bytes != intact, "a table that nobody damaged opens");
         return;
     };
     walk(&table);
@@ -54,13 +54,13 @@ fn table(bytes: &[u8]) {
                 let found = found.map(|found| (found.seqno.0, found.kind, found.value.to_vec()));
                 assert_eq!(found, Some((*seqno, *kind, value.clone())), "{key:?}");
             }
-            Err(error) => assert!(bytes != whole, "{error}"),
+            Err(error) => assert!(bytes != intact, "{error}"),
         }
     }
     match table.verify() {
         // Every byte is checked, so only the written bytes verify.
-        Ok(_) => assert!(bytes.starts_with(&whole), "a changed byte verifies"),
-        Err(error) => assert!(bytes != whole, "{error}"),
+        Ok(_) => assert!(bytes.starts_with(&intact), "a changed byte verifies"),
+        Err(error) => assert!(bytes != intact, "{error}"),
     }
 }
 
@@ -81,9 +81,9 @@ fn values(bytes: &[u8]) {
         written.push((pointer, value));
     }
     let meta = builder.finish().expect("there is room");
-    let mut whole = vec![0; usize::try_from(meta.size).expect("small")];
-    object.read_at(0, &mut whole).expect("it was written");
-    let mut damaged = whole.clone();
+    let mut intact = vec![0; usize::try_from(meta.size).expect("small")];
+    object.read_at(0, &mut intact).expect("it was written");
+    let mut damaged = intact.clone();
     tape.damage(&mut damaged);
     let object = MemStore::new().create(id, None).expect("a new store");
     object.append(0, &[&damaged]).expect("there is room");
@@ -97,13 +97,13 @@ fn values(bytes: &[u8]) {
     let alone = ValueFileMeta::of(&*object);
     for meta in core::iter::once(meta).chain(alone) {
         let Ok(file) = ValueFile::open(Arc::clone(&object), &meta, BlockCache::new(1 << 12)) else {
-            assert!(damaged != whole, "a file that nobody damaged opens");
+            assert!(damaged != intact, "a file that nobody damaged opens");
             continue;
         };
         for (pointer, value) in &written {
             match file.read(pointer, true) {
                 Ok(read) => assert_eq!(read, *value),
-                Err(error) => assert!(damaged != whole, "{error}"),
+                Err(error) => assert!(damaged != intact, "{error}"),
             }
         }
         if let Some(stray) = stray
@@ -120,8 +120,8 @@ fn values(bytes: &[u8]) {
             }
         };
         match verified {
-            Ok(_) => assert!(damaged.starts_with(&whole), "a changed byte verifies"),
-            Err(error) => assert!(damaged != whole, "{error}"),
+            Ok(_) => assert!(damaged.starts_with(&intact), "a changed byte verifies"),
+            Err(error) => assert!(damaged != intact, "{error}"),
         }
     }
 }

@@ -87,7 +87,7 @@ pub fn meta_of(object: &Arc<dyn BlockObject>) -> Result<TableMeta, Error> {
         seqno_max: SeqNo(0),
         footer_checksum: 0,
     };
-    (meta.uid, meta.footer_checksum) = load::footer_claims(&**object, size)?;
+    (meta.uid, meta.footer_checksum) = load::read_unverified_footer(&**object, size)?;
     let footer = load::read_footer(&**object, &meta)?;
     meta.entries = footer.entries;
     meta.range_tombstones = u64::from(footer.range_tombstones.is_some());

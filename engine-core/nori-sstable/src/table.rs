@@ -198,8 +198,8 @@ impl Table {
     #[must_use]
     pub fn may_contain(&self, user_key: &[u8]) -> bool {
         let hash = filter::hash(user_key);
-        let whole = self.filter.as_ref();
-        whole.is_none_or(|filter| filter.may_contain(hash))
+        let table_filter = self.filter.as_ref();
+        table_filter.is_none_or(|filter| filter.may_contain(hash))
             && self
                 .partitions_may_contain(user_key, hash, |separator| separator > user_key)
                 .unwrap_or(true)
@@ -216,8 +216,8 @@ impl Table {
             return true;
         };
         let hash = filter::prefix_hash(known);
-        let whole = self.filter.as_ref();
-        whole.is_none_or(|filter| filter.may_contain(hash))
+        let table_filter = self.filter.as_ref();
+        table_filter.is_none_or(|filter| filter.may_contain(hash))
             && self
                 .partitions_may_contain(prefix, hash, |separator| {
                     separator > prefix && !separator.starts_with(prefix)
@@ -226,12 +226,12 @@ impl Table {
     }
 
     /// Queries the partition filters, starting with the partition of `from`. Stops after the first
-    /// partition whose last separator is past the searched keys, as decided by `is_behind`.
+    /// partition whose last separator is past the searched keys, as decided by `is_past`.
     fn partitions_may_contain(
         &self,
         from: &[u8],
         hash: u64,
-        is_behind: impl Fn(&[u8]) -> bool,
+        is_past: impl Fn(&[u8]) -> bool,
     ) -> Result<bool, Error> {
         let Some(top) = &self.top else {
             return Ok(false);
@@ -244,7 +244,7 @@ impl Table {
                 Some(filter) if self.filter_block(filter)?.may_contain(hash) => return Ok(true),
                 Some(_) => {}
             }
-            if is_behind(top.separator(number).map_err(at_top)?) {
+            if is_past(top.separator(number).map_err(at_top)?) {
                 break;
             }
             number += 1;

@@ -10,7 +10,7 @@ use crate::frame::BlockKind;
 const PAGE: &str = include_str!("../../../docs/formats/sstable.md");
 
 /// The number and name of each listed variant. Does not compile unless all variants are listed.
-macro_rules! every {
+macro_rules! all_variants {
     ($enum:ident: $($variant:ident),*) => {{
         let _exhaustive = |kind| match kind {
             $($enum::$variant)|* => (),
@@ -32,16 +32,16 @@ fn documented(what: &str) -> Vec<(u8, String)> {
 }
 
 #[test]
-fn the_page_lists_every_kind_of_block() {
-    let kinds = every!(
+fn format_doc_lists_every_block_kind() {
+    let kinds = all_variants!(
         BlockKind: Data, Index, TopIndex, Filter, Properties, RangeTombstones, Value, ValueIndex
     );
     assert_eq!(documented("block"), kinds);
 }
 
 #[test]
-fn the_page_lists_every_kind_of_entry() {
-    let kinds = every!(ValueKind: Tombstone, Put, Merge, Expiring, Pointer, ExpiringPointer);
+fn format_doc_lists_every_value_kind() {
+    let kinds = all_variants!(ValueKind: Tombstone, Put, Merge, Expiring, Pointer, ExpiringPointer);
     assert_eq!(documented("entry"), kinds);
     let decoded = (0..=u8::MAX).filter_map(ValueKind::from_u8);
     assert!(

@@ -81,7 +81,7 @@ impl ValueFileMeta {
         let size = object.len()?;
         let claimed = Self {
             size,
-            ..Footer::claims(&footer_bytes(object, size)?)
+            ..Footer::decode_unverified(&footer_bytes(object, size)?)
         };
         read_footer(object, &claimed)?;
         Ok(claimed)

@@ -60,7 +60,7 @@ fn exercise(payload: &Bytes, user: &[u8], bound: u64) {
 }
 
 #[test]
-fn restart_points_that_no_builder_writes_are_refused() {
+fn invalid_restart_points_are_refused() {
     let u32s = |numbers: &[u32]| -> Bytes {
         let bytes = numbers.iter().flat_map(|number| number.to_le_bytes());
         bytes.collect::<Vec<u8>>().into()
@@ -86,7 +86,7 @@ fn restart_points_that_no_builder_writes_are_refused() {
 }
 
 #[test]
-fn an_entry_that_reaches_into_the_restart_points_is_refused() {
+fn entry_overlapping_the_restart_array_is_refused() {
     let mut payload = block(&[(b"k".to_vec(), 1)], 16).to_vec();
     payload[2] += 1;
     assert_eq!(Block::new(payload.into()).err(), Some(Damage::Entry));
@@ -122,8 +122,8 @@ BlockBuilder::new(interval)
         let mut cursor = Cursor::new();
         cursor.enter(Arc::new(block));
         cursor.seek(&user, bound).unwrap();
-        let stands = cursor.is_valid().then(|| cursor.value_bytes());
-        prop_assert_eq!(&stands, &expected_value);
+        let current = cursor.is_valid().then(|| cursor.value_bytes());
+        prop_assert_eq!(&current, &expected_value);
         if let Some(index) = expected {
             prop_assert_eq!((cursor.key(), cursor.trailer()), (&*keys[index].0, keys[index].1));
             cursor.prev().unwrap();

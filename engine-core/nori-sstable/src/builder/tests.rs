@@ -15,7 +15,7 @@ fn put(user: &[u8], seqno: u64) -> InternalKeyRef<'_> {
 }
 
 #[test]
-fn entries_out_of_order_are_refused_and_the_builder_goes_on() {
+fn out_of_order_entry_is_refused_and_builder_stays_usable() {
     let mut builder = builder(&MemStore::new());
     builder.add(&put(b"b", 5), b"").unwrap();
     let tombstone = InternalKeyRef::new(b"b", SeqNo(5), ValueKind::Tombstone);
@@ -34,7 +34,7 @@ fn entries_out_of_order_are_refused_and_the_builder_goes_on() {
 }
 
 #[test]
-fn the_empty_key_is_a_key() {
+fn empty_key_is_accepted() {
     let mut builder = builder(&MemStore::new());
     builder.add(&put(b"", 0), b"x").unwrap();
     assert_eq!(
@@ -74,7 +74,7 @@ fn a_table_without_entries_is_refused_and_nothing_written() {
 }
 
 #[test]
-fn the_estimate_grows_to_nearly_the_size() {
+fn size_estimate_is_monotonic_and_close_to_final_size() {
     let mut builder = TableBuilder::new(
         MemStore::new().create(ObjectId::table(1), None).unwrap(),
         1,

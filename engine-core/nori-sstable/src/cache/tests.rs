@@ -48,7 +48,7 @@ fn a_block_larger_than_a_shard_is_not_kept() {
 }
 
 #[test]
-fn a_scan_leaves_what_was_asked_for_twice() {
+fn scan_does_not_evict_reused_blocks() {
     let cache = BlockCache::new(400_000);
     for n in 0..50 {
         cache.insert(key(n), block(4000));
@@ -64,7 +64,7 @@ fn a_scan_leaves_what_was_asked_for_twice() {
 }
 
 #[test]
-fn a_block_that_comes_back_soon_after_it_left_is_kept_through_the_next_scan() {
+fn block_reinserted_soon_after_eviction_survives_the_next_scan() {
     let cache = BlockCache::new(400_000);
     let scan = |from: u64| {
         for n in from..from + 110 {
@@ -80,7 +80,7 @@ fn a_block_that_comes_back_soon_after_it_left_is_kept_through_the_next_scan() {
 }
 
 #[test]
-fn tables_with_the_same_offsets_do_not_meet() {
+fn equal_offsets_in_different_tables_do_not_collide() {
     let cache = BlockCache::new(1 << 20);
     for uid in 0..20 {
         let size = usize::try_from(uid).unwrap();
@@ -94,7 +94,7 @@ fn tables_with_the_same_offsets_do_not_meet() {
 }
 
 #[test]
-fn the_same_calls_keep_the_same_blocks() {
+fn eviction_is_deterministic() {
     let run = || {
         let cache = BlockCache::new(4 << 20);
         let mut prng = norikv_types::Prng::new(42);
@@ -114,7 +114,7 @@ fn the_same_calls_keep_the_same_blocks() {
 }
 
 #[test]
-fn pins_are_taken_off_the_budget_and_given_back() {
+fn pinned_bytes_count_against_the_budget_until_unpinned() {
     let cache = BlockCache::new(1_000_000);
     let fill = || (0..2000).for_each(|n| cache.insert(key(n), block(4000)));
     fill();

@@ -27,7 +27,7 @@ fn passed(filter: &Filter, keys: core::ops::Range<u64>) -> usize {
 }
 
 #[test]
-fn no_key_that_was_added_is_denied() {
+fn filters_have_no_false_negatives() {
     for kind in KINDS {
         for bits_per_key in [1, 2, 6, 10, 15, 20, 99] {
             for keys in [1, 2, 3, 4, 7, 50, 1000, 5000] {
@@ -43,7 +43,7 @@ fn no_key_that_was_added_is_denied() {
 }
 
 #[test]
-fn ten_bits_a_key_of_a_bloom_filter_let_about_one_absent_key_in_a_hundred_pass() {
+fn bloom_filter_at_ten_bits_per_key_has_about_one_percent_false_positives() {
     let filter = filter(FilterKind::Bloom, 10, 0..100_000);
     let passed = passed(&filter, 100_000..200_000);
     assert!((500..1_300).contains(&passed), "{passed} of 100,000");
@@ -51,7 +51,7 @@ fn ten_bits_a_key_of_a_bloom_filter_let_about_one_absent_key_in_a_hundred_pass()
 }
 
 #[test]
-fn ten_bits_a_key_of_a_fuse_filter_let_one_absent_key_in_256_pass_and_are_not_all_used() {
+fn fuse_filter_at_ten_bits_per_key_has_one_false_positive_in_256() {
     for (keys, bytes_max) in [(1_000, 1_600), (10_000, 13_000), (1_000_000, 1_180_000)] {
         let filter = filter(FilterKind::Fuse, 10, 0..keys);
         let passed = passed(&filter, 1 << 40..(1 << 40) + 1_000_000);
@@ -65,7 +65,7 @@ fn ten_bits_a_key_of_a_fuse_filter_let_one_absent_key_in_256_pass_and_are_not_al
 }
 
 #[test]
-fn each_bit_more_halves_what_passes_a_fuse_filter() {
+fn each_extra_bit_halves_fuse_filter_false_positives() {
     for (bits_per_key, least, most) in [(6, 5_700, 6_800), (8, 1_350, 1_800), (14, 5, 50)] {
         let filter = filter(FilterKind::Fuse, bits_per_key, 0..20_000);
         let passed = passed(&filter, 1 << 40..(1 << 40) + 100_000);
@@ -85,7 +85,7 @@ fn a_key_that_is_added_twice_counts_once() {
 }
 
 #[test]
-fn a_filter_knows_prefixes_apart_from_keys() {
+fn filter_distinguishes_prefixes_from_keys() {
     for filter in KINDS {
         let mut builder = FilterBuilder::new(&TableOptions {
             filter,
@@ -122,7 +122,7 @@ fn without_bits_or_keys_there_is_no_filter() {
 
 proptest! {
     #[test]
-    fn impossible_filters_are_refused_and_none_panics(
+    fn arbitrary_filter_bytes_never_panic(
         kind in 0..4_u8, mut payload in vec(any::<u8>(), 0..200), key: u64
     ) {
         payload.insert(0, kind);
@@ -132,7 +132,7 @@ proptest! {
     }
 
     #[test]
-    fn a_filter_of_another_length_is_refused(kind in 0..2_usize, cut in 0..usize::MAX) {
+    fn filter_with_wrong_length_is_refused(kind in 0..2_usize, cut in 0..usize::MAX) {
         let mut builder = builder(KINDS[kind], 10);
         builder.add(b"k");
         let mut payload = builder.finish().unwrap();

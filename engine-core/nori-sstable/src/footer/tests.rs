@@ -56,7 +56,7 @@ fn another_version_is_unsupported_not_corrupt() {
 }
 
 #[test]
-fn another_tables_footer_is_told_from_a_damaged_one() {
+fn footer_of_another_table_is_distinguished_from_damage() {
     let (bytes, checksum) = encoded(&footer());
     let other = Footer::decode(&bytes, UID + 1, SIZE, checksum);
     assert_eq!(other, Err(Refused::Damaged(Damage::NotTheTable)));
@@ -70,7 +70,7 @@ fn another_tables_footer_is_told_from_a_damaged_one() {
 }
 
 #[test]
-fn handles_that_leave_the_table_are_refused() {
+fn out_of_bounds_handles_are_refused() {
     for offset in [SIZE - FOOTER_BYTES as u64 - 19, SIZE, u64::MAX] {
         let mut footer = footer();
         footer.properties.offset = offset;

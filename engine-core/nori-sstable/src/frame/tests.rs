@@ -43,7 +43,7 @@ fn payloads_round_trip_in_both_compressions() {
 }
 
 #[test]
-fn a_block_that_lz4_shrinks_by_less_than_an_eighth_stays_as_it_is() {
+fn block_is_stored_uncompressed_if_lz4_saves_less_than_an_eighth() {
     let random: Vec<u8> = (0..1000u32)
         .flat_map(|n| xxhash_rust::xxh3::xxh3_64(&n.to_le_bytes()).to_le_bytes())
         .collect();
@@ -70,7 +70,7 @@ fn a_large_block_does_not_change_how_later_ones_compress() {
 }
 
 #[test]
-fn the_same_bytes_elsewhere_or_in_another_table_fail() {
+fn block_at_another_offset_or_in_another_table_fails_its_checksum() {
     let (bytes, handle) = framed(b"payload", Compression::None);
     let bytes = Bytes::from(bytes);
     let moved = BlockHandle {
@@ -84,7 +84,7 @@ fn the_same_bytes_elsewhere_or_in_another_table_fail() {
 }
 
 #[test]
-fn a_stale_block_of_the_same_place_is_not_the_child() {
+fn stale_block_does_not_match_the_checksum_in_its_handle() {
     let (_, handle) = framed(b"new", Compression::None);
     let (stale, _) = framed(b"old", Compression::None);
     let damage = open(UID, handle, BlockKind::Data, stale.into());

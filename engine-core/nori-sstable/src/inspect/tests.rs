@@ -31,7 +31,7 @@ fn built(store: &MemStore, keys: u32, range: Option<(&str, &str)>) -> TableMeta 
 }
 
 #[test]
-fn the_meta_of_a_table_is_made_out_of_the_table() {
+fn meta_can_be_rebuilt_from_the_table() {
     for (keys, range) in [
         (300, None),
         (300, Some(("a", "z"))),
@@ -65,7 +65,7 @@ fn a_walk_gives_every_block_in_order_and_every_entry() {
 }
 
 #[test]
-fn a_walk_goes_on_behind_damage() {
+fn block_walk_continues_after_damage() {
     let store = MemStore::new();
     let meta = built(&store, 300, None);
     let mut bytes = std::vec![0; usize::try_from(meta.size).unwrap()];
@@ -75,7 +75,7 @@ fn a_walk_goes_on_behind_damage() {
     let object = MemStore::new().create(ObjectId::table(1), None).unwrap();
     object.append(0, &[&bytes]).unwrap();
     let table = Table::open(object, &meta, BlockCache::new(0)).unwrap();
-    let (whole, damaged): (Vec<_>, Vec<_>) = blocks(&table).partition(Result::is_ok);
+    let (intact, damaged): (Vec<_>, Vec<_>) = blocks(&table).partition(Result::is_ok);
     assert_eq!(damaged.len(), 1);
-    assert!(whole.len() > 20);
+    assert!(intact.len() > 20);
 }

@@ -101,7 +101,7 @@ fn short_scans_after_a_seek_read_single_blocks() {
 }
 
 #[test]
-fn an_iteration_that_does_not_fill_the_cache_leaves_it_alone() {
+fn scan_without_fill_cache_caches_nothing() {
     let cache = BlockCache::new(16 << 20);
     let (table, _) = table(&cache);
     let mut iter = table.iter_with(IterOptions {

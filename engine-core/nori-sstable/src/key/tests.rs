@@ -19,7 +19,7 @@ fn an_unknown_kind_does_not_decode() {
 }
 
 #[test]
-fn a_bound_admits_its_own_number_and_no_newer_one() {
+fn seqno_bound_is_inclusive() {
     let at = SeqNo(9).bound();
     let trailer = |n| InternalKeyRef::new(b"", SeqNo(n), ValueKind::Put).trailer();
     assert!(trailer(9) <= at && trailer(10) > at);

@@ -37,7 +37,7 @@ proptest! {
 }
 
 #[test]
-fn a_value_of_another_length_than_stated_is_refused() {
+fn property_with_wrong_length_is_refused() {
     assert_eq!(Properties::decode(&[1, 2, 42, 0]), Err(Damage::Properties));
     assert_eq!(Properties::decode(&[1, 2, 42]), Err(Damage::Properties));
     assert_eq!(Properties::decode(&[1]), Err(Damage::Properties));

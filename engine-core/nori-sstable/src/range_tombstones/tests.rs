@@ -33,7 +33,7 @@ fn covering(list: &[RangeTombstone], key: &[u8], at: u64) -> Option<SeqNo> {
 }
 
 #[test]
-fn overlaps_are_cut_and_equal_neighbours_joined() {
+fn overlaps_are_fragmented_and_equal_neighbours_merged() {
     let set = RangeTombstones::new([
         tombstone(b"a", b"m", 5),
         tombstone(b"g", b"z", 9),
@@ -57,7 +57,7 @@ fn overlaps_are_cut_and_equal_neighbours_joined() {
 
 proptest! {
     #[test]
-    fn a_set_covers_what_its_list_covers(
+    fn fragmented_set_covers_the_same_keys_as_its_input(
         list in tombstones(), keys in list_of(key(), 30), cut in any::<prop::sample::Index>()
     ) {
         let set = RangeTombstones::new(list.clone());
@@ -109,7 +109,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_decoded_is_a_set_and_encodes_to_no_more(data in list_of(0..6_u8, 0..40)) {
+    fn decoded_set_round_trips_without_growing(data in list_of(0..6_u8, 0..40)) {
         if let Ok(set) = codec::decode(&data) {
             prop_assert_eq!(codec::decode(&codec::encode(&set)), Ok(set.clone()));
             prop_assert!(codec::encode(&set).len() <= data.len());

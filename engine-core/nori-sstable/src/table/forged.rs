@@ -142,7 +142,7 @@ fn exercise(bytes: &[u8], meta: &TableMeta) -> Result<u64, Error> {
 }
 
 #[test]
-fn the_table_assembled_by_hand_is_whole() {
+fn hand_assembled_table_is_valid() {
     let (bytes, meta) = assemble(|_, _| {});
     assert_eq!(exercise(&bytes, &meta), Ok(42));
 }
@@ -178,7 +178,7 @@ proptest! {
     }
 
     #[test]
-    fn a_meta_of_another_size_is_refused_at_open(size: u64) {
+    fn meta_with_wrong_size_is_refused_at_open(size: u64) {
         let (bytes, meta) = assemble(|_, _| {});
         prop_assume!(size != meta.size);
         let meta = TableMeta { size, ..meta };

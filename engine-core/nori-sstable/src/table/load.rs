@@ -185,8 +185,11 @@ impl Table {
 }
 
 /// Reads the uid and the checksum from the footer of an object of `size` bytes, unverified.
-pub(crate) fn footer_claims(object: &dyn BlockObject, size: u64) -> Result<(u64, u32), Error> {
-    Ok(Footer::claims(&footer_bytes(object, size)?.1))
+pub(crate) fn read_unverified_footer(
+    object: &dyn BlockObject,
+    size: u64,
+) -> Result<(u64, u32), Error> {
+    Ok(Footer::decode_unverified(&footer_bytes(object, size)?.1))
 }
 
 /// Where the footer lies, and its bytes.

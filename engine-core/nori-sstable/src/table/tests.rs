@@ -99,7 +99,7 @@ fn a_stale_block_of_the_same_uid_and_offset_is_corruption() {
 }
 
 #[test]
-fn a_whole_stale_table_is_found_at_open() {
+fn intact_but_stale_table_is_refused_at_open() {
     let (_, meta) = built(1, "new");
     let (old, _) = built(1, "old");
     let (other, _) = built(2, "new");
@@ -127,7 +127,7 @@ fn cached_blocks_are_not_read_again() {
 }
 
 #[test]
-fn offsets_of_keys_ascend_from_nothing_to_all_data() {
+fn key_offsets_ascend_from_zero_to_data_size() {
     let (bytes, meta) = built(1, "the");
     let table = open(&bytes, &meta).unwrap();
     let offsets: Vec<u64> = (0..60)
@@ -176,7 +176,7 @@ impl BlockObject for Failing {
 }
 
 #[test]
-fn a_media_error_becomes_corruption_and_any_other_stays_the_hosts() {
+fn media_error_becomes_corruption_and_other_io_errors_pass_through() {
     let (bytes, meta) = built(1, "the");
     let object = MemStore::new().create(ID, None).unwrap();
     object.append(0, &[&bytes]).unwrap();
@@ -198,7 +198,7 @@ fn a_media_error_becomes_corruption_and_any_other_stays_the_hosts() {
 }
 
 #[test]
-fn a_key_is_cached_once_it_was_read_and_asking_counts_as_no_use() {
+fn is_cached_is_true_after_a_read_and_leaves_stats_unchanged() {
     let (bytes, meta) = built(1, "the");
     let table = open(&bytes, &meta).unwrap();
     let is_cached = |key: &[u8]| table.is_cached(key, SeqNo::MAX);

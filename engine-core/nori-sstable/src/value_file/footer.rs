@@ -49,7 +49,7 @@ impl Footer {
     }
 
     /// The file's metadata according to the footer, unverified.
-    pub(super) fn claims(bytes: &[u8; FOOTER_BYTES]) -> ValueFileMeta {
+    pub(super) fn decode_unverified(bytes: &[u8; FOOTER_BYTES]) -> ValueFileMeta {
         let (footer, _, checksum) = fields(bytes);
         ValueFileMeta {
             uid: footer.uid,

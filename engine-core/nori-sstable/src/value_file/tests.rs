@@ -53,7 +53,7 @@ fn verify(file: &Arc<ValueFile>, budget: u64) -> Result<u32, Error> {
 }
 
 #[test]
-fn what_was_added_is_read_by_its_pointer() {
+fn values_are_read_back_by_pointer() {
     for compression in [Compression::None, Compression::Lz4] {
         let (bytes, meta, pointers) = built(&values(), compression);
         let file = open(&bytes, &meta).unwrap();
@@ -73,7 +73,7 @@ fn what_was_added_is_read_by_its_pointer() {
 }
 
 #[test]
-fn a_reader_gives_the_same_in_any_order_and_reads_a_range_at_once_where_that_is_worth_it() {
+fn read_ahead_reader_returns_correct_values_in_any_order() {
     for compression in [Compression::None, Compression::Lz4] {
         let all: Vec<_> = (0..300_u16)
             .map(|n| n.to_le_bytes().repeat(usize::from(n % 90)))
@@ -97,7 +97,7 @@ fn a_reader_gives_the_same_in_any_order_and_reads_a_range_at_once_where_that_is_
 }
 
 #[test]
-fn a_reader_finds_damage_where_it_is_and_reads_on_behind_it() {
+fn reader_reports_damaged_value_and_reads_later_ones() {
     let all: Vec<_> = (0..40_u8).map(|n| vec![n; 100]).collect();
     let (mut bytes, meta, pointers) = built(&all, Compression::None);
     bytes[112 * 20 + 50] ^= 1;
@@ -126,7 +126,7 @@ fn values_that_shrink_are_stored_compressed() {
 }
 
 #[test]
-fn a_pointer_survives_encoding_and_nothing_else_is_one() {
+fn pointer_round_trips_and_wrong_lengths_are_refused() {
     let pointer = ValuePointer {
         uid: UID,
         offset: u64::MAX,
@@ -188,7 +188,7 @@ fn every_flipped_bit_and_every_truncation_is_found() {
 }
 
 #[test]
-fn a_whole_value_of_another_file_or_place_or_life_is_refused() {
+fn misdirected_stale_or_foreign_value_is_refused() {
     let all = [vec![1; 50], vec![2; 50]];
     let (bytes, meta, pointers) = built(&all, Compression::None);
     let file = open(&bytes, &meta).unwrap();
@@ -233,7 +233,7 @@ fn a_whole_value_of_another_file_or_place_or_life_is_refused() {
 }
 
 #[test]
-fn a_file_alone_says_what_it_is() {
+fn meta_can_be_rebuilt_from_the_value_file() {
     let (bytes, meta, _) = built(&values(), Compression::Lz4);
     let object = MemStore::new().create(ObjectId::values(1), None).unwrap();
     object.append(0, &[&bytes]).unwrap();

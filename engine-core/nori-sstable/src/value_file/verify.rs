@@ -56,10 +56,10 @@ impl ValueFileVerifier {
             read.map_err(|failed| error::from_read(failed, file.object_id(), first.offset))?;
             let mut rest = &*bytes;
             for value in batch {
-                let (framed, behind) = rest
+                let (framed, tail) = rest
                     .split_at_checked(value.stored_bytes as usize)
                     .unwrap_or((rest, &[]));
-                rest = behind;
+                rest = tail;
                 frame::open_copied(file.meta.uid, value.handle(), BlockKind::Value, framed)
                     .map_err(|what| file.corrupt(value.offset, what))?;
             }

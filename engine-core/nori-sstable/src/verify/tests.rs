@@ -46,7 +46,7 @@ fn open(store: &MemStore, meta: &TableMeta) -> Arc<Table> {
 }
 
 #[test]
-fn a_whole_table_passes_and_every_byte_of_it_was_read() {
+fn intact_table_verifies_and_every_byte_is_read() {
     for (partitioned, ranges) in [(false, false), (true, false), (false, true), (true, true)] {
         let store = MemStore::new();
         let meta = built(&store, partitioned, ranges);
@@ -57,7 +57,7 @@ fn a_whole_table_passes_and_every_byte_of_it_was_read() {
 }
 
 #[test]
-fn small_steps_find_the_same_as_one() {
+fn incremental_verify_matches_full_verify() {
     let store = MemStore::new();
     let meta = built(&store, true, true);
     let table = open(&store, &meta);
@@ -74,7 +74,7 @@ fn small_steps_find_the_same_as_one() {
 }
 
 #[test]
-fn a_flipped_bit_anywhere_behind_an_open_table_is_found() {
+fn open_or_verify_detects_a_bit_flip_in_any_byte() {
     let store = MemStore::new();
     let meta = built(&store, true, true);
     let mut bytes = std::vec![0; usize::try_from(meta.size).unwrap()];
@@ -91,7 +91,7 @@ fn a_flipped_bit_anywhere_behind_an_open_table_is_found() {
 }
 
 #[test]
-fn a_parent_that_states_other_facts_is_found_out() {
+fn verify_refuses_meta_that_disagrees_with_the_table() {
     let store = MemStore::new();
     let meta = built(&store, false, true);
     let wrong: Vec<TableMeta> = [

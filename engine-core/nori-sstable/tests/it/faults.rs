@@ -56,7 +56,7 @@ fn failures(bytes: &[u8], meta: &TableMeta) -> usize {
 /// The fault: data, index or filter blocks have no checksum, so a flipped byte gives a wrong value
 /// or "not found".
 #[test]
-fn a_flipped_byte_in_a_block_of_any_kind_is_an_error_and_neither_a_wrong_value_nor_an_absent_key() {
+fn flipped_byte_in_any_block_is_an_error_never_a_wrong_result() {
     for partition_filters in [false, true] {
         let (mut bytes, meta) = built(partition_filters);
         let table = common::open_bytes(&bytes, &meta).unwrap();
@@ -95,7 +95,7 @@ fn damage_in_one_block_leaves_the_keys_of_others_readable() {
 
 /// A filter that cannot be read is no reason to skip its table.
 #[test]
-fn a_damaged_filter_of_a_partition_denies_nothing() {
+fn damaged_partition_filter_causes_no_false_negatives() {
     let (mut bytes, meta) = built(true);
     let table = common::open_bytes(&bytes, &meta).unwrap();
     for block in inspect::blocks(&table).map(Result::unwrap) {
@@ -114,7 +114,7 @@ fn a_damaged_filter_of_a_partition_denies_nothing() {
 }
 
 #[test]
-fn an_empty_or_cut_object_in_place_of_a_table_is_an_error_not_an_empty_table() {
+fn empty_or_truncated_table_file_is_corruption() {
     let (bytes, meta) = built(false);
     for length in [0, 1, 103, 104, bytes.len() - 1] {
         let opened = common::open_bytes(&bytes[..length], &meta);
@@ -127,7 +127,7 @@ fn an_empty_or_cut_object_in_place_of_a_table_is_an_error_not_an_empty_table() {
 
 /// A whole, valid table in the place of another one.
 #[test]
-fn another_table_in_its_place_is_an_error() {
+fn table_that_does_not_match_its_meta_is_refused() {
     let (bytes, meta) = built(false);
     for other in [
         TableMeta {
@@ -151,7 +151,7 @@ fn another_table_in_its_place_is_an_error() {
 /// The fault: lengths from disk are trusted. Here the sizes in a meta and a footer are compared
 /// with the object before memory is allocated for them.
 #[test]
-fn a_size_that_the_object_does_not_have_is_refused() {
+fn size_that_differs_from_the_object_is_refused() {
     let (bytes, meta) = built(false);
     for size in [0, 103, meta.size - 1, meta.size + 1, 1 << 40, u64::MAX] {
         let other = TableMeta {

@@ -161,7 +161,7 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn the_worked_example_of_the_page_is_the_table_that_is_written() {
+fn written_table_matches_the_documented_example() {
     let (bytes, meta) = example_table();
     let documented = dump(PAGE);
     if let Ok(folder) = std::env::var("NORI_SSTABLE_WRITE_GOLDEN") {

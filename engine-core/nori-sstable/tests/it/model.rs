@@ -135,7 +135,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 150, ..ProptestConfig::default() })]
 
     #[test]
-    fn get_finds_the_newest_version_at_or_below_its_position(
+    fn get_finds_the_newest_version_at_or_below_the_seqno(
         model in model(), options in options(), absent in vec(key(), 20)
     ) {
         let table = common::table(&versions(&model), options);
@@ -151,7 +151,7 @@ proptest! {
     }
 
     #[test]
-    fn no_key_and_no_prefix_that_is_there_is_denied(model in model(), options in options()) {
+    fn present_keys_and_prefixes_always_pass_the_filter(model in model(), options in options()) {
         let table = common::table(&versions(&model), options);
         for (user, _) in model.keys() {
             prop_assert!(table.may_contain(user));
@@ -171,7 +171,7 @@ proptest! {
     }
 
     #[test]
-    fn an_iterator_moves_as_the_model_does(
+    fn iterator_matches_the_model(
         model in model(), options in options(), steps in vec(step(), 1..200), cached: bool
     ) {
         let store = nori_env::MemStore::new();
@@ -212,13 +212,13 @@ proptest! {
                     place = before(&model, user, *seqno);
                 }
             }
-            let stands = iter.is_valid().then(|| common::version(iter.key(), iter.value()));
-            prop_assert_eq!(&stands, &place, "after {:?}", step);
+            let current = iter.is_valid().then(|| common::version(iter.key(), iter.value()));
+            prop_assert_eq!(&current, &place, "after {:?}", step);
         }
     }
 
     #[test]
-    fn the_meta_says_what_the_table_holds(model in model(), options in options()) {
+    fn meta_matches_table_contents(model in model(), options in options()) {
         let all = versions(&model);
         let table = common::table(&all, options);
         let meta = table.meta();

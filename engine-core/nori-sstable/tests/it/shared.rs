@@ -11,7 +11,7 @@ use norikv_types::Prng;
 use crate::common::{self, Version};
 
 #[test]
-fn threads_that_share_a_table_and_a_cache_that_is_too_small_read_right_values() {
+fn concurrent_reads_through_an_undersized_cache_are_correct() {
     let entries: Vec<Version> = (0..5_000u32)
         .map(|n| {
             (

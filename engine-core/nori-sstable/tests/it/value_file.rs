@@ -59,7 +59,7 @@ fn golden_values() -> Vec<Vec<u8>> {
 }
 
 #[test]
-fn the_worked_example_of_the_page_is_the_value_file_that_is_written() {
+fn written_value_file_matches_the_documented_example() {
     let (bytes, meta, pointers) = build(&[b"toasted".to_vec(), b"a".repeat(100)], Compression::Lz4);
     let documented = dump(PAGE);
     assert_eq!(hex(&documented), hex(&bytes));
