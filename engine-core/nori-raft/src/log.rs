@@ -318,14 +318,14 @@ impl Log {
 
     /// Returns the longest prefix of `from..=to` that fits in `bytes_max`, and its size. The prefix
     /// has at least one entry. The entries must be in memory.
-    pub(crate) fn share_some(
+    pub(crate) fn share_prefix(
         &mut self,
         from: LogIndex,
         to: LogIndex,
         bytes_max: u64,
     ) -> (Entries, u64) {
         self.assert_recent(from, to);
-        self.recent.share_some(from, to, bytes_max)
+        self.recent.share_prefix(from, to, bytes_max)
     }
 
     /// The last entry at or below `at.index` whose term is not above `at.term`, or the log's start

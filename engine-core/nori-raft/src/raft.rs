@@ -184,7 +184,7 @@ impl Raft {
                 self.transfer(proposal, to);
             }
             Input::Durable(write) => {
-                if !self.durability.knows(write) {
+                if !self.durability.was_issued(write) {
                     return Err(Error::UnknownWrite { write });
                 }
                 if self.durability.complete(write) {

@@ -58,9 +58,9 @@ struct Damage {
     /// Entries that peers sent and that are not in a write yet.
     rewrites: Vec<Entry>,
     /// When to ask next.
-    ask_at: Mono,
+    request_at: Mono,
     /// Counts the requests: decides which peer is asked next.
-    turn: usize,
+    request_count: usize,
 }
 
 /// A lost end of a log.
@@ -159,21 +159,24 @@ impl Repair {
         now: Mono,
         outbox: &mut Outbox,
     ) -> Option<(NodeId, Stretch)> {
-        let damage = self.damage.as_mut().filter(|damage| now >= damage.ask_at)?;
+        let damage = self
+            .damage
+            .as_mut()
+            .filter(|damage| now >= damage.request_at)?;
         let wanted = damage.wanted(last)?;
         let mut peers = members.members();
         peers.retain(|id| *id != config.id && !members.is_witness(*id));
-        damage.ask_at = now + config.election_timeout_min;
-        let turn = damage.turn;
-        damage.turn += 1;
+        damage.request_at = now + config.election_timeout_min;
+        let request_count = damage.request_count;
+        damage.request_count += 1;
         // Each peer was asked at least once.
-        if turn > 0 && turn.is_multiple_of(2 * peers.len().max(1)) {
+        if request_count > 0 && request_count.is_multiple_of(2 * peers.len().max(1)) {
             outbox.event(Event::RepairStalled);
         }
         let to = match leader.filter(|leader| *leader != config.id) {
-            Some(leader) if turn % 2 == 0 => leader,
+            Some(leader) if request_count % 2 == 0 => leader,
             _ if peers.is_empty() => return None,
-            _ => *peers.get(turn / 2 % peers.len())?,
+            _ => *peers.get(request_count / 2 % peers.len())?,
         };
         Some((to, wanted))
     }
@@ -181,8 +184,8 @@ impl Repair {
     /// The peer that was asked last has the entries: asks it for the rest at once.
     pub(crate) fn request_again(&mut self, now: Mono) {
         if let Some(damage) = &mut self.damage {
-            damage.ask_at = now;
-            damage.turn = damage.turn.saturating_sub(1);
+            damage.request_at = now;
+            damage.request_count = damage.request_count.saturating_sub(1);
         }
     }
 
@@ -303,7 +306,7 @@ impl Repair {
     /// When to ask for missing entries; `last` is the log's end.
     pub(crate) fn deadline(&self, last: LogIndex) -> Option<Mono> {
         let damage = self.damage.as_ref()?;
-        damage.wanted(last).map(|_| damage.ask_at)
+        damage.wanted(last).map(|_| damage.request_at)
     }
 }
 
@@ -314,8 +317,8 @@ impl Damage {
             lost: None,
             amnesia: false,
             rewrites: Vec::new(),
-            ask_at: now,
-            turn: 0,
+            request_at: now,
+            request_count: 0,
         }
     }
 

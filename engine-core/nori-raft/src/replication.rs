@@ -147,13 +147,13 @@ impl Replication {
     }
 
     /// Whether a command of `size` bytes stays within [`Config::uncommitted_bytes_max`].
-    pub(crate) const fn has_room(&self, size: u64, config: &Config) -> bool {
+    pub(crate) const fn has_capacity(&self, size: u64, config: &Config) -> bool {
         let total = self.uncommitted_bytes.saturating_add(size);
         self.uncommitted_bytes == 0 || total <= config.uncommitted_bytes_max
     }
 
     /// The highest index that every peer holds, capped at `limit`.
-    pub(crate) fn held_by_all(&self, limit: LogIndex) -> LogIndex {
+    pub(crate) fn replicated_by_all(&self, limit: LogIndex) -> LogIndex {
         let held = self.peers.iter().map(|peer| peer.match_index);
         held.fold(limit, LogIndex::min)
     }

@@ -15,7 +15,7 @@ fn ms(millis: u64) -> Mono {
 }
 
 #[test]
-fn a_voter_counts_once_whatever_it_says_later() {
+fn only_the_first_vote_of_each_voter_counts() {
     let mut tally = Tally::default();
     tally.count(NodeId(1), true);
     tally.count(NodeId(1), false);
@@ -26,7 +26,7 @@ fn a_voter_counts_once_whatever_it_says_later() {
 }
 
 #[test]
-fn a_leaders_word_puts_the_campaign_off_and_silences_candidates() {
+fn leader_contact_resets_the_timer_and_blocks_candidates() {
     let config = config();
     let mut election = ElectionTimer::new(&config, true, Mono::ZERO);
     assert!(!election.must_ignore_candidates(&config, Mono::ZERO));
@@ -37,7 +37,7 @@ fn a_leaders_word_puts_the_campaign_off_and_silences_candidates() {
 }
 
 #[test]
-fn a_restart_silences_candidates_for_the_minimum_timeout() {
+fn restart_blocks_candidates_for_the_minimum_timeout() {
     let config = config();
     let election = ElectionTimer::new(&config, false, ms(500));
     assert!(election.must_ignore_candidates(&config, ms(649)));
@@ -45,7 +45,7 @@ fn a_restart_silences_candidates_for_the_minimum_timeout() {
 }
 
 #[test]
-fn a_campaign_that_leads_nowhere_is_repeated_soon_and_then_less_and_less() {
+fn failed_campaign_is_retried_with_exponential_backoff() {
     let config = config();
     let mut election = ElectionTimer::new(&config, true, Mono::ZERO);
     let mut now = ms(1_000);
@@ -65,7 +65,7 @@ fn a_campaign_that_leads_nowhere_is_repeated_soon_and_then_less_and_less() {
 }
 
 #[test]
-fn whoever_grants_a_pre_vote_lets_the_other_one_campaign_first() {
+fn granting_a_pre_vote_postpones_own_campaign() {
     let config = config();
     let mut election = ElectionTimer::new(&config, true, Mono::ZERO);
     let due = election.deadline();
@@ -79,7 +79,7 @@ fn whoever_grants_a_pre_vote_lets_the_other_one_campaign_first() {
 }
 
 #[test]
-fn a_broken_connection_to_the_leader_brings_the_campaign_forward_but_not_into_its_lease() {
+fn losing_the_leader_connection_campaigns_early_but_after_its_lease() {
     for seed in 0..50 {
         let config = Config::new(NodeId(1), (1..=3).map(NodeId), seed);
         let mut election = ElectionTimer::new(&config, true, Mono::ZERO);

@@ -26,7 +26,7 @@ impl Ballot {
 
     /// Whether `candidate` may get the vote: one vote per term, first come first served (Raft
     /// §5.2).
-    pub(crate) fn is_open_to(&self, candidate: NodeId) -> bool {
+    pub(crate) fn can_vote_for(&self, candidate: NodeId) -> bool {
         #[cfg(feature = "mutants")]
         if mutants::votes_twice() {
             return true;

@@ -42,12 +42,12 @@ impl Applier {
     }
 
     /// Hands out the entries up to `to`, or asks the host to read them back. Entries up to
-    /// `held_by_all` are dropped from memory.
+    /// `replicated_by_all` are dropped from memory.
     #[inline]
     pub(crate) fn hand_out(
         &mut self,
         to: LogIndex,
-        held_by_all: LogIndex,
+        replicated_by_all: LogIndex,
         log: &mut Log,
         config: &Config,
         outbox: &mut Outbox,
@@ -73,7 +73,7 @@ impl Applier {
             // After a restart a long log may be committed at once. Apply it in chunks, so that each
             // chunk can be freed once it is applied.
             let end = log.piece_end(from, to);
-            let entries = if end <= held_by_all {
+            let entries = if end <= replicated_by_all {
                 log.release(from, end)
             } else {
                 log.share(from, end)

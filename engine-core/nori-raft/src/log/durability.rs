@@ -38,7 +38,7 @@ pub(crate) struct Durability {
     /// Entries up to here are on disk. Below `durable_index` if a durable snapshot covers more.
     stored_index: LogIndex,
     /// Messages that wait, in order, each with the write it waits for.
-    held: VecDeque<Held>,
+    held: VecDeque<HeldMessage>,
 }
 
 /// What goes into one write.
@@ -60,7 +60,7 @@ struct Pending {
 }
 
 #[derive(Debug)]
-struct Held {
+struct HeldMessage {
     needs: u64,
     to: NodeId,
     message: Message,
@@ -165,7 +165,7 @@ impl Durability {
     }
 
     /// Whether this write was issued. It may be reported more than once.
-    pub(crate) fn knows(&self, write: WriteId) -> bool {
+    pub(crate) fn was_issued(&self, write: WriteId) -> bool {
         if write.number <= self.completed {
             return write.number > 0;
         }
@@ -210,7 +210,7 @@ impl Durability {
             back.message = message;
             return None;
         }
-        self.held.push_back(Held { needs, to, message });
+        self.held.push_back(HeldMessage { needs, to, message });
         None
     }
 

@@ -203,8 +203,9 @@ impl Recent {
     /// Returns the entries `from..=to`, which must be in memory and no longer needed there. Drops
     /// their batches and all earlier batches.
     pub(crate) fn release(&mut self, from: LogIndex, to: LogIndex) -> Entries {
-        let whole = |batch: &mut Batch| batch.first == from && batch.last == to && !batch.own;
-        if let Some(batch) = self.batches.pop_front_if(whole) {
+        let is_exact_batch =
+            |batch: &mut Batch| batch.first == from && batch.last == to && !batch.own;
+        if let Some(batch) = self.batches.pop_front_if(is_exact_batch) {
             self.bytes -= batch.bytes;
             return batch.entries;
         }
@@ -215,7 +216,7 @@ impl Recent {
 
     /// Returns the longest prefix of `from..=to` that fits in `bytes_max`, and its size. The prefix
     /// has at least one entry. The entries must be in memory.
-    pub(crate) fn share_some(
+    pub(crate) fn share_prefix(
         &mut self,
         from: LogIndex,
         to: LogIndex,
@@ -265,9 +266,11 @@ impl Recent {
     /// above all of them. Checks the newest batches first, because most lookups are for them.
     fn position(&self, index: LogIndex) -> usize {
         let newer = self.batches.iter().rev();
-        let newer = newer.take_while(|batch| batch.last >= index).take(FEW);
+        let newer = newer
+            .take_while(|batch| batch.last >= index)
+            .take(LINEAR_SCAN_MAX);
         match newer.count() {
-            FEW => self.batches.partition_point(|batch| batch.last < index),
+            LINEAR_SCAN_MAX => self.batches.partition_point(|batch| batch.last < index),
             count => self.batches.len() - count,
         }
     }
@@ -289,7 +292,7 @@ fn part(entries: &[Entry], first: LogIndex, from: LogIndex, to: LogIndex) -> &[E
 }
 
 /// The number of newest batches that are scanned linearly before the rest is searched.
-const FEW: usize = 4;
+const LINEAR_SCAN_MAX: usize = 4;
 
 /// The chunk size for long runs of entries. It splits restored entries into batches, and entries
 /// that are committed at once into chunks to apply.

@@ -71,7 +71,7 @@ fn truncation_drops_the_end_and_compaction_the_beginning() {
 }
 
 #[test]
-fn agreement_is_sought_by_term() {
+fn agreement_point_is_found_by_term() {
     let log = log(1, 2, &[1, 2, 2, 5]);
     assert_eq!(log.agreement_before(at(5, 6)), at(5, 6));
     assert_eq!(log.agreement_before(at(4, 6)), at(2, 5));
@@ -86,7 +86,7 @@ fn agreement_is_sought_by_term() {
 
 #[test]
 #[should_panic(expected = "no gaps")]
-fn a_gap_is_a_bug() {
+fn index_gap_panics() {
     let mut log = log(0, 0, &[1]);
     log.push(Entry {
         term: Term(1),
@@ -97,13 +97,13 @@ fn a_gap_is_a_bug() {
 
 #[test]
 #[should_panic(expected = "never fall")]
-fn a_falling_term_is_a_bug() {
+fn decreasing_term_panics() {
     let mut log = log(0, 0, &[2]);
     push(&mut log, 1);
 }
 
 #[test]
-fn what_leaves_memory_keeps_its_term() {
+fn evicted_entries_keep_their_terms() {
     let mut log = log(0, 0, &[1, 1, 2, 2, 3]);
     log.evict(LogIndex(4), 0);
     assert_eq!(log.recent_from(), LogIndex(5));
@@ -121,7 +121,7 @@ fn what_leaves_memory_keeps_its_term() {
 }
 
 #[test]
-fn the_log_by_reference_says_what_a_list_of_entries_says() {
+fn log_matches_a_list_model() {
     for seed in 0..200 {
         let mut prng = norikv_types::Prng::new(seed);
         let mut by_reference = log(0, 0, &[]);

@@ -17,7 +17,7 @@ fn entry(index: u64, payload: Payload) -> Entry {
 }
 
 #[test]
-fn the_newest_configuration_in_the_log_is_in_force_until_it_is_cut() {
+fn newest_configuration_is_active_until_truncated() {
     let mut membership = Membership::new(of(1), None, LogIndex(0), &[]);
     assert_eq!(
         (membership.current(), membership.index()),
@@ -40,7 +40,7 @@ fn the_newest_configuration_in_the_log_is_in_force_until_it_is_cut() {
 }
 
 #[test]
-fn a_restart_finds_the_state_machines_configuration_and_those_of_the_log_above_it() {
+fn restart_restores_the_applied_configuration_and_later_ones_from_the_log() {
     let entries = vec![
         entry(1, Payload::Configuration(of(1).into())),
         entry(2, Payload::Configuration(of(2).into())),
@@ -56,7 +56,7 @@ fn a_restart_finds_the_state_machines_configuration_and_those_of_the_log_above_i
 }
 
 #[test]
-fn a_snapshot_brings_its_configuration_and_keeps_later_ones_with_the_log() {
+fn snapshot_installs_its_configuration_and_keeps_later_ones_with_the_log() {
     let mut membership = Membership::new(of(1), None, LogIndex(0), &[]);
     membership.push(LogIndex(3), of(2));
     membership.push(LogIndex(8), of(3));
@@ -77,7 +77,7 @@ fn a_snapshot_brings_its_configuration_and_keeps_later_ones_with_the_log() {
 }
 
 #[test]
-fn the_mutant_that_waits_for_the_commit_goes_on_with_the_old_configuration() {
+fn mutant_keeps_the_old_configuration_until_commit() {
     let _planted = Mutant::ConfigurationAtCommit.plant();
     let mut membership = Membership::new(of(1), None, LogIndex(0), &[]);
     membership.push(LogIndex(3), of(2));

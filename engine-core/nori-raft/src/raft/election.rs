@@ -130,8 +130,9 @@ impl Raft {
         if term > self.term {
             self.become_follower(term, None);
         }
-        let granted =
-            self.ballot.is_open_to(from) && self.leader.is_none() && is_up_to_date(last, &self.log);
+        let granted = self.ballot.can_vote_for(from)
+            && self.leader.is_none()
+            && is_up_to_date(last, &self.log);
         if granted {
             if self.ballot.voted_for() != Some(from) {
                 self.cast_vote(from);

@@ -87,7 +87,7 @@ impl Raft {
             RoleState::Leader(_) if !self.membership.current().is_voter(self.config.id) => {
                 Refusal::Transferring
             }
-            RoleState::Leader(leader) if !leader.replication.has_room(size, &self.config) => {
+            RoleState::Leader(leader) if !leader.replication.has_capacity(size, &self.config) => {
                 Refusal::Overloaded
             }
             RoleState::Leader(_) => {

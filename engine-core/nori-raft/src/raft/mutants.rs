@@ -78,7 +78,7 @@ pub(super) fn answer_without_leader(raft: &mut Raft, read: ReadId) -> bool {
 }
 
 /// Sleeps while a follower lacks entries.
-pub(super) fn sleeps_while_behind() -> bool {
+pub(super) fn sleeps_while_lagging() -> bool {
     breaks(Mutant::SleepsWhileBehind)
 }
 

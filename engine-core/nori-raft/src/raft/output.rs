@@ -66,18 +66,18 @@ impl Raft {
         let agreed = self.follower.received_index().max(self.commit_index);
         self.repair
             .settle(agreed, &self.log, &self.durability, &mut self.outbox);
-        let (to, held_by_all) = (self.applicable_index(), self.held_by_all());
+        let (to, replicated_by_all) = (self.applicable_index(), self.replicated_by_all());
         #[cfg(feature = "mutants")]
         let to = mutants::apply_past_damage(self).unwrap_or(to);
         self.applier.hand_out(
             to,
-            held_by_all,
+            replicated_by_all,
             &mut self.log,
             &self.config,
             &mut self.outbox,
         );
         self.log
-            .evict(held_by_all.min(self.applier.handed_out_index()), 0);
+            .evict(replicated_by_all.min(self.applier.handed_out_index()), 0);
         let settled = self.commit_index.min(self.durability.stored_index());
         self.log.evict(settled, self.config.recent_bytes_max);
     }
@@ -90,10 +90,10 @@ impl Raft {
     }
 
     /// Up to here entries are committed, stored and, on a leader, in the log of every peer.
-    pub(super) fn held_by_all(&self) -> LogIndex {
+    pub(super) fn replicated_by_all(&self) -> LogIndex {
         let settled = self.commit_index.min(self.durability.stored_index());
         match &self.role {
-            RoleState::Leader(leader) => leader.replication.held_by_all(settled),
+            RoleState::Leader(leader) => leader.replication.replicated_by_all(settled),
             RoleState::Follower | RoleState::PreCandidate(_) | RoleState::Candidate(_) => settled,
         }
     }

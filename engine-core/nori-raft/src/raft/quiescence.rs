@@ -127,7 +127,7 @@ impl Raft {
         let last = self.log.last_index();
         let caught_up = leader.replication.is_in_sync(last);
         #[cfg(feature = "mutants")]
-        let caught_up = caught_up || mutants::sleeps_while_behind();
+        let caught_up = caught_up || mutants::sleeps_while_lagging();
         self.commit_index == last
             && leader.replication.is_term_committed(last)
             && self.is_settled()
@@ -141,7 +141,7 @@ impl Raft {
     fn follower_may_sleep(&self, at: Version) -> bool {
         let caught_up = self.log.last() == at && self.commit_index == at.index && self.is_settled();
         #[cfg(feature = "mutants")]
-        let caught_up = caught_up || mutants::sleeps_while_behind();
+        let caught_up = caught_up || mutants::sleeps_while_lagging();
         matches!(self.role, RoleState::Follower)
             && self.config.quiesce_after.is_some()
             && self.follower_reads.is_idle()

@@ -32,7 +32,7 @@ fn fault(restored: Restored) -> Option<RestoredFault> {
 }
 
 #[test]
-fn restored_state_that_cannot_be_is_refused() {
+fn invalid_restored_state_is_refused() {
     use RestoredFault as Fault;
     let gap = restored(1, vec![entry(1, 1), entry(1, 3)]);
     assert_eq!(fault(gap), Some(Fault::Gap));
@@ -47,22 +47,22 @@ fn restored_state_that_cannot_be_is_refused() {
     let mut lost = restored(1, vec![entry(1, 1)]);
     lost.applied = LogIndex(2);
     assert_eq!(fault(lost), Some(Fault::AppliedBeyondLog));
-    let mut behind = restored(1, Vec::new());
-    behind.snapshot = SnapshotMeta {
+    let mut applied_too_low = restored(1, Vec::new());
+    applied_too_low.snapshot = SnapshotMeta {
         index: LogIndex(4),
         term: Term(1),
     };
-    assert_eq!(fault(behind), Some(Fault::AppliedBelowSnapshot));
-    let mut nobody = restored(1, Vec::new());
-    nobody.hard_state.voted_for = Some(NodeId(0));
-    assert_eq!(fault(nobody), Some(Fault::VotedForNobody));
+    assert_eq!(fault(applied_too_low), Some(Fault::AppliedBelowSnapshot));
+    let mut zero_vote = restored(1, Vec::new());
+    zero_vote.hard_state.voted_for = Some(NodeId(0));
+    assert_eq!(fault(zero_vote), Some(Fault::VotedForNobody));
     let mut fresh = restored(1, Vec::new());
     fresh.fresh = true;
     assert_eq!(fault(fresh), Some(Fault::FreshWithHistory));
 }
 
 #[test]
-fn a_snapshot_of_a_term_that_was_not_stored_yet_brings_its_term() {
+fn restored_snapshot_with_a_newer_term_advances_the_term() {
     let mut early = restored(3, Vec::new());
     early.hard_state.voted_for = Some(NodeId(2));
     early.snapshot = SnapshotMeta {
@@ -133,7 +133,7 @@ fn an_early_timeout_does_nothing() {
 
 #[test]
 #[should_panic(expected = "only what is applied")]
-fn compacting_what_is_not_applied_is_a_bug() {
+fn compacting_unapplied_entries_panics() {
     let mut raft = build(restored(1, vec![entry(1, 1)])).unwrap();
     raft.handle_input(Mono::ZERO, Input::Compact(LogIndex(1)))
         .unwrap();

@@ -71,7 +71,7 @@ impl Repair {
         if entry.index != hole.filled.next() {
             return Verdict::Unproven;
         }
-        let verdict = judge(hole, offer, term, commit_index, log);
+        let verdict = evaluate_offer(hole, offer, term, commit_index, log);
         #[cfg(feature = "mutants")]
         let verdict = mutants::fill_unproven().unwrap_or(verdict);
         if verdict == Verdict::Filled {
@@ -117,7 +117,7 @@ impl Repair {
 
 /// Judges an offer for the next missing entry of `hole`. If the offer can only be verified by the
 /// entry after the hole, records that in `hole`.
-fn judge(
+fn evaluate_offer(
     hole: &mut Hole,
     offer: Offer<'_>,
     term: Term,

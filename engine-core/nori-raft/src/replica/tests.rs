@@ -16,7 +16,7 @@ fn configuration() -> Configuration {
 }
 
 #[test]
-fn a_replica_that_sleeps_takes_little_room() {
+fn dormant_replica_is_small() {
     use core::mem::size_of;
     assert!(size_of::<Replica>() <= 24, "{}", size_of::<Replica>());
     assert!(size_of::<Dormant>() <= 128, "{}", size_of::<Dormant>());
@@ -112,7 +112,7 @@ fn asleep() -> Group {
 }
 
 #[test]
-fn a_group_that_was_put_away_goes_on_where_it_was() {
+fn dormant_group_resumes_without_an_election() {
     let mut group = asleep();
     let leader = group.leader();
     let before: Vec<Status> = group.replicas.iter().map(Replica::status).collect();
@@ -145,7 +145,7 @@ fn a_group_that_was_put_away_goes_on_where_it_was() {
 }
 
 #[test]
-fn a_replica_that_was_put_away_is_as_it_was() {
+fn dormant_replica_keeps_its_status() {
     let mut group = asleep();
     let leader = group.leader();
     for replica in &mut group.replicas {
@@ -163,7 +163,7 @@ fn a_replica_that_was_put_away_is_as_it_was() {
 }
 
 #[test]
-fn a_write_that_is_reported_again_after_sleep_counts_for_nothing_new() {
+fn duplicate_write_completion_after_sleep_is_ignored() {
     let mut group = asleep();
     let leader = group.leader();
     let proposal = crate::ProposalId(1);
@@ -188,7 +188,7 @@ fn a_write_that_is_reported_again_after_sleep_counts_for_nothing_new() {
 }
 
 #[test]
-fn a_follower_that_was_put_away_still_guards_the_lease_it_gave() {
+fn dormant_follower_still_protects_the_leaders_lease() {
     let mut group = asleep();
     let (leader, follower) = (group.leader(), (group.leader() + 1) % 3);
     let last = group.replicas[leader].status().last;
@@ -198,13 +198,13 @@ fn a_follower_that_was_put_away_still_guards_the_lease_it_gave() {
     let body = crate::Body::PreVote { campaign, last };
     let message = crate::Message { term, body };
     group.input(follower, Input::Receive { from, message });
-    let said = core::iter::from_fn(|| group.replicas[follower].poll_output());
-    let votes = said.filter(|output| matches!(output, Output::Send { .. }));
+    let outputs = core::iter::from_fn(|| group.replicas[follower].poll_output());
+    let votes = outputs.filter(|output| matches!(output, Output::Send { .. }));
     assert_eq!(votes.count(), 0, "it heard its leader just now");
 }
 
 #[test]
-fn a_snapshot_of_a_later_term_wakes_whoever_was_put_away() {
+fn snapshot_of_a_later_term_wakes_a_dormant_replica() {
     let mut group = asleep();
     let (leader, follower) = (group.leader(), (group.leader() + 1) % 3);
     let last = group.replicas[leader].status().last;

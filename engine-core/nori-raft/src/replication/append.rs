@@ -78,7 +78,7 @@ impl Replication {
             return;
         };
         let wanted = matches!(&peer.progress, Progress::Replicate { next_index, inflight, .. }
-            if *next_index == from && inflight.has_room(sender.config));
+            if *next_index == from && inflight.has_capacity(sender.config));
         let index = from.prev();
         if wanted && let Some(term) = sender.log.term(index) {
             let bytes = entries.iter().map(Entry::size).sum();
@@ -102,7 +102,9 @@ impl AppendSender<'_> {
                     next_index,
                     inflight,
                     ..
-                } if *next_index <= last && inflight.has_room(self.config) => (*next_index, true),
+                } if *next_index <= last && inflight.has_capacity(self.config) => {
+                    (*next_index, true)
+                }
                 Progress::Probe { .. } | Progress::Replicate { .. } | Progress::Snapshot(_) => {
                     return;
                 }
@@ -132,7 +134,7 @@ impl AppendSender<'_> {
             }
             // A probe carries entries only if they are in memory.
             let (entries, bytes) = if next >= recent_from && next <= last {
-                self.log.share_some(next, last, bytes_max)
+                self.log.share_prefix(next, last, bytes_max)
             } else {
                 (Entries::new(), 0)
             };

@@ -16,7 +16,7 @@ impl Replication {
         round: u64,
         now: Mono,
     ) {
-        let leaves_at = now + REMOVAL_GRACE_TIMEOUTS * config.election_timeout_max;
+        let remove_at = now + REMOVAL_GRACE_TIMEOUTS * config.election_timeout_max;
         let members = configuration.members();
         // Drop a removed witness at once. It would no longer be marked as a witness, so it would be
         // sent commands.
@@ -25,14 +25,14 @@ impl Replication {
             .retain(|peer| !peer.witness || members.contains(&peer.id));
         self.has_dropped_peers |= self.peers.len() < before;
         for peer in &mut self.peers {
-            match (members.contains(&peer.id), peer.leaves_at) {
+            match (members.contains(&peer.id), peer.remove_at) {
                 (true, None) => {}
                 // It may have erased its data.
                 (true, Some(_)) => {
                     *peer = Peer::new(peer.id, self.first_index, now);
                     peer.since_round = round + 1;
                 }
-                (false, earlier) => peer.leaves_at = earlier.or(Some(leaves_at)),
+                (false, earlier) => peer.remove_at = earlier.or(Some(remove_at)),
             }
         }
         for id in members {
@@ -55,7 +55,7 @@ impl Replication {
     pub(super) fn forget_removed(&mut self, now: Mono) {
         let before = self.peers.len();
         self.peers
-            .retain(|peer| peer.leaves_at.is_none_or(|at| now < at));
+            .retain(|peer| peer.remove_at.is_none_or(|at| now < at));
         self.has_dropped_peers |= self.peers.len() < before;
     }
 
@@ -67,9 +67,9 @@ impl Replication {
         };
         // Skip this if it was done before and the peer has not answered since.
         if peer.since_round == 0 || peer.acked_round >= peer.since_round {
-            let leaves_at = peer.leaves_at;
+            let remove_at = peer.remove_at;
             *peer = Peer::new(id, last.next(), now);
-            peer.leaves_at = leaves_at;
+            peer.remove_at = remove_at;
             peer.since_round = round + 1;
         }
     }

@@ -37,7 +37,7 @@ pub(super) struct Peer {
     pub(super) witness: bool,
     /// Set if the peer was removed. It gets entries until this time, so that it learns of its
     /// removal.
-    pub(super) leaves_at: Option<Mono>,
+    pub(super) remove_at: Option<Mono>,
     /// The first of the entries that are being read back for it.
     pub(super) fetching: Option<LogIndex>,
     /// The last entry for it that could not be read back.
@@ -81,7 +81,7 @@ pub(super) struct Inflight {
 
 impl Inflight {
     /// Whether one more message may leave.
-    pub(super) fn has_room(&self, config: &Config) -> bool {
+    pub(super) fn has_capacity(&self, config: &Config) -> bool {
         self.messages.is_empty()
             || (self.messages.len() < config.inflight_messages_max as usize
                 && self.bytes < config.inflight_bytes_max)
@@ -123,7 +123,7 @@ impl Peer {
                 waiting: false,
             },
             witness: false,
-            leaves_at: None,
+            remove_at: None,
             fetching: None,
             unreadable: LogIndex(0),
         }

@@ -120,7 +120,7 @@ impl Trio {
                         break;
                     };
                     idle = false;
-                    self.carry_out(at, output);
+                    self.execute(at, output);
                 }
             }
             if idle {
@@ -129,7 +129,7 @@ impl Trio {
         }
     }
 
-    fn carry_out(&mut self, at: usize, output: Output) {
+    fn execute(&mut self, at: usize, output: Output) {
         let inbox = &mut self.inboxes[at];
         match output {
             Output::Persist(persist) => inbox.push_back(Input::Durable(persist.write)),
@@ -153,7 +153,7 @@ impl Trio {
 }
 
 /// Allocations for a thousand proposals, `batch` at a time, after a warm-up.
-fn taken_for_a_thousand(batch: u64) -> u64 {
+fn allocations_per_thousand(batch: u64) -> u64 {
     let mut trio = Trio::new();
     let mut next = 1;
     let mut run = |trio: &mut Trio, count: u64| {
@@ -174,9 +174,13 @@ fn taken_for_a_thousand(batch: u64) -> u64 {
 }
 
 #[test]
-fn a_steady_stream_of_proposals_takes_nothing_from_the_heap() {
+fn steady_proposals_do_not_allocate() {
     for batch in [1, 7, 64, 1_000] {
-        assert_eq!(taken_for_a_thousand(batch), 0, "{batch} proposals at once");
+        assert_eq!(
+            allocations_per_thousand(batch),
+            0,
+            "{batch} proposals at once"
+        );
     }
 }
 

@@ -25,8 +25,8 @@ pub(crate) fn faults_of(seed: u64, members: Members) -> (u64, Faults) {
         delay_max: prng.duration(Duration::from_micros(100), Duration::from_millis(20)),
         reply_delay: Duration::from_millis([0, 0, 0, 140][usize::try_from(prng.below(4)).unwrap()]),
         disk_max: prng.duration(Duration::from_micros(100), Duration::from_millis(25)),
-        crash_every: (prng.below(4) > 0).then_some(Duration::from_millis(600)),
-        partition_every: (prng.below(3) > 0).then_some(Duration::from_millis(500)),
+        crash_interval: (prng.below(4) > 0).then_some(Duration::from_millis(600)),
+        partition_interval: (prng.below(3) > 0).then_some(Duration::from_millis(500)),
         quiesce_after: (seed % 2 == 1).then_some(Duration::from_millis(100)),
         spares: 0,
         witness: false,
@@ -50,7 +50,7 @@ pub(crate) fn run(seed: u64, members: Members) -> Result<Counts, Violation> {
     let mut cluster = Cluster::new(seed, size, faults);
     cluster.run(Duration::from_secs(5))?;
     cluster.heal()?;
-    cluster.check_alive()?;
+    cluster.check_liveness()?;
     Ok(cluster.counts)
 }
 
@@ -104,7 +104,7 @@ fn assert_members_changed(counts: Counts) {
 }
 
 #[test]
-fn the_same_seed_runs_the_same_way() {
+fn same_seed_gives_the_same_run() {
     for members in [Members::Stay, Members::Change] {
         let (once, again) = (run(11, members).unwrap(), run(11, members).unwrap());
         assert_eq!(once, again);

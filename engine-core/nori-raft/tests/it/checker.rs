@@ -31,7 +31,7 @@ pub(crate) struct Checker {
 
 /// Whether two replicas may hold these payloads at one (term, index). They are equal, or one is a
 /// command that a witness holds elided. `known` then becomes the command.
-fn alike(known: &mut Payload, payload: &Payload) -> bool {
+fn payloads_match(known: &mut Payload, payload: &Payload) -> bool {
     match (&known, payload) {
         (Payload::Command(_), Payload::Elided) => return true,
         (Payload::Elided, Payload::Command(_)) => known.clone_from(payload),
@@ -57,7 +57,7 @@ impl Checker {
                 .entries
                 .entry((entry.index, entry.term))
                 .or_insert_with(|| (before, entry.payload.clone()));
-            if seen.0 != before || !alike(&mut seen.1, &entry.payload) {
+            if seen.0 != before || !payloads_match(&mut seen.1, &entry.payload) {
                 return Err(format!("log matching: {id} at {}", entry.version()));
             }
         }
@@ -118,7 +118,8 @@ impl Checker {
                     self.configured(id, configuration)?;
                 }
                 let known = self.committed.entry(index).or_insert_with(|| entry.clone());
-                if known.version() != entry.version() || !alike(&mut known.payload, &entry.payload)
+                if known.version() != entry.version()
+                    || !payloads_match(&mut known.payload, &entry.payload)
                 {
                     return Err(format!(
                         "state machine safety: {id} committed {} where {} was",
@@ -211,7 +212,7 @@ impl Checker {
         let known = self.committed.get(&entry.index);
         let same = known.is_some_and(|known| {
             let mut payload = known.payload.clone();
-            known.version() == entry.version() && alike(&mut payload, &entry.payload)
+            known.version() == entry.version() && payloads_match(&mut payload, &entry.payload)
         });
         if !same {
             return Err(format!(

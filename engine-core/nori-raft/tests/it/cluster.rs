@@ -13,7 +13,7 @@ use nori_raft::{
 };
 use norikv_types::{LogIndex, Mono, NodeId, Prng, Term};
 
-pub(crate) use self::lost::Afterwards;
+pub(crate) use self::lost::LossOutcome;
 use crate::checker::{Checker, Violation};
 use crate::disk::Disk;
 
@@ -29,8 +29,8 @@ pub(crate) struct Faults {
     pub(crate) reply_delay: Duration,
     pub(crate) disk_max: Duration,
     /// Mean time between crashes, and between changes of the partition.
-    pub(crate) crash_every: Option<Duration>,
-    pub(crate) partition_every: Option<Duration>,
+    pub(crate) crash_interval: Option<Duration>,
+    pub(crate) partition_interval: Option<Duration>,
     /// How long a group is idle before it sleeps. If set, clients pause now and then.
     pub(crate) quiesce_after: Option<Duration>,
     /// Nodes that are not members at first.
@@ -51,8 +51,8 @@ impl Faults {
             delay_max: Duration::from_millis(2),
             reply_delay: Duration::ZERO,
             disk_max: Duration::from_millis(2),
-            crash_every: None,
-            partition_every: None,
+            crash_interval: None,
+            partition_interval: None,
             quiesce_after: None,
             spares: 0,
             witness: false,
@@ -85,7 +85,7 @@ struct Node {
 }
 
 #[derive(Debug, Clone)]
-enum Happening {
+enum SimEvent {
     Deliver {
         from: NodeId,
         to: NodeId,
@@ -153,7 +153,7 @@ pub(crate) struct Cluster {
     pub(crate) now: Mono,
     prng: Prng,
     nodes: BTreeMap<NodeId, Node>,
-    agenda: BTreeMap<(Mono, u64), Happening>,
+    event_queue: BTreeMap<(Mono, u64), SimEvent>,
     sequence: u64,
     pub(crate) faults: Faults,
     /// Pairs (from, to) whose messages are lost.
@@ -222,7 +222,7 @@ impl Cluster {
         let mut cluster = Self {
             now: Mono::ZERO,
             nodes: BTreeMap::new(),
-            agenda: BTreeMap::new(),
+            event_queue: BTreeMap::new(),
             sequence: 0,
             faults,
             cut: BTreeSet::new(),
@@ -269,12 +269,12 @@ impl Cluster {
             );
             cluster.start(*id).expect("an empty disk is sound");
         }
-        cluster.plan(Duration::ZERO, Happening::Client);
-        if let Some(every) = cluster.faults.crash_every {
-            cluster.plan(every, Happening::Crash);
+        cluster.schedule(Duration::ZERO, SimEvent::Client);
+        if let Some(interval) = cluster.faults.crash_interval {
+            cluster.schedule(interval, SimEvent::Crash);
         }
-        if let Some(every) = cluster.faults.partition_every {
-            cluster.plan(every, Happening::Partition);
+        if let Some(interval) = cluster.faults.partition_interval {
+            cluster.schedule(interval, SimEvent::Partition);
         }
         cluster
     }
@@ -282,14 +282,14 @@ impl Cluster {
     /// Runs for `span`.
     pub(crate) fn run(&mut self, span: Duration) -> Result<(), Violation> {
         let end = self.now + span;
-        while let Some(entry) = self.agenda.first_entry() {
+        while let Some(entry) = self.event_queue.first_entry() {
             if entry.key().0 > end {
                 break;
             }
             self.now = entry.key().0;
-            let happening = entry.remove();
+            let sim_event = entry.remove();
             self.counts.steps += 1;
-            self.happen(happening)?;
+            self.handle_sim_event(sim_event)?;
         }
         self.now = end;
         Ok(())
@@ -311,7 +311,7 @@ impl Cluster {
     }
 
     /// Checks that a group without faults has one leader and one committed log that grows.
-    pub(crate) fn check_alive(&mut self) -> Result<(), Violation> {
+    pub(crate) fn check_liveness(&mut self) -> Result<(), Violation> {
         self.run(Duration::from_secs(3))?;
         let before = self.checker.commit_index;
         self.run(Duration::from_millis(500))?;
@@ -357,26 +357,26 @@ impl Cluster {
         rafts.map(|raft| raft.as_ref().map(Raft::status)).collect()
     }
 
-    fn happen(&mut self, happening: Happening) -> Result<(), Violation> {
-        match happening {
-            Happening::Deliver { from, to, message } => {
+    fn handle_sim_event(&mut self, sim_event: SimEvent) -> Result<(), Violation> {
+        match sim_event {
+            SimEvent::Deliver { from, to, message } => {
                 if !self.cut.contains(&(from, to)) {
                     self.input(to, Input::Receive { from, message })?;
                 }
             }
-            Happening::Wake { node, boot, at } => {
-                if self.lives(node, boot) && self.node(node).wake_at == Some(at) {
+            SimEvent::Wake { node, boot, at } => {
+                if self.is_running(node, boot) && self.node(node).wake_at == Some(at) {
                     self.node(node).wake_at = None;
                     self.input(node, Input::Timeout)?;
                 }
             }
-            Happening::Drain { node, boot } => {
-                if self.lives(node, boot) {
+            SimEvent::Drain { node, boot } => {
+                if self.is_running(node, boot) {
                     self.drain(node)?;
                 }
             }
-            Happening::DiskDone { node, boot } => {
-                if self.lives(node, boot) {
+            SimEvent::DiskDone { node, boot } => {
+                if self.is_running(node, boot) {
                     let target = self.node(node);
                     let persist = target.writes.pop_front().unwrap();
                     target.disk.write(&persist);
@@ -395,14 +395,14 @@ impl Cluster {
                     }
                 }
             }
-            Happening::Fetched {
+            SimEvent::Fetched {
                 node,
                 boot,
                 reader,
                 from,
                 entries,
             } => {
-                if self.lives(node, boot) {
+                if self.is_running(node, boot) {
                     let entries = (!entries.is_empty()).then_some(entries);
                     let input = Input::EntriesFetched {
                         reader,
@@ -412,18 +412,18 @@ impl Cluster {
                     self.input(node, input)?;
                 }
             }
-            Happening::Applied {
+            SimEvent::Applied {
                 node,
                 boot,
                 snapshot,
             } => self.applied(node, boot, snapshot)?,
-            Happening::Exported {
+            SimEvent::Exported {
                 node,
                 boot,
                 to,
                 term,
             } => {
-                if self.lives(node, boot) {
+                if self.is_running(node, boot) {
                     let done = !self.prng.chance_ppm(100_000);
                     let target = self.node(node);
                     // A snapshot of a later term does not belong to this transfer.
@@ -433,9 +433,9 @@ impl Cluster {
                     self.input(node, Input::SnapshotExported { to, snapshot })?;
                     if let Some(snapshot) = snapshot {
                         let delay = self.faults.delay_max * 4;
-                        self.plan(
+                        self.schedule(
                             delay,
-                            Happening::Arrived {
+                            SimEvent::Arrived {
                                 node,
                                 boot,
                                 to,
@@ -446,7 +446,7 @@ impl Cluster {
                     }
                 }
             }
-            Happening::Arrived {
+            SimEvent::Arrived {
                 node,
                 boot,
                 to,
@@ -465,16 +465,16 @@ impl Cluster {
                         },
                     )?;
                 }
-                if self.lives(node, boot) {
+                if self.is_running(node, boot) {
                     self.input(node, Input::SnapshotSent { to, ok })?;
                 }
             }
-            Happening::Installed {
+            SimEvent::Installed {
                 node,
                 boot,
                 snapshot,
             } => {
-                if self.lives(node, boot) {
+                if self.is_running(node, boot) {
                     let target = self.node(node);
                     target.installing = None;
                     target.disk.flushed = snapshot;
@@ -492,29 +492,29 @@ impl Cluster {
                     )?;
                 }
             }
-            Happening::Watch { node, boot } => {
-                if self.lives(node, boot) {
+            SimEvent::Watch { node, boot } => {
+                if self.is_running(node, boot) {
                     self.watch(node)?;
                 }
             }
-            Happening::Client => self.client()?,
-            Happening::Crash => {
-                if let Some(every) = self.faults.crash_every {
+            SimEvent::Client => self.client()?,
+            SimEvent::Crash => {
+                if let Some(interval) = self.faults.crash_interval {
                     self.crash();
-                    let wait = self.prng.duration(every / 2, every * 2);
-                    self.plan(wait, Happening::Crash);
+                    let wait = self.prng.duration(interval / 2, interval * 2);
+                    self.schedule(wait, SimEvent::Crash);
                 }
             }
-            Happening::Restart { node } => {
+            SimEvent::Restart { node } => {
                 if self.node(node).raft.is_none() {
                     self.start(node)?;
                 }
             }
-            Happening::Partition => {
-                if let Some(every) = self.faults.partition_every {
+            SimEvent::Partition => {
+                if let Some(interval) = self.faults.partition_interval {
                     self.partition();
-                    let wait = self.prng.duration(every / 2, every * 2);
-                    self.plan(wait, Happening::Partition);
+                    let wait = self.prng.duration(interval / 2, interval * 2);
+                    self.schedule(wait, SimEvent::Partition);
                 }
             }
         }
@@ -522,7 +522,7 @@ impl Cluster {
     }
 
     fn applied(&mut self, id: NodeId, boot: u64, snapshot: SnapshotMeta) -> Result<(), Violation> {
-        if !self.lives(id, boot) || self.node(id).applied.index >= snapshot.index {
+        if !self.is_running(id, boot) || self.node(id).applied.index >= snapshot.index {
             return Ok(());
         }
         self.node(id).applied = snapshot;
@@ -542,13 +542,13 @@ impl Cluster {
         Ok(())
     }
 
-    fn plan(&mut self, delay: Duration, happening: Happening) {
+    fn schedule(&mut self, delay: Duration, sim_event: SimEvent) {
         self.sequence += 1;
-        self.agenda
-            .insert((self.now + delay, self.sequence), happening);
+        self.event_queue
+            .insert((self.now + delay, self.sequence), sim_event);
     }
 
-    fn lives(&self, id: NodeId, boot: u64) -> bool {
+    fn is_running(&self, id: NodeId, boot: u64) -> bool {
         let node = &self.nodes[&id];
         node.boot == boot && node.raft.is_some()
     }

@@ -6,7 +6,7 @@ use norikv_types::{LogIndex, Mutant, NodeId};
 use crate::bench::{Bench, accepted, append, appends_to, applied, entries, rejected};
 
 /// The entries that `outputs` ask to be read back, and for whom.
-fn asked(outputs: &[Output]) -> Option<(Reader, u64, u64)> {
+fn fetch_request(outputs: &[Output]) -> Option<(Reader, u64, u64)> {
     outputs.iter().find_map(|output| match output {
         Output::FetchEntries {
             reader,
@@ -35,26 +35,29 @@ fn leader(third: u64) -> Bench {
 }
 
 #[test]
-fn what_a_peer_lacks_is_sent_from_memory() {
+fn entries_a_peer_lacks_are_sent_from_memory() {
     let mut bench = leader(1);
     bench.input(Input::Unreachable(NodeId(3)));
     let outputs = bench.receive(3, 1, accepted(1, 1, 1));
-    assert_eq!(asked(&outputs), None);
+    assert_eq!(fetch_request(&outputs), None);
     assert_eq!(appends_to(&outputs, 3), [(1, 2, 1)]);
 }
 
 #[test]
-fn what_every_peer_holds_leaves_memory() {
+fn fully_replicated_entries_are_evicted_from_memory() {
     let mut bench = leader(3);
     bench.input(Input::PeerForgot(NodeId(3)));
     bench.time_out();
     bench.receive(3, 1, rejected(2, 3, (0, 0)));
     let outputs = bench.receive(3, 1, accepted(2, 0, 0));
-    assert_eq!(asked(&outputs), Some((Reader::Peer(NodeId(3)), 1, 3)));
+    assert_eq!(
+        fetch_request(&outputs),
+        Some((Reader::Peer(NodeId(3)), 1, 3))
+    );
 }
 
 #[test]
-fn a_follower_keeps_nothing_that_it_handed_out() {
+fn follower_evicts_entries_handed_out_for_apply() {
     let mut bench = Bench::fresh(3);
     bench.receive(2, 1, append((0, 0), &[1, 1], 0, 1));
     bench.all_durable();
@@ -64,7 +67,10 @@ fn a_follower_keeps_nothing_that_it_handed_out() {
     bench.lead();
     bench.receive(3, 2, rejected(1, 3, (0, 0)));
     let outputs = bench.receive(3, 2, accepted(1, 0, 0));
-    assert_eq!(asked(&outputs), Some((Reader::Peer(NodeId(3)), 1, 2)));
+    assert_eq!(
+        fetch_request(&outputs),
+        Some((Reader::Peer(NodeId(3)), 1, 2))
+    );
     let read: Entries = entries(1, &[1, 1]).into();
     let outputs = bench.input(Input::EntriesFetched {
         reader: Reader::Peer(NodeId(3)),
@@ -77,7 +83,7 @@ fn a_follower_keeps_nothing_that_it_handed_out() {
 
 /// A follower that receives nine committed entries: the indexes that it hands out, and its outputs
 /// once the first three are applied.
-fn beside_a_slow_applier() -> (Vec<u64>, Vec<Output>) {
+fn run_with_slow_applier() -> (Vec<u64>, Vec<Output>) {
     let mut bench = Bench::build(3, Restored::fresh(), |config| {
         config.unapplied_bytes_max = 0;
         config.recent_bytes_max = 0;
@@ -96,12 +102,12 @@ fn beside_a_slow_applier() -> (Vec<u64>, Vec<Output>) {
 }
 
 #[test]
-fn what_a_slow_applier_has_not_applied_is_read_back_when_its_turn_comes() {
-    let (handed_out, then) = beside_a_slow_applier();
+fn entries_for_a_slow_applier_are_read_back_from_storage() {
+    let (handed_out, then) = run_with_slow_applier();
     assert_eq!(handed_out, [1, 2, 3]);
-    assert_eq!(asked(&then), Some((Reader::Apply, 4, 9)));
+    assert_eq!(fetch_request(&then), Some((Reader::Apply, 4, 9)));
     let _planted = Mutant::ApplierFlooded.plant();
-    let (handed_out, then) = beside_a_slow_applier();
+    let (handed_out, then) = run_with_slow_applier();
     assert_eq!(handed_out, [1, 2, 3, 4, 5, 6, 7, 8, 9]);
     assert_eq!(then, []);
 }

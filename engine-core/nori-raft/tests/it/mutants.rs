@@ -37,7 +37,7 @@ fn a_second_vote_in_a_term_is_caught() {
 }
 
 #[test]
-fn a_vote_said_before_it_is_durable_is_caught() {
+fn vote_sent_before_it_is_durable_is_caught() {
     let violation = caught(Mutant::VoteNotDurable);
     assert!(violation.starts_with("durable votes"), "{violation}");
 }
@@ -60,7 +60,7 @@ fn a_vote_for_a_stale_log_is_caught() {
 }
 
 /// With slow acknowledgements, cuts off the leader: first what it sends, then what it receives.
-fn slow_way_back(seed: u64) -> Result<Counts, Violation> {
+fn run_with_slow_replies(seed: u64) -> Result<Counts, Violation> {
     let way_back = Duration::from_millis(120);
     let faults = Faults {
         reply_delay: way_back,
@@ -69,13 +69,13 @@ fn slow_way_back(seed: u64) -> Result<Counts, Violation> {
     let mut cluster = Cluster::new(seed, 3, faults);
     cluster.run(Duration::from_secs(2))?;
     let leader = cluster.leader().ok_or("liveness: no leader")?;
-    cluster.mute(leader);
+    cluster.drop_messages_from(leader);
     cluster.faults = Faults::none();
     cluster.run(way_back)?;
-    cluster.deafen(leader);
+    cluster.drop_messages_to(leader);
     cluster.run(Duration::from_millis(500))?;
     cluster.heal()?;
-    cluster.check_alive()?;
+    cluster.check_liveness()?;
     Ok(cluster.counts)
 }
 
@@ -83,10 +83,10 @@ fn slow_way_back(seed: u64) -> Result<Counts, Violation> {
 fn a_lease_counted_from_receipt_is_caught() {
     let mut caught = 0;
     for seed in 0..50 {
-        let sound = slow_way_back(seed);
+        let sound = run_with_slow_replies(seed);
         assert!(sound.is_ok(), "seed {seed}: {sound:?}");
         let _planted = Mutant::LeaseFromReceive.plant();
-        if let Err(violation) = slow_way_back(seed) {
+        if let Err(violation) = run_with_slow_replies(seed) {
             assert!(violation.starts_with("stale read"), "{violation}");
             caught += 1;
         }
@@ -111,7 +111,7 @@ fn role_after_an_old_vote() -> Role {
 }
 
 #[test]
-fn a_vote_of_an_earlier_term_that_counts_is_caught() {
+fn counting_a_stale_vote_is_caught() {
     assert_eq!(role_after_an_old_vote(), Role::Candidate);
     let _planted = Mutant::CountsOldVotes.plant();
     assert_eq!(role_after_an_old_vote(), Role::Leader);
@@ -132,7 +132,7 @@ fn committed_after_an_old_acknowledgement() -> u64 {
 }
 
 #[test]
-fn an_acknowledgement_of_an_earlier_term_that_counts_is_caught() {
+fn counting_a_stale_acknowledgement_is_caught() {
     assert_eq!(committed_after_an_old_acknowledgement(), 0);
     let _planted = Mutant::AckWithoutTermCheck.plant();
     assert_eq!(committed_after_an_old_acknowledgement(), 3);
@@ -153,21 +153,21 @@ fn acknowledged_after_a_late_write() -> Option<AppendOutcome> {
 }
 
 #[test]
-fn a_late_write_that_counts_for_what_replaced_it_is_caught() {
-    let says = |match_index| {
+fn counting_a_late_write_of_truncated_entries_is_caught() {
+    let acknowledges = |match_index| {
         Some(AppendOutcome::Accepted {
             match_index: LogIndex(match_index),
             received_index: LogIndex(2),
             installing: None,
         })
     };
-    assert_eq!(acknowledged_after_a_late_write(), says(0));
+    assert_eq!(acknowledged_after_a_late_write(), acknowledges(0));
     let _planted = Mutant::CutWritesCount.plant();
-    assert_eq!(acknowledged_after_a_late_write(), says(2));
+    assert_eq!(acknowledged_after_a_late_write(), acknowledges(2));
 }
 
 /// How many reads a round confirms if the read came after the round began.
-fn ready_by_the_round_before() -> usize {
+fn reads_confirmed_by_earlier_round() -> usize {
     let mut bench = Bench::leader(3);
     bench.receive(2, 1, accepted(1, 1, 1));
     bench.time_out();
@@ -178,14 +178,14 @@ fn ready_by_the_round_before() -> usize {
 }
 
 #[test]
-fn a_read_that_joins_a_round_under_way_is_caught() {
-    assert_eq!(ready_by_the_round_before(), 0);
+fn read_joining_an_in_flight_round_is_caught() {
+    assert_eq!(reads_confirmed_by_earlier_round(), 0);
     let _planted = Mutant::ReadJoinsRoundUnderWay.plant();
-    assert_eq!(ready_by_the_round_before(), 1);
+    assert_eq!(reads_confirmed_by_earlier_round(), 1);
 }
 
 /// The end of a follower's log of three entries after a snapshot of the first two.
-fn log_end_behind_a_snapshot() -> (u64, u64) {
+fn log_end_after_snapshot() -> (u64, u64) {
     let mut bench = Bench::with_log(3, &[]);
     bench.receive(2, 1, append((0, 0), &[1, 1, 1], 0, 1));
     bench.all_durable();
@@ -200,8 +200,8 @@ fn log_end_behind_a_snapshot() -> (u64, u64) {
 }
 
 #[test]
-fn entries_dropped_behind_a_snapshot_are_caught() {
-    assert_eq!(log_end_behind_a_snapshot(), (1, 3));
+fn dropping_entries_after_a_snapshot_is_caught() {
+    assert_eq!(log_end_after_snapshot(), (1, 3));
     let _planted = Mutant::SnapshotDropsTail.plant();
-    assert_eq!(log_end_behind_a_snapshot(), (1, 2));
+    assert_eq!(log_end_after_snapshot(), (1, 2));
 }

@@ -34,9 +34,9 @@ fn settled_leader() -> Bench {
 }
 
 /// The nodes that were asked to sleep, and in which round.
-fn asked(outputs: &[Output]) -> Vec<(u64, u64)> {
-    let asked = sent(outputs).into_iter();
-    asked
+fn quiesce_requests(outputs: &[Output]) -> Vec<(u64, u64)> {
+    let quiesce_requests = sent(outputs).into_iter();
+    quiesce_requests
         .filter_map(|(to, message)| match &message.body {
             Body::Quiesce(quiesce) => Some((to, quiesce.round)),
             _ => None,
@@ -45,10 +45,10 @@ fn asked(outputs: &[Output]) -> Vec<(u64, u64)> {
 }
 
 /// Answers heartbeats until the leader asks its peers to sleep; returns the round.
-fn until_asked(bench: &mut Bench) -> u64 {
+fn run_until_quiesce_request(bench: &mut Bench) -> u64 {
     for _ in 0..10 {
         let outputs = bench.time_out();
-        if let [(2, round), (3, again)] = asked(&outputs)[..] {
+        if let [(2, round), (3, again)] = quiesce_requests(&outputs)[..] {
             assert_eq!(round, again);
             return round;
         }
@@ -62,7 +62,7 @@ fn until_asked(bench: &mut Bench) -> u64 {
 
 fn asleep() -> (Bench, u64) {
     let mut bench = settled_leader();
-    let round = until_asked(&mut bench);
+    let round = run_until_quiesce_request(&mut bench);
     for peer in [2, 3] {
         bench.receive(peer, 1, accepted(round, 1, 1));
         bench.receive(peer, 1, Body::QuiesceReply { round });
@@ -89,8 +89,8 @@ fn settled_follower() -> Bench {
 }
 
 fn agrees(outputs: &[Output]) -> bool {
-    let mut said = sent(outputs).into_iter();
-    said.any(|(_, message)| matches!(message.body, Body::QuiesceReply { .. }))
+    let mut messages = sent(outputs).into_iter();
+    messages.any(|(_, message)| matches!(message.body, Body::QuiesceReply { .. }))
 }
 
 fn sleeping_follower() -> Bench {
@@ -101,9 +101,9 @@ fn sleeping_follower() -> Bench {
 }
 
 #[test]
-fn a_leader_with_nothing_to_do_asks_and_sleeps_once_all_agreed() {
+fn idle_leader_quiesces_once_all_followers_agree() {
     let mut bench = settled_leader();
-    let round = until_asked(&mut bench);
+    let round = run_until_quiesce_request(&mut bench);
     bench.receive(2, 1, Body::QuiesceReply { round });
     assert!(!bench.raft.is_quiescent(), "one has not agreed");
     bench.receive(2, 1, Body::QuiesceReply { round });
@@ -117,24 +117,24 @@ fn a_leader_with_nothing_to_do_asks_and_sleeps_once_all_agreed() {
 }
 
 #[test]
-fn one_who_is_not_told_to_never_sleeps() {
+fn leader_never_quiesces_unless_configured() {
     let mut bench = Bench::leader(3);
     for round in 1..100 {
         for peer in [2, 3] {
             bench.receive(peer, 1, accepted(round, 1, 1));
         }
-        assert_eq!(asked(&bench.time_out()), []);
+        assert_eq!(quiesce_requests(&bench.time_out()), []);
     }
 }
 
 #[test]
-fn an_answer_that_was_lost_is_asked_for_again() {
+fn quiesce_is_retried_after_a_lost_reply() {
     let mut bench = settled_leader();
-    let first = until_asked(&mut bench);
+    let first = run_until_quiesce_request(&mut bench);
     bench.receive(2, 1, Body::QuiesceReply { round: first });
     bench.receive(2, 1, accepted(first, 1, 1));
     bench.receive(3, 1, accepted(first, 1, 1));
-    let again = until_asked(&mut bench);
+    let again = run_until_quiesce_request(&mut bench);
     assert!(again > first);
     bench.receive(3, 1, Body::QuiesceReply { round: first });
     bench.receive(3, 1, Body::QuiesceReply { round: again });
@@ -152,7 +152,7 @@ fn asks_a_follower_that_lags() -> bool {
     bench.input(Input::Applied(LogIndex(2)));
     for _ in 0..20 {
         let outputs = bench.time_out();
-        if !asked(&outputs).is_empty() {
+        if !quiesce_requests(&outputs).is_empty() {
             return true;
         }
         let (_, _, round) = appends_to(&outputs, 2)[0];
@@ -170,16 +170,16 @@ fn a_group_with_a_follower_that_lags_stays_awake() {
 }
 
 #[test]
-fn whoever_asks_for_something_keeps_the_leader_awake() {
+fn proposal_or_read_cancels_quiescing() {
     let mut bench = settled_leader();
-    let round = until_asked(&mut bench);
+    let round = run_until_quiesce_request(&mut bench);
     bench.receive(2, 1, Body::QuiesceReply { round });
     bench.propose(7);
     bench.receive(3, 1, Body::QuiesceReply { round });
     assert!(!bench.raft.is_quiescent());
 
     let mut bench = settled_leader();
-    let round = until_asked(&mut bench);
+    let round = run_until_quiesce_request(&mut bench);
     bench.receive(2, 1, Body::QuiesceReply { round });
     bench.read(1, ReadMode::Linearizable);
     bench.receive(3, 1, Body::QuiesceReply { round });
@@ -243,7 +243,7 @@ fn a_leader_that_slept_has_no_lease() {
 }
 
 #[test]
-fn an_answer_that_comes_late_neither_wakes_the_leader_nor_gives_it_a_lease() {
+fn late_reply_neither_wakes_the_leader_nor_grants_a_lease() {
     let (mut bench, round) = asleep();
     for body in [accepted(round, 1, 1), Body::QuiesceReply { round }] {
         assert_eq!(bench.receive(2, 1, body), []);
@@ -253,7 +253,7 @@ fn an_answer_that_comes_late_neither_wakes_the_leader_nor_gives_it_a_lease() {
 }
 
 #[test]
-fn a_candidate_wakes_the_leader_which_says_that_it_is_there() {
+fn pre_vote_wakes_the_leader_which_sends_heartbeats() {
     let (mut bench, _) = asleep();
     bench.wait(60_000);
     let last = at(1, 1);
@@ -272,7 +272,7 @@ fn a_candidate_wakes_the_leader_which_says_that_it_is_there() {
 }
 
 #[test]
-fn a_later_term_wakes_a_leader_for_good() {
+fn later_term_wakes_and_deposes_the_leader() {
     let (mut bench, _) = asleep();
     bench.receive(3, 2, Body::VoteReply { granted: false });
     assert_eq!(bench.raft.role(), Role::Follower);
@@ -281,7 +281,7 @@ fn a_later_term_wakes_a_leader_for_good() {
 }
 
 #[test]
-fn a_follower_agrees_and_stops_its_clock() {
+fn quiescent_follower_stops_its_election_timer() {
     let mut bench = sleeping_follower();
     assert_eq!(bench.raft.poll_timeout(), None);
     bench.wait(3_600_000);
@@ -291,7 +291,7 @@ fn a_follower_agrees_and_stops_its_clock() {
 }
 
 #[test]
-fn a_follower_in_which_something_is_under_way_stays_awake() {
+fn follower_with_pending_writes_or_applies_stays_awake() {
     let undurable = {
         let mut bench = fresh();
         bench.receive(2, 1, append((0, 0), &[1, 1], 2, 3));
@@ -310,7 +310,7 @@ fn a_follower_in_which_something_is_under_way_stays_awake() {
 }
 
 #[test]
-fn a_follower_that_lacks_entries_says_so_and_stays_awake() {
+fn follower_missing_entries_rejects_quiesce() {
     let mut bench = settled_follower();
     let outputs = bench.receive(2, 1, quiesce(1, 3, 4));
     assert!(!agrees(&outputs));
@@ -322,7 +322,7 @@ fn a_follower_that_lacks_entries_says_so_and_stays_awake() {
 }
 
 #[test]
-fn the_word_is_a_heartbeat_that_commits() {
+fn quiesce_message_advances_the_commit_index() {
     let mut bench = fresh();
     bench.receive(2, 1, append((0, 0), &[1, 1], 1, 3));
     bench.all_durable();
@@ -335,7 +335,7 @@ fn the_word_is_a_heartbeat_that_commits() {
 }
 
 #[test]
-fn what_a_leader_said_before_does_not_wake_and_what_it_says_after_does() {
+fn stale_append_does_not_wake_a_follower_but_a_later_round_does() {
     let mut bench = sleeping_follower();
     bench.receive(2, 1, append((1, 2), &[], 2, 3));
     assert!(bench.raft.is_quiescent(), "a heartbeat from before");
@@ -347,14 +347,14 @@ fn what_a_leader_said_before_does_not_wake_and_what_it_says_after_does() {
 }
 
 #[test]
-fn an_entry_in_the_round_that_asked_wakes() {
+fn new_entry_in_the_quiesce_round_wakes_the_follower() {
     let mut bench = sleeping_follower();
     bench.receive(2, 1, append((1, 2), &[1], 2, 4));
     assert!(!bench.raft.is_quiescent());
 }
 
 #[test]
-fn the_word_that_was_overtaken_by_a_later_round_is_void() {
+fn quiesce_from_an_earlier_round_is_ignored() {
     let mut bench = settled_follower();
     bench.receive(2, 1, append((1, 2), &[], 2, 5));
     assert!(!agrees(&bench.receive(2, 1, quiesce(1, 2, 4))));
@@ -362,7 +362,7 @@ fn the_word_that_was_overtaken_by_a_later_round_is_void() {
 }
 
 #[test]
-fn the_word_of_a_leader_of_an_earlier_term_is_answered_with_the_newer_term() {
+fn stale_quiesce_is_refused_with_the_current_term() {
     let mut bench = settled_follower();
     bench.receive(3, 2, append((1, 2), &[], 2, 1));
     bench.all_durable();
@@ -398,7 +398,7 @@ fn a_follower_is_woken_by_its_host_and_campaigns() {
 }
 
 #[test]
-fn a_host_that_wakes_an_awake_replica_changes_nothing() {
+fn waking_an_awake_replica_is_a_no_op() {
     let mut bench = settled_follower();
     let deadline = bench.raft.poll_timeout();
     assert_eq!(bench.input(Input::Wake { heard: bench.now }), []);
@@ -414,7 +414,7 @@ fn a_leader_woken_by_its_host_sends_at_once() {
 }
 
 #[test]
-fn the_connection_to_its_leader_lost_wakes_a_follower_and_to_another_does_not() {
+fn follower_wakes_only_when_the_unreachable_peer_is_its_leader() {
     let mut bench = sleeping_follower();
     bench.input(Input::Unreachable(NodeId(3)));
     assert!(bench.raft.is_quiescent());
@@ -423,7 +423,7 @@ fn the_connection_to_its_leader_lost_wakes_a_follower_and_to_another_does_not() 
 }
 
 #[test]
-fn a_request_wakes_a_follower_that_refuses_it() {
+fn refused_read_still_wakes_the_follower() {
     let mut bench = sleeping_follower();
     let outputs = bench.read(1, ReadMode::Linearizable);
     let refused = |output: &Output| {
@@ -440,9 +440,9 @@ fn a_request_wakes_a_follower_that_refuses_it() {
 }
 
 #[test]
-fn a_leader_that_refuses_to_believe_a_follower_asks_no_more() {
+fn unreachable_follower_cancels_quiescing() {
     let mut bench = settled_leader();
-    let round = until_asked(&mut bench);
+    let round = run_until_quiesce_request(&mut bench);
     bench.receive(2, 1, Body::QuiesceReply { round });
     bench.input(Input::Unreachable(NodeId(2)));
     bench.receive(3, 1, Body::QuiesceReply { round });
@@ -452,7 +452,7 @@ fn a_leader_that_refuses_to_believe_a_follower_asks_no_more() {
 }
 
 #[test]
-fn agreement_to_a_round_that_has_not_begun_is_misuse() {
+fn quiesce_reply_for_a_future_round_is_misuse() {
     let mut bench = settled_leader();
     let message = Message {
         term: Term(1),
@@ -479,16 +479,16 @@ fn cut_off_asleep(seed: u64) -> Result<Counts, Violation> {
     if !cluster.all_asleep() {
         return Err("liveness: never asleep".into());
     }
-    cluster.mute(leader);
-    cluster.deafen(leader);
+    cluster.drop_messages_from(leader);
+    cluster.drop_messages_to(leader);
     cluster.run(Duration::from_secs(4))?;
     cluster.heal()?;
-    cluster.check_alive()?;
+    cluster.check_liveness()?;
     Ok(cluster.counts)
 }
 
 #[test]
-fn a_leader_cut_off_asleep_serves_nothing_stale() {
+fn partitioned_quiescent_leader_serves_no_stale_reads() {
     let mut caught = 0;
     for seed in 0..30 {
         let sound = cut_off_asleep(seed);

@@ -9,7 +9,7 @@ use norikv_types::{NodeId, Prng, Term, Version};
 
 use crate::bench::{Bench, append, appends_to, at, sent};
 use crate::chaos::{Members, faults_of};
-use crate::cluster::{Afterwards, Cluster};
+use crate::cluster::{Cluster, LossOutcome};
 
 fn recovery<const N: usize>(gone: [u64; N]) -> Recovery {
     Recovery {
@@ -31,14 +31,14 @@ fn fault(bench: &mut Bench, recovery: Recovery) -> Option<RecoveryFault> {
 }
 
 #[test]
-fn a_replica_leads_alone_once_its_vote_is_durable_and_commits_what_it_holds() {
+fn recovered_replica_leads_once_its_vote_is_durable_and_commits_its_log() {
     let mut bench = Bench::with_log(5, &[1, 1, 2]);
-    let told = Recovery {
+    let request = Recovery {
         term: Term(7),
         committed: at(1, 2),
         ..recovery([2, 3, 4])
     };
-    let outputs = bench.input(Input::Recover(told.clone()));
+    let outputs = bench.input(Input::Recover(request.clone()));
     assert_eq!(sent(&outputs), []);
     assert!(matches!(
         outputs.iter().find(|output| matches!(output, Output::Persist(_))),
@@ -47,7 +47,7 @@ fn a_replica_leads_alone_once_its_vote_is_durable_and_commits_what_it_holds() {
     ));
     assert_eq!(bench.raft.role(), Role::Candidate);
     // A repeated request continues the same recovery.
-    bench.input(Input::Recover(told));
+    bench.input(Input::Recover(request));
     assert_eq!(bench.raft.term(), Term(8));
 
     let vote = bench.writes.remove(0);
@@ -71,27 +71,27 @@ fn a_replica_leads_alone_once_its_vote_is_durable_and_commits_what_it_holds() {
 }
 
 #[test]
-fn a_replica_that_hears_a_leader_does_not_lead_alone() {
+fn recovery_is_refused_while_a_leader_is_known() {
     let mut leader = Bench::leader(3);
-    let told = recovery([2, 3]);
+    let request = recovery([2, 3]);
     assert_eq!(
-        fault(&mut leader, told.clone()),
+        fault(&mut leader, request.clone()),
         Some(RecoveryFault::HasLeader)
     );
 
     let mut follower = Bench::with_log(3, &[1]);
     follower.receive(2, 1, append((1, 1), &[], 0, 1));
     assert_eq!(
-        fault(&mut follower, told.clone()),
+        fault(&mut follower, request.clone()),
         Some(RecoveryFault::HasLeader)
     );
     // The leader is silent, and no node answers the pre-vote.
     follower.time_out();
-    assert_eq!(fault(&mut follower, told), None);
+    assert_eq!(fault(&mut follower, request), None);
 }
 
 #[test]
-fn a_group_that_can_elect_a_leader_keeps_its_majority() {
+fn recovery_is_refused_while_a_majority_survives() {
     let mut bench = Bench::with_log(3, &[1]);
     let majority = Some(RecoveryFault::HasMajority);
     assert_eq!(fault(&mut bench, recovery([])), majority);
@@ -105,20 +105,20 @@ fn a_group_that_can_elect_a_leader_keeps_its_majority() {
 }
 
 #[test]
-fn a_log_without_what_is_committed_elsewhere_is_not_led_by() {
-    let told = |term, index| Recovery {
+fn recovery_is_refused_if_the_log_lacks_committed_entries() {
+    let request = |term, index| Recovery {
         committed: at(term, index),
         ..recovery([2, 3])
     };
-    let behind = Some(RecoveryFault::Behind);
+    let lagging = Some(RecoveryFault::Behind);
     let mut bench = Bench::with_log(3, &[1, 1, 4]);
-    assert_eq!(fault(&mut bench, told(3, 3)), behind);
-    assert_eq!(fault(&mut bench, told(4, 4)), behind);
-    assert_eq!(fault(&mut bench, told(1, 2)), None);
+    assert_eq!(fault(&mut bench, request(3, 3)), lagging);
+    assert_eq!(fault(&mut bench, request(4, 4)), lagging);
+    assert_eq!(fault(&mut bench, request(1, 2)), None);
 }
 
 #[test]
-fn a_later_term_ends_what_an_operator_began() {
+fn later_term_aborts_recovery() {
     let mut bench = Bench::with_log(3, &[1]);
     bench.input(Input::Recover(recovery([2, 3])));
     bench.receive(3, 9, append((0, 0), &[], 0, 1));
@@ -130,7 +130,7 @@ fn a_later_term_ends_what_an_operator_began() {
 }
 
 #[test]
-fn nobody_is_asked_for_a_vote() {
+fn recovery_sends_no_vote_requests() {
     let mut bench = Bench::with_log(5, &[1]);
     let mut outputs = bench.input(Input::Recover(recovery([2, 3, 4])));
     outputs.extend(bench.all_durable());
@@ -150,17 +150,17 @@ fn nobody_is_asked_for_a_vote() {
 /// Random faults, then some random nodes are lost for good. Entries that a survivor knew to be
 /// committed stay committed, and the surviving members follow the new leader.
 fn lose_majorities(members: Members) {
-    let (mut recovered, mut behind) = (0, 0);
+    let (mut recovered, mut lagging) = (0, 0);
     for seed in 0..200 {
         let (size, faults) = faults_of(seed, members);
         let mut cluster = Cluster::new(seed, size, faults);
         let span = Prng::new(seed).duration(Duration::from_millis(300), Duration::from_secs(3));
-        let run = cluster.run(span).and_then(|()| cluster.lose_some());
+        let run = cluster.run(span).and_then(|()| cluster.lose_nodes());
         let lived = run.and_then(|what| {
-            if let Afterwards::Recovered { behind: refused } = what {
+            if let LossOutcome::Recovered { lagging: refused } = what {
                 recovered += 1;
-                behind += refused;
-                cluster.check_alive()?;
+                lagging += refused;
+                cluster.check_liveness()?;
             }
             Ok(())
         });
@@ -170,16 +170,16 @@ fn lose_majorities(members: Members) {
     }
     assert!(
         recovered > 50,
-        "{recovered} recovered, {behind} were refused"
+        "{recovered} recovered, {lagging} were refused"
     );
 }
 
 #[test]
-fn survivors_keep_what_they_know_to_be_committed() {
+fn survivors_keep_their_committed_entries() {
     lose_majorities(Members::Stay);
 }
 
 #[test]
-fn survivors_of_changing_groups_keep_what_they_know_to_be_committed() {
+fn survivors_keep_their_committed_entries_across_membership_changes() {
     lose_majorities(Members::Change);
 }

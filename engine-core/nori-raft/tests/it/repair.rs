@@ -58,7 +58,7 @@ fn versions(entries: &[Entry]) -> Vec<(u64, u64)> {
 type Places = Vec<(u64, u64)>;
 
 /// The node that it asks for lost entries, and the stretch.
-fn asks(outputs: &[Output]) -> Option<(u64, Stretch)> {
+fn repair_request(outputs: &[Output]) -> Option<(u64, Stretch)> {
     sent(outputs)
         .into_iter()
         .find_map(|(to, message)| match message.body {
@@ -68,7 +68,7 @@ fn asks(outputs: &[Output]) -> Option<(u64, Stretch)> {
 }
 
 #[test]
-fn a_stretch_that_storage_never_had_is_refused() {
+fn damaged_range_overlapping_restored_entries_is_refused() {
     let mut restored = Restored::fresh();
     restored.fresh = false;
     restored.hard_state.term = Term(1);
@@ -89,17 +89,17 @@ fn votes_without_an_entry() -> Option<bool> {
 }
 
 #[test]
-fn a_vote_without_what_was_acknowledged_is_caught() {
+fn voting_with_a_damaged_log_is_caught() {
     assert_eq!(votes_without_an_entry(), None);
     let _planted = Mutant::VotesWhileDamaged.plant();
     assert_eq!(votes_without_an_entry(), Some(true));
 }
 
 #[test]
-fn it_does_not_campaign_but_asks_for_what_it_lacks() {
+fn damaged_replica_requests_repair_instead_of_campaigning() {
     let mut bench = damaged(&[1, 1, 1], 0, 2, 2);
     let outputs = bench.time_out();
-    assert_eq!(asks(&outputs), Some((2, stretch(2, 2))));
+    assert_eq!(repair_request(&outputs), Some((2, stretch(2, 2))));
     for _ in 0..20 {
         let outputs = bench.time_out();
         let campaigns = |(_, message): &(u64, &nori_raft::Message)| {
@@ -111,7 +111,7 @@ fn it_does_not_campaign_but_asks_for_what_it_lacks() {
 }
 
 #[test]
-fn an_entry_that_came_back_is_not_acknowledged_before_it_is_durable() {
+fn repaired_entry_is_not_acknowledged_before_it_is_durable() {
     let mut bench = damaged(&[1, 1, 1, 1], 0, 3, 3);
     let outputs = bench.receive(2, 1, append((1, 2), &[1, 1], 0, 1));
     let Some(AppendOutcome::Accepted { match_index, .. }) = reply(&outputs) else {
@@ -138,14 +138,14 @@ fn acknowledged_too_early() -> LogIndex {
 }
 
 #[test]
-fn an_acknowledgement_of_what_was_lost_is_caught() {
+fn acknowledging_lost_entries_is_caught() {
     assert_eq!(acknowledged_too_early(), LogIndex(2));
     let _planted = Mutant::AcksWhatItLost.plant();
     assert_eq!(acknowledged_too_early(), LogIndex(4));
 }
 
 #[test]
-fn a_leader_that_finds_agreement_behind_the_hole_is_sent_before_it() {
+fn append_after_a_hole_is_rejected_with_a_hint_before_it() {
     let mut bench = damaged(&[1, 1, 1, 1], 0, 2, 3);
     bench.receive(2, 2, append((1, 4), &[2], 0, 1));
     bench.all_durable();
@@ -159,7 +159,7 @@ fn a_leader_that_finds_agreement_behind_the_hole_is_sent_before_it() {
 }
 
 /// The writes, in place and at the end, when the lost entry comes back.
-fn written_when_it_comes_back(term: u64) -> (Places, Places) {
+fn writes_for_repaired_entry(term: u64) -> (Places, Places) {
     let mut bench = damaged(&[2, 2, 2], 0, 2, 2);
     bench.time_out();
     let outputs = bench.receive(3, 4, piece(2, &[term], 0));
@@ -170,21 +170,21 @@ fn written_when_it_comes_back(term: u64) -> (Places, Places) {
 }
 
 #[test]
-fn what_comes_back_is_written_in_its_place_and_cuts_nothing() {
-    assert_eq!(written_when_it_comes_back(2), (vec![(2, 2)], vec![]));
+fn repair_rewrites_in_place_without_truncating() {
+    assert_eq!(writes_for_repaired_entry(2), (vec![(2, 2)], vec![]));
     let _planted = Mutant::RepairCuts.plant();
-    assert_eq!(written_when_it_comes_back(2), (vec![], vec![(2, 2)]));
+    assert_eq!(writes_for_repaired_entry(2), (vec![], vec![(2, 2)]));
 }
 
 #[test]
 fn a_repair_with_an_entry_of_another_term_is_caught() {
-    assert_eq!(written_when_it_comes_back(1), (vec![], vec![]));
+    assert_eq!(writes_for_repaired_entry(1), (vec![], vec![]));
     let _planted = Mutant::RepairTakesAnyTerm.plant();
-    assert_eq!(written_when_it_comes_back(1), (vec![(1, 2)], vec![]));
+    assert_eq!(writes_for_repaired_entry(1), (vec![(1, 2)], vec![]));
 }
 
 #[test]
-fn where_the_term_is_not_known_only_what_is_committed_counts() {
+fn hole_of_unknown_term_accepts_only_committed_entries() {
     let mut bench = damaged(&[1, 2, 3], 0, 2, 2);
     bench.time_out();
     let outputs = bench.receive(3, 3, piece(2, &[2, 3], 1));
@@ -222,14 +222,14 @@ fn handed_out() -> Vec<u64> {
 }
 
 #[test]
-fn applying_what_was_lost_is_caught() {
+fn applying_lost_entries_is_caught() {
     assert_eq!(handed_out(), [1, 2]);
     let _planted = Mutant::AppliesWhatItLost.plant();
     assert_eq!(handed_out(), [1, 2, 3], "up to what is in memory");
 }
 
 #[test]
-fn entries_that_came_back_are_applied_once_durable() {
+fn repaired_entries_are_applied_once_durable() {
     let mut bench = damaged(&[1, 1, 1, 1], 4, 3, 3);
     bench.input(Input::EntriesFetched {
         reader: Reader::Apply,
@@ -258,10 +258,10 @@ fn entries_that_came_back_are_applied_once_durable() {
 }
 
 #[test]
-fn a_log_whose_end_is_lost_is_whole_again_when_it_agrees_as_far_as_it_reached() {
+fn lost_tail_is_repaired_once_the_log_reaches_its_former_end() {
     let mut bench = damaged(&[1, 1, 1, 1], 0, 3, 4);
     assert_eq!(bench.log_end(), (1, 2));
-    assert_eq!(asks(&bench.time_out()), Some((2, stretch(3, 4))));
+    assert_eq!(repair_request(&bench.time_out()), Some((2, stretch(3, 4))));
     bench.receive(2, 1, append((1, 2), &[1], 0, 1));
     bench.all_durable();
     assert!(
@@ -275,7 +275,7 @@ fn a_log_whose_end_is_lost_is_whole_again_when_it_agrees_as_far_as_it_reached() 
 }
 
 #[test]
-fn a_log_whose_end_is_lost_is_whole_again_with_an_entry_of_a_later_term() {
+fn lost_tail_is_repaired_by_an_entry_of_a_later_term() {
     let mut bench = damaged(&[1, 1, 1, 1], 0, 3, 4);
     bench.receive(2, 2, append((1, 2), &[2], 0, 1));
     bench.all_durable();
@@ -283,7 +283,7 @@ fn a_log_whose_end_is_lost_is_whole_again_with_an_entry_of_a_later_term() {
 }
 
 #[test]
-fn a_log_whose_end_is_lost_takes_only_what_is_proven() {
+fn lost_tail_accepts_only_committed_entries_from_a_non_leader() {
     let mut bench = damaged(&[1, 1, 1, 1], 0, 3, 4);
     bench.time_out();
     bench.receive(3, 1, piece(3, &[1, 1], 0));
@@ -297,7 +297,7 @@ fn a_log_whose_end_is_lost_takes_only_what_is_proven() {
 }
 
 #[test]
-fn what_is_committed_is_not_put_behind_an_entry_that_is_void() {
+fn committed_entry_is_not_placed_after_a_conflicting_entry() {
     // The second entry was never committed: in term 3 another one took its place.
     let mut bench = damaged(&[1, 2, 2], 0, 3, 3);
     bench.time_out();
@@ -311,7 +311,7 @@ fn what_is_committed_is_not_put_behind_an_entry_that_is_void() {
 }
 
 #[test]
-fn an_unknown_stretch_closes_only_where_what_stands_behind_it_is_the_same() {
+fn hole_of_unknown_term_is_filled_only_if_the_next_entry_matches() {
     // A committed entry fills the gap only if the entry after it is the one that is in this log.
     let closes = |terms: &[u64]| {
         let mut bench = damaged(&[1, 2, 3], 0, 2, 2);
@@ -325,7 +325,7 @@ fn an_unknown_stretch_closes_only_where_what_stands_behind_it_is_the_same() {
 }
 
 #[test]
-fn where_the_leaders_log_is_another_one_it_cuts() {
+fn conflicting_append_truncates_the_damaged_range() {
     let mut bench = damaged(&[1, 2, 2, 2], 0, 2, 3);
     bench.receive(2, 3, append((1, 1), &[3], 0, 1));
     bench.all_durable();
@@ -334,7 +334,7 @@ fn where_the_leaders_log_is_another_one_it_cuts() {
 }
 
 #[test]
-fn whoever_forgot_what_it_promised_says_nothing() {
+fn replica_with_lost_hard_state_neither_acknowledges_nor_votes() {
     let mut restored = Restored::fresh();
     restored.fresh = false;
     restored.hard_state.term = Term(1);
@@ -353,7 +353,7 @@ fn whoever_forgot_what_it_promised_says_nothing() {
 }
 
 #[test]
-fn a_peer_gives_what_it_has_from_memory_or_from_its_log() {
+fn peer_serves_repair_from_memory_or_storage() {
     let mut bench = Bench::with_log(3, &[1, 1, 1, 1]);
     let outputs = bench.receive(2, 1, Body::FetchEntries(stretch(2, 9)));
     let given = |outputs: &[Output]| {
@@ -415,7 +415,7 @@ fn sent_after_reading_back(term: u64) -> bool {
 }
 
 #[test]
-fn entries_read_back_that_are_of_another_term_are_caught() {
+fn fetched_entries_with_a_wrong_term_are_caught() {
     assert!(sent_after_reading_back(1));
     assert!(!sent_after_reading_back(7));
     let _planted = Mutant::FetchedOfAnyTerm.plant();
@@ -423,7 +423,7 @@ fn entries_read_back_that_are_of_another_term_are_caught() {
 }
 
 #[test]
-fn what_a_leader_cannot_read_back_goes_as_a_snapshot_and_is_asked_for() {
+fn leader_with_unreadable_entries_sends_a_snapshot_and_requests_repair() {
     let mut bench = committed_out_of_memory();
     bench.receive(3, 1, accepted(1, 1, 1));
     let outputs = bench.input(Input::EntriesFetched {
@@ -434,11 +434,11 @@ fn what_a_leader_cannot_read_back_goes_as_a_snapshot_and_is_asked_for() {
     let exports = |output: &Output| matches!(output, Output::ExportSnapshot { to } if to.0 == 3);
     assert!(outputs.iter().any(exports), "{outputs:?}");
     assert!(bench.raft.is_damaged());
-    assert_eq!(asks(&bench.time_out()), Some((2, stretch(2, 2))));
+    assert_eq!(repair_request(&bench.time_out()), Some((2, stretch(2, 2))));
 }
 
 #[test]
-fn damage_that_is_still_in_memory_is_written_again_at_once() {
+fn damaged_entries_still_in_memory_are_rewritten_immediately() {
     let mut bench = Bench::leader(3);
     bench.propose(1);
     bench.all_durable();
@@ -468,11 +468,11 @@ fn a_later_write_that_completes_an_earlier_one_is_caught() {
 }
 
 #[test]
-fn where_pieces_are_single_entries_what_stands_behind_a_stretch_says_what_its_last_entry_was() {
+fn single_entry_replies_learn_the_holes_last_term_from_the_next_entry() {
     let mut bench = damaged(&[1, 1, 2], 0, 2, 2);
     let asked = |bench: &mut Bench| {
         let outputs = bench.time_out();
-        asks(&outputs).map(|(_, wanted)| wanted)
+        repair_request(&outputs).map(|(_, wanted)| wanted)
     };
     let answer = |bench: &mut Bench, prev, term| {
         let outputs = bench.receive(2, 2, piece_after(prev, &[term], 0));
@@ -495,7 +495,7 @@ fn where_pieces_are_single_entries_what_stands_behind_a_stretch_says_what_its_la
 }
 
 #[test]
-fn where_the_leader_has_something_else_behind_a_stretch_its_entries_take_the_place() {
+fn leaders_entries_replace_a_hole_if_the_next_entry_conflicts() {
     let mut bench = damaged(&[1, 1, 2], 0, 2, 2);
     bench.receive(2, 3, append((0, 0), &[], 0, 1));
     bench.all_durable();

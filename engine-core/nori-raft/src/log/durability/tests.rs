@@ -31,7 +31,7 @@ fn write(durability: &mut Durability, from: u64, last: u64) -> WriteId {
 }
 
 #[test]
-fn nothing_staged_is_nothing_to_write() {
+fn no_write_is_issued_when_nothing_is_staged() {
     let mut durability = Durability::new(LogIndex(3));
     assert_eq!(durability.issue(Term(1), LogIndex(3)), None);
     assert_eq!(durability.durable_index(), LogIndex(3));
@@ -48,7 +48,7 @@ fn write_numbers_grow_by_one() {
 }
 
 #[test]
-fn a_write_counts_when_it_and_all_before_it_are_reported() {
+fn write_is_durable_only_after_all_earlier_writes_complete() {
     let mut durability = Durability::new(LogIndex(0));
     let first = write(&mut durability, 1, 2);
     let second = write(&mut durability, 3, 5);
@@ -60,7 +60,7 @@ fn a_write_counts_when_it_and_all_before_it_are_reported() {
 }
 
 #[test]
-fn a_cut_voids_what_writes_under_way_hold_above_it() {
+fn truncation_invalidates_in_flight_entries_above_it() {
     let mut durability = Durability::new(LogIndex(0));
     let first = write(&mut durability, 1, 6);
     let second = write(&mut durability, 4, 4);
@@ -71,14 +71,14 @@ fn a_cut_voids_what_writes_under_way_hold_above_it() {
 }
 
 #[test]
-fn a_cut_lowers_what_was_durable() {
+fn truncation_lowers_the_durable_index() {
     let mut durability = Durability::new(LogIndex(9));
     durability.stage_entries(LogIndex(5));
     assert_eq!(durability.durable_index(), LogIndex(4));
 }
 
 #[test]
-fn a_reset_voids_every_entry_under_way_and_stands_for_itself() {
+fn reset_invalidates_in_flight_entries_and_sets_the_durable_index() {
     let mut durability = Durability::new(LogIndex(0));
     let first = write(&mut durability, 1, 50);
     let snapshot = SnapshotMeta {
@@ -94,14 +94,14 @@ fn a_reset_voids_every_entry_under_way_and_stands_for_itself() {
 }
 
 #[test]
-fn what_needs_nothing_new_goes_at_once() {
+fn message_without_a_pending_write_is_not_held() {
     let mut durability = Durability::new(LogIndex(0));
     let needs = durability.hard_state_write();
     assert!(durability.hold(needs, NodeId(2), vote()).is_some());
 }
 
 #[test]
-fn what_is_held_leaves_in_order_once_its_write_is_durable() {
+fn held_messages_are_released_in_order_once_durable() {
     let mut durability = Durability::new(LogIndex(0));
     durability.stage_hard_state();
     let needs = durability.hard_state_write();
@@ -123,7 +123,7 @@ fn what_is_held_leaves_in_order_once_its_write_is_durable() {
 }
 
 #[test]
-fn of_acknowledgements_in_a_row_the_last_is_enough() {
+fn consecutive_acknowledgements_are_coalesced() {
     let mut durability = Durability::new(LogIndex(0));
     let mut last = None;
     for index in 1..4 {
@@ -144,14 +144,14 @@ fn of_acknowledgements_in_a_row_the_last_is_enough() {
 fn only_writes_that_were_issued_are_known() {
     let mut durability = Durability::new(LogIndex(0));
     let first = write(&mut durability, 1, 1);
-    let stranger = WriteId {
+    let unknown = WriteId {
         term: Term(7),
         ..first
     };
-    assert!(durability.knows(first));
-    assert!(!durability.knows(stranger));
-    assert!(!durability.knows(WriteId { number: 2, ..first }));
-    assert!(!durability.knows(WriteId { number: 0, ..first }));
+    assert!(durability.was_issued(first));
+    assert!(!durability.was_issued(unknown));
+    assert!(!durability.was_issued(WriteId { number: 2, ..first }));
+    assert!(!durability.was_issued(WriteId { number: 0, ..first }));
     durability.complete(first);
-    assert!(durability.knows(first), "a late report is harmless");
+    assert!(durability.was_issued(first), "a late report is harmless");
 }

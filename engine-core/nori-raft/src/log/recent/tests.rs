@@ -29,17 +29,17 @@ fn indexes(entries: &[Entry]) -> Vec<u64> {
 }
 
 #[test]
-fn what_was_appended_at_once_is_shared_without_a_copy() {
+fn entries_of_one_batch_are_shared_without_copying() {
     let mut recent = recent(&[2, 5]);
     let first = recent.share(LogIndex(3), LogIndex(5));
     let again = recent.share(LogIndex(3), LogIndex(5));
     assert_eq!(indexes(&first), [3, 4, 5]);
     assert_eq!(first.as_ptr(), again.as_ptr());
-    let (some, bytes) = recent.share_some(LogIndex(3), LogIndex(5), 51);
+    let (some, bytes) = recent.share_prefix(LogIndex(3), LogIndex(5), 51);
     assert_eq!((some.as_ptr(), bytes), (first.as_ptr(), 51));
-    let (some, bytes) = recent.share_some(LogIndex(3), LogIndex(5), 50);
+    let (some, bytes) = recent.share_prefix(LogIndex(3), LogIndex(5), 50);
     assert_eq!((indexes(&some), bytes), (alloc::vec![3, 4], 34));
-    let (some, _) = recent.share_some(LogIndex(1), LogIndex(5), 1);
+    let (some, _) = recent.share_prefix(LogIndex(1), LogIndex(5), 1);
     assert_eq!(indexes(&some), [1], "one at least");
     assert_eq!(
         indexes(&recent.share(LogIndex(2), LogIndex(4))),
@@ -49,7 +49,7 @@ fn what_was_appended_at_once_is_shared_without_a_copy() {
 }
 
 #[test]
-fn arrived_entries_are_kept_as_they_are() {
+fn received_entries_are_kept_without_copying() {
     let mut recent = recent(&[2]);
     let arrived: Entries = alloc::vec![entry(3, 9), entry(4, 9)].into();
     recent.extend(arrived.clone());
@@ -68,7 +68,7 @@ fn arrived_entries_are_kept_as_they_are() {
 }
 
 #[test]
-fn batches_leave_as_wholes_once_they_are_settled() {
+fn only_complete_batches_are_evicted() {
     let mut recent = recent(&[3, 4, 9]);
     recent.evict(LogIndex(2), 0);
     assert_eq!(recent.first(), Some(LogIndex(1)));
@@ -79,7 +79,7 @@ fn batches_leave_as_wholes_once_they_are_settled() {
 }
 
 #[test]
-fn what_is_released_is_here_no_more() {
+fn released_batches_are_removed() {
     let mut recent = recent(&[2]);
     let arrived: Entries = alloc::vec![entry(3, 9), entry(4, 9)].into();
     recent.extend(arrived.clone());
@@ -99,7 +99,7 @@ fn what_is_released_is_here_no_more() {
 }
 
 #[test]
-fn what_was_shared_outlives_a_cut() {
+fn shared_entries_survive_truncation() {
     let mut recent = recent(&[3]);
     let held = recent.share(LogIndex(1), LogIndex(3));
     recent.truncate(LogIndex(1));
@@ -111,7 +111,7 @@ fn what_was_shared_outlives_a_cut() {
 }
 
 #[test]
-fn batches_say_what_a_list_of_entries_says() {
+fn batches_match_a_list_model() {
     for seed in 0..300 {
         let mut prng = Prng::new(seed);
         let mut recent = Recent::default();
@@ -167,7 +167,7 @@ fn batches_say_what_a_list_of_entries_says() {
                     assert_eq!(read, wanted, "seed {seed}");
                     assert_eq!(*recent.share(from, to), *wanted, "seed {seed}");
                     let limit = prng.below(200);
-                    let (some, bytes) = recent.share_some(from, to, limit);
+                    let (some, bytes) = recent.share_prefix(from, to, limit);
                     let sizes: u64 = some.iter().map(Entry::size).sum();
                     assert_eq!(*some, wanted[..some.len()], "seed {seed}");
                     assert_eq!(bytes, sizes, "seed {seed}");
@@ -183,7 +183,7 @@ fn batches_say_what_a_list_of_entries_says() {
 }
 
 #[test]
-fn a_long_run_is_divided_by_its_bytes() {
+fn long_run_is_split_by_size() {
     let count = 100_000;
     let mut recent = Recent::new((1..=count).map(|index| entry(index, 8)).collect());
     let (mut next, last) = (1, LogIndex(count));

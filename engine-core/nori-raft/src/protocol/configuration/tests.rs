@@ -15,7 +15,7 @@ fn auto<const N: usize>(changes: [Change; N]) -> MembershipChange {
 }
 
 #[test]
-fn a_configuration_that_cannot_be_is_not_built() {
+fn invalid_configuration_is_refused() {
     use ConfigurationFault as Fault;
     assert_eq!(Configuration::new([]), Err(Fault::NoVoters));
     assert_eq!(Configuration::new([NodeId(0)]), Err(Fault::NodeZero));
@@ -32,7 +32,7 @@ fn a_configuration_that_cannot_be_is_not_built() {
 }
 
 #[test]
-fn one_voter_changes_at_once_and_more_through_a_joint_configuration() {
+fn single_voter_change_is_direct_and_larger_ones_use_joint_consensus() {
     let one = of([1, 2, 3])
         .change(&auto([Change::AddVoter(NodeId(4))]))
         .unwrap();
@@ -76,14 +76,14 @@ fn a_voter_that_is_demoted_votes_until_the_joint_configuration_is_left() {
 }
 
 #[test]
-fn a_witness_votes_and_becomes_nothing_else() {
+fn witness_is_a_voter_and_cannot_change_its_role() {
     let with = of([1, 2])
         .change(&auto([Change::AddWitness(NodeId(3))]))
         .unwrap();
     assert!(with.is_voter(NodeId(3)) && with.is_witness(NodeId(3)));
     for change in [Change::AddVoter(NodeId(3)), Change::AddLearner(NodeId(3))] {
-        let anew = auto([Change::Remove(NodeId(3)), change]);
-        assert_eq!(with.change(&anew), Err(ConfigurationFault::WitnessStays));
+        let re_add = auto([Change::Remove(NodeId(3)), change]);
+        assert_eq!(with.change(&re_add), Err(ConfigurationFault::WitnessStays));
     }
     let member = auto([Change::AddWitness(NodeId(2))]);
     assert_eq!(with.change(&member), Err(ConfigurationFault::WitnessStays));
@@ -92,7 +92,7 @@ fn a_witness_votes_and_becomes_nothing_else() {
 }
 
 #[test]
-fn bytes_that_say_no_configuration_are_refused() {
+fn invalid_encoded_configuration_is_refused() {
     let joint = MembershipChange::Joint {
         changes: vec![Change::AddVoter(NodeId(4)), Change::AddLearner(NodeId(5))],
         auto_leave: true,
@@ -117,7 +117,7 @@ fn bytes_that_say_no_configuration_are_refused() {
 }
 
 #[test]
-fn majorities_before_and_after_a_step_meet() {
+fn quorums_before_and_after_a_change_intersect() {
     // Every step between small configurations, every pair of quorums.
     let steps = (1..=4).flat_map(|id| {
         [

@@ -19,7 +19,7 @@ fn fill(buffers: &mut Buffers, count: u64) -> Entries {
 }
 
 #[test]
-fn a_buffer_is_used_again_only_when_nobody_holds_it() {
+fn buffer_is_reused_only_when_unreferenced() {
     let mut buffers = Buffers::default();
     let first = fill(&mut buffers, 2);
     let at = first.as_ptr();
@@ -33,7 +33,7 @@ fn a_buffer_is_used_again_only_when_nobody_holds_it() {
 }
 
 #[test]
-fn a_few_entries_do_not_keep_the_room_of_many() {
+fn buffer_is_reused_only_for_a_similar_entry_count() {
     let mut buffers = Buffers::default();
     let many = fill(&mut buffers, 100);
     let at = many.as_ptr();
@@ -44,7 +44,7 @@ fn a_few_entries_do_not_keep_the_room_of_many() {
 }
 
 #[test]
-fn so_many_buffers_are_kept_and_no_more() {
+fn spare_buffers_are_bounded() {
     let mut buffers = Buffers::default();
     let held: Vec<_> = (0..40).map(|_| fill(&mut buffers, 1)).collect();
     for entries in &held {
@@ -64,7 +64,7 @@ fn so_many_buffers_are_kept_and_no_more() {
 }
 
 #[test]
-fn entries_are_written_like_a_list_of_them() {
+fn entries_serialize_like_a_vec() {
     let list = alloc::vec![entry(1, 1), entry(1, 2)];
     let bytes = postcard::to_allocvec(&list).unwrap();
     assert_eq!(

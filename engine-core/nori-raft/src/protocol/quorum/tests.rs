@@ -9,7 +9,7 @@ fn nodes(count: u64) -> Vec<NodeId> {
 }
 
 #[test]
-fn many_voters_are_counted_like_few() {
+fn quorum_index_is_correct_for_any_voter_count() {
     for count in 1..40 {
         let voters = nodes(count);
         let quorum = MajorityQuorum(&voters);
@@ -21,7 +21,7 @@ fn many_voters_are_counted_like_few() {
 }
 
 #[test]
-fn of_many_voters_a_half_is_no_majority() {
+fn half_of_the_voters_is_not_a_majority() {
     let voters = nodes(20);
     let quorum = MajorityQuorum(&voters);
     let half = |voter: NodeId| (voter.0 <= 10).then_some(true);

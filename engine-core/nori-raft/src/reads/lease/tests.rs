@@ -25,7 +25,7 @@ fn a_lease_counts_from_the_send_time_of_the_newest_confirmed_round() {
 }
 
 #[test]
-fn an_old_round_shortens_nothing() {
+fn confirming_an_old_round_does_not_shorten_the_lease() {
     let mut lease = Lease::new(Duration::from_millis(100));
     lease.begin(1, ms(10));
     lease.begin(2, ms(50));

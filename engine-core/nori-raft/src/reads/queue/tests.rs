@@ -45,7 +45,7 @@ fn confirmations_never_go_back() {
 }
 
 #[test]
-fn every_read_without_an_answer_is_named_once() {
+fn each_unanswered_read_is_returned_once() {
     let mut reads = ReadQueue::default();
     reads.defer(ReadOrigin::Local(ReadId(2)));
     reads.push(ReadOrigin::Local(ReadId(1)), LogIndex(1));

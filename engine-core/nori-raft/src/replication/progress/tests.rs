@@ -12,7 +12,7 @@ fn accept(peer: &mut Peer, round: u64, matched: u64, received: u64) {
 }
 
 #[test]
-fn a_probe_that_fits_starts_the_stream_after_what_was_received() {
+fn successful_probe_starts_replication_after_the_received_index() {
     let mut peer = probing(5);
     accept(&mut peer, 1, 2, 3);
     assert_eq!(peer.state(), PeerState::Probe, "the guess is still open");
@@ -25,14 +25,14 @@ fn a_probe_that_fits_starts_the_stream_after_what_was_received() {
 }
 
 #[test]
-fn a_probe_that_was_compacted_meanwhile_is_given_up() {
+fn probe_of_a_compacted_index_is_abandoned() {
     let mut peer = probing(5);
     peer.accepted(1, LogIndex(2), LogIndex(2), None, LogIndex(9));
     assert_eq!(peer.next_index(), LogIndex(3));
 }
 
 #[test]
-fn a_refused_probe_steps_back_but_never_below_what_matched() {
+fn rejected_probe_backs_off_but_never_below_match_index() {
     let mut peer = probing(9);
     peer.rejected(LogIndex(8), LogIndex(8));
     assert_eq!(peer.next_index(), LogIndex(8), "below what was refused");
@@ -46,7 +46,7 @@ fn a_refused_probe_steps_back_but_never_below_what_matched() {
 }
 
 #[test]
-fn a_peer_that_lost_what_matched_is_probed_again_with_the_next_heartbeat() {
+fn peer_that_lost_matched_entries_is_probed_at_the_next_heartbeat() {
     let mut peer = probing(1);
     accept(&mut peer, 1, 7, 7);
     peer.unreachable();
@@ -62,7 +62,7 @@ fn a_peer_that_lost_what_matched_is_probed_again_with_the_next_heartbeat() {
 }
 
 #[test]
-fn match_indexes_never_fall() {
+fn match_index_never_decreases() {
     let mut peer = probing(1);
     accept(&mut peer, 1, 7, 7);
     accept(&mut peer, 1, 4, 4);
@@ -72,25 +72,25 @@ fn match_indexes_never_fall() {
 }
 
 #[test]
-fn the_window_counts_messages_and_bytes_and_lets_one_through() {
+fn inflight_window_limits_messages_and_bytes_but_always_admits_one() {
     let mut config = Config::new(NodeId(1), [NodeId(1), NodeId(2)], 0);
     config.inflight_messages_max = 2;
     config.inflight_bytes_max = 100;
     let mut inflight = Inflight::default();
-    assert!(inflight.has_room(&config));
+    assert!(inflight.has_capacity(&config));
     inflight.add(LogIndex(3), 1_000);
-    assert!(!inflight.has_room(&config), "bytes");
+    assert!(!inflight.has_capacity(&config), "bytes");
     inflight.free_to(LogIndex(2));
-    assert!(!inflight.has_room(&config), "only in whole messages");
+    assert!(!inflight.has_capacity(&config), "only in whole messages");
     inflight.free_to(LogIndex(3));
     inflight.add(LogIndex(4), 1);
-    assert!(inflight.has_room(&config));
+    assert!(inflight.has_capacity(&config));
     inflight.add(LogIndex(5), 1);
-    assert!(!inflight.has_room(&config), "messages");
+    assert!(!inflight.has_capacity(&config), "messages");
 }
 
 #[test]
-fn a_loss_is_seen_after_a_while_without_the_entries() {
+fn lost_append_is_detected_after_a_timeout() {
     let config = Config::new(NodeId(1), [NodeId(1), NodeId(2)], 0);
     let mut peer = probing(1);
     accept(&mut peer, 1, 4, 4);
@@ -107,7 +107,7 @@ fn a_loss_is_seen_after_a_while_without_the_entries() {
 }
 
 #[test]
-fn a_slow_disk_is_no_loss() {
+fn slow_follower_disk_is_not_mistaken_for_message_loss() {
     let config = Config::new(NodeId(1), [NodeId(1), NodeId(2)], 0);
     let mut peer = probing(1);
     accept(&mut peer, 1, 4, 8);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use nori_raft::{Body, Event, Input, Message, Output, Raft, ReadMode, Reader, Role, SnapshotMeta};
 use norikv_types::{Mono, NodeId};
 
-use super::{Cluster, Happening};
+use super::{Cluster, SimEvent};
 use crate::checker::Violation;
 
 impl Cluster {
@@ -22,9 +22,9 @@ impl Cluster {
             .map_err(|error| format!("{id} got: {error}"))?;
         if lazy {
             let boot = self.node(id).boot;
-            self.plan(
+            self.schedule(
                 Duration::from_micros(100),
-                Happening::Drain { node: id, boot },
+                SimEvent::Drain { node: id, boot },
             );
             return Ok(());
         }
@@ -52,7 +52,7 @@ impl Cluster {
         if before != watches.map(|(leader, _)| leader) {
             node.watches = watches;
             if watches.is_some() {
-                self.plan(WATCH_EVERY, Happening::Watch { node: id, boot });
+                self.schedule(WATCH_INTERVAL, SimEvent::Watch { node: id, boot });
             }
         }
         let node = self.node(id);
@@ -74,9 +74,9 @@ impl Cluster {
                 _ => Duration::ZERO,
             };
             self.sequence += 1;
-            let happening = Happening::Wake { node: id, boot, at };
-            self.agenda
-                .insert((global + late, self.sequence), happening);
+            let sim_event = SimEvent::Wake { node: id, boot, at };
+            self.event_queue
+                .insert((global + late, self.sequence), sim_event);
         }
         Ok(())
     }
@@ -106,7 +106,7 @@ impl Cluster {
                     .stored(id, &node.mirror, persist.entries.len())?;
                 node.writes.push_back(persist);
                 // Completions come in order: each pops the front.
-                self.plan(delay, Happening::DiskDone { node: id, boot });
+                self.schedule(delay, SimEvent::DiskDone { node: id, boot });
             }
             Output::Send { to, message } => self.send(id, to, message)?,
             Output::Apply { entries } => {
@@ -129,9 +129,9 @@ impl Cluster {
                     term: last.term,
                 };
                 let delay = self.prng.duration(Duration::ZERO, self.faults.disk_max);
-                self.plan(
+                self.schedule(
                     delay,
-                    Happening::Applied {
+                    SimEvent::Applied {
                         node: id,
                         boot,
                         snapshot,
@@ -151,9 +151,9 @@ impl Cluster {
                 }
                 let entries = self.node(id).disk.read(from, up_to, bytes_max);
                 let delay = self.prng.duration(Duration::ZERO, self.faults.disk_max);
-                self.plan(
+                self.schedule(
                     delay,
-                    Happening::Fetched {
+                    SimEvent::Fetched {
                         node: id,
                         boot,
                         reader,
@@ -176,9 +176,9 @@ impl Cluster {
             Output::ExportSnapshot { to } => {
                 let term = self.node(id).raft.as_ref().unwrap().term();
                 let delay = self.delay();
-                self.plan(
+                self.schedule(
                     delay,
-                    Happening::Exported {
+                    SimEvent::Exported {
                         node: id,
                         boot,
                         to,
@@ -190,9 +190,9 @@ impl Cluster {
                 self.node(id).installing = Some(snapshot);
                 let max = self.faults.delay_max * 10;
                 let delay = self.prng.duration(Duration::ZERO, max);
-                self.plan(
+                self.schedule(
                     delay,
-                    Happening::Installed {
+                    SimEvent::Installed {
                         node: id,
                         boot,
                         snapshot,
@@ -218,7 +218,7 @@ impl Cluster {
             return self.input(id, Input::Wake { heard });
         }
         let boot = self.nodes[&id].boot;
-        self.plan(WATCH_EVERY, Happening::Watch { node: id, boot });
+        self.schedule(WATCH_INTERVAL, SimEvent::Watch { node: id, boot });
         Ok(())
     }
 
@@ -274,9 +274,9 @@ impl Cluster {
         let message: Message = postcard::from_bytes(&bytes).map_err(|error| error.to_string())?;
         if self.prng.chance_ppm(self.faults.duplicate_ppm) {
             let delay = self.delay();
-            self.plan(
+            self.schedule(
                 delay,
-                Happening::Deliver {
+                SimEvent::Deliver {
                     from,
                     to,
                     message: message.clone(),
@@ -288,10 +288,10 @@ impl Cluster {
             _ => Duration::ZERO,
         };
         let delay = self.delay() + slow;
-        self.plan(delay, Happening::Deliver { from, to, message });
+        self.schedule(delay, SimEvent::Deliver { from, to, message });
         Ok(())
     }
 }
 
 /// How often a host hears whether other nodes are alive.
-const WATCH_EVERY: Duration = Duration::from_millis(60);
+const WATCH_INTERVAL: Duration = Duration::from_millis(60);

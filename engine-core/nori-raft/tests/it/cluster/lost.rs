@@ -5,12 +5,12 @@ use std::time::Duration;
 use nori_raft::{Error, Input, Raft, Recovery, RecoveryFault, Role, Status};
 use norikv_types::{LogIndex, NodeId, Version};
 
-use super::{Cluster, Faults, Happening};
+use super::{Cluster, Faults, SimEvent};
 use crate::checker::Violation;
 
 /// What became of a group that lost nodes for good.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Afterwards {
+pub(crate) enum LossOutcome {
     /// The others have a leader.
     StillLed,
     /// No survivor may lead alone.
@@ -19,14 +19,14 @@ pub(crate) enum Afterwards {
     Recovered {
         /// Survivors with newer logs that were refused, because they lack committed entries of
         /// another.
-        behind: usize,
+        lagging: usize,
     },
 }
 
 impl Cluster {
     /// Stops some nodes for good, but not all, and ends the faults. If the survivors cannot elect a
     /// leader, an operator makes the one with the newest log lead.
-    pub(crate) fn lose_some(&mut self) -> Result<Afterwards, Violation> {
+    pub(crate) fn lose_nodes(&mut self) -> Result<LossOutcome, Violation> {
         let mut gone: Vec<NodeId> = self.nodes.keys().copied().collect();
         self.prng.shuffle(&mut gone);
         let survivors = 1 + self.prng.below((gone.len() as u64 / 2).max(1));
@@ -36,8 +36,8 @@ impl Cluster {
             (node.raft, node.boot) = (None, node.boot + 1);
         }
         let returns =
-            |what: &Happening| matches!(what, Happening::Restart { node } if gone.contains(node));
-        self.agenda.retain(|_, what| !returns(what));
+            |what: &SimEvent| matches!(what, SimEvent::Restart { node } if gone.contains(node));
+        self.event_queue.retain(|_, what| !returns(what));
         self.cut.clear();
         self.faults = Faults::none();
         for id in &survivors {
@@ -50,7 +50,7 @@ impl Cluster {
         let rafts = survivors.iter().map(|id| self.nodes[id].raft.as_ref());
         let mut statuses: Vec<Status> = rafts.flatten().map(Raft::status).collect();
         if statuses.iter().any(|status| status.role == Role::Leader) {
-            return Ok(Afterwards::StillLed);
+            return Ok(LossOutcome::StillLed);
         }
         let committed = statuses.iter().map(|status| Version {
             term: status.commit_term,
@@ -64,7 +64,7 @@ impl Cluster {
             *needed = LogIndex(0);
         }
         statuses.sort_by_key(|status| std::cmp::Reverse(status.last));
-        let mut behind = 0;
+        let mut lagging = 0;
         for status in statuses {
             let now = self.local(status.id);
             let recovery = Recovery {
@@ -77,14 +77,14 @@ impl Cluster {
                 Ok(()) => {
                     self.checker.recovered_in = Some(raft.term());
                     self.drain(status.id)?;
-                    return Ok(Afterwards::Recovered { behind });
+                    return Ok(LossOutcome::Recovered { lagging });
                 }
                 Err(Error::NotRecovered { fault }) => {
-                    behind += usize::from(fault == RecoveryFault::Behind);
+                    lagging += usize::from(fault == RecoveryFault::Behind);
                 }
                 Err(other) => return Err(other.to_string()),
             }
         }
-        Ok(Afterwards::Lost)
+        Ok(LossOutcome::Lost)
     }
 }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use nori_raft::{Change, Input, MembershipChange, ProposalId, Raft, ReadId, ReadMode, Role};
 use norikv_types::{LogIndex, NodeId, Prng};
 
-use super::{Cluster, Faults, Happening};
+use super::{Cluster, Faults, SimEvent};
 use crate::checker::Violation;
 
 impl Cluster {
@@ -27,13 +27,13 @@ impl Cluster {
     }
 
     /// Drops all messages from `id`.
-    pub(crate) fn mute(&mut self, id: NodeId) {
+    pub(crate) fn drop_messages_from(&mut self, id: NodeId) {
         let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
         self.cut.extend(ids.iter().map(|to| (id, *to)));
     }
 
     /// Drops all messages to `id`.
-    pub(crate) fn deafen(&mut self, id: NodeId) {
+    pub(crate) fn drop_messages_to(&mut self, id: NodeId) {
         let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
         self.cut.extend(ids.iter().map(|from| (*from, id)));
     }
@@ -49,7 +49,7 @@ impl Cluster {
         } else {
             wait
         };
-        self.plan(wait, Happening::Client);
+        self.schedule(wait, SimEvent::Client);
         let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
         let leaders: Vec<NodeId> = ids
             .iter()
@@ -172,15 +172,15 @@ impl Cluster {
         if let Some(snapshot) = node.installing.take().filter(|_| installed) {
             node.disk.flushed = snapshot;
         }
-        self.rot(id);
+        self.damage_log(id);
         let wait = self
             .prng
             .duration(Duration::ZERO, Duration::from_millis(700));
-        self.plan(wait, Happening::Restart { node: id });
+        self.schedule(wait, SimEvent::Restart { node: id });
     }
 
     /// Sometimes damages entries of this log, but never while another log is damaged.
-    fn rot(&mut self, id: NodeId) {
+    fn damage_log(&mut self, id: NodeId) {
         let others = self.nodes.iter().filter(|(other, _)| **other != id);
         let one_is_damaged = others.into_iter().any(|(_, node)| {
             let lacks = node.raft.as_ref().is_some_and(Raft::is_damaged);

@@ -130,22 +130,22 @@ fn directive(line: &str) -> (String, Vec<(String, Vec<String>)>) {
             return (command.into(), arguments);
         }
         let end = rest.find([' ', '=']).unwrap_or(rest.len());
-        let (key, behind) = rest.split_at(end);
-        let (values, behind) = match behind.strip_prefix('=') {
-            None => (Vec::new(), behind),
-            Some(behind) => match behind.strip_prefix('(') {
+        let (key, tail) = rest.split_at(end);
+        let (values, tail) = match tail.strip_prefix('=') {
+            None => (Vec::new(), tail),
+            Some(tail) => match tail.strip_prefix('(') {
                 Some(list) => {
-                    let (list, behind) = list.split_once(')').unwrap();
+                    let (list, tail) = list.split_once(')').unwrap();
                     let values = list.split(',').map(|value| value.trim().to_string());
-                    (values.filter(|value| !value.is_empty()).collect(), behind)
+                    (values.filter(|value| !value.is_empty()).collect(), tail)
                 }
                 None => {
-                    let (value, behind) = behind.split_once(' ').unwrap_or((behind, ""));
-                    (vec![value.to_string()], behind)
+                    let (value, tail) = tail.split_once(' ').unwrap_or((tail, ""));
+                    (vec![value.to_string()], tail)
                 }
             },
         };
         arguments.push((key.to_string(), values));
-        rest = behind;
+        rest = tail;
     }
 }

@@ -16,7 +16,7 @@ use group::Group;
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Counts {
     /// Commands that were carried out and have nothing to compare.
-    carried_out: usize,
+    executed: usize,
     /// By reason.
     skipped: BTreeMap<&'static str, usize>,
     /// Logs, states and statuses that equal etcd's.
@@ -27,7 +27,7 @@ struct Counts {
 
 #[test]
 #[ignore = "needs NORIKV_TESTDATA"]
-fn etcds_transcripts_lead_to_the_same_logs_states_and_statuses_but_for_known_reasons() {
+fn etcds_transcripts_match_except_for_known_differences() {
     let files = files("etcd-raft/interaction");
     let mut counts = Counts::default();
     for (_, cases) in &files {
@@ -40,7 +40,7 @@ fn etcds_transcripts_lead_to_the_same_logs_states_and_statuses_but_for_known_rea
     println!(
         "etcd-raft interaction: {} files, {} commands carried out, pass {}, skip {skipped}, differs {}",
         files.len(),
-        counts.carried_out,
+        counts.executed,
         counts.same,
         counts.differs.len()
     );
@@ -54,7 +54,7 @@ fn etcds_transcripts_lead_to_the_same_logs_states_and_statuses_but_for_known_rea
         let known = REASONS.iter().any(|(file, _)| at.starts_with(file));
         assert!(known, "{at} differs for no known reason");
     }
-    let total = counts.carried_out + counts.same + skipped + counts.differs.len();
+    let total = counts.executed + counts.same + skipped + counts.differs.len();
     assert_eq!((files.len(), total), (28, 558));
     assert_eq!((counts.same, skipped, counts.differs.len()), (40, 12, 23));
 }
@@ -67,8 +67,8 @@ fn run(group: &mut Group, case: &Case, counts: &mut Counts) {
         _ => None,
     };
     let Some((got, expected)) = compared else {
-        match group.carry_out(case) {
-            Ok(()) => counts.carried_out += 1,
+        match group.execute(case) {
+            Ok(()) => counts.executed += 1,
             Err(reason) => *counts.skipped.entry(reason).or_default() += 1,
         }
         return;

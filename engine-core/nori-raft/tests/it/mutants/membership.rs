@@ -10,7 +10,7 @@ fn caught(mutant: Mutant) -> String {
 }
 
 #[test]
-fn a_configuration_that_is_in_force_only_once_committed_is_caught() {
+fn applying_a_configuration_only_at_commit_is_caught() {
     caught(Mutant::ConfigurationAtCommit);
 }
 
@@ -20,13 +20,13 @@ fn a_joint_decision_by_one_half_is_caught() {
 }
 
 #[test]
-fn a_learner_that_counts_is_caught() {
+fn counting_a_learner_in_the_quorum_is_caught() {
     let violation = caught(Mutant::LearnerCounts);
     assert!(violation.starts_with("commit"), "{violation}");
 }
 
 #[test]
-fn a_snapshot_that_brings_no_members_is_caught() {
+fn ignoring_the_snapshots_configuration_is_caught() {
     caught(Mutant::SnapshotForgetsMembers);
 }
 

@@ -15,7 +15,7 @@ fn ack(match_index: u64, received_index: u64) -> Option<AppendOutcome> {
 }
 
 #[test]
-fn a_vote_waits_for_the_write_that_holds_it() {
+fn vote_is_sent_only_once_durable() {
     let mut bench = Bench::fresh(3);
     let vote = Body::Vote { last: at(0, 0) };
     let outputs = bench.receive(2, 1, vote.clone());
@@ -23,8 +23,8 @@ fn a_vote_waits_for_the_write_that_holds_it() {
     assert_eq!(granted(&bench.all_durable()), Some(true));
 
     let _planted = Mutant::VoteNotDurable.plant();
-    let mut hasty = Bench::fresh(3);
-    assert_eq!(granted(&hasty.receive(2, 1, vote)), Some(true));
+    let mut mutant = Bench::fresh(3);
+    assert_eq!(granted(&mutant.receive(2, 1, vote)), Some(true));
 }
 
 #[test]
@@ -42,22 +42,22 @@ fn a_candidates_requests_and_its_own_vote_wait_for_the_write() {
 }
 
 #[test]
-fn an_acknowledgement_waits_for_the_entries() {
+fn acknowledgement_waits_until_entries_are_durable() {
     let mut bench = Bench::with_log(3, &[]);
     let outputs = bench.receive(2, 1, append((0, 0), &[1, 1], 0, 1));
     assert_eq!(reply(&outputs), None);
     assert_eq!(reply(&bench.all_durable()), ack(2, 2));
 
     let _planted = Mutant::AckBeforeDurable.plant();
-    let mut hasty = Bench::fresh(3);
-    hasty.receive(2, 1, append((0, 0), &[], 0, 1));
-    hasty.all_durable();
-    let outputs = hasty.receive(2, 1, append((0, 0), &[1, 1], 0, 1));
+    let mut mutant = Bench::fresh(3);
+    mutant.receive(2, 1, append((0, 0), &[], 0, 1));
+    mutant.all_durable();
+    let outputs = mutant.receive(2, 1, append((0, 0), &[1, 1], 0, 1));
     assert_eq!(reply(&outputs), ack(2, 2));
 }
 
 #[test]
-fn a_heartbeat_is_answered_at_once_with_what_is_durable() {
+fn heartbeat_is_answered_immediately_with_the_durable_index() {
     let mut bench = Bench::with_log(3, &[]);
     bench.receive(2, 1, append((0, 0), &[1], 0, 1));
     bench.all_durable();
@@ -67,7 +67,7 @@ fn a_heartbeat_is_answered_at_once_with_what_is_durable() {
 }
 
 #[test]
-fn reports_out_of_order_wait_for_the_earlier_writes() {
+fn out_of_order_write_completions_wait_for_earlier_writes() {
     let mut bench = Bench::with_log(3, &[]);
     bench.receive(2, 1, append((0, 0), &[1], 0, 1));
     bench.receive(2, 1, append((1, 1), &[1], 0, 1));
@@ -83,7 +83,7 @@ fn reports_out_of_order_wait_for_the_earlier_writes() {
 /// A later leader cut the entries and appended them anew. The report of the first write does not
 /// cover the entries that are in the log now.
 #[test]
-fn a_late_report_for_entries_that_were_cut_and_appended_anew_does_not_count() {
+fn late_completion_for_truncated_and_reappended_entries_is_ignored() {
     let mut bench = Bench::with_log(3, &[]);
     bench.receive(2, 1, append((0, 0), &[1, 1], 0, 1));
     bench.receive(3, 2, append((0, 0), &[2], 0, 1));
@@ -106,7 +106,7 @@ fn a_late_report_for_entries_that_were_cut_and_appended_anew_does_not_count() {
 }
 
 #[test]
-fn acknowledgements_that_come_free_together_are_one() {
+fn acknowledgements_released_together_are_coalesced() {
     let mut bench = Bench::with_log(3, &[]);
     bench.receive(2, 1, append((0, 0), &[1], 0, 1));
     bench.receive(2, 1, append((1, 1), &[1], 0, 1));
@@ -117,7 +117,7 @@ fn acknowledgements_that_come_free_together_are_one() {
 }
 
 #[test]
-fn a_follower_applies_only_what_is_durable_here() {
+fn follower_applies_only_locally_durable_entries() {
     let mut bench = Bench::with_log(3, &[]);
     let outputs = bench.receive(2, 1, append((0, 0), &[1, 1], 2, 1));
     assert_eq!(bench.commit_index(), 2);
@@ -149,7 +149,7 @@ fn a_write_that_was_never_issued_is_refused() {
 }
 
 #[test]
-fn what_a_restart_finds_committed_is_handed_out_again_above_what_was_applied() {
+fn restart_reapplies_committed_entries_above_the_applied_index() {
     let mut restored = Restored::fresh();
     restored.fresh = false;
     restored.hard_state.term = Term(1);
@@ -164,7 +164,7 @@ fn what_a_restart_finds_committed_is_handed_out_again_above_what_was_applied() {
 
 /// An acknowledgement counts for a leader only in its own term.
 #[test]
-fn an_answer_to_an_earlier_reign_does_not_count() {
+fn acknowledgement_from_an_earlier_term_is_ignored() {
     let mut bench = Bench::leader(3);
     bench.receive(2, 2, Body::VoteReply { granted: false });
     bench.all_durable();

@@ -14,7 +14,7 @@ fn vote(last: (u64, u64)) -> Body {
 /// §5.2: "If a follower receives no communication over a period of time called the election
 /// timeout, then it … begins an election"; §9.6: by asking first, without a new term.
 #[test]
-fn a_follower_that_hears_nothing_asks_whether_it_could_win() {
+fn election_timeout_starts_a_pre_vote() {
     let mut bench = Bench::fresh(3);
     let outputs = bench.time_out();
     assert_eq!(bench.raft.role(), Role::PreCandidate);
@@ -63,7 +63,7 @@ fn a_majority_of_pre_votes_starts_a_campaign_in_the_next_term() {
 
 /// §9.6: a candidate that could not win disturbs nobody.
 #[test]
-fn a_majority_of_refusals_ends_the_attempt_without_a_new_term() {
+fn rejected_pre_vote_does_not_advance_the_term() {
     let mut bench = Bench::fresh(3);
     bench.time_out();
     let no = Body::PreVoteReply {
@@ -146,7 +146,7 @@ fn the_mutant_without_a_log_check_votes_for_a_stale_log() {
 
 /// §5.1: "If a server receives a request with a stale term number, it rejects the request."
 #[test]
-fn a_candidate_of_an_earlier_term_is_refused_and_told() {
+fn stale_candidate_is_refused_with_the_current_term() {
     let mut bench = Bench::with_log(3, &[5]);
     let outputs = bench.receive(2, 4, vote((3, 9)));
     assert_eq!(granted(&outputs), Some(false));
@@ -221,7 +221,7 @@ fn a_voter_that_restarted_grants_no_vote_for_a_full_election_timeout() {
 
 /// §9.6: a pre-vote changes nothing at the voter.
 #[test]
-fn a_pre_vote_neither_moves_the_term_nor_takes_the_vote() {
+fn pre_vote_changes_neither_term_nor_vote() {
     let mut bench = Bench::fresh(3);
     let ask = Body::PreVote {
         campaign: Term(8),
@@ -249,7 +249,7 @@ fn a_leader_without_a_quorum_steps_down_after_an_election_timeout() {
 }
 
 #[test]
-fn a_leader_that_a_quorum_answers_stays() {
+fn leader_with_an_active_quorum_stays_leader() {
     let mut bench = Bench::leader(3);
     for _ in 0..40 {
         bench.time_out();
@@ -260,7 +260,7 @@ fn a_leader_that_a_quorum_answers_stays() {
 
 /// A group of one needs nobody.
 #[test]
-fn a_single_node_elects_itself_and_commits_when_its_disk_is_done() {
+fn single_node_elects_itself_and_commits_once_durable() {
     let mut bench = Bench::fresh(1);
     bench.time_out();
     assert_eq!(

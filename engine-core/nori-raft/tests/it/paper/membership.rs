@@ -23,7 +23,7 @@ fn change(bench: &mut Bench, change: MembershipChange) -> Vec<Output> {
     bench.input(Input::ChangeMembership { proposal, change })
 }
 
-fn in_force(bench: &Bench) -> Configuration {
+fn active_configuration(bench: &Bench) -> Configuration {
     bench.raft.configuration().unwrap().clone()
 }
 
@@ -46,7 +46,7 @@ fn entry(term: u64, index: u64, configuration: Configuration) -> Entry {
 }
 
 /// An append after (`term`, `index`) that carries one entry of `term`.
-fn carries(term: u64, index: u64, configuration: Configuration) -> Body {
+fn append_with(term: u64, index: u64, configuration: Configuration) -> Body {
     Body::Append(Append {
         prev: at(term, index),
         entries: vec![entry(term, index + 1, configuration)].into(),
@@ -95,7 +95,7 @@ fn the_first_leader_writes_the_founders_into_the_log() {
     let mut again = Bench::leader(3);
     again.receive(2, 2, Body::VoteReply { granted: false });
     for bench in [&bench, &again] {
-        assert_eq!(in_force(bench), of([1, 2, 3]));
+        assert_eq!(active_configuration(bench), of([1, 2, 3]));
     }
     // Later leaders open their term with a no-op.
     again.all_durable();
@@ -125,16 +125,16 @@ fn the_first_leader_writes_the_founders_into_the_log() {
 /// §4.1: "The new configuration takes effect on each server as soon as it is added to that server's
 /// log".
 #[test]
-fn a_follower_goes_by_a_new_configuration_as_soon_as_it_stands_in_its_log() {
+fn follower_uses_a_new_configuration_once_appended() {
     let mut bench = Bench::with_log(3, &[1]);
-    bench.receive(2, 1, carries(1, 1, of([1, 2, 3, 4])));
-    assert_eq!(in_force(&bench), of([1, 2, 3, 4]));
+    bench.receive(2, 1, append_with(1, 1, of([1, 2, 3, 4])));
+    assert_eq!(active_configuration(&bench), of([1, 2, 3, 4]));
     assert_eq!(bench.commit_index(), 0);
 }
 
 /// §4.1: "a majority of the new configuration is used to determine the C-new entry's commitment".
 #[test]
-fn a_leader_counts_by_a_new_configuration_as_soon_as_it_stands_in_its_log() {
+fn leader_uses_the_new_quorum_once_the_configuration_is_appended() {
     let run = || {
         let mut bench = settled(3);
         change(&mut bench, auto([Change::AddVoter(NodeId(4))]));
@@ -149,11 +149,11 @@ fn a_leader_counts_by_a_new_configuration_as_soon_as_it_stands_in_its_log() {
 
 /// §4.1: "a server must be prepared to fall back to the previous configuration in its log."
 #[test]
-fn a_configuration_whose_entry_is_cut_is_rolled_back() {
+fn truncated_configuration_is_rolled_back() {
     let mut bench = Bench::with_log(3, &[1]);
-    bench.receive(2, 1, carries(1, 1, of([1, 2, 3, 4])));
+    bench.receive(2, 1, append_with(1, 1, of([1, 2, 3, 4])));
     bench.receive(3, 2, append((1, 1), &[2], 0, 1));
-    assert_eq!(in_force(&bench), of([1, 2, 3]));
+    assert_eq!(active_configuration(&bench), of([1, 2, 3]));
 }
 
 /// §4.1: a change may start once the one before is committed, and no earlier.
@@ -189,16 +189,16 @@ fn no_change_before_an_entry_of_the_leaders_term_is_committed() {
 }
 
 #[test]
-fn a_change_that_changes_nothing_or_leads_nowhere_is_refused() {
+fn no_op_or_invalid_change_is_refused() {
     let mut bench = settled(3);
     let void = auto([Change::AddVoter(NodeId(2)), Change::Remove(NodeId(9))]);
     assert_eq!(
         refusal(&change(&mut bench, void)),
         Some(Refusal::VoidChange)
     );
-    let nobody = auto([1, 2, 3].map(|id| Change::Remove(NodeId(id))));
+    let remove_all = auto([1, 2, 3].map(|id| Change::Remove(NodeId(id))));
     let fault = Refusal::BadChange(ConfigurationFault::NoVoters);
-    assert_eq!(refusal(&change(&mut bench, nobody)), Some(fault));
+    assert_eq!(refusal(&change(&mut bench, remove_all)), Some(fault));
     let mut follower = Bench::with_log(3, &[1]);
     let add = auto([Change::AddVoter(NodeId(4))]);
     assert_eq!(
@@ -210,13 +210,13 @@ fn a_change_that_changes_nothing_or_leads_nowhere_is_refused() {
 /// §4.1: "A server accepts AppendEntries requests from a leader that is not part of the server's
 /// latest configuration. Otherwise, a new server could never be added to the cluster".
 #[test]
-fn a_server_without_a_configuration_takes_the_log_of_any_leader() {
+fn server_without_a_configuration_accepts_any_leader() {
     let mut bench = Bench::build(0, Restored::fresh(), |_| {});
     assert_eq!(bench.raft.configuration(), None);
     assert_eq!(bench.raft.poll_timeout(), None);
     bench.receive(7, 1, append((0, 0), &[1], 0, 1));
-    bench.receive(7, 1, carries(1, 1, of([7, 8])));
-    assert_eq!(in_force(&bench), of([7, 8]));
+    bench.receive(7, 1, append_with(1, 1, of([7, 8])));
+    assert_eq!(active_configuration(&bench), of([7, 8]));
     assert_eq!(bench.raft.leader(), Some(NodeId(7)));
 }
 
@@ -278,7 +278,7 @@ fn a_learner_never_campaigns_but_learns_that_its_leader_is_gone() {
 /// §4.2.2: a leader that is removed steps down once C-new is committed; until then "it replicates log
 /// entries but does not count itself in majorities."
 #[test]
-fn a_removed_leader_leads_until_that_is_committed_and_does_not_count_itself() {
+fn removed_leader_leads_until_removal_commits_without_counting_itself() {
     let run = || {
         let mut bench = settled(3);
         change(&mut bench, auto([Change::Remove(NodeId(1))]));
@@ -295,11 +295,11 @@ fn a_removed_leader_leads_until_that_is_committed_and_does_not_count_itself() {
         (1, Role::Follower),
         "one of two is no majority"
     );
-    let heir = sent(&outputs);
-    let heir = heir
+    let timeout_now = sent(&outputs);
+    let timeout_now = timeout_now
         .iter()
         .find(|(_, message)| matches!(message.body, Body::TimeoutNow { .. }));
-    assert!(heir.is_some(), "it hands over first: {outputs:?}");
+    assert!(timeout_now.is_some(), "it hands over first: {outputs:?}");
     let _planted = Mutant::RemovedLeaderCounts.plant();
     let (early, role, _) = run();
     assert_eq!((early, role), (2, Role::Leader));
@@ -319,7 +319,7 @@ fn a_removed_server_whose_removal_is_committed_never_campaigns() {
 /// elections, as it might still be needed until the C-new entry is committed (as in Figure 4.6). It
 /// does not count its own vote in elections unless it is part of its latest configuration."
 #[test]
-fn a_removed_server_that_alone_has_its_removal_campaigns_without_its_own_vote() {
+fn server_with_uncommitted_removal_campaigns_without_its_own_vote() {
     let mut bench = with_configuration(&[1], of([2, 3]));
     bench.time_out();
     assert_eq!(bench.raft.role(), Role::PreCandidate);
@@ -343,7 +343,7 @@ fn a_removed_server_that_alone_has_its_removal_campaigns_without_its_own_vote() 
 #[test]
 fn a_removed_server_cannot_disrupt() {
     let mut bench = Bench::with_log(3, &[1]);
-    bench.receive(2, 1, carries(1, 1, of([1, 2])));
+    bench.receive(2, 1, append_with(1, 1, of([1, 2])));
     bench.wait(100);
     let ask = Body::PreVote {
         campaign: Term(5),
@@ -366,9 +366,9 @@ fn a_removed_server_is_sent_its_removal_and_then_forgotten() {
     bench.all_durable();
     bench.receive(2, 1, accepted(1, 2, 2));
     assert_eq!(bench.commit_index(), 2);
-    let told = bench.now + 3 * bench.config.election_timeout_max;
+    let deadline = bench.now + 3 * bench.config.election_timeout_max;
     let mut outputs = Vec::new();
-    while bench.now < told {
+    while bench.now < deadline {
         outputs = beat(&mut bench, &[2]);
     }
     assert_eq!(appends_to(&outputs, 3), []);
@@ -383,7 +383,7 @@ fn match_index(bench: &Bench, peer: u64) -> u64 {
 
 /// An acknowledgement may arrive after its sender has lost the disk with these entries.
 #[test]
-fn what_a_lost_replica_had_acknowledged_does_not_count_when_it_comes_late() {
+fn late_acknowledgement_from_a_wiped_replica_is_ignored() {
     let mut bench = settled(3);
     bench.propose(1);
     bench.all_durable();
@@ -396,15 +396,15 @@ fn what_a_lost_replica_had_acknowledged_does_not_count_when_it_comes_late() {
 
 /// §4.4: a removed server may erase what it holds, and comes back as a new one.
 #[test]
-fn a_removed_server_that_is_added_again_counts_from_nothing() {
-    for told in [false, true] {
+fn re_added_server_starts_with_match_index_zero() {
+    for after_grace in [false, true] {
         let mut bench = settled(3);
         change(&mut bench, auto([Change::Remove(NodeId(3))]));
         bench.all_durable();
         bench.receive(2, 1, accepted(1, 2, 2));
         bench.receive(3, 1, accepted(1, 2, 2));
         let until = bench.now + 3 * bench.config.election_timeout_max;
-        while told && bench.now < until {
+        while after_grace && bench.now < until {
             beat(&mut bench, &[2]);
         }
         change(&mut bench, auto([Change::AddLearner(NodeId(3))]));
@@ -450,7 +450,7 @@ fn a_joint_configuration_decides_by_both_majorities() {
 /// Raft §6: "It is now safe for the leader to create a log entry
 /// describing C-new".
 #[test]
-fn a_joint_configuration_is_left_by_itself_once_it_is_committed() {
+fn joint_configuration_is_left_automatically_once_committed() {
     let mut bench = settled(3);
     let two = auto([Change::AddVoter(NodeId(4)), Change::Remove(NodeId(3))]);
     change(&mut bench, two);
@@ -461,9 +461,9 @@ fn a_joint_configuration_is_left_by_itself_once_it_is_committed() {
         refusal(&change(&mut bench, again)),
         Some(Refusal::ChangeUnderWay)
     );
-    assert!(in_force(&bench).is_joint());
+    assert!(active_configuration(&bench).is_joint());
     bench.receive(2, 1, accepted(1, 2, 2));
-    assert_eq!(in_force(&bench), of([1, 2, 4]));
+    assert_eq!(active_configuration(&bench), of([1, 2, 4]));
     assert_eq!(bench.log_end(), (1, 3));
     bench.all_durable();
     bench.receive(4, 1, accepted(1, 3, 3));
@@ -471,7 +471,7 @@ fn a_joint_configuration_is_left_by_itself_once_it_is_committed() {
 }
 
 #[test]
-fn one_that_is_not_left_by_itself_waits_for_the_word() {
+fn joint_configuration_without_auto_leave_waits_for_leave() {
     let mut bench = settled(3);
     let joint = MembershipChange::Joint {
         changes: vec![Change::Remove(NodeId(3))],
@@ -480,20 +480,20 @@ fn one_that_is_not_left_by_itself_waits_for_the_word() {
     change(&mut bench, joint);
     bench.all_durable();
     bench.receive(2, 1, accepted(1, 2, 2));
-    assert!(in_force(&bench).is_joint());
+    assert!(active_configuration(&bench).is_joint());
     let add = auto([Change::AddVoter(NodeId(4))]);
     assert_eq!(
         refusal(&change(&mut bench, add)),
         Some(Refusal::ChangeUnderWay)
     );
     assert_eq!(refusal(&change(&mut bench, MembershipChange::Leave)), None);
-    assert_eq!(in_force(&bench), of([1, 2]));
+    assert_eq!(active_configuration(&bench), of([1, 2]));
 }
 
 /// Raft §6: "If the leader crashes, a new leader may be chosen under either C-old or C-old,new".
 /// With the joint configuration in its log, it completes the change.
 #[test]
-fn a_new_leader_goes_on_with_a_joint_configuration_that_it_finds() {
+fn new_leader_completes_a_pending_joint_change() {
     let two = auto([Change::AddVoter(NodeId(4)), Change::Remove(NodeId(3))]);
     let joint = of([1, 2, 3]).change(&two).unwrap();
     let mut bench = with_configuration(&[1], joint);
@@ -519,13 +519,13 @@ fn a_new_leader_goes_on_with_a_joint_configuration_that_it_finds() {
     for peer in [3, 4] {
         bench.receive(peer, 2, accepted(1, 3, 3));
     }
-    assert_eq!(in_force(&bench), of([1, 2, 4]));
+    assert_eq!(active_configuration(&bench), of([1, 2, 4]));
 }
 
 /// Raft §7, figure 13: a snapshot includes "the latest configuration in the log as of last included
 /// index".
 #[test]
-fn a_snapshot_brings_its_configuration() {
+fn snapshot_installs_its_configuration() {
     let run = || {
         let mut bench = Bench::with_log(3, &[1]);
         let covers = snapshot(1, 9);
@@ -538,7 +538,7 @@ fn a_snapshot_brings_its_configuration() {
             snapshot: covers,
             configuration: Some(of([1, 2, 5])),
         });
-        in_force(&bench)
+        active_configuration(&bench)
     };
     assert_eq!(run(), of([1, 2, 5]));
     let _planted = Mutant::SnapshotForgetsMembers.plant();
@@ -552,8 +552,8 @@ fn a_leader_that_hears_only_learners_steps_down() {
     change(&mut bench, auto([Change::AddLearner(NodeId(4))]));
     bench.all_durable();
     bench.receive(2, 1, accepted(1, 2, 2));
-    let patience = bench.now + bench.config.election_timeout_max;
-    while bench.now < patience {
+    let deadline = bench.now + bench.config.election_timeout_max;
+    while bench.now < deadline {
         assert_eq!(bench.raft.role(), Role::Leader);
         beat(&mut bench, &[4]);
     }

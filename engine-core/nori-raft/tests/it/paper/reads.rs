@@ -65,7 +65,7 @@ fn one_round_confirms_every_read_that_came_before_it() {
 }
 
 #[test]
-fn a_minority_confirms_nothing() {
+fn minority_does_not_confirm_a_read() {
     let mut bench = Bench::leader(5);
     bench.receive(2, 1, accepted(1, 1, 1));
     bench.receive(3, 1, accepted(1, 1, 1));
@@ -102,7 +102,7 @@ fn reads_survive_a_lost_round() {
 /// §6.4.1: "the lease … extended to start + election timeout / clock drift bound", where start is
 /// when the round was sent.
 #[test]
-fn a_lease_lasts_from_the_send_time_of_the_round_for_the_timeout_less_the_drift() {
+fn lease_runs_from_send_time_for_election_timeout_minus_drift() {
     let mut bench = settled();
     bench.time_out();
     let sent_at = bench.now;
@@ -172,18 +172,18 @@ fn a_pause_or_a_jump_of_the_clock_ends_the_lease() {
     let awake = |bench: &mut Bench| bench.wait(100);
     let paused = |bench: &mut Bench| bench.wait(101);
     let set_back = |bench: &mut Bench| bench.now = Mono::ZERO;
-    let told = |bench: &mut Bench| {
+    let jump_reported = |bench: &mut Bench| {
         bench.input(Input::ClockJumped);
     };
     assert!(served(awake));
-    assert!(!served(paused) && !served(set_back) && !served(told));
+    assert!(!served(paused) && !served(set_back) && !served(jump_reported));
     let _planted = Mutant::LeaseOutlivesPause.plant();
-    assert!(served(paused) && served(set_back) && served(told));
+    assert!(served(paused) && served(set_back) && served(jump_reported));
 }
 
 /// A new round confirms the read and renews the lease.
 #[test]
-fn after_a_pause_a_round_that_was_sent_before_it_renews_nothing() {
+fn round_sent_before_a_pause_does_not_renew_the_lease() {
     let mut bench = settled();
     bench.time_out();
     bench.wait(140);
@@ -195,7 +195,7 @@ fn after_a_pause_a_round_that_was_sent_before_it_renews_nothing() {
     assert_ne!(bench.raft.status().lease_until, None);
 }
 
-const HERE: ReadMode = ReadMode::Follower { lease: false };
+const FOLLOWER_READ: ReadMode = ReadMode::Follower { lease: false };
 
 /// A follower of node 2 in term 1 with one committed entry.
 fn follower() -> Bench {
@@ -205,18 +205,18 @@ fn follower() -> Bench {
 }
 
 /// What the outputs ask of the leader.
-fn asked(outputs: &[Output]) -> Vec<ReadIndex> {
-    let questions = sent(outputs).into_iter().filter_map(|(to, message)| {
+fn read_index_requests(outputs: &[Output]) -> Vec<ReadIndex> {
+    let requests = sent(outputs).into_iter().filter_map(|(to, message)| {
         let Message { body, .. } = message;
         match body {
-            Body::ReadIndex(question) => {
+            Body::ReadIndex(request) => {
                 assert_eq!(to, 2, "the leader");
-                Some(*question)
+                Some(*request)
             }
             _ => None,
         }
     });
-    questions.collect()
+    requests.collect()
 }
 
 fn answer(question: ReadIndex, index: u64) -> Body {
@@ -229,53 +229,53 @@ fn answer(question: ReadIndex, index: u64) -> Body {
 /// §6.4: "the follower can issue a request to the leader that just asks for a current readIndex … the
 /// follower can then execute … the accumulated read-only queries locally."
 #[test]
-fn a_follower_asks_once_for_all_reads_and_serves_them_at_the_leaders_index() {
+fn follower_batches_reads_into_one_read_index_request() {
     let mut bench = follower();
-    let first = asked(&bench.read(1, HERE));
+    let first = read_index_requests(&bench.read(1, FOLLOWER_READ));
     let [first] = first[..] else {
         panic!("{first:?}")
     };
     for number in 2..50 {
         assert_eq!(
-            asked(&bench.read(number, HERE)),
+            read_index_requests(&bench.read(number, FOLLOWER_READ)),
             [],
             "one question is under way"
         );
     }
     let outputs = bench.receive(2, 1, answer(first, 7));
     assert_eq!(ready(&outputs), [(1, 7)], "the others came after it");
-    let second = asked(&outputs);
+    let second = read_index_requests(&outputs);
     let [second] = second[..] else {
         panic!("{second:?}")
     };
     let outputs = bench.receive(2, 1, answer(second, 9));
     assert_eq!(ready(&outputs).len(), 48);
-    assert_eq!(asked(&outputs), []);
+    assert_eq!(read_index_requests(&outputs), []);
 }
 
 /// How many reads an answer serves if the second one came after the question was sent.
-fn served_by_the_question_before() -> usize {
+fn reads_served_by_earlier_request() -> usize {
     let mut bench = follower();
-    let question = asked(&bench.read(1, HERE))[0];
-    bench.read(2, HERE);
-    ready(&bench.receive(2, 1, answer(question, 7))).len()
+    let request = read_index_requests(&bench.read(1, FOLLOWER_READ))[0];
+    bench.read(2, FOLLOWER_READ);
+    ready(&bench.receive(2, 1, answer(request, 7))).len()
 }
 
 #[test]
-fn a_read_that_joins_a_question_under_way_is_caught() {
-    assert_eq!(served_by_the_question_before(), 1);
+fn read_joining_an_in_flight_read_index_request_is_caught() {
+    assert_eq!(reads_served_by_earlier_request(), 1);
     let _planted = Mutant::FollowerJoinsQuestion.plant();
-    assert_eq!(served_by_the_question_before(), 2);
+    assert_eq!(reads_served_by_earlier_request(), 2);
 }
 
 #[test]
-fn a_question_without_an_answer_is_asked_again_for_all_that_wait() {
+fn unanswered_read_index_request_is_retried_for_all_waiting_reads() {
     let mut bench = follower();
-    let first = asked(&bench.read(1, HERE))[0];
-    bench.read(2, HERE);
+    let first = read_index_requests(&bench.read(1, FOLLOWER_READ))[0];
+    bench.read(2, FOLLOWER_READ);
     bench.wait(50);
     assert_eq!(bench.raft.poll_timeout(), Some(bench.now));
-    let again = asked(&bench.input(Input::Timeout))[0];
+    let again = read_index_requests(&bench.input(Input::Timeout))[0];
     assert!(again.number > first.number);
     // A late answer still serves the reads that came before its question.
     assert_eq!(ready(&bench.receive(2, 1, answer(first, 5))), [(1, 5)]);
@@ -283,14 +283,14 @@ fn a_question_without_an_answer_is_asked_again_for_all_that_wait() {
 }
 
 #[test]
-fn reads_here_are_refused_when_the_leader_is_unknown_or_changes() {
+fn follower_reads_are_refused_when_the_leader_is_unknown_or_changes() {
     let mut bench = Bench::with_log(3, &[1]);
-    assert_eq!(bench.read(1, HERE), [refused(1, None)]);
+    assert_eq!(bench.read(1, FOLLOWER_READ), [refused(1, None)]);
     let mut bench = follower();
-    let question = asked(&bench.read(1, HERE))[0];
+    let request = read_index_requests(&bench.read(1, FOLLOWER_READ))[0];
     let outputs = bench.receive(3, 2, append((1, 1), &[], 1, 1));
     assert!(outputs.contains(&refused(1, Some(3))) || outputs.contains(&refused(1, None)));
-    assert_eq!(ready(&bench.receive(2, 1, answer(question, 4))), []);
+    assert_eq!(ready(&bench.receive(2, 1, answer(request, 4))), []);
     assert_eq!(
         bench.read(2, ReadMode::Linearizable)[..1],
         [refused(2, Some(3))]
@@ -299,19 +299,19 @@ fn reads_here_are_refused_when_the_leader_is_unknown_or_changes() {
 
 /// Numbers start again after a restart, so each start has a nonce.
 #[test]
-fn an_answer_to_an_earlier_life_serves_nothing() {
+fn read_index_reply_from_before_a_restart_is_ignored() {
     let mut bench = follower();
-    let question = asked(&bench.read(1, HERE))[0];
-    let nonce = question.nonce ^ 1;
-    let earlier = ReadIndex { nonce, ..question };
+    let request = read_index_requests(&bench.read(1, FOLLOWER_READ))[0];
+    let nonce = request.nonce ^ 1;
+    let earlier = ReadIndex { nonce, ..request };
     assert_eq!(ready(&bench.receive(2, 1, answer(earlier, 4))), []);
 }
 
 /// The leader treats a question as a read of its own: the answer waits for a later round.
 #[test]
-fn a_leader_answers_a_question_once_a_later_round_is_confirmed() {
+fn leader_answers_read_index_once_a_later_round_is_confirmed() {
     let mut bench = settled();
-    let question = ReadIndex {
+    let request = ReadIndex {
         nonce: 8,
         number: 3,
         lease: false,
@@ -321,16 +321,16 @@ fn a_leader_answers_a_question_once_a_later_round_is_confirmed() {
             .into_iter()
             .map(|(to, message)| (to, message.body.clone()));
         bodies
-            .filter(|(_, body)| *body == answer(question, 1))
+            .filter(|(_, body)| *body == answer(request, 1))
             .count()
     };
-    let outputs = bench.receive(3, 1, Body::ReadIndex(question));
+    let outputs = bench.receive(3, 1, Body::ReadIndex(request));
     assert_eq!(answers(&outputs), 0);
     assert_eq!(appends_to(&outputs, 2), [(1, 0, 2)]);
     assert_eq!(answers(&bench.receive(2, 1, accepted(2, 1, 1))), 1);
     let by_lease = Body::ReadIndex(ReadIndex {
         lease: true,
-        ..question
+        ..request
     });
     let outputs = bench.receive(3, 1, by_lease);
     assert!(sent(&outputs).iter().any(|(to, _)| *to == 3), "{outputs:?}");
@@ -343,6 +343,6 @@ fn a_leader_serves_a_read_of_any_kind_itself() {
         ready(&bench.read(1, ReadMode::Follower { lease: true })),
         [(1, 1)]
     );
-    assert_eq!(ready(&bench.read(2, HERE)), []);
+    assert_eq!(ready(&bench.read(2, FOLLOWER_READ)), []);
     assert_eq!(ready(&bench.receive(2, 1, accepted(2, 1, 1))), [(2, 1)]);
 }

@@ -21,7 +21,7 @@ fn misuse(outcome: Result<Vec<Output>, Error>) -> Option<Misuse> {
 /// §5.3: "If the follower does not find an entry in its log with the same index and term, then it
 /// refuses the new entries."
 #[test]
-fn an_append_that_does_not_fit_is_refused_with_the_last_place_that_may() {
+fn mismatched_append_is_rejected_with_a_conflict_hint() {
     let mut bench = Bench::with_log(3, &[1, 1, 2, 2]);
     let outputs = bench.receive(2, 4, append((3, 9), &[4], 0, 1));
     assert_eq!(reply(&outputs), None, "the new term is not durable yet");
@@ -54,7 +54,7 @@ fn conflicting_entries_are_replaced_with_all_that_follow() {
 
 /// The same rule: entries without a conflict stay, so a delayed append cannot shorten the log.
 #[test]
-fn a_delayed_append_does_not_cut_what_a_later_one_brought() {
+fn delayed_append_does_not_truncate_newer_entries() {
     let mut bench = Bench::with_log(3, &[]);
     bench.receive(2, 1, append((0, 0), &[1, 1, 1], 0, 1));
     bench.receive(2, 1, append((0, 0), &[1], 0, 1));
@@ -63,7 +63,7 @@ fn a_delayed_append_does_not_cut_what_a_later_one_brought() {
 
 /// Figure 2, AppendEntries 5: "set commitIndex = min(leaderCommit, index of last new entry)".
 #[test]
-fn a_follower_commits_no_further_than_it_knows_its_log_to_be_the_leaders() {
+fn follower_commits_only_the_prefix_known_to_match_the_leader() {
     let mut bench = Bench::with_log(3, &[1, 1, 1]);
     bench.receive(2, 2, append((1, 1), &[], 3, 1));
     assert_eq!(bench.commit_index(), 1);
@@ -71,7 +71,7 @@ fn a_follower_commits_no_further_than_it_knows_its_log_to_be_the_leaders() {
 
 /// §5.1: a stale leader's append is refused, and it learns the term.
 #[test]
-fn an_append_of_an_earlier_term_is_refused_and_told() {
+fn stale_append_is_refused_with_the_current_term() {
     let mut bench = Bench::with_log(3, &[5]);
     let outputs = bench.receive(2, 4, append((0, 0), &[4], 1, 1));
     assert_eq!(reply(&outputs), Some(AppendOutcome::Outdated));
@@ -92,7 +92,7 @@ fn an_entry_on_a_majority_is_committed_and_applied_in_order() {
 
 /// §5.4.2, figure 8: an entry of an earlier term on a majority is not committed by that.
 #[test]
-fn an_entry_of_an_earlier_term_is_committed_only_with_one_of_the_own() {
+fn earlier_term_entry_commits_only_with_a_current_term_entry() {
     let mut bench = Bench::with_log(3, &[1, 2]);
     bench.lead();
     assert_eq!(bench.raft.term(), Term(3));
@@ -119,7 +119,7 @@ fn the_mutant_commits_an_old_term_by_counting() {
 /// §5.3: "The leader handles inconsistencies by forcing the followers' logs to duplicate its own",
 /// passing over a whole term in one step.
 #[test]
-fn a_leader_steps_back_over_all_that_conflicts_at_once() {
+fn leader_skips_all_conflicting_entries_in_one_probe() {
     let mut bench = Bench::with_log(3, &[1, 1, 4, 4, 5]);
     bench.lead();
     // The follower has (1,1) (1,2) and then entries of terms 2 and 3 up to index 5.
@@ -132,7 +132,7 @@ fn a_leader_steps_back_over_all_that_conflicts_at_once() {
 
 /// Dissertation §10.2.1: "the leader … can pipeline"; its entries travel while its own disk works.
 #[test]
-fn entries_stream_before_they_are_durable_here_and_without_waiting_for_answers() {
+fn appends_are_pipelined_before_they_are_locally_durable() {
     let mut bench = Bench::leader(3);
     bench.receive(2, 1, accepted(1, 1, 1));
     assert_eq!(appends_to(&bench.propose(1), 2), [(1, 1, 1)]);
@@ -157,7 +157,7 @@ fn a_leaders_own_copy_counts_only_once_it_is_durable() {
 
 /// An entry that is durable only on other nodes is not applied here.
 #[test]
-fn what_is_committed_by_others_is_applied_only_once_it_is_durable_here() {
+fn entry_committed_by_followers_is_applied_only_once_locally_durable() {
     let mut bench = Bench::leader(3);
     bench.receive(2, 1, accepted(1, 1, 1));
     bench.propose(1);
@@ -185,7 +185,7 @@ fn proposals_fed_together_share_one_write_and_one_message() {
 }
 
 #[test]
-fn a_window_of_messages_and_one_of_bytes_bound_what_is_under_way() {
+fn in_flight_appends_are_bounded_by_count_and_bytes() {
     let mut bench = Bench::build(3, Restored::fresh(), |config| {
         config.inflight_messages_max = 2;
     });
@@ -210,7 +210,7 @@ fn a_window_of_messages_and_one_of_bytes_bound_what_is_under_way() {
 }
 
 #[test]
-fn a_message_holds_no_more_than_its_bytes_but_always_an_entry() {
+fn append_respects_the_size_limit_but_carries_at_least_one_entry() {
     let mut bench = Bench::build(3, Restored::fresh(), |config| config.append_bytes_max = 50);
     bench.lead();
     for number in 0..4 {
@@ -252,7 +252,7 @@ fn a_follower_refuses_proposals_and_names_the_leader() {
 }
 
 #[test]
-fn a_lost_append_shows_in_what_the_peer_says_it_received_and_is_sent_again() {
+fn lost_append_is_detected_from_received_index_and_resent() {
     let mut bench = Bench::leader(3);
     bench.receive(2, 1, accepted(1, 1, 1));
     bench.propose(1);
@@ -301,7 +301,7 @@ fn duplicates_and_late_answers_change_nothing() {
 
 /// A message that no correct peer sends changes nothing, not even the term.
 #[test]
-fn impossible_messages_are_refused_and_leave_no_trace() {
+fn invalid_messages_are_refused_without_changing_state() {
     let mut bench = Bench::with_log(3, &[1, 1]);
     bench.receive(2, 2, append((1, 2), &[2], 3, 1));
     bench.all_durable();
@@ -341,7 +341,7 @@ fn impossible_messages_are_refused_and_leave_no_trace() {
 }
 
 #[test]
-fn impossible_answers_are_refused() {
+fn invalid_replies_are_refused() {
     let mut bench = Bench::leader(3);
     let unsent = bench.try_receive(2, 1, accepted(1, 2, 2));
     assert_eq!(misuse(unsent), Some(Misuse::AcknowledgesUnsent));

@@ -118,7 +118,7 @@ fn a_log_that_contains_the_snapshots_position_is_kept() {
 /// §7: "Usually the snapshot will contain new information not already in the recipient's log. In this
 /// case, the follower discards its entire log".
 #[test]
-fn a_log_that_does_not_contain_it_is_reset_and_goes_on_after_it() {
+fn log_without_the_snapshots_position_is_reset_and_resumes_after_it() {
     let mut bench = Bench::with_log(3, &[1, 1, 1, 1]);
     received(&mut bench, 3, (2, 4));
     bench.all_durable();
@@ -144,7 +144,7 @@ fn a_log_that_does_not_contain_it_is_reset_and_goes_on_after_it() {
 }
 
 #[test]
-fn nothing_is_handed_out_while_a_snapshot_is_being_installed() {
+fn nothing_is_applied_while_a_snapshot_is_being_installed() {
     let mut bench = Bench::with_log(3, &[1, 1]);
     received(&mut bench, 1, (1, 4));
     bench.receive(2, 1, append((1, 2), &[1, 1, 1], 5, 2));
@@ -165,7 +165,7 @@ fn a_snapshot_at_or_below_the_commit_index_is_answered_and_not_installed() {
 }
 
 #[test]
-fn a_snapshot_of_an_earlier_term_is_refused_and_told() {
+fn stale_snapshot_is_refused_with_the_current_term() {
     let mut bench = Bench::with_log(3, &[5]);
     let outputs = received(&mut bench, 4, (4, 9));
     assert_eq!(installs(&outputs), 0);
@@ -174,7 +174,7 @@ fn a_snapshot_of_an_earlier_term_is_refused_and_told() {
 }
 
 #[test]
-fn entries_that_a_peer_still_needs_from_memory_are_sent_from_the_start_of_the_log() {
+fn peer_at_the_compaction_point_gets_entries_instead_of_a_snapshot() {
     let mut bench = compacted(6);
     let outputs = bench.receive(2, 1, accepted(1, 5, 5));
     assert_eq!(exports(&outputs), 0);

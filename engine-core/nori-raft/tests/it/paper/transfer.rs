@@ -15,7 +15,7 @@ fn transfer(bench: &mut Bench, to: u64) -> Vec<Output> {
 }
 
 /// The node that the outputs tell to campaign, and the round.
-fn told(outputs: &[Output]) -> Option<(u64, u64)> {
+fn timeout_now_sent(outputs: &[Output]) -> Option<(u64, u64)> {
     sent(outputs)
         .into_iter()
         .find_map(|(to, message)| match message.body {
@@ -42,7 +42,7 @@ fn vote(last: (u64, u64), round: u64) -> Body {
 
 /// §3.10, step 1: "The prior leader stops accepting new client requests."
 #[test]
-fn a_leader_that_hands_over_refuses_proposals_and_changes() {
+fn transferring_leader_refuses_proposals_and_changes() {
     let mut bench = settled();
     transfer(&mut bench, 2);
     assert_eq!(refusal(&bench.propose(5)), Some(Refusal::Transferring));
@@ -58,29 +58,32 @@ fn a_leader_that_hands_over_refuses_proposals_and_changes() {
 
 /// §3.10, step 2: "The prior leader fully updates the target server's log to match its own".
 #[test]
-fn the_target_is_told_once_it_has_the_whole_log() {
+fn timeout_now_is_sent_once_the_target_has_caught_up() {
     let mut bench = settled();
     bench.propose(1);
-    assert_eq!(told(&transfer(&mut bench, 2)), None);
+    assert_eq!(timeout_now_sent(&transfer(&mut bench, 2)), None);
     bench.all_durable();
-    assert_eq!(told(&bench.receive(3, 1, accepted(1, 2, 2))), None);
+    assert_eq!(
+        timeout_now_sent(&bench.receive(3, 1, accepted(1, 2, 2))),
+        None
+    );
     let outputs = bench.receive(2, 1, accepted(1, 2, 2));
-    assert_eq!(told(&outputs).map(|(to, _)| to), Some(2));
+    assert_eq!(timeout_now_sent(&outputs).map(|(to, _)| to), Some(2));
 }
 
 /// The message may be lost, so it is repeated.
 #[test]
-fn the_target_is_told_again_with_each_heartbeat_in_the_same_round() {
+fn timeout_now_is_resent_on_heartbeat_with_the_same_round() {
     let mut bench = settled();
-    let first = told(&transfer(&mut bench, 2)).unwrap();
-    assert_eq!(told(&bench.time_out()), Some(first));
+    let first = timeout_now_sent(&transfer(&mut bench, 2)).unwrap();
+    assert_eq!(timeout_now_sent(&bench.time_out()), Some(first));
 }
 
 /// §3.10, step 3: "This request has the same effect as the target server's election
 /// timer firing: the target server starts a new election (incrementing its term and becoming a
 /// candidate)."
 #[test]
-fn a_follower_that_is_told_campaigns_at_once() {
+fn timeout_now_starts_an_election_immediately() {
     let mut bench = Bench::with_log(3, &[1]);
     bench.receive(2, 1, append((1, 1), &[], 1, 4));
     bench.receive(2, 1, Body::TimeoutNow { round: 4 });
@@ -101,7 +104,7 @@ fn a_follower_that_is_told_campaigns_at_once() {
 /// §4.2.3: in a transfer, "RequestVote messages should be processed by other servers even when they
 /// believe a current cluster leader exists."
 #[test]
-fn a_vote_in_a_transfer_passes_the_guard_of_a_working_leader() {
+fn transfer_vote_bypasses_the_leader_lease_guard() {
     let mut bench = Bench::with_log(3, &[1]);
     bench.receive(2, 1, append((1, 1), &[], 1, 4));
     assert_eq!(
@@ -114,7 +117,7 @@ fn a_vote_in_a_transfer_passes_the_guard_of_a_working_leader() {
 
 /// The request is stale: the leader gave up the transfer, and its lease relies on this voter.
 #[test]
-fn a_vote_in_a_transfer_that_was_given_up_does_not_pass_the_guard() {
+fn vote_request_of_an_aborted_transfer_is_ignored() {
     let run = || {
         let mut bench = Bench::with_log(3, &[1]);
         bench.receive(2, 1, append((1, 1), &[], 1, 5));
@@ -128,7 +131,7 @@ fn a_vote_in_a_transfer_that_was_given_up_does_not_pass_the_guard() {
 
 /// The same for the target itself.
 #[test]
-fn a_follower_that_heard_a_later_round_is_not_told_any_more() {
+fn timeout_now_from_an_earlier_round_is_ignored() {
     let mut bench = Bench::with_log(3, &[1]);
     bench.receive(2, 1, append((1, 1), &[], 1, 5));
     bench.receive(2, 1, Body::TimeoutNow { round: 4 });
@@ -137,7 +140,7 @@ fn a_follower_that_heard_a_later_round_is_not_told_any_more() {
 
 /// A voter that restarted has forgotten what it heard.
 #[test]
-fn a_voter_that_restarted_heeds_no_transfer_for_a_full_election_timeout() {
+fn restarted_voter_ignores_transfers_for_a_full_election_timeout() {
     let mut bench = Bench::with_log(3, &[1]);
     bench.now = norikv_types::Mono::ZERO;
     bench.wait(299);
@@ -149,9 +152,9 @@ fn a_voter_that_restarted_heeds_no_transfer_for_a_full_election_timeout() {
 
 /// A leader votes only for its target. In a group of two, the target needs this vote.
 #[test]
-fn a_leader_votes_for_its_target_and_says_that_it_leads_no_more() {
+fn leader_votes_for_its_target_and_reports_the_transfer() {
     let mut bench = settled();
-    let (_, round) = told(&transfer(&mut bench, 2)).unwrap();
+    let (_, round) = timeout_now_sent(&transfer(&mut bench, 2)).unwrap();
     assert_eq!(granted(&bench.receive(3, 2, vote((1, 1), round))), None);
     assert_eq!(bench.raft.role(), Role::Leader);
     let outputs = bench.receive(2, 2, vote((1, 1), round));
@@ -166,9 +169,9 @@ fn a_leader_votes_for_its_target_and_says_that_it_leads_no_more() {
 /// §3.10: "If leadership transfer does not complete after about an election timeout, the prior
 /// leader aborts the transfer and resumes accepting client requests."
 #[test]
-fn a_leader_whose_target_does_not_take_over_leads_on() {
+fn leader_resumes_after_a_transfer_times_out() {
     let mut bench = settled();
-    let (_, round) = told(&transfer(&mut bench, 2)).unwrap();
+    let (_, round) = timeout_now_sent(&transfer(&mut bench, 2)).unwrap();
     let deadline = bench.now + bench.config.election_timeout_max;
     let mut outputs = Vec::new();
     while bench.now < deadline {
@@ -186,10 +189,10 @@ fn a_leader_whose_target_does_not_take_over_leads_on() {
 
 /// The target may be elected before the lease ends, so the leader gives the lease up.
 #[test]
-fn a_transfer_ends_the_lease_and_only_rounds_behind_it_renew_it() {
+fn transfer_ends_the_lease_and_only_later_rounds_renew_it() {
     let mut bench = settled();
     assert_ne!(bench.raft.status().lease_until, None);
-    let (_, round) = told(&transfer(&mut bench, 2)).unwrap();
+    let (_, round) = timeout_now_sent(&transfer(&mut bench, 2)).unwrap();
     bench.receive(3, 1, accepted(round, 1, 1));
     assert_eq!(bench.raft.status().lease_until, None);
     let outputs = bench.read(1, ReadMode::Lease);
@@ -212,7 +215,7 @@ fn a_transfer_ends_the_lease_and_only_rounds_behind_it_renew_it() {
 }
 
 #[test]
-fn who_cannot_lead_is_no_target() {
+fn transfer_to_an_invalid_target_or_from_a_follower_is_refused() {
     let mut bench = settled();
     for to in [1, 7] {
         assert_eq!(refusal(&transfer(&mut bench, to)), Some(Refusal::BadTarget));
@@ -226,7 +229,7 @@ fn who_cannot_lead_is_no_target() {
 
 /// A replica of priority 0 never campaigns, one below the highest lets others go first.
 #[test]
-fn priorities_say_who_campaigns_first_and_who_never() {
+fn higher_priority_campaigns_first_and_priority_zero_never() {
     let restored = nori_raft::Restored::fresh;
     let mut never = Bench::build(3, restored(), |config| config.priority = 0);
     assert_eq!(never.raft.poll_timeout(), None);

@@ -47,7 +47,7 @@ fn payloads_to(outputs: &[Output], peer: u64) -> Vec<Payload> {
         .collect()
 }
 
-fn carries(index: u64, payload: Payload) -> Body {
+fn append_with(index: u64, payload: Payload) -> Body {
     Body::Append(Append {
         prev: at(1, index - 1),
         entries: vec![Entry {
@@ -66,7 +66,7 @@ fn command() -> Payload {
 }
 
 #[test]
-fn a_witness_counts_and_gets_no_commands() {
+fn witness_counts_in_the_quorum_and_receives_no_commands() {
     let run = || {
         let mut bench = member(two_and_a_witness(3));
         bench.lead();
@@ -103,9 +103,9 @@ fn a_witness_votes_and_never_campaigns() {
 }
 
 #[test]
-fn a_witness_serves_no_reads_and_is_no_target() {
+fn witness_serves_no_reads_and_cannot_be_a_transfer_target() {
     let mut bench = member(two_and_a_witness(1));
-    bench.receive(2, 1, carries(2, Payload::Noop));
+    bench.receive(2, 1, append_with(2, Payload::Noop));
     let refused = |output: &Output| {
         let witness = Refusal::Witness;
         matches!(output, Output::ReadRefused { reason, .. } if *reason == witness)
@@ -122,7 +122,7 @@ fn a_witness_serves_no_reads_and_is_no_target() {
 
 /// A log without commands is never taken for a full one, however the configuration changes.
 #[test]
-fn commands_and_entries_without_them_do_not_mix_in_one_log() {
+fn full_and_elided_entries_do_not_mix_in_one_log() {
     let wrong = |bench: &mut Bench, body| {
         let outcome = bench.try_receive(2, 1, body);
         matches!(
@@ -134,21 +134,21 @@ fn commands_and_entries_without_them_do_not_mix_in_one_log() {
         )
     };
     let mut witness = member(two_and_a_witness(1));
-    assert!(wrong(&mut witness, carries(2, command())));
-    assert!(!wrong(&mut witness, carries(2, Payload::Elided)));
+    assert!(wrong(&mut witness, append_with(2, command())));
+    assert!(!wrong(&mut witness, append_with(2, Payload::Elided)));
     let mut voter = member(two_and_a_witness(3));
-    assert!(wrong(&mut voter, carries(2, Payload::Elided)));
-    assert!(!wrong(&mut voter, carries(2, command())));
+    assert!(wrong(&mut voter, append_with(2, Payload::Elided)));
+    assert!(!wrong(&mut voter, append_with(2, command())));
     // A node outside the configuration takes either kind, but not both in one log.
     let mut fresh = member(Configuration::new([NodeId(2), NodeId(3)]).unwrap());
-    assert!(!wrong(&mut fresh, carries(2, Payload::Elided)));
-    assert!(wrong(&mut fresh, carries(3, command())));
+    assert!(!wrong(&mut fresh, append_with(2, Payload::Elided)));
+    assert!(wrong(&mut fresh, append_with(3, command())));
 }
 
 /// Otherwise a witness alone could hold the end of the log once the leader has gone. Then no node
 /// could lead.
 #[test]
-fn a_leader_that_is_removed_appends_nothing_behind_its_removal() {
+fn removed_leader_appends_nothing_after_its_removal() {
     let mut bench = member(two_and_a_witness(3));
     bench.lead();
     for peer in [2, 3] {

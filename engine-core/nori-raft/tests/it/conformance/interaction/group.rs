@@ -19,7 +19,7 @@ use crate::disk::Disk;
 pub(super) struct Group {
     now: Mono,
     nodes: BTreeMap<NodeId, Node>,
-    network: VecDeque<(NodeId, NodeId, Parcel)>,
+    network: VecDeque<(NodeId, NodeId, Envelope)>,
     proposals: u64,
 }
 
@@ -36,7 +36,7 @@ struct Node {
 }
 
 #[derive(Debug, Clone)]
-enum Parcel {
+enum Envelope {
     Message(Message),
     Snapshot {
         term: Term,
@@ -50,7 +50,7 @@ impl Group {
     ///
     /// # Errors
     /// Why the command is not supported.
-    pub(super) fn carry_out(&mut self, case: &Case) -> Result<(), &'static str> {
+    pub(super) fn execute(&mut self, case: &Case) -> Result<(), &'static str> {
         let ids = ids(case);
         let first = ids.first().copied();
         match (case.command.as_str(), first) {
@@ -342,7 +342,7 @@ impl Group {
                 }
             }
             Output::Send { to, message } => {
-                self.network.push_back((id, to, Parcel::Message(message)));
+                self.network.push_back((id, to, Envelope::Message(message)));
             }
             Output::Apply { entries } => {
                 let last = entries.last().unwrap().version();
@@ -361,12 +361,12 @@ impl Group {
                 let configuration = node.raft.configuration().cloned();
                 let snapshot = Some(meta);
                 self.input(id, Input::SnapshotExported { to, snapshot });
-                let parcel = Parcel::Snapshot {
+                let envelope = Envelope::Snapshot {
                     term,
                     meta,
                     configuration,
                 };
-                self.network.push_back((id, to, parcel));
+                self.network.push_back((id, to, envelope));
             }
             Output::FetchEntries {
                 reader,
@@ -411,19 +411,19 @@ impl Group {
     fn deliver(&mut self, ids: &[NodeId], appends_only: bool) -> bool {
         let mut moved = false;
         for _ in 0..self.network.len() {
-            let Some((from, to, parcel)) = self.network.pop_front() else {
+            let Some((from, to, envelope)) = self.network.pop_front() else {
                 break;
             };
-            let is_append = matches!(&parcel, Parcel::Message(message)
+            let is_append = matches!(&envelope, Envelope::Message(message)
                 if matches!(message.body, Body::Append(_)));
             if !ids.contains(&to) || (appends_only && !is_append) {
-                self.network.push_back((from, to, parcel));
+                self.network.push_back((from, to, envelope));
                 continue;
             }
             moved = true;
-            match parcel {
-                Parcel::Message(message) => self.input(to, Input::Receive { from, message }),
-                Parcel::Snapshot {
+            match envelope {
+                Envelope::Message(message) => self.input(to, Input::Receive { from, message }),
+                Envelope::Snapshot {
                     term,
                     meta,
                     configuration,
