@@ -44,14 +44,14 @@ pub(crate) struct Place {
 impl Broadcasts {
     /// Records `broadcast`; returns whether it is new. Returns false while `seen` is full: evicting
     /// an entry early could report a broadcast twice.
-    pub(crate) fn see(&mut self, now: Mono, broadcast: &Broadcast) -> bool {
+    pub(crate) fn mark_seen(&mut self, now: Mono, broadcast: &Broadcast) -> bool {
         while let Some((_, name)) = self.forget.pop_front_if(|(at, _)| *at <= now) {
             self.seen.remove(&name);
         }
         let name = (broadcast.origin, broadcast.id);
         let is_new = self.seen.len() < SEEN_MAX && self.seen.insert(name);
         if is_new {
-            self.forget.push_back((now + MEMORY, name));
+            self.forget.push_back((now + SEEN_TTL, name));
         }
         is_new
     }
@@ -105,7 +105,7 @@ impl Broadcasts {
 
     /// Whether the queue is too long to accept this member's own broadcasts.
     pub(crate) fn is_busy(&self) -> bool {
-        self.queue.len() >= BUSY
+        self.queue.len() >= BUSY_THRESHOLD
     }
 
     pub(crate) const fn stamp(&self) -> u64 {
@@ -118,7 +118,7 @@ pub(crate) const LIFE_MS: u16 = 60_000;
 /// The lifetime that each hop subtracts for network delay, which members cannot measure.
 const HOP_MS: u16 = 1_000;
 /// How long a broadcast is remembered.
-const MEMORY: Duration = Duration::from_millis(2 * LIFE_MS as u64);
+const SEEN_TTL: Duration = Duration::from_millis(2 * LIFE_MS as u64);
 const SEEN_MAX: usize = 1 << 16;
-const BUSY: usize = 256;
-const QUEUE_MAX: usize = 4 * BUSY;
+const BUSY_THRESHOLD: usize = 256;
+const QUEUE_MAX: usize = 4 * BUSY_THRESHOLD;

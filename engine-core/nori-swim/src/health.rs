@@ -33,7 +33,7 @@ impl Health {
     }
 
     /// `base`, scaled by the local health multiplier.
-    pub(crate) fn stretch(&self, base: Duration) -> Duration {
+    pub(crate) fn scaled(&self, base: Duration) -> Duration {
         base.saturating_mul(self.score + 1)
     }
 }

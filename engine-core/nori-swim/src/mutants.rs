@@ -17,7 +17,7 @@ pub(crate) fn endless_timeout(min: Duration) -> Option<Duration> {
 }
 
 /// Lets an alive record override a suspicion or a verdict of the same incarnation.
-pub(crate) fn old_alive_overrides(said: &Member, known: &Member) -> Option<bool> {
-    let is_old_alive = said.state == MemberState::Alive && said.incarnation == known.incarnation;
+pub(crate) fn old_alive_overrides(claim: &Member, known: &Member) -> Option<bool> {
+    let is_old_alive = claim.state == MemberState::Alive && claim.incarnation == known.incarnation;
     (breaks(Mutant::OldAliveRevives) && is_old_alive).then_some(known.state != MemberState::Alive)
 }

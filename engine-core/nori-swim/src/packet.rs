@@ -111,7 +111,7 @@ impl Builder {
     pub(crate) fn push(&mut self, member: &Member, accuser: NodeId) -> bool {
         let suspect = member.state == MemberState::Suspect;
         let size = record_bytes(member);
-        if size > self.room() || self.count == u8::MAX {
+        if size > self.remaining() || self.count == u8::MAX {
             return false;
         }
         let Ok(length) = u8::try_from(member.metadata.len()) else {
@@ -139,7 +139,7 @@ impl Builder {
         let size = BROADCAST_BYTES + broadcast.payload.len();
         let is_fair = share == Share::Rest
             || self.trailer.len().saturating_sub(1) + size <= broadcast_share(self.limit);
-        if !is_fair || size + usize::from(count == 0) > self.room() || count == u8::MAX {
+        if !is_fair || size + usize::from(count == 0) > self.remaining() || count == u8::MAX {
             return false;
         }
         match self.trailer.first_mut() {
@@ -157,7 +157,7 @@ impl Builder {
     }
 
     /// Bytes that may still be added.
-    fn room(&self) -> usize {
+    fn remaining(&self) -> usize {
         (self.limit).saturating_sub(self.bytes.len() + self.trailer.len() + CHECKSUM_BYTES)
     }
 
@@ -182,12 +182,12 @@ impl Builder {
 
 /// The space left in a packet under construction, in bytes and records.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Room {
+pub(crate) struct Capacity {
     bytes: usize,
     records: u8,
 }
 
-impl Room {
+impl Capacity {
     /// Uses up the room of `member`'s record. False when there is not enough.
     pub(crate) fn take(&mut self, member: &Member) -> bool {
         let size = record_bytes(member);
@@ -201,9 +201,9 @@ impl Room {
 }
 
 /// The room of a [`Message::Table`] packet of at most `limit` bytes.
-pub(crate) fn table_room(limit: u32) -> Room {
+pub(crate) fn table_capacity(limit: u32) -> Capacity {
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    Room {
+    Capacity {
         bytes: limit - (HEADER_BYTES + TABLE_BYTES + 1 + CHECKSUM_BYTES),
         records: u8::MAX,
     }

@@ -34,7 +34,7 @@ pub(crate) struct Probe {
     pub(crate) sequence: u32,
     /// When to ping the target again; `None` after the last time. The first time, others are asked
     /// to probe it as well.
-    pub(crate) again_at: Option<Mono>,
+    pub(crate) retry_ping_at: Option<Mono>,
     /// How often it was pinged again.
     pub(crate) repeats: u32,
     /// The members that were asked to probe the target.
@@ -97,13 +97,13 @@ impl Probe {
     pub(crate) fn repeat(&mut self, now: Mono, period_end: Mono) {
         let share = period_end.since(now) / (REPEATS_MAX - self.repeats);
         self.repeats += 1;
-        self.again_at = (self.repeats < REPEATS_MAX).then_some(now + share);
+        self.retry_ping_at = (self.repeats < REPEATS_MAX).then_some(now + share);
     }
 
     /// The points that this probe's failure adds to the local health score. Each missing nack adds
     /// one point, since this node may be at fault. If no other member could be asked, the failure
     /// adds one point (Lifeguard §III).
-    pub(crate) fn blame(&self) -> u32 {
+    pub(crate) fn health_penalty(&self) -> u32 {
         if self.asked.is_empty() {
             return 1;
         }

@@ -20,7 +20,7 @@ impl Reaper {
     }
 
     /// Stops tracking `node`, which has returned or was forgotten.
-    pub(crate) fn spare(&mut self, node: NodeId) {
+    pub(crate) fn untrack(&mut self, node: NodeId) {
         self.0.remove(&node);
     }
 

@@ -234,7 +234,7 @@ impl Swim {
             let probe = self.prober.current.as_ref();
             next = next
                 .min(self.prober.period_end)
-                .min(at(probe.and_then(|probe| probe.again_at)))
+                .min(at(probe.and_then(|probe| probe.retry_ping_at)))
                 .min(at(self.joining.retry_at))
                 .min(self.sync_at)
                 .min(self.recover_at);
@@ -278,7 +278,7 @@ impl Swim {
     }
 
     /// Refuses a call if this member has left.
-    fn check_present(&self) -> Result<(), Error> {
+    fn check_not_left(&self) -> Result<(), Error> {
         if self.has_left() {
             Err(Error::Left)
         } else {
@@ -302,7 +302,7 @@ impl Swim {
                 } else {
                     self.stats.malformed += 1;
                 }
-                self.tell(Event::PacketDropped { from, reason });
+                self.emit(Event::PacketDropped { from, reason });
             }
         }
     }
@@ -337,39 +337,39 @@ impl Swim {
             broadcasts,
         } = packet;
         let by_table = matches!(message, Message::Table { .. });
-        self.drop_strangers(header.from, by_table, &mut records);
+        self.drop_non_members(header.from, by_table, &mut records);
         if by_table {
-            self.doubt_verdicts(header.from, &mut records);
+            self.demote_faulty_to_suspect(header.from, &mut records);
         }
         // Records first, so that the reply already reflects them: the ack to a ping that brought a
         // suspicion carries the refutation.
         let joins = message == Message::Join;
         for record in &records {
             if !(joins && self.differs_in_metadata(header.from, record)) {
-                self.hear(now, record);
+                self.apply_record(now, record);
             }
         }
         let from = header.from;
-        let behind = |known: &Member| {
+        let sender_is_stale = |known: &Member| {
             (known.incarnation, known.state) > (header.incarnation, MemberState::Alive)
         };
-        let remind = self.table.get(from).is_some_and(behind);
+        let remind = self.table.get(from).is_some_and(sender_is_stale);
         let ahead = |known: &Member| header.incarnation > known.incarnation;
-        let stranger = self.table.get(from).is_none_or(ahead);
+        let needs_sync = self.table.get(from).is_none_or(ahead);
         match message {
             Message::Ping { sequence } => self.send(from, Message::Ack { sequence }, remind),
             Message::Ack { sequence } => self.acknowledged(from, sequence),
-            Message::PingReq { sequence, target } => self.probe_for(now, from, sequence, target),
+            Message::PingReq { sequence, target } => self.proxy_probe(now, from, sequence, target),
             Message::Nack { sequence } => self.nacked(from, sequence),
-            Message::Gossip => self.hear_broadcasts(now, broadcasts),
-            Message::Join => self.welcome(from),
+            Message::Gossip => self.receive_broadcasts(now, broadcasts),
+            Message::Join => self.answer_join(from),
             Message::Digest { digest } => self.compare(from, digest),
             Message::Table {
                 first,
                 last,
                 answer,
             } => {
-                self.table_came(now, from);
+                self.note_table_received(now, from);
                 if !answer {
                     self.complete(from, first, last, &records);
                 }
@@ -380,7 +380,7 @@ impl Swim {
             message,
             Message::Ping { .. } | Message::Ack { .. } | Message::Gossip
         );
-        if stranger && asks && !self.has_left() {
+        if needs_sync && asks && !self.has_left() {
             let digest = self.table.digest();
             self.send(from, Message::Digest { digest }, false);
         }
@@ -391,11 +391,11 @@ impl Swim {
     /// record. The node then overrides that record with a higher incarnation, which all other
     /// members accept.
     fn differs_in_metadata(&self, node: NodeId, record: &Record) -> bool {
-        let said = &record.member;
+        let claim = &record.member;
         let differs = |known: &Member| {
-            known.incarnation == said.incarnation && known.metadata != said.metadata
+            known.incarnation == claim.incarnation && known.metadata != claim.metadata
         };
-        said.node == node && self.table.get(node).is_some_and(differs)
+        claim.node == node && self.table.get(node).is_some_and(differs)
     }
 
     /// Handles all expired timers.
@@ -422,7 +422,7 @@ impl Swim {
         // This runs after the probe, because a failed probe may be the confirmation that ends a
         // suspicion.
         while let Some(node) = self.suspicions.expired(now) {
-            self.convict(now, node);
+            self.declare_faulty(now, node);
         }
         if self.gossip_at.is_some_and(|at| at <= now) {
             self.gossip_to(now, self.config.gossip_fanout);
@@ -437,8 +437,8 @@ impl Swim {
         self.prober.current = None;
         self.prober.period_end = now;
         let late_ms = u64::try_from(late.as_millis()).unwrap_or(u64::MAX);
-        self.tell(Event::Overslept { late_ms });
-        self.judge_health(|health| health.worsen(1));
+        self.emit(Event::Overslept { late_ms });
+        self.update_health(|health| health.worsen(1));
     }
 
     /// Sends `message` with as many rumours as fit. The recipient's own record goes first if this
@@ -463,7 +463,7 @@ impl Swim {
         if message == Message::Join {
             builder.push(table.own(), me);
         }
-        let told = about.is_some();
+        let recipient_included = about.is_some();
         let bound = retransmissions(config.retransmit_multiplier, table.live());
         // Broadcasts first get up to half of the packet, and finally any space that the records
         // leave.
@@ -472,7 +472,9 @@ impl Swim {
             broadcasts.offer(&mut taken, |it| builder.push_broadcast(it, Share::Half));
         }
         gossip.take(bound, |node, accuser| {
-            let member = table.get(node).filter(|_| !(told && node == to));
+            let member = table
+                .get(node)
+                .filter(|_| !(recipient_included && node == to));
             member.is_some_and(|member| builder.push(member, accuser.unwrap_or(me)))
         });
         if message == Message::Gossip {
@@ -490,16 +492,16 @@ impl Swim {
         });
     }
 
-    fn judge_health(&mut self, change: impl FnOnce(&mut Health)) {
+    fn update_health(&mut self, change: impl FnOnce(&mut Health)) {
         let before = self.health.score();
         change(&mut self.health);
         let score = self.health.score();
         if score != before {
-            self.tell(Event::HealthChanged { score });
+            self.emit(Event::HealthChanged { score });
         }
     }
 
-    fn tell(&mut self, event: Event) {
+    fn emit(&mut self, event: Event) {
         self.outputs.push_back(Output::Event(event));
     }
 

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn the_defaults_are_accepted_and_each_setting_out_of_range_is_named() {
+fn defaults_are_valid_and_out_of_range_settings_are_refused() {
     let good = Config::new(NodeId(1), 7, 1);
     assert_eq!(good.check(), Ok(()));
     let with = |change: fn(&mut Config)| {

@@ -4,11 +4,11 @@ use norikv_types::Mutant;
 
 use super::*;
 
-/// Sends one packet with room for `room` rumours.
-fn packet(gossip: &mut Gossip, bound: u32, room: usize) -> Vec<u64> {
+/// Sends one packet with room for `capacity` rumours.
+fn packet(gossip: &mut Gossip, bound: u32, capacity: usize) -> Vec<u64> {
     let mut sent = vec![];
     gossip.take(bound, |node, _| {
-        let fits = sent.len() < room;
+        let fits = sent.len() < capacity;
         if fits {
             sent.push(node.0);
         }
@@ -19,7 +19,7 @@ fn packet(gossip: &mut Gossip, bound: u32, room: usize) -> Vec<u64> {
 
 /// SWIM §4.1: each buffered element is piggybacked at most λ log n times.
 #[test]
-fn a_rumour_is_sent_exactly_up_to_its_bound() {
+fn rumour_is_sent_exactly_up_to_the_retransmit_limit() {
     let mut gossip = Gossip::default();
     gossip.spread(NodeId(1), None);
     let sent: usize = (0..20).map(|_| packet(&mut gossip, 6, 9).len()).sum();
@@ -29,7 +29,7 @@ fn a_rumour_is_sent_exactly_up_to_its_bound() {
 
 /// SWIM §4.1: elements that were gossiped fewer times are preferred.
 #[test]
-fn rumours_sent_least_go_first_and_among_them_the_freshest() {
+fn rumours_are_ordered_by_fewest_sends_then_newest() {
     let mut gossip = Gossip::default();
     for node in 1..=3 {
         gossip.spread(NodeId(node), None);
@@ -42,7 +42,7 @@ fn rumours_sent_least_go_first_and_among_them_the_freshest() {
 }
 
 #[test]
-fn newer_word_of_a_member_replaces_the_older_and_starts_afresh() {
+fn newer_rumour_replaces_the_older_and_resets_its_send_count() {
     let mut gossip = Gossip::default();
     gossip.spread(NodeId(1), Some(NodeId(7)));
     assert_eq!(packet(&mut gossip, 2, 9), [1]);
@@ -58,7 +58,7 @@ fn newer_word_of_a_member_replaces_the_older_and_starts_afresh() {
 }
 
 #[test]
-fn the_bound_is_rounded_up_for_small_clusters() {
+fn retransmit_limit_is_rounded_up_for_small_clusters() {
     assert_eq!(
         [0, 1, 2, 3, 10, 50, 1_000].map(|live| retransmissions(3, live)),
         [3, 3, 6, 6, 12, 18, 30]

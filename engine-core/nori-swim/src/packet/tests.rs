@@ -119,7 +119,7 @@ fn every_bit_flip_of_every_message_is_refused() {
 }
 
 #[test]
-fn fields_out_of_range_are_named() {
+fn out_of_range_fields_are_refused_with_specific_errors() {
     let content = |message| {
         let bytes = sample(message);
         bytes[..bytes.len() - CHECKSUM_BYTES].to_vec()
@@ -160,21 +160,24 @@ fn fields_out_of_range_are_named() {
 }
 
 #[test]
-fn a_full_packet_takes_no_more_and_counted_room_is_exact() {
+fn full_packet_refuses_records_and_capacity_accounting_is_exact() {
     let message = Message::Table {
         first: NodeId(0),
         last: NodeId(9),
         answer: false,
     };
     for limit in [400, 401, 1_100, 9_000] {
-        let (mut builder, mut room) = (Builder::new(header(), message, limit), table_room(limit));
+        let (mut builder, mut capacity) = (
+            Builder::new(header(), message, limit),
+            table_capacity(limit),
+        );
         let mut taken = 0_u64;
         loop {
             let state =
                 [MemberState::Suspect, MemberState::Alive][usize::from(taken.is_multiple_of(2))];
             let member = member(taken + 1, state, b"0123456789");
             let fits = builder.push(&member, NodeId(1));
-            assert_eq!(room.take(&member), fits);
+            assert_eq!(capacity.take(&member), fits);
             if !fits {
                 break;
             }
@@ -199,7 +202,7 @@ fn any_record() -> impl Strategy<Value = (u64, usize, u32, u64, Vec<u8>)> {
 
 proptest! {
     #[test]
-    fn what_was_encoded_is_decoded(
+    fn packets_round_trip(
         which in 0_usize..8,
         drawn in vec_of(any_record(), 0..6),
     ) {
@@ -220,7 +223,7 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_panic(mut bytes in vec_of(any::<u8>(), 0..300), seal: bool) {
+    fn arbitrary_bytes_never_panic(mut bytes in vec_of(any::<u8>(), 0..300), seal: bool) {
         if seal {
             bytes.splice(0..3.min(bytes.len()), *b"Nw\x01");
             bytes = sealed(bytes);

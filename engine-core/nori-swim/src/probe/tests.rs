@@ -61,7 +61,7 @@ fn two_probes_of_a_member_are_at_most_two_rounds_apart() {
 
 /// SWIM §4.3: a new member is inserted at a random position.
 #[test]
-fn a_newcomer_is_probed_in_the_round_it_came_in_and_once() {
+fn new_member_is_probed_once_in_the_current_round() {
     for seed in 0..50 {
         let (mut table, mut prng) = (table(6), Prng::new(seed));
         let mut prober = Prober::new(Mono::ZERO);
@@ -82,7 +82,7 @@ fn a_newcomer_is_probed_in_the_round_it_came_in_and_once() {
 }
 
 #[test]
-fn the_faulty_and_those_that_left_are_passed_over() {
+fn faulty_and_left_members_are_not_probed() {
     let (mut table, mut prng, mut prober) = (table(4), Prng::new(1), Prober::new(Mono::ZERO));
     assert!(prober.next(&table, &mut prng).is_some());
     table.set(member(2, MemberState::Faulty));
@@ -101,21 +101,21 @@ fn the_faulty_and_those_that_left_are_passed_over() {
 
 /// Lifeguard §III: a missing nack suggests a fault of this node's own connection.
 #[test]
-fn only_missing_nacks_are_held_against_oneself() {
+fn health_penalty_counts_missing_nacks() {
     let mut probe = Probe {
         target: NodeId(2),
         incarnation: Incarnation(0),
         sequence: 1,
-        again_at: None,
+        retry_ping_at: None,
         repeats: 0,
         asked: [].into(),
         nacked: [].into(),
     };
-    assert_eq!(probe.blame(), 1, "nobody could be asked");
+    assert_eq!(probe.health_penalty(), 1, "nobody could be asked");
     probe.asked = [3, 4, 5].map(NodeId).into();
-    assert_eq!(probe.blame(), 3);
+    assert_eq!(probe.health_penalty(), 3);
     probe.nacked = [3, 5].map(NodeId).into();
-    assert_eq!(probe.blame(), 1);
+    assert_eq!(probe.health_penalty(), 1);
     probe.nacked.insert(NodeId(4));
-    assert_eq!(probe.blame(), 0);
+    assert_eq!(probe.health_penalty(), 0);
 }

@@ -7,7 +7,7 @@ fn open(proxies: &mut Proxies, own: u32, now: Mono) -> bool {
 }
 
 #[test]
-fn no_more_than_the_bound_are_open_and_each_ends_by_itself() {
+fn proxied_probes_are_bounded_and_expire() {
     let (mut proxies, bound) = (Proxies::default(), u32::try_from(PROXIED_MAX).unwrap());
     assert!((0..bound).all(|own| open(&mut proxies, own, Mono::ZERO)));
     assert!(!open(&mut proxies, bound, Mono::ZERO));

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn the_dead_are_due_after_their_time_and_a_second_death_notice_does_not_prolong_it() {
+fn dead_members_are_reaped_after_timeout_from_the_first_report() {
     let at = |secs| Mono::ZERO + Duration::from_secs(secs);
     let mut reaper = Reaper::default();
     reaper.gone(NodeId(1), at(0));
@@ -10,6 +10,6 @@ fn the_dead_are_due_after_their_time_and_a_second_death_notice_does_not_prolong_
     let minute = Duration::from_secs(60);
     assert_eq!(reaper.due(at(59), minute), []);
     assert_eq!(reaper.due(at(60), minute), [NodeId(1)]);
-    reaper.spare(NodeId(1));
+    reaper.untrack(NodeId(1));
     assert_eq!(reaper.due(at(65), minute), [NodeId(2)]);
 }

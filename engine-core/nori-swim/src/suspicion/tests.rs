@@ -56,7 +56,7 @@ fn a_cluster_too_small_to_confirm_uses_the_minimum_at_once() {
 }
 
 #[test]
-fn an_accuser_counts_once_and_no_more_than_wanted_count() {
+fn each_accuser_counts_once_up_to_the_confirmation_limit() {
     let mut suspicions = Suspicions::default();
     let suspect = NodeId(9);
     suspicions.start(suspect, NodeId(2), Mono::ZERO, Timing::new(&config(), 10));
@@ -75,7 +75,7 @@ fn an_accuser_counts_once_and_no_more_than_wanted_count() {
 }
 
 #[test]
-fn time_in_which_nobody_listened_does_not_count() {
+fn local_pause_postpones_suspicion_deadlines() {
     let mut suspicions = Suspicions::default();
     suspicions.start(NodeId(9), NodeId(2), Mono::ZERO, Timing::new(&config(), 3));
     suspicions.postpone(secs(100));
@@ -84,7 +84,7 @@ fn time_in_which_nobody_listened_does_not_count() {
 }
 
 #[test]
-fn a_confirmation_ends_a_suspicion_at_once_but_not_in_the_past() {
+fn late_confirmation_never_moves_the_deadline_into_the_past() {
     let mut suspicions = Suspicions::default();
     let timing = Timing {
         min: secs(4),

@@ -23,7 +23,7 @@ impl Swim {
     /// [`Error::BroadcastSize`] above [`broadcast_bytes_max`](Self::broadcast_bytes_max),
     /// [`Error::BroadcastsWaiting`] while gossip is behind, and [`Error::Left`]. Nothing is sent.
     pub fn broadcast(&mut self, now: Mono, payload: impl Into<Bytes>) -> Result<(), Error> {
-        self.check_present()?;
+        self.check_not_left()?;
         let payload = payload.into();
         let (got, max) = (payload.len() as u64, self.broadcast_bytes_max());
         if got > u64::from(max) {
@@ -59,11 +59,11 @@ impl Swim {
     }
 
     /// Reports the broadcasts that are new, and relays them.
-    pub(super) fn hear_broadcasts(&mut self, now: Mono, broadcasts: Vec<Broadcast>) {
+    pub(super) fn receive_broadcasts(&mut self, now: Mono, broadcasts: Vec<Broadcast>) {
         for broadcast in broadcasts {
             let from = broadcast.origin;
             let is_wanted = from != self.config.id && self.admits(from) && !self.has_left();
-            if !is_wanted || !self.broadcasts.see(now, &broadcast) {
+            if !is_wanted || !self.broadcasts.mark_seen(now, &broadcast) {
                 continue;
             }
             let payload = broadcast.payload.clone();
@@ -72,7 +72,7 @@ impl Swim {
                 self.broadcasts.spread(now, broadcast);
                 self.schedule_gossip(now);
             }
-            self.tell(Event::Broadcast { from, payload });
+            self.emit(Event::Broadcast { from, payload });
         }
     }
 }

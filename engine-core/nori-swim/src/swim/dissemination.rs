@@ -20,7 +20,7 @@ impl Swim {
     /// [`Error::MetadataSize`] above 128 bytes and [`Error::Left`] after this member left; nothing
     /// changed.
     pub fn set_metadata(&mut self, now: Mono, metadata: Bytes) -> Result<(), Error> {
-        self.check_present()?;
+        self.check_not_left()?;
         check_metadata(&metadata)?;
         let own = self.table.own();
         if own.metadata != metadata {
@@ -36,14 +36,14 @@ impl Swim {
     }
 
     /// Applies a statement about a member if it is news (SWIM §4.2), and passes it on.
-    pub(super) fn hear(&mut self, now: Mono, record: &Record) {
+    pub(super) fn apply_record(&mut self, now: Mono, record: &Record) {
         let Record { member, accuser } = record;
         let node = member.node;
         let is_self = node == self.config.id;
         #[cfg(feature = "mutants")]
-        let is_self = is_self && !super::mutants::believes_others();
+        let is_self = is_self && !super::mutants::skips_refutation();
         if is_self {
-            self.hear_of_self(now, member);
+            self.refute(now, member);
             return;
         }
         match self.table.get(node) {
@@ -53,7 +53,7 @@ impl Swim {
                 // Only independent confirmations are passed on, the first k (Lifeguard §III).
                 if same && self.suspicions.confirm(node, *accuser, now) {
                     self.spread(now, node, Some(*accuser));
-                    self.tell(Event::Accused { node, by: *accuser });
+                    self.emit(Event::Accused { node, by: *accuser });
                 }
                 return;
             }
@@ -66,7 +66,7 @@ impl Swim {
         if !member.state.is_live() {
             self.reaper.gone(node, now);
         } else if !was_live {
-            self.reaper.spare(node);
+            self.reaper.untrack(node);
             self.prober.insert(node, &mut self.prng);
         }
         if member.state == MemberState::Suspect {
@@ -77,43 +77,43 @@ impl Swim {
             self.suspicions.stop(node);
             self.spread(now, node, None);
         }
-        self.tell(Event::MemberChanged {
+        self.emit(Event::MemberChanged {
             node,
             state: member.state,
             incarnation: member.incarnation,
             metadata: member.metadata.clone(),
         });
         if member.state == MemberState::Suspect {
-            self.tell(Event::Accused { node, by: *accuser });
+            self.emit(Event::Accused { node, by: *accuser });
         }
     }
 
     /// Refutes a statement that differs from this node's own record, by raising the incarnation
     /// (SWIM §4.2). After a restart this also overrides the node's old record.
-    pub(super) fn hear_of_self(&mut self, now: Mono, said: &Member) {
+    pub(super) fn refute(&mut self, now: Mono, claim: &Member) {
         let own = self.table.own();
-        if own.state == MemberState::Left || said.incarnation < own.incarnation {
+        if own.state == MemberState::Left || claim.incarnation < own.incarnation {
             return;
         }
-        if said == own {
+        if claim == own {
             return;
         }
-        let incarnation = said.incarnation.next();
+        let incarnation = claim.incarnation.next();
         #[cfg(feature = "mutants")]
-        let incarnation = super::mutants::unraised_incarnation(said).unwrap_or(incarnation);
+        let incarnation = super::mutants::unraised_incarnation(claim).unwrap_or(incarnation);
         let refuted = Member {
             incarnation,
             ..own.clone()
         };
-        self.tell(Event::Refuted {
-            state: said.state,
+        self.emit(Event::Refuted {
+            state: claim.state,
             incarnation,
         });
         self.table.set(refuted);
         self.spread(now, self.config.id, None);
-        if said.state == MemberState::Suspect {
+        if claim.state == MemberState::Suspect {
             // Another member got no answer from this node (Lifeguard §III).
-            self.judge_health(|health| health.worsen(1));
+            self.update_health(|health| health.worsen(1));
         }
     }
 
@@ -159,7 +159,7 @@ impl Swim {
     pub(super) fn finish_leaving(&mut self) {
         if self.has_left() && !self.has_gossip() {
             self.gossip_at = None;
-            self.tell(Event::LeaveFinished);
+            self.emit(Event::LeaveFinished);
         }
     }
 

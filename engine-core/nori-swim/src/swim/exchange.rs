@@ -12,7 +12,7 @@ use core::num::NonZeroU32;
 use norikv_types::{Mono, NodeId};
 
 use super::{Swim, header};
-use crate::packet::{Builder, Message, Record, Room, table_room};
+use crate::packet::{Builder, Capacity, Message, Record, table_capacity};
 use crate::{Error, Event, Member, MemberState};
 
 /// The state of a join.
@@ -28,7 +28,7 @@ pub(super) struct Joining {
 
 impl Joining {
     /// Drops the seeds that `belongs` refuses.
-    pub(super) fn keep_seeds(&mut self, belongs: impl Fn(&NodeId) -> bool) {
+    pub(super) fn retain_seeds(&mut self, belongs: impl Fn(&NodeId) -> bool) {
         self.seeds.retain(belongs);
         if self.seeds.is_empty() {
             self.retry_at = None;
@@ -49,7 +49,7 @@ impl Swim {
         now: Mono,
         seeds: impl IntoIterator<Item = NodeId>,
     ) -> Result<(), Error> {
-        self.check_present()?;
+        self.check_not_left()?;
         let known = &self.joining.seeds;
         let new = |seed: &NodeId| {
             *seed != self.config.id && seed.0 != 0 && known.binary_search(seed).is_err()
@@ -90,10 +90,10 @@ impl Swim {
         if self.joining.retry_at.is_some_and(|at| at <= now) {
             self.joining.attempts += 1;
             let attempts = self.joining.attempts;
-            self.tell(Event::JoinUnanswered { attempts });
+            self.emit(Event::JoinUnanswered { attempts });
             if attempts.is_multiple_of(self.join_attempts) {
                 let seeds = self.joining.seeds.clone();
-                self.tell(Event::JoinFailed { seeds, attempts });
+                self.emit(Event::JoinFailed { seeds, attempts });
             }
             self.ask_seeds(now);
         }
@@ -162,7 +162,7 @@ impl Swim {
     }
 
     /// Answers a join with everything this node knows.
-    pub(super) fn welcome(&mut self, from: NodeId) {
+    pub(super) fn answer_join(&mut self, from: NodeId) {
         let pieces = self.pieces(from, self.table.iter(), false);
         self.send_all(from, pieces);
     }
@@ -183,20 +183,20 @@ impl Swim {
     }
 
     /// Handles the arrival of a table. One from a seed means that this node has joined.
-    pub(super) fn table_came(&mut self, now: Mono, from: NodeId) {
+    pub(super) fn note_table_received(&mut self, now: Mono, from: NodeId) {
         if !self.joining.answered && self.joining.seeds.binary_search(&from).is_ok() {
             self.joining.answered = true;
             self.joining.retry_at = None;
             // Packets of the answer to the join may be lost, so compare tables again soon.
             self.sync_at = now + self.config.probe_interval;
-            self.tell(Event::Joined { seed: from });
+            self.emit(Event::Joined { seed: from });
         }
     }
 
     /// Turns a `Faulty` verdict in a received table into a suspicion if the member is live in this
     /// node's table. After a partition each side holds outdated verdicts on the other, and live
     /// members must have the time to refute them.
-    pub(super) fn doubt_verdicts(&self, from: NodeId, records: &mut [Record]) {
+    pub(super) fn demote_faulty_to_suspect(&self, from: NodeId, records: &mut [Record]) {
         for record in records {
             if record.member.state == MemberState::Faulty
                 && record.member.node != self.config.id
@@ -212,10 +212,16 @@ impl Swim {
     }
 
     /// Replies with this node's records for the ids `first..=last` that are newer than those in
-    /// `said` or missing there.
-    pub(super) fn complete(&mut self, from: NodeId, first: NodeId, last: NodeId, said: &[Record]) {
+    /// `received` or missing there.
+    pub(super) fn complete(
+        &mut self,
+        from: NodeId,
+        first: NodeId,
+        last: NodeId,
+        received: &[Record],
+    ) {
         let news = self.table.range(first, last).filter(|known| {
-            let same = said.iter().find(|it| it.member.node == known.node);
+            let same = received.iter().find(|it| it.member.node == known.node);
             // Do not send a dead member to a peer that has no record of it.
             match same {
                 Some(same) => known.overrides(&same.member),
@@ -237,8 +243,8 @@ impl Swim {
         answer: bool,
     ) -> Vec<Builder> {
         let mut groups: Vec<(NodeId, Vec<&Member>)> = Vec::new();
-        let room = table_room(self.config.packet_bytes_max);
-        let mut left = Room::default();
+        let capacity = table_capacity(self.config.packet_bytes_max);
+        let mut left = Capacity::default();
         for member in members {
             if !left.take(member) {
                 // The ranges begin at 0 and end at the highest id, so that both sides also compare
@@ -249,7 +255,7 @@ impl Swim {
                     member.node
                 };
                 groups.push((first, Vec::new()));
-                left = room;
+                left = capacity;
                 let fits = left.take(member);
                 assert!(fits, "a packet takes at least one record");
             }

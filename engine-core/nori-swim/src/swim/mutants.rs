@@ -10,13 +10,13 @@ pub(super) fn skips_recovery() -> bool {
 }
 
 /// Whether this node applies records about itself instead of refuting them.
-pub(super) fn believes_others() -> bool {
+pub(super) fn skips_refutation() -> bool {
     breaks(Mutant::BelievesOthersOfItself)
 }
 
-/// An incarnation for a refutation that does not override `said`.
-pub(super) fn unraised_incarnation(said: &Member) -> Option<Incarnation> {
-    breaks(Mutant::RefutationNotRaised).then_some(said.incarnation)
+/// An incarnation for a refutation that does not override `claim`.
+pub(super) fn unraised_incarnation(claim: &Member) -> Option<Incarnation> {
+    breaks(Mutant::RefutationNotRaised).then_some(claim.incarnation)
 }
 
 /// Whether this node drops the ack of a probe that it sent for another member.

@@ -10,12 +10,12 @@ use crate::{Event, Member, MemberState};
 impl Swim {
     pub(super) fn tick_probe(&mut self, now: Mono) {
         let probe = self.prober.current.as_ref();
-        let again_at = probe.and_then(|probe| probe.again_at);
-        if again_at.is_some_and(|at| at <= now) && self.prober.period_end > now {
-            self.ask_again(now);
+        let retry_ping_at = probe.and_then(|probe| probe.retry_ping_at);
+        if retry_ping_at.is_some_and(|at| at <= now) && self.prober.period_end > now {
+            self.ping_again(now);
         }
         if self.prober.period_end <= now {
-            self.judge(now);
+            self.end_period(now);
             self.reap(now);
             self.begin_period(now);
         }
@@ -24,7 +24,7 @@ impl Swim {
     /// Pings the next member (SWIM §3.1). A worse local health score lengthens the period
     /// (Lifeguard §III).
     fn begin_period(&mut self, now: Mono) {
-        self.prober.period_end = now + self.health.stretch(self.config.probe_interval);
+        self.prober.period_end = now + self.health.scaled(self.config.probe_interval);
         let Some(target) = self.prober.next(&self.table, &mut self.prng) else {
             return;
         };
@@ -32,12 +32,12 @@ impl Swim {
             return;
         };
         let sequence = self.next_sequence();
-        let again_at = Some(now + self.health.stretch(self.config.probe_timeout));
+        let retry_ping_at = Some(now + self.health.scaled(self.config.probe_timeout));
         self.prober.current = Some(Probe {
             target,
             incarnation,
             sequence,
-            again_at,
+            retry_ping_at,
             repeats: 0,
             asked: [].into(),
             nacked: [].into(),
@@ -48,7 +48,7 @@ impl Swim {
     /// Pings a silent target again, under the same sequence, so that an ack to any ping counts.
     /// With a single ping, a lossy network would have live members suspected all the time, and the
     /// suspicions and refutations would leave no room for other news.
-    fn ask_again(&mut self, now: Mono) {
+    fn ping_again(&mut self, now: Mono) {
         let Some(probe) = &mut self.prober.current else {
             return;
         };
@@ -57,12 +57,12 @@ impl Swim {
         probe.repeat(now, self.prober.period_end);
         self.send(target, Message::Ping { sequence }, false);
         if is_first {
-            self.ask_others(sequence, target);
+            self.send_ping_reqs(sequence, target);
         }
     }
 
     /// Asks k others to probe the target (SWIM §3.1).
-    fn ask_others(&mut self, sequence: u32, target: NodeId) {
+    fn send_ping_reqs(&mut self, sequence: u32, target: NodeId) {
         let alive = |state| state == MemberState::Alive;
         let k = self.config.indirect_probes;
         let others = self.table.sample(&mut self.prng, k, target, alive);
@@ -76,12 +76,12 @@ impl Swim {
 
     /// Ends the period: the target becomes a suspect if no ack came, directly or indirectly (SWIM
     /// §4.2).
-    fn judge(&mut self, now: Mono) {
+    fn end_period(&mut self, now: Mono) {
         let Some(probe) = self.prober.current.take() else {
             return;
         };
-        self.judge_health(|health| health.worsen(probe.blame()));
-        self.tell(Event::ProbeFailed { node: probe.target });
+        self.update_health(|health| health.worsen(probe.health_penalty()));
+        self.emit(Event::ProbeFailed { node: probe.target });
         self.prober.failed = Some((probe.target, probe.sequence));
         let Some(known) = self.table.get(probe.target) else {
             return;
@@ -92,18 +92,18 @@ impl Swim {
             ..known.clone()
         };
         let accuser = self.config.id;
-        self.hear(now, &Record { member, accuser });
+        self.apply_record(now, &Record { member, accuser });
     }
 
     /// Declares a suspect faulty: it did not refute in time (SWIM §4.2).
-    pub(super) fn convict(&mut self, now: Mono, node: NodeId) {
+    pub(super) fn declare_faulty(&mut self, now: Mono, node: NodeId) {
         self.suspicions.stop(node);
         if let Some(known) = self.table.get(node) {
             let member = Member {
                 state: MemberState::Faulty,
                 ..known.clone()
             };
-            self.hear(
+            self.apply_record(
                 now,
                 &Record {
                     member,
@@ -135,14 +135,14 @@ impl Swim {
             .is_some_and(|probe| probe.accepts(from, sequence))
         {
             self.prober.current = None;
-            self.judge_health(|health| health.improve());
+            self.update_health(|health| health.improve());
         } else if self
             .prober
             .failed
             .take_if(|failed| *failed == (from, sequence))
             .is_some()
         {
-            self.tell(Event::AnsweredLate { node: from });
+            self.emit(Event::AnsweredLate { node: from });
         }
     }
 
@@ -156,7 +156,7 @@ impl Swim {
     }
 
     /// Probes `target` for `asker` (SWIM §3.1).
-    pub(super) fn probe_for(&mut self, now: Mono, asker: NodeId, sequence: u32, target: NodeId) {
+    pub(super) fn proxy_probe(&mut self, now: Mono, asker: NodeId, sequence: u32, target: NodeId) {
         if target == self.config.id || target == asker {
             return;
         }
@@ -168,7 +168,7 @@ impl Swim {
         {
             self.send(target, Message::Ping { sequence: own }, false);
         } else {
-            self.tell(Event::ProxyRefused { asker, target });
+            self.emit(Event::ProxyRefused { asker, target });
         }
     }
 }

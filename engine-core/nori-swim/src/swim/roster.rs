@@ -22,14 +22,14 @@ impl Swim {
         now: Mono,
         nodes: impl IntoIterator<Item = NodeId>,
     ) -> Result<(), Error> {
-        self.check_present()?;
+        self.check_not_left()?;
         let mut nodes: Vec<NodeId> = nodes.into_iter().chain([self.config.id]).collect();
         nodes.sort_unstable();
         nodes.dedup();
         let belongs = |node: &NodeId| nodes.binary_search(node).is_ok();
         let gone = self.table.others(|_| true).into_iter();
         let gone: Vec<NodeId> = gone.filter(|node| !belongs(node)).collect();
-        self.joining.keep_seeds(belongs);
+        self.joining.retain_seeds(belongs);
         self.roster = Some(nodes.clone());
         for node in gone {
             self.forget(node);
@@ -53,7 +53,7 @@ impl Swim {
     /// Drops statements about nodes outside the cluster. From a table it also drops dead members
     /// that this node does not know. Nodes forget dead members at different times, so table
     /// exchanges would otherwise bring them back for ever.
-    pub(super) fn drop_strangers(
+    pub(super) fn drop_non_members(
         &mut self,
         from: NodeId,
         by_table: bool,
@@ -66,7 +66,7 @@ impl Swim {
         });
         let count = u32::try_from(before - records.len()).unwrap_or(u32::MAX);
         if count > 0 {
-            self.tell(Event::StatementsDropped { from, count });
+            self.emit(Event::StatementsDropped { from, count });
         }
     }
 
@@ -84,13 +84,13 @@ impl Swim {
         let Some(member) = self.table.remove(node) else {
             return;
         };
-        self.reaper.spare(node);
+        self.reaper.untrack(node);
         self.suspicions.stop(node);
         self.gossip.forget(node);
         if self.prober.current.as_ref().map(|probe| probe.target) == Some(node) {
             self.prober.current = None;
         }
-        self.tell(Event::MemberForgotten {
+        self.emit(Event::MemberForgotten {
             node,
             state: member.state,
         });

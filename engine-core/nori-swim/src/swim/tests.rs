@@ -19,7 +19,7 @@ struct Rig {
 /// A packet from the rig: its receiver, message and records.
 type Sent = (u64, Message, Vec<Record>);
 
-fn said(node: u64, state: MemberState, incarnation: u32) -> Record {
+fn record_of(node: u64, state: MemberState, incarnation: u32) -> Record {
     let (node, incarnation) = (NodeId(node), Incarnation(incarnation));
     let accuser = NodeId(if state == MemberState::Suspect { 99 } else { 0 });
     Record {
@@ -42,7 +42,12 @@ impl Rig {
             now: Mono::ZERO,
         };
         for node in 2..=count {
-            rig.receive(2, 0, Message::Gossip, &[said(node, MemberState::Alive, 0)]);
+            rig.receive(
+                2,
+                0,
+                Message::Gossip,
+                &[record_of(node, MemberState::Alive, 0)],
+            );
         }
         rig.swim.gossip = Gossip::default();
         rig.drain();
@@ -135,7 +140,7 @@ impl Rig {
 
 /// SWIM §3.1: a ping is answered with an ack.
 #[test]
-fn a_ping_is_acked_under_its_sequence() {
+fn ping_is_acked_with_its_sequence_number() {
     let mut rig = Rig::new(2);
     let sent = rig.receive(2, 0, Message::Ping { sequence: 77 }, &[]);
     assert_eq!(sent, [(2, Message::Ack { sequence: 77 }, vec![])]);
@@ -143,7 +148,7 @@ fn a_ping_is_acked_under_its_sequence() {
 
 /// SWIM §3.1: one member a period, asked directly first, then through k others.
 #[test]
-fn a_silent_target_is_asked_after_through_k_others_within_the_period() {
+fn silent_target_is_probed_indirectly_through_k_members() {
     let mut rig = Rig::new(6);
     let (target, sequence) = rig.until_ping();
     let pinged_at = rig.now;
@@ -161,7 +166,7 @@ fn a_silent_target_is_asked_after_through_k_others_within_the_period() {
 
 /// SWIM §4.2: silent at the period's end means suspect, not faulty.
 #[test]
-fn a_target_silent_to_the_end_is_suspected() {
+fn target_without_ack_is_suspected_at_period_end() {
     let mut rig = Rig::new(6);
     let (target, _) = rig.until_ping();
     assert_eq!(rig.state(target), MemberState::Alive);
@@ -172,7 +177,7 @@ fn a_target_silent_to_the_end_is_suspected() {
 }
 
 #[test]
-fn an_ack_from_the_target_or_through_a_proxy_saves_it() {
+fn direct_or_indirect_ack_keeps_the_target_alive() {
     for through_proxy in [false, true] {
         let mut rig = Rig::new(6);
         let (target, sequence) = rig.until_ping();
@@ -189,7 +194,7 @@ fn an_ack_from_the_target_or_through_a_proxy_saves_it() {
 }
 
 #[test]
-fn an_ack_of_another_probe_or_another_member_saves_nobody() {
+fn ack_with_wrong_sequence_or_sender_is_ignored() {
     let mut rig = Rig::new(6);
     let (target, sequence) = rig.until_ping();
     let other = if target == 2 { 3 } else { 2 };
@@ -223,7 +228,7 @@ fn asked_as_a_proxy() -> (Rig, u32) {
 
 /// SWIM §3.1: the proxy pings, and passes the ack on under the asker's sequence.
 #[test]
-fn a_proxy_passes_the_ack_on() {
+fn proxy_forwards_the_ack() {
     let (mut rig, sequence) = asked_as_a_proxy();
     let stolen = rig.receive(2, 0, Message::Ack { sequence }, &[]);
     assert_eq!(stolen, [], "only the target answers for itself");
@@ -233,7 +238,7 @@ fn a_proxy_passes_the_ack_on() {
 
 /// The test above must detect this mutant.
 #[test]
-fn the_mutant_keeps_the_ack_to_itself() {
+fn mutant_drops_the_indirect_ack() {
     let _planted = norikv_types::Mutant::IndirectAckDropped.plant();
     let (mut rig, sequence) = asked_as_a_proxy();
     let sent = rig.receive(3, 0, Message::Ack { sequence }, &[]);
@@ -242,7 +247,7 @@ fn the_mutant_keeps_the_ack_to_itself() {
 
 /// Lifeguard §III: a proxy that gets no answer says so, before the asker's period is over.
 #[test]
-fn a_proxy_without_an_answer_sends_a_nack_and_still_passes_a_late_ack_on() {
+fn proxy_nacks_on_timeout_and_still_forwards_a_late_ack() {
     let mut rig = Rig::new(3);
     let asked_at = rig.now;
     let ask = Message::PingReq {
@@ -261,11 +266,16 @@ fn a_proxy_without_an_answer_sends_a_nack_and_still_passes_a_late_ack_on() {
 
 /// SWIM §4.2: a suspected member refutes with a higher incarnation, here already in the ack.
 #[test]
-fn a_suspicion_of_oneself_is_refuted_in_the_answer() {
+fn suspicion_of_self_is_refuted_in_the_ack() {
     for state in [MemberState::Suspect, MemberState::Faulty, MemberState::Left] {
         let mut rig = Rig::new(3);
-        let sent = rig.receive(2, 0, Message::Ping { sequence: 1 }, &[said(1, state, 4)]);
-        let refutation = said(1, MemberState::Alive, 5);
+        let sent = rig.receive(
+            2,
+            0,
+            Message::Ping { sequence: 1 },
+            &[record_of(1, state, 4)],
+        );
+        let refutation = record_of(1, MemberState::Alive, 5);
         assert_eq!(sent, [(2, Message::Ack { sequence: 1 }, vec![refutation])]);
         assert_eq!(rig.swim.incarnation(), Incarnation(5));
         assert_eq!(rig.swim.health(), u32::from(state == MemberState::Suspect));
@@ -273,19 +283,34 @@ fn a_suspicion_of_oneself_is_refuted_in_the_answer() {
 }
 
 #[test]
-fn doubts_about_an_earlier_incarnation_are_ignored() {
+fn accusation_of_an_earlier_incarnation_is_ignored() {
     let mut rig = Rig::new(3);
-    rig.receive(2, 0, Message::Gossip, &[said(1, MemberState::Suspect, 0)]);
+    rig.receive(
+        2,
+        0,
+        Message::Gossip,
+        &[record_of(1, MemberState::Suspect, 0)],
+    );
     assert_eq!(rig.swim.incarnation(), Incarnation(1));
-    let sent = rig.receive(2, 0, Message::Gossip, &[said(1, MemberState::Faulty, 0)]);
+    let sent = rig.receive(
+        2,
+        0,
+        Message::Gossip,
+        &[record_of(1, MemberState::Faulty, 0)],
+    );
     assert_eq!((sent, rig.swim.incarnation()), (vec![], Incarnation(1)));
 }
 
 /// Lifeguard §III, the buddy system: packets to a suspected member tell it about the suspicion.
 #[test]
-fn a_suspect_is_told_with_every_packet_it_gets() {
+fn every_packet_to_a_suspect_carries_the_suspicion() {
     let mut rig = Rig::new(3);
-    rig.receive(2, 0, Message::Gossip, &[said(3, MemberState::Suspect, 0)]);
+    rig.receive(
+        2,
+        0,
+        Message::Gossip,
+        &[record_of(3, MemberState::Suspect, 0)],
+    );
     for round in 0..40 {
         let sent = rig.receive(3, 0, Message::Ping { sequence: round }, &[]);
         let (_, _, records) = &sent[0];
@@ -295,12 +320,17 @@ fn a_suspect_is_told_with_every_packet_it_gets() {
 }
 
 #[test]
-fn one_that_speaks_from_an_earlier_life_is_reminded() {
+fn sender_with_stale_incarnation_is_sent_its_newer_record() {
     let mut rig = Rig::new(3);
-    rig.receive(2, 0, Message::Gossip, &[said(3, MemberState::Alive, 6)]);
+    rig.receive(
+        2,
+        0,
+        Message::Gossip,
+        &[record_of(3, MemberState::Alive, 6)],
+    );
     rig.swim.gossip = Gossip::default();
     let sent = rig.receive(3, 0, Message::Ping { sequence: 1 }, &[]);
-    let reminder = said(3, MemberState::Alive, 6);
+    let reminder = record_of(3, MemberState::Alive, 6);
     assert_eq!(sent, [(3, Message::Ack { sequence: 1 }, vec![reminder])]);
 }
 
@@ -309,7 +339,7 @@ fn one_that_speaks_from_an_earlier_life_is_reminded() {
 fn independent_confirmations_are_passed_on_once_each() {
     let mut rig = Rig::new(8);
     let accused_by = |accuser| {
-        let mut record = said(8, MemberState::Suspect, 0);
+        let mut record = record_of(8, MemberState::Suspect, 0);
         record.accuser = NodeId(accuser);
         record
     };
@@ -331,7 +361,12 @@ fn independent_confirmations_are_passed_on_once_each() {
 #[test]
 fn suspicion_ends_in_faulty_when_nobody_refutes() {
     let mut rig = Rig::new(3);
-    rig.receive(2, 0, Message::Gossip, &[said(3, MemberState::Suspect, 0)]);
+    rig.receive(
+        2,
+        0,
+        Message::Gossip,
+        &[record_of(3, MemberState::Suspect, 0)],
+    );
     let since = rig.now;
     while rig.state(3) == MemberState::Suspect {
         for (to, message, _) in rig.tick().0 {
@@ -347,14 +382,24 @@ fn suspicion_ends_in_faulty_when_nobody_refutes() {
 #[test]
 fn a_refutation_ends_the_suspicion() {
     let mut rig = Rig::new(3);
-    rig.receive(2, 0, Message::Gossip, &[said(3, MemberState::Suspect, 0)]);
-    rig.receive(2, 0, Message::Gossip, &[said(3, MemberState::Alive, 1)]);
+    rig.receive(
+        2,
+        0,
+        Message::Gossip,
+        &[record_of(3, MemberState::Suspect, 0)],
+    );
+    rig.receive(
+        2,
+        0,
+        Message::Gossip,
+        &[record_of(3, MemberState::Alive, 1)],
+    );
     assert_eq!(rig.state(3), MemberState::Alive);
     assert_eq!(rig.swim.suspicions.next_deadline(), None);
 }
 
 /// Delivers the packets of `from` that are addressed to `to`.
-fn carry(from: &mut Rig, to: &mut Rig) {
+fn deliver(from: &mut Rig, to: &mut Rig) {
     while let Some(output) = from.swim.poll_output() {
         if let Output::Send {
             to: recipient,
@@ -381,7 +426,7 @@ fn one_exchange_of_tables_makes_them_equal_both_ways() {
         now: Mono::ZERO,
     };
     let others: Vec<Record> = (50..90)
-        .map(|node| said(node, MemberState::Alive, 3))
+        .map(|node| record_of(node, MemberState::Alive, 3))
         .collect();
     for record in others {
         let bytes = Rig::packet(1, 2, 0, Message::Gossip, &[record]);
@@ -392,11 +437,11 @@ fn one_exchange_of_tables_makes_them_equal_both_ways() {
         2,
         0,
         Message::Gossip,
-        &[said(7, MemberState::Suspect, 2)],
+        &[record_of(7, MemberState::Suspect, 2)],
     );
     two.receive_bytes(1, newer);
     for state in [MemberState::Alive, MemberState::Left] {
-        one.receive(2, 0, Message::Gossip, &[said(60, state, 3)]);
+        one.receive(2, 0, Message::Gossip, &[record_of(60, state, 3)]);
     }
     for rig in [&mut one, &mut two] {
         rig.swim.gossip = Gossip::default();
@@ -413,8 +458,8 @@ fn one_exchange_of_tables_makes_them_equal_both_ways() {
             },
         )
         .unwrap();
-    carry(&mut two, &mut one);
-    carry(&mut one, &mut two);
+    deliver(&mut two, &mut one);
+    deliver(&mut one, &mut two);
     assert_eq!(one.swim.digest(), two.swim.digest());
     assert_eq!(one.swim.members().count(), 80);
     assert_eq!(
@@ -424,16 +469,16 @@ fn one_exchange_of_tables_makes_them_equal_both_ways() {
 }
 
 #[test]
-fn a_verdict_that_comes_with_a_table_is_a_suspicion_of_one_that_lives_here() {
+fn faulty_record_in_a_table_only_makes_a_live_member_suspect() {
     let table = Message::Table {
         first: NodeId(0),
         last: NodeId(u64::MAX),
         answer: true,
     };
     let verdicts = [
-        said(3, MemberState::Faulty, 0),
-        said(4, MemberState::Faulty, 1),
-        said(9, MemberState::Faulty, 0),
+        record_of(3, MemberState::Faulty, 0),
+        record_of(4, MemberState::Faulty, 1),
+        record_of(9, MemberState::Faulty, 0),
     ];
     let mut rig = Rig::new(4);
     rig.receive(2, 0, table, &verdicts);
@@ -453,7 +498,7 @@ fn a_verdict_that_comes_with_a_table_is_a_suspicion_of_one_that_lives_here() {
 }
 
 #[test]
-fn a_welcome_tells_everything_in_packets_that_keep_their_bound() {
+fn join_reply_lists_all_members_within_the_packet_size_limit() {
     let mut rig = Rig::new(400);
     let input = Input::Packet {
         from: NodeId(500),
@@ -462,11 +507,11 @@ fn a_welcome_tells_everything_in_packets_that_keep_their_bound() {
             1,
             0,
             Message::Join,
-            &[said(500, MemberState::Alive, 0)],
+            &[record_of(500, MemberState::Alive, 0)],
         ),
     };
     rig.swim.handle_input(rig.now, input).unwrap();
-    let (mut told, mut next) = (vec![], 0);
+    let (mut listed, mut next) = (vec![], 0);
     while let Some(output) = rig.swim.poll_output() {
         if let Output::Send { to, packet } = output {
             assert!(to == NodeId(500) && packet.len() <= 1_100);
@@ -481,16 +526,16 @@ fn a_welcome_tells_everything_in_packets_that_keep_their_bound() {
             };
             assert_eq!(first.0, next, "the ranges have no gap");
             next = last.0.wrapping_add(1);
-            told.extend(packet.records.iter().map(|record| record.member.node.0));
+            listed.extend(packet.records.iter().map(|record| record.member.node.0));
         }
     }
     assert_eq!(next, 0, "the last range ends at the highest id");
     let everybody: Vec<u64> = (1..=400).chain([500]).collect();
-    assert_eq!(told, everybody);
+    assert_eq!(listed, everybody);
 }
 
 #[test]
-fn a_stranger_that_pings_is_answered_and_asked_who_it_is() {
+fn unknown_sender_gets_an_ack_and_a_digest() {
     let mut rig = Rig::new(2);
     let sent = rig.receive(9, 0, Message::Ping { sequence: 1 }, &[]);
     let digest = rig.swim.digest();
@@ -504,10 +549,10 @@ fn a_stranger_that_pings_is_answered_and_asked_who_it_is() {
 }
 
 #[test]
-fn foreign_and_damaged_packets_are_counted_told_and_dropped() {
+fn foreign_and_damaged_packets_are_counted_reported_and_dropped() {
     let mut rig = Rig::new(2);
     let received = rig.swim.stats().received;
-    let doubt = [said(1, MemberState::Faulty, 9)];
+    let doubt = [record_of(1, MemberState::Faulty, 9)];
     let good = Rig::packet(2, 1, 0, Message::Ping { sequence: 1 }, &doubt);
     let header = |cluster, to| {
         let (from, incarnation) = (NodeId(2), Incarnation(0));
@@ -577,10 +622,15 @@ fn calls_after_leaving_are_refused_and_change_nothing() {
 }
 
 #[test]
-fn a_host_that_overslept_judges_nobody_by_that_time() {
+fn local_pause_does_not_count_against_other_members() {
     let mut rig = Rig::new(6);
     let (target, _) = rig.until_ping();
-    rig.receive(2, 0, Message::Gossip, &[said(6, MemberState::Suspect, 0)]);
+    rig.receive(
+        2,
+        0,
+        Message::Gossip,
+        &[record_of(6, MemberState::Suspect, 0)],
+    );
     rig.now += Duration::from_secs(3_600);
     rig.swim.handle_input(rig.now, Input::Timeout).unwrap();
     let (_, events) = rig.drain();
@@ -594,7 +644,7 @@ fn a_host_that_overslept_judges_nobody_by_that_time() {
 }
 
 #[test]
-fn what_is_dropped_or_noticed_is_told() {
+fn drops_and_accusations_emit_events() {
     let mut rig = Rig::new(5);
     let heard = |rig: &mut Rig, from: u64, message, records: &[Record]| {
         let bytes = Rig::packet(from, 1, 0, message, records);
@@ -610,14 +660,14 @@ fn what_is_dropped_or_noticed_is_told() {
     };
     let from = NodeId(2);
     assert_eq!(
-        heard(&mut rig, 2, table, &[said(9, MemberState::Left, 0)]),
+        heard(&mut rig, 2, table, &[record_of(9, MemberState::Left, 0)]),
         [Event::StatementsDropped { from, count: 1 }]
     );
     let accused = |by| Event::Accused {
         node: NodeId(5),
         by: NodeId(by),
     };
-    let mut doubt = said(5, MemberState::Suspect, 0);
+    let mut doubt = record_of(5, MemberState::Suspect, 0);
     assert!(heard(&mut rig, 2, Message::Gossip, &[doubt.clone()]).contains(&accused(99)));
     doubt.accuser = NodeId(3);
     assert_eq!(
@@ -636,7 +686,7 @@ fn what_is_dropped_or_noticed_is_told() {
             &mut rig,
             2,
             Message::Gossip,
-            &[said(5, MemberState::Alive, 1)]
+            &[record_of(5, MemberState::Alive, 1)]
         ),
         [Event::StatementsDropped { from, count: 1 }]
     );
@@ -648,24 +698,34 @@ fn what_is_dropped_or_noticed_is_told() {
 }
 
 #[test]
-fn news_is_told_at_once_and_at_most_once_an_interval() {
+fn update_is_gossiped_immediately_then_at_most_once_per_interval() {
     let mut rig = Rig::new(6);
     rig.swim.gossip = Gossip::default();
     (rig.swim.gossip_at, rig.swim.gossip_from) = (None, rig.now);
-    rig.receive(2, 0, Message::Gossip, &[said(3, MemberState::Alive, 1)]);
+    rig.receive(
+        2,
+        0,
+        Message::Gossip,
+        &[record_of(3, MemberState::Alive, 1)],
+    );
     assert_eq!(rig.swim.poll_timeout(), Some(rig.now));
     let sent = rig.tick().0;
-    let told = sent
+    let gossip_packets = sent
         .iter()
         .filter(|(_, message, _)| *message == Message::Gossip);
-    assert_eq!(told.count(), 3);
-    rig.receive(2, 0, Message::Gossip, &[said(4, MemberState::Alive, 1)]);
+    assert_eq!(gossip_packets.count(), 3);
+    rig.receive(
+        2,
+        0,
+        Message::Gossip,
+        &[record_of(4, MemberState::Alive, 1)],
+    );
     let next = rig.now + Duration::from_millis(200);
     assert_eq!(rig.swim.gossip_at, Some(next));
 }
 
 #[test]
-fn an_answer_that_comes_after_its_period_is_told_once() {
+fn late_ack_is_reported_once() {
     let mut rig = Rig::new(3);
     let (target, sequence) = rig.until_ping();
     while rig.swim.prober.failed.is_none() {
@@ -683,16 +743,19 @@ fn an_answer_that_comes_after_its_period_is_told_once() {
 }
 
 #[test]
-fn metadata_too_long_is_refused_and_the_same_again_is_no_news() {
+fn oversized_metadata_is_refused_and_unchanged_metadata_is_a_no_op() {
     let mut rig = Rig::new(2);
-    let say = |rig: &mut Rig, bytes: usize| {
+    let set_metadata_len = |rig: &mut Rig, bytes: usize| {
         let metadata = Bytes::from(vec![7; bytes]);
         rig.swim.set_metadata(rig.now, metadata)
     };
-    assert_eq!(say(&mut rig, 129), Err(Error::MetadataSize { got: 129 }));
+    assert_eq!(
+        set_metadata_len(&mut rig, 129),
+        Err(Error::MetadataSize { got: 129 })
+    );
     assert_eq!(rig.swim.incarnation(), Incarnation(0));
     for _ in 0..2 {
-        assert_eq!(say(&mut rig, 128), Ok(()));
+        assert_eq!(set_metadata_len(&mut rig, 128), Ok(()));
         assert_eq!(rig.swim.incarnation(), Incarnation(1));
     }
     let sent = rig.until(|(_, message, _)| *message == Message::Gossip);

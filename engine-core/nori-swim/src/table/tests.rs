@@ -36,7 +36,7 @@ fn the_number_of_live_members_follows_every_change() {
 }
 
 #[test]
-fn tables_differ_in_digest_when_what_is_said_of_a_live_member_differs() {
+fn digest_changes_when_a_live_members_record_changes() {
     let same = table(3).digest();
     assert_eq!(table(3).digest(), same);
     for change in [
@@ -55,7 +55,7 @@ fn tables_differ_in_digest_when_what_is_said_of_a_live_member_differs() {
 }
 
 #[test]
-fn a_sample_is_distinct_and_never_holds_oneself_or_the_exception() {
+fn sample_is_distinct_and_omits_self_and_the_excluded_node() {
     let (table, mut prng) = (table(6), Prng::new(5));
     for _ in 0..200 {
         let mut drawn = table.sample(&mut prng, 3, NodeId(4), MemberState::is_live);
@@ -73,7 +73,7 @@ fn a_sample_is_distinct_and_never_holds_oneself_or_the_exception() {
 }
 
 #[test]
-fn the_dead_do_not_count_in_the_digest_and_can_be_forgotten() {
+fn dead_members_are_excluded_from_the_digest_and_can_be_removed() {
     let mut one = table(3);
     one.set(member(3, MemberState::Faulty, 0));
     let digest = one.digest();
@@ -90,7 +90,7 @@ fn the_dead_do_not_count_in_the_digest_and_can_be_forgotten() {
 
 /// A member takes 64 bytes without its metadata, including 8 bytes in the order of probes.
 #[test]
-fn a_member_costs_no_more_than_it_must() {
+fn memory_per_member_is_bounded() {
     assert!(size_of::<Member>() <= 48);
     let table = table(10_000);
     assert!(table.members.capacity() * 8 <= table.members.len() * 9 + 32);

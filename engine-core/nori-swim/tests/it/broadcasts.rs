@@ -42,7 +42,7 @@ fn member(id: u64, count: u64, packet_bytes_max: u32) -> Swim {
 }
 
 #[test]
-fn every_other_member_hears_a_broadcast_once_and_then_gossip_ends() {
+fn broadcast_is_delivered_once_to_each_peer_and_gossip_stops() {
     let mut cluster = Cluster::formed(1, 30, 20 * SECOND);
     (cluster.loss_ppm, cluster.duplicate_ppm) = (100_000, 100_000);
     // Equal payloads are different broadcasts.
@@ -64,7 +64,7 @@ fn every_other_member_hears_a_broadcast_once_and_then_gossip_ends() {
 }
 
 #[test]
-fn a_member_that_restarts_with_the_same_seed_is_heard_again() {
+fn broadcast_after_restart_with_the_same_seed_is_delivered() {
     let mut cluster = Cluster::formed(2, 3, 10 * SECOND);
     for _ in 0..2 {
         cluster.start_with(Config::new(NodeId(4), CLUSTER, 7), &[1]);
@@ -94,7 +94,7 @@ fn a_member_sends_its_broadcasts_before_it_has_left() {
 /// many of each to tell. A record has 14 bytes, a broadcast 28.
 fn shares(records: u64, broadcasts: u64) -> (usize, usize) {
     let now = Mono::ZERO;
-    let mut teller = member(1, 2, 1_100);
+    let mut sender = member(1, 2, 1_100);
     for node in 3..3 + records {
         let mut joiner = member(node, 0, 1_100);
         let seeds = vec![NodeId(1)];
@@ -102,20 +102,20 @@ fn shares(records: u64, broadcasts: u64) -> (usize, usize) {
         for output in outputs(&mut joiner) {
             if let Output::Send { packet: bytes, .. } = output {
                 let from = NodeId(node);
-                teller
+                sender
                     .handle_input(now, Input::Packet { from, bytes })
                     .unwrap();
             }
         }
     }
     for number in 0..broadcasts {
-        teller
+        sender
             .broadcast(now, number.to_le_bytes().to_vec())
             .unwrap();
     }
-    outputs(&mut teller);
-    teller.handle_input(now, Input::Timeout).unwrap();
-    let gossip = outputs(&mut teller).into_iter().find_map(|it| match it {
+    outputs(&mut sender);
+    sender.handle_input(now, Input::Timeout).unwrap();
+    let gossip = outputs(&mut sender).into_iter().find_map(|it| match it {
         Output::Send { packet, .. } if matches!(packet[3], 5 | 9) => Some(packet),
         _ => None,
     });
@@ -126,7 +126,7 @@ fn shares(records: u64, broadcasts: u64) -> (usize, usize) {
 }
 
 #[test]
-fn news_and_broadcasts_each_get_half_of_a_packet_and_what_the_other_leaves() {
+fn updates_and_broadcasts_each_get_half_a_packet_plus_unused_space() {
     assert_eq!(shares(200, 200), (39, 18));
     assert_eq!(shares(200, 1), (73, 1));
     assert_eq!(shares(2, 200), (2, 36));
@@ -134,7 +134,7 @@ fn news_and_broadcasts_each_get_half_of_a_packet_and_what_the_other_leaves() {
 }
 
 #[test]
-fn a_flood_of_broadcasts_is_refused_and_does_not_hide_a_death() {
+fn broadcast_flood_is_refused_and_does_not_block_failure_detection() {
     let mut cluster = Cluster::formed(4, 10, 20 * SECOND);
     cluster.crash(10);
     let mut refused = 0;

@@ -24,7 +24,7 @@ pub(crate) struct Cluster {
     paused: BTreeSet<NodeId>,
     /// Packets arrive only within a side; nodes without an entry are on side 0.
     sides: BTreeMap<NodeId, u32>,
-    flying: BTreeMap<(Mono, u64), (NodeId, NodeId, Bytes)>,
+    in_flight: BTreeMap<(Mono, u64), (NodeId, NodeId, Bytes)>,
     /// The highest incarnation that each running node has reported for each other node.
     highest: BTreeMap<(NodeId, NodeId), Incarnation>,
     prng: Prng,
@@ -47,7 +47,7 @@ impl Cluster {
             nodes: BTreeMap::new(),
             paused: BTreeSet::new(),
             sides: BTreeMap::new(),
-            flying: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
             highest: BTreeMap::new(),
             prng: Prng::new(seed),
             stamp: 0,
@@ -100,7 +100,7 @@ impl Cluster {
     }
 
     pub(crate) fn leave(&mut self, node: u64) {
-        self.hand(NodeId(node), Input::Leave);
+        self.feed(NodeId(node), Input::Leave);
     }
 
     /// The events of `node`, in order.
@@ -166,11 +166,11 @@ impl Cluster {
     }
 
     /// How often any node declared any other `state`.
-    pub(crate) fn told(&self, state: MemberState) -> usize {
-        let told = self.events.iter().filter(|(_, _, event)| {
-            matches!(event, Event::MemberChanged { state: told, .. } if *told == state)
+    pub(crate) fn reported(&self, state: MemberState) -> usize {
+        let reported = self.events.iter().filter(|(_, _, event)| {
+            matches!(event, Event::MemberChanged { state: reported, .. } if *reported == state)
         });
-        told.count()
+        reported.count()
     }
 
     /// Everything that was sent, in order, as numbers.
@@ -196,7 +196,7 @@ impl Cluster {
             .filter(|(node, _)| !self.paused.contains(node));
         let timeouts = running.filter_map(|(node, swim)| Some((swim.poll_timeout()?, *node)));
         let timeout = timeouts.min();
-        let arrival = self.flying.keys().next().copied();
+        let arrival = self.in_flight.keys().next().copied();
         let timeout_first = match (timeout, arrival) {
             (None, None) => return false,
             (Some(_), None) => true,
@@ -214,7 +214,7 @@ impl Cluster {
         self.now = self.now.max(at);
         if timeout_first {
             let node = timeout.unwrap().1;
-            self.hand(node, Input::Timeout);
+            self.feed(node, Input::Timeout);
             let due = self.nodes[&node].poll_timeout();
             assert!(
                 due.is_none_or(|due| due > self.now),
@@ -222,17 +222,17 @@ impl Cluster {
                 self.now
             );
         } else {
-            let (from, to, bytes) = self.flying.remove(&arrival.unwrap()).unwrap();
+            let (from, to, bytes) = self.in_flight.remove(&arrival.unwrap()).unwrap();
             let side = |node| self.sides.get(&node).copied().unwrap_or(0);
             if self.nodes.contains_key(&to) && !self.paused.contains(&to) && side(from) == side(to)
             {
-                self.hand(to, Input::Packet { from, bytes });
+                self.feed(to, Input::Packet { from, bytes });
             }
         }
         true
     }
 
-    fn hand(&mut self, node: NodeId, input: Input) {
+    fn feed(&mut self, node: NodeId, input: Input) {
         self.call(node.0, |swim, now| swim.handle_input(now, input));
     }
 
@@ -256,9 +256,9 @@ impl Cluster {
             matches!(own, MemberState::Alive | MemberState::Left),
             "{node} is {own} to itself"
         );
-        let told = self.events.len();
+        let events_before = self.events.len();
         self.drain(node);
-        let new = self.events.iter().skip(told);
+        let new = self.events.iter().skip(events_before);
         let forgotten = new.filter(|(_, _, event)| matches!(event, Event::MemberForgotten { .. }));
         assert!(
             known + forgotten.count() >= members,
@@ -316,7 +316,7 @@ impl Cluster {
             }
             self.stamp += 1;
             let at = self.now + self.prng.duration(self.delay.0, self.delay.1);
-            self.flying
+            self.in_flight
                 .insert((at, self.stamp), (from, to, packet.clone()));
         }
     }

@@ -30,7 +30,7 @@ fn a_crashed_member_is_faulty_everywhere_within_its_bound() {
 }
 
 #[test]
-fn two_that_crash_together_are_both_found() {
+fn simultaneous_crashes_are_both_detected() {
     let mut cluster = Cluster::formed(11, 10, secs(10));
     cluster.crash(4);
     cluster.crash(9);
@@ -44,20 +44,20 @@ fn a_quiet_network_has_no_suspicion_at_all() {
     for count in [3, 20] {
         let mut cluster = Cluster::formed(count, count, secs(10));
         cluster.run(secs(300));
-        assert_eq!(cluster.told(MemberState::Suspect), 0);
+        assert_eq!(cluster.reported(MemberState::Suspect), 0);
         cluster.assert_all_alive();
     }
 }
 
 /// SWIM §4.2: suspicion keeps lost packets from costing a healthy member its place.
 #[test]
-fn a_lossy_network_suspects_but_convicts_nobody() {
+fn lossy_network_marks_no_member_faulty() {
     for seed in 1..=5 {
         let mut cluster = Cluster::formed(seed, 12, secs(10));
         (cluster.loss_ppm, cluster.duplicate_ppm) = (150_000, 50_000);
         cluster.delay = (Duration::from_millis(1), Duration::from_millis(120));
         cluster.run(secs(300));
-        assert_eq!(cluster.told(MemberState::Faulty), 0, "at 15 % loss");
+        assert_eq!(cluster.reported(MemberState::Faulty), 0, "at 15 % loss");
         cluster.loss_ppm = 0;
         cluster.run_until(secs(60), Cluster::all_alive);
     }
@@ -65,13 +65,13 @@ fn a_lossy_network_suspects_but_convicts_nobody() {
 
 /// No healthy, reachable member stays faulty after a time in which 60 % of all packets were lost.
 #[test]
-fn after_a_storm_everybody_is_alive_again() {
+fn all_members_are_alive_again_after_heavy_packet_loss() {
     for seed in 1..=5 {
         let mut cluster = Cluster::formed(seed, 8, secs(10));
         (cluster.loss_ppm, cluster.duplicate_ppm) = (600_000, 100_000);
         cluster.run(secs(240));
         assert!(
-            cluster.told(MemberState::Suspect) > 0,
+            cluster.reported(MemberState::Suspect) > 0,
             "60 % loss is not noticed"
         );
         cluster.loss_ppm = 0;
@@ -82,7 +82,7 @@ fn after_a_storm_everybody_is_alive_again() {
 }
 
 #[test]
-fn a_healed_partition_finds_together_by_itself() {
+fn cluster_converges_after_a_partition_heals() {
     for (count, side) in [(3, 1), (4, 2), (10, 5), (20, 3)] {
         let mut cluster = Cluster::formed(count, count, secs(10));
         let nodes: Vec<u64> = (1..=count).collect();
@@ -104,13 +104,13 @@ fn a_healed_partition_finds_together_by_itself() {
                 );
             }
         }
-        let verdicts = cluster.told(MemberState::Faulty);
+        let verdicts = cluster.reported(MemberState::Faulty);
         cluster.heal();
         let took = cluster.run_until(secs(60), Cluster::all_alive);
         cluster.run(secs(60));
         cluster.assert_all_alive();
         assert_eq!(
-            cluster.told(MemberState::Faulty),
+            cluster.reported(MemberState::Faulty),
             verdicts,
             "healing convicts nobody"
         );
@@ -120,7 +120,7 @@ fn a_healed_partition_finds_together_by_itself() {
 
 /// Lifeguard §III: a member that was paused itself does not accuse others.
 #[test]
-fn a_paused_member_returns_and_convicts_nobody() {
+fn paused_member_rejoins_and_marks_no_member_faulty() {
     let mut cluster = Cluster::formed(21, 5, secs(10));
     cluster.pause(2);
     cluster.run_until(secs(40), |c| {
@@ -148,7 +148,7 @@ fn a_paused_member_returns_and_convicts_nobody() {
 
 /// Lifeguard §III: an isolated member blames itself, so its health falls; it recovers with the net.
 #[test]
-fn isolation_shows_in_local_health_and_passes() {
+fn isolation_worsens_local_health_until_the_network_heals() {
     let mut cluster = Cluster::formed(31, 6, secs(10));
     cluster.partition(&[&[6]]);
     cluster.run(secs(10));

@@ -29,7 +29,7 @@ fn clusters_of_any_size_form_within_seconds() {
 }
 
 #[test]
-fn a_cluster_forms_over_a_network_that_loses_a_third() {
+fn cluster_forms_despite_33_percent_packet_loss() {
     for seed in 1..=5 {
         let mut cluster = Cluster::new(seed);
         cluster.loss_ppm = 330_000;
@@ -42,7 +42,7 @@ fn a_cluster_forms_over_a_network_that_loses_a_third() {
 }
 
 #[test]
-fn joining_is_told_only_when_a_seed_answered() {
+fn joined_is_emitted_only_after_a_seed_answers() {
     let mut cluster = Cluster::new(1);
     cluster.start(1, &[2, 3]);
     cluster.run(secs(5));
@@ -68,7 +68,7 @@ fn joining_is_told_only_when_a_seed_answered() {
 
 /// Two separate clusters merge once they can: nodes keep asking seeds that they never met.
 #[test]
-fn islands_that_share_an_unmet_seed_become_one_cluster() {
+fn separate_clusters_merge_through_an_unreached_seed() {
     let mut cluster = Cluster::new(2);
     cluster.partition(&[&[1, 2], &[3, 4]]);
     for node in 1..=4 {
@@ -81,7 +81,7 @@ fn islands_that_share_an_unmet_seed_become_one_cluster() {
 }
 
 #[test]
-fn a_restarted_member_overrides_its_earlier_life() {
+fn restarted_member_overrides_its_old_incarnation() {
     for count in [2, 3, 10] {
         let mut cluster = Cluster::formed(count, count, secs(10));
         cluster.crash(2);
@@ -96,27 +96,27 @@ fn a_restarted_member_overrides_its_earlier_life() {
 }
 
 #[test]
-fn a_restart_that_nobody_noticed_leaves_no_trace() {
+fn quick_restart_marks_no_member_faulty() {
     let mut cluster = Cluster::formed(3, 5, secs(10));
     cluster.crash(4);
     cluster.run(Duration::from_millis(300));
     cluster.start(4, &[1, 2]);
     cluster.run(secs(60));
     cluster.assert_all_alive();
-    assert_eq!(cluster.told(MemberState::Faulty), 0);
+    assert_eq!(cluster.reported(MemberState::Faulty), 0);
 }
 
 #[test]
-fn metadata_of_a_new_life_reaches_everybody() {
+fn metadata_after_restart_reaches_every_member() {
     let mut cluster = Cluster::formed(4, 5, secs(10));
     cluster.crash(4);
     let mut config = Config::new(NodeId(4), CLUSTER, 99);
     config.metadata = Bytes::from_static(b"127.0.0.1:9000");
     cluster.start_with(config, &[1, 2]);
-    let told = |c: &Cluster| {
+    let reported = |c: &Cluster| {
         (1..=5).all(|node| c.swim(node).member(NodeId(4)).unwrap().metadata == "127.0.0.1:9000")
     };
-    cluster.run_until(secs(5), told);
+    cluster.run_until(secs(5), reported);
     assert!(cluster.swim(4).incarnation() > Incarnation(0));
 }
 
@@ -127,14 +127,14 @@ fn a_member_that_leaves_is_left_and_never_faulty() {
         cluster.leave(2);
         cluster.run_until(secs(3), |c| c.all_see(2, MemberState::Left));
         cluster.run(secs(20));
-        let told = |(_, who, event): &(_, NodeId, Event)| {
+        let reported = |(_, who, event): &(_, NodeId, Event)| {
             *who == NodeId(2) && *event == Event::LeaveFinished
         };
         assert_eq!(
             cluster
                 .events
                 .iter()
-                .filter(|told_by| told(told_by))
+                .filter(|entry| reported(entry))
                 .count(),
             1
         );
@@ -142,12 +142,12 @@ fn a_member_that_leaves_is_left_and_never_faulty() {
         cluster.crash(2);
         cluster.run(secs(60));
         assert!(cluster.all_see(2, MemberState::Left));
-        assert_eq!(cluster.told(MemberState::Suspect), 0);
+        assert_eq!(cluster.reported(MemberState::Suspect), 0);
     }
 }
 
 #[test]
-fn one_that_left_may_return() {
+fn member_that_left_can_rejoin() {
     let mut cluster = Cluster::formed(5, 4, secs(10));
     cluster.leave(3);
     cluster.run(secs(10));
@@ -157,7 +157,7 @@ fn one_that_left_may_return() {
 }
 
 #[test]
-fn another_cluster_on_the_same_wires_stays_another_cluster() {
+fn node_with_another_cluster_id_cannot_join() {
     let mut cluster = Cluster::formed(6, 3, secs(10));
     cluster.start_with(Config::new(NodeId(9), CLUSTER + 1, 1), &[1, 2, 3]);
     cluster.run(secs(20));
@@ -167,13 +167,13 @@ fn another_cluster_on_the_same_wires_stays_another_cluster() {
     assert_eq!(cluster.swim(1).stats().malformed, 0);
 }
 
-fn say(cluster: &mut Cluster, node: u64, metadata: &'static str) {
+fn set_metadata_of(cluster: &mut Cluster, node: u64, metadata: &'static str) {
     let metadata = Bytes::from_static(metadata.as_bytes());
     cluster.call(node, |swim, now| swim.set_metadata(now, metadata));
 }
 
 /// Whether all `nodes` know `metadata` as that of `node`.
-fn all_read(cluster: &Cluster, nodes: &[u64], node: u64, metadata: &str) -> bool {
+fn all_know_metadata(cluster: &Cluster, nodes: &[u64], node: u64, metadata: &str) -> bool {
     let reads = |observer: &u64| {
         let member = cluster.swim(*observer).member(NodeId(node));
         member.is_some_and(|member| member.metadata == metadata.as_bytes())
@@ -191,38 +191,38 @@ fn a_member_that_moves_is_found_at_its_new_address() {
         (5, "10.0.0.5:7001"),
         (4, "10.0.0.9:7001"),
     ] {
-        say(&mut cluster, node, address);
-        cluster.run_until(secs(2), |c| all_read(c, &all, node, address));
+        set_metadata_of(&mut cluster, node, address);
+        cluster.run_until(secs(2), |c| all_know_metadata(c, &all, node, address));
     }
-    let told = cluster.events_of(1).filter(|event| {
+    let reported = cluster.events_of(1).filter(|event| {
         matches!(event, Event::MemberChanged { node: NodeId(4), metadata, .. } if !metadata.is_empty())
     });
-    assert_eq!(told.count(), 2, "each address is told once");
+    assert_eq!(reported.count(), 2, "each address is told once");
     cluster.run(secs(60));
     cluster.assert_all_alive();
-    assert_eq!(cluster.told(MemberState::Suspect), 0);
+    assert_eq!(cluster.reported(MemberState::Suspect), 0);
 }
 
 #[test]
-fn of_metadata_that_changes_fast_the_newest_wins_everywhere() {
+fn newest_metadata_wins_after_rapid_changes() {
     for seed in 1..=5 {
         let mut cluster = Cluster::formed(seed, 10, secs(10));
         cluster.loss_ppm = 250_000;
         cluster.delay.1 = Duration::from_millis(400);
         for metadata in ["zone a", "zone c", "zone b"] {
-            say(&mut cluster, 4, metadata);
+            set_metadata_of(&mut cluster, 4, metadata);
             cluster.run(Duration::from_millis(150));
         }
         let all: Vec<u64> = (1..=10).collect();
-        cluster.run_until(secs(60), |c| all_read(c, &all, 4, "zone b"));
+        cluster.run_until(secs(60), |c| all_know_metadata(c, &all, 4, "zone b"));
         cluster.run(secs(60));
-        assert!(all_read(&cluster, &all, 4, "zone b"));
+        assert!(all_know_metadata(&cluster, &all, 4, "zone b"));
     }
 }
 
 /// Both lives of node 5 reach incarnation 1, each on its own side of a short partition.
 #[test]
-fn of_two_lives_that_differ_at_one_incarnation_the_living_one_wins() {
+fn running_node_wins_a_metadata_conflict_at_equal_incarnation() {
     for (earlier, later) in [("a", "b"), ("b", "a")] {
         let mut cluster = Cluster::new(1);
         for node in 1..=5 {
@@ -236,27 +236,29 @@ fn of_two_lives_that_differ_at_one_incarnation_the_living_one_wins() {
         cluster.run(secs(10));
         cluster.assert_all_alive();
         cluster.partition(&[&[1, 2, 5], &[3, 4]]);
-        say(&mut cluster, 5, earlier);
+        set_metadata_of(&mut cluster, 5, earlier);
         cluster.run(Duration::from_millis(600));
-        assert!(all_read(&cluster, &[1, 2], 5, earlier));
+        assert!(all_know_metadata(&cluster, &[1, 2], 5, earlier));
         cluster.crash(5);
         // The packets that it sent arrive on its own side.
         cluster.run(Duration::from_millis(10));
         cluster.partition(&[&[1, 2], &[3, 4, 5]]);
         cluster.start(5, &[3, 4]);
-        say(&mut cluster, 5, later);
+        set_metadata_of(&mut cluster, 5, later);
         cluster.run(Duration::from_millis(600));
-        assert!(all_read(&cluster, &[3, 4], 5, later));
+        assert!(all_know_metadata(&cluster, &[3, 4], 5, later));
         assert_eq!(cluster.swim(5).incarnation(), Incarnation(1));
         cluster.heal();
-        cluster.run_until(secs(120), |c| all_read(c, &[1, 2, 3, 4, 5], 5, later));
+        cluster.run_until(secs(120), |c| {
+            all_know_metadata(c, &[1, 2, 3, 4, 5], 5, later)
+        });
         cluster.run(secs(60));
-        assert!(all_read(&cluster, &[1, 2, 3, 4, 5], 5, later));
+        assert!(all_know_metadata(&cluster, &[1, 2, 3, 4, 5], 5, later));
     }
 }
 
 #[test]
-fn a_join_that_nobody_answers_is_told_to_have_failed_and_may_still_succeed() {
+fn unanswered_join_reports_failure_and_keeps_retrying() {
     let mut cluster = Cluster::new(1);
     cluster.start(1, &[2, 3]);
     cluster.run(secs(21));
@@ -274,7 +276,7 @@ fn a_join_that_nobody_answers_is_told_to_have_failed_and_may_still_succeed() {
 }
 
 #[test]
-fn members_that_left_or_died_are_forgotten_in_the_end_and_stay_so() {
+fn left_and_faulty_members_are_reaped_and_do_not_reappear() {
     let mut cluster = Cluster::new(7);
     for node in 1..=12 {
         cluster.start(node, &[1, 2, 3]);
@@ -299,8 +301,8 @@ fn members_that_left_or_died_are_forgotten_in_the_end_and_stay_so() {
                 node: NodeId(gone),
                 state,
             };
-            let told = cluster.events_of(node).filter(|event| **event == forgotten);
-            assert_eq!(told.count(), 1, "{node} forgets {gone} once");
+            let reported = cluster.events_of(node).filter(|event| **event == forgotten);
+            assert_eq!(reported.count(), 1, "{node} forgets {gone} once");
         }
     }
     cluster.start(11, &[2]);
@@ -308,7 +310,7 @@ fn members_that_left_or_died_are_forgotten_in_the_end_and_stay_so() {
 }
 
 #[test]
-fn a_host_that_names_the_members_adds_and_removes_them() {
+fn set_members_adds_and_removes_members() {
     let mut cluster = Cluster::formed(3, 4, secs(10));
     for node in 1..=3 {
         let named = [1, 2, 3, 5].map(NodeId);
@@ -336,7 +338,7 @@ fn a_host_that_names_the_members_adds_and_removes_them() {
 }
 
 #[test]
-fn one_that_remembers_the_members_needs_no_seed() {
+fn node_restored_with_members_needs_no_seed() {
     let mut cluster = Cluster::formed(9, 5, secs(10));
     let known: Vec<Member> = cluster.swim(5).members().cloned().collect();
     cluster.crash(5);
@@ -346,7 +348,7 @@ fn one_that_remembers_the_members_needs_no_seed() {
     cluster.adopt(NodeId(5), swim);
     cluster.run(secs(10));
     cluster.assert_all_alive();
-    assert_eq!(cluster.told(MemberState::Faulty), 0);
+    assert_eq!(cluster.reported(MemberState::Faulty), 0);
     assert_eq!(
         cluster.swim(1).member(NodeId(5)).unwrap().incarnation,
         Incarnation(1)

@@ -7,7 +7,7 @@ use nori_swim::{Config, Incarnation, Input, Swim};
 use norikv_types::{Mono, NodeId};
 
 #[test]
-fn settings_can_be_written_out_whole_and_inputs_matched_one_by_one() {
+fn config_and_input_stay_exhaustive() {
     let config = Config {
         id: NodeId(1),
         incarnation: Incarnation(0),

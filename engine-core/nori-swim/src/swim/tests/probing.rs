@@ -24,12 +24,12 @@ impl Probed {
             if rig.now >= period_end {
                 break;
             }
-            let (sent, told) = rig.tick();
+            let (sent, emitted) = rig.tick();
             let ping = Message::Ping { sequence };
             let again = |(to, message, _): &&Sent| *to == target && *message == ping;
             let again = sent.iter().filter(again);
             pings_ms.extend(again.map(|_| rig.now.since(began).as_millis()));
-            events = told;
+            events = emitted;
         }
         Self {
             target,
@@ -48,7 +48,7 @@ impl Probed {
 }
 
 #[test]
-fn an_answer_to_any_ping_saves_the_target_and_ends_the_pings() {
+fn ack_to_any_ping_ends_the_probe_successfully() {
     for heard in 1..=5 {
         let mut rig = Rig::new(6);
         let probed = Probed::run(&mut rig, heard);
@@ -59,7 +59,7 @@ fn an_answer_to_any_ping_saves_the_target_and_ends_the_pings() {
 }
 
 #[test]
-fn a_silent_target_is_pinged_five_times_within_the_period_however_long_that_is() {
+fn silent_target_is_pinged_five_times_per_scaled_period() {
     for (score, pings_ms) in [
         (0, [0, 500, 625, 750, 875]),
         (2, [0, 1_500, 1_875, 2_250, 2_625]),
