@@ -129,9 +129,9 @@ impl Token {
     /// cluster map to every node.
     fn check(&self) -> Result<(), Refusal> {
         let bytes = self.prefixes.iter().map(Vec::len).sum::<usize>();
-        let is_named = (1..=NAME_BYTES_MAX).contains(&self.name.len())
+        let has_valid_name = (1..=NAME_BYTES_MAX).contains(&self.name.len())
             && !self.name.contains(char::is_control);
-        if !is_named {
+        if !has_valid_name {
             Err(Refusal::TokenName(NAME_BYTES_MAX))
         } else if self.prefixes.len() > PREFIXES_MAX || bytes > PREFIX_BYTES_MAX {
             Err(Refusal::TokenPrefixes {

@@ -150,7 +150,7 @@ impl Assignment<'_> {
         let zone = self.hosts[from].zone;
         for &item in &self.items_on[from] {
             let price = self.items[item].prices[from].unwrap_or(0);
-            let left = price + (self.sharing(item, zone) - 1) * ZONE;
+            let left = price + (self.places_in_zone(item, zone) - 1) * ZONE;
             let entries = self.entries[item].iter().zip(self.hosts);
             for (push, (entry, to)) in pushes.iter_mut().zip(entries) {
                 let Some(entry) = entry else {
@@ -184,7 +184,7 @@ impl Assignment<'_> {
     }
 
     /// How many places `item` has in `zone`.
-    fn sharing(&self, item: usize, zone: usize) -> Cost {
+    fn places_in_zone(&self, item: usize, zone: usize) -> Cost {
         let hosts = self.hosts_of[item].iter();
         hosts
             .map(|host| Cost::from(self.hosts[*host].zone == zone))

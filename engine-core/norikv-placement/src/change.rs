@@ -280,10 +280,10 @@ impl ClusterMap {
     }
 
     fn place(&mut self, group: GroupId, add: &[NodeId], remove: &[NodeId]) -> Result<(), Refusal> {
-        let mut named = BTreeSet::new();
+        let mut seen = BTreeSet::new();
         for node in add.iter().chain(remove) {
             self.entry(*node)?;
-            if !named.insert(*node) {
+            if !seen.insert(*node) {
                 return Err(Refusal::NamedTwice(*node));
             }
         }

@@ -43,7 +43,7 @@ fn tokens_are_found_by_their_ids_until_they_are_revoked() {
 }
 
 #[test]
-fn a_repeated_creation_changes_nothing_and_another_token_is_no_repetition() {
+fn token_creation_is_idempotent_and_conflicting_id_is_refused() {
     let map = create(&founded(), token(5, Scope::Read)).unwrap();
     let later = Token {
         created: WallMs(2),
@@ -58,7 +58,7 @@ fn a_repeated_creation_changes_nothing_and_another_token_is_no_repetition() {
 }
 
 #[test]
-fn somebody_can_always_change_a_cluster_that_requires_tokens() {
+fn requiring_tokens_needs_a_non_expiring_admin_token() {
     let require = MapChange::SetAccess(AccessMode::Required);
     let mut map = founded();
     let ends = Token {
@@ -80,7 +80,7 @@ fn somebody_can_always_change_a_cluster_that_requires_tokens() {
 }
 
 #[test]
-fn a_token_that_ended_is_forgotten() {
+fn expired_token_is_removed() {
     let ends = Token {
         expires: Some(WallMs(9)),
         ..token(1, Scope::Read)
@@ -91,13 +91,13 @@ fn a_token_that_ended_is_forgotten() {
 }
 
 #[test]
-fn tokens_stay_within_what_one_value_can_hold() {
-    let named = |name: &str| Token {
+fn token_limits_keep_the_map_within_the_value_size_limit() {
+    let with_name = |name: &str| Token {
         name: name.to_string(),
         ..token(1, Scope::Read)
     };
     for bad in ["", "a\nb", &"n".repeat(65)] {
-        let refused = create(&founded(), named(bad));
+        let refused = create(&founded(), with_name(bad));
         assert_eq!(refused, Err(Refusal::TokenName(64)), "{bad:?}");
     }
     let limited = |prefixes: Vec<Vec<u8>>, scope| Token {

@@ -17,7 +17,7 @@ fn changed(map: &ClusterMap, changes: &[MapChange]) -> ClusterMap {
 }
 
 #[test]
-fn a_node_that_is_given_up_may_leave_fewer_nodes_than_replicas() {
+fn giving_up_a_node_may_leave_fewer_nodes_than_replicas() {
     let map = changed(&founded(3), &[place(2, &[], &[1]), lead(3, 1)]);
     let given_up = [NodeId(3), NodeId(2)].map(MapChange::GiveUp);
     let left = changed(&map, &given_up);
@@ -60,7 +60,7 @@ fn role(map: &ClusterMap, node: u64) -> Option<NodeRole> {
 }
 
 #[test]
-fn an_invited_node_becomes_active_once_it_says_who_it_is() {
+fn invited_node_becomes_active_when_introduced() {
     let invited = changed(&founded(3), &[MapChange::Invite { until: UNTIL }]);
     assert_eq!(role(&invited, 4), Some(NodeRole::Invited { until: UNTIL }));
     assert_eq!((invited.revision, invited.next_node), (1, NodeId(5)));
@@ -78,7 +78,7 @@ fn an_invited_node_becomes_active_once_it_says_who_it_is() {
 }
 
 #[test]
-fn what_changes_nothing_gives_an_equal_map() {
+fn no_op_change_returns_an_equal_map() {
     let map = changed(
         &founded(5),
         &[
@@ -105,7 +105,7 @@ fn what_changes_nothing_gives_an_equal_map() {
 }
 
 #[test]
-fn as_many_active_nodes_stay_as_groups_have_replicas() {
+fn active_nodes_cannot_drop_below_the_replication_factor() {
     let three_left = changed(
         &founded(5),
         &[MapChange::Drain(NodeId(1)), MapChange::Remove(NodeId(3))],
@@ -130,7 +130,7 @@ fn as_many_active_nodes_stay_as_groups_have_replicas() {
 }
 
 #[test]
-fn an_invitation_is_taken_back_or_ends_and_its_number_is_not_given_again() {
+fn invitation_can_be_revoked_or_expire_and_its_id_is_not_reused() {
     let invite = MapChange::Invite { until: UNTIL };
     let invited = changed(&founded(3), core::slice::from_ref(&invite));
     for change in [MapChange::Drain(NodeId(4)), MapChange::Restore(NodeId(4))] {
@@ -172,7 +172,7 @@ fn a_leaving_member_is_dismissed_once_it_holds_nothing() {
 }
 
 #[test]
-fn a_group_that_is_placed_by_hand_is_pinned_and_sorted_behind_its_leader() {
+fn manually_placed_group_is_pinned_and_lists_its_leader_first() {
     let founded = founded(5);
     let held = founded.replicas(GroupId(0));
     let free = founded.members.iter().map(|member| member.node);
@@ -219,7 +219,7 @@ fn a_replica_does_not_move_to_a_node_that_has_one() {
 }
 
 #[test]
-fn what_a_group_cannot_have_is_refused_by_name() {
+fn invalid_group_changes_are_refused_with_specific_errors() {
     let map = changed(
         &founded(3),
         &[
@@ -266,7 +266,7 @@ fn what_a_group_cannot_have_is_refused_by_name() {
 }
 
 #[test]
-fn two_nodes_hold_a_group_that_should_have_three_replicas_and_can_be_placed() {
+fn under_replicated_group_can_be_placed() {
     let map = changed(&founded(2), &[MapChange::Invite { until: UNTIL }]);
     let map = changed(&map, &[MapChange::Introduce(NodeEntry::new(NodeId(3)))]);
     let placed = changed(&map, &[place(0, &[3], &[1])]);
@@ -274,7 +274,7 @@ fn two_nodes_hold_a_group_that_should_have_three_replicas_and_can_be_placed() {
 }
 
 #[test]
-fn the_highest_number_is_the_last_one() {
+fn invite_is_refused_when_node_ids_are_exhausted() {
     let map = ClusterMap::founding(&[NodeId(u64::MAX)], 1, 1).unwrap();
     let refused = map.change(&MapChange::Invite { until: UNTIL });
     assert_eq!(refused, Err(Refusal::NoNumber));

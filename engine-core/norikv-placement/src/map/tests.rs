@@ -61,14 +61,14 @@ fn documented() -> Vec<u8> {
 }
 
 #[test]
-fn the_documented_example_is_what_is_written_and_read() {
+fn encoding_matches_the_documented_example() {
     assert_eq!(sample().encode(), documented());
     assert_eq!(ClusterMap::decode(&documented()), Some(sample()));
 }
 
 /// Older releases wrote such maps, and clusters without tokens still do.
 #[test]
-fn a_map_that_ends_before_a_field_has_its_default() {
+fn missing_trailing_field_decodes_to_its_default() {
     let mut open = sample();
     open.access = Access::default();
     let bytes = open.encode();
@@ -84,7 +84,7 @@ fn fields_of_a_later_release_are_skipped() {
 }
 
 #[test]
-fn an_unknown_format_is_refused_by_its_number() {
+fn unknown_format_is_refused_with_its_version() {
     let mut bytes = sample().encode();
     bytes[0] = 2;
     let refused = ClusterMap::try_decode(&bytes).unwrap_err();
@@ -97,12 +97,12 @@ fn an_unknown_format_is_refused_by_its_number() {
 }
 
 #[test]
-fn what_no_release_writes_is_damage() {
+fn truncated_or_inconsistent_map_is_reported_as_damaged() {
     let bytes = sample().encode();
     let mut open = sample();
     open.access = Access::default();
-    let whole = [open.encode().len()];
-    for end in (0..bytes.len()).filter(|end| !whole.contains(end)) {
+    let valid_lengths = [open.encode().len()];
+    for end in (0..bytes.len()).filter(|end| !valid_lengths.contains(end)) {
         let cut = ClusterMap::try_decode(&bytes[..end]);
         assert_eq!(cut, Err(Error::DamagedMap), "{end} bytes");
     }
@@ -125,7 +125,7 @@ fn what_no_release_writes_is_damage() {
 }
 
 #[test]
-fn a_number_that_was_given_out_and_has_no_member_is_that_of_a_removed_node() {
+fn allocated_id_without_a_member_counts_as_removed() {
     let mut map = ClusterMap::founding(&[1, 2, 3].map(NodeId), 1, 1).unwrap();
     map.members.remove(1);
     let removed = (1..6).map(NodeId).filter(|node| map.was_removed(*node));

@@ -4,7 +4,7 @@ use super::*;
 use crate::MapChange;
 
 #[test]
-fn a_move_names_what_is_added_and_removed_and_who_leads_now() {
+fn move_lists_added_and_removed_replicas_and_the_new_leader() {
     let nodes: Vec<NodeId> = (1..=4).map(NodeId).collect();
     let map = ClusterMap::founding(&nodes, 8, 3).unwrap();
     assert_eq!(map.moves_to(&map), []);

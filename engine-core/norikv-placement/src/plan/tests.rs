@@ -63,7 +63,7 @@ fn a_new_highest_node_takes_its_share_and_nothing_else_moves() {
 }
 
 #[test]
-fn eight_groups_on_three_nodes_lead_three_three_two() {
+fn leaders_of_eight_groups_rotate_over_three_nodes() {
     let plan = plan(&nodes(3), 8, 3);
     let leaders: Vec<u64> = plan.iter().map(|replicas| replicas[0].0).collect();
     assert_eq!(leaders, [1, 2, 3, 1, 2, 3, 1, 2]);

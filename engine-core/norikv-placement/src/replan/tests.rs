@@ -35,7 +35,7 @@ fn loads(map: &ClusterMap) -> Vec<usize> {
 }
 
 #[test]
-fn a_founded_cluster_has_its_replicas_where_they_belong() {
+fn replanning_a_new_cluster_moves_no_replica() {
     for groups in [1, 8, 64] {
         for nodes in 1..=12 {
             let map = founded(nodes, groups);
@@ -68,28 +68,28 @@ fn a_node_that_joins_takes_its_share_and_nothing_else_moves() {
 }
 
 #[test]
-fn the_example_of_the_manual_is_what_is_planned() {
+fn plan_matches_the_documented_example() {
     let planned = |map: &ClusterMap| -> Vec<Vec<u64>> {
         let numbers = |plan: &GroupPlan| plan.replicas.iter().map(|node| node.0).collect();
         map.groups.iter().map(numbers).collect()
     };
-    let nobody = BTreeSet::new();
+    let none_away = BTreeSet::new();
     let mut map = founded(3, 4);
     let expected = [[1, 2, 3], [2, 1, 3], [3, 1, 2], [1, 2, 3], [1, 2, 3]];
     assert_eq!(planned(&map), expected);
 
     map.members.push(NodeEntry::new(NodeId(4)));
-    let mut map = map.replan(&nobody);
+    let mut map = map.replan(&none_away);
     let expected = [[1, 2, 4], [2, 1, 3], [3, 2, 4], [4, 1, 3], [1, 2, 3]];
     assert_eq!(planned(&map), expected);
 
     map.members[1].role = NodeRole::Draining;
-    let mut map = map.replan(&nobody);
+    let mut map = map.replan(&none_away);
     let expected = [[1, 3, 4], [4, 1, 3], [3, 1, 4], [4, 1, 3], [1, 3, 4]];
     assert_eq!(planned(&map), expected);
 
     map.members[1].role = NodeRole::Active;
-    let map = map.replan(&nobody);
+    let map = map.replan(&none_away);
     let expected = [[1, 2, 4], [4, 1, 3], [3, 1, 2], [2, 3, 4], [1, 3, 4]];
     assert_eq!(planned(&map), expected);
 }

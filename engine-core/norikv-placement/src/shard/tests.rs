@@ -4,7 +4,7 @@ use std::format;
 use super::*;
 
 #[test]
-fn known_keys_keep_their_shards_for_ever() {
+fn shards_of_known_keys_never_change() {
     assert_eq!(shard_of(b"hello"), ShardId(309));
     assert_eq!(shard_of(b"world"), ShardId(752));
     assert_eq!(shard_of(b"user:123"), ShardId(928));
@@ -46,13 +46,13 @@ fn keys_spread_evenly_over_the_shards() {
 }
 
 #[test]
-fn keys_with_one_tag_are_together_and_others_are_not_moved_by_braces() {
+fn keys_with_one_hash_tag_share_a_shard_and_invalid_tags_are_ignored() {
     for key in [b"{user7}.name".as_slice(), b"{user7}", b"a{user7}b{other}"] {
         assert_eq!(shard_of(key), shard_of(b"user7"), "{key:?}");
     }
     // Without a pair of braces, or with nothing between them, the whole key counts.
-    let whole = |key: &[u8]| ShardId(jump(xxh64(key, 0), SHARD_COUNT));
+    let shard_of_full_key = |key: &[u8]| ShardId(jump(xxh64(key, 0), SHARD_COUNT));
     for key in [b"{}x".as_slice(), b"}x{", b"{x", b"x}", b"{}{user7}"] {
-        assert_eq!(shard_of(key), whole(key), "{key:?}");
+        assert_eq!(shard_of(key), shard_of_full_key(key), "{key:?}");
     }
 }

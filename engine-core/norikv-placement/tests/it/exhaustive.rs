@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use norikv_placement::{ClusterMap, GroupPlan, MapChange, NodeEntry};
 use norikv_types::{GroupId, NodeId};
 
-use crate::plans::{Score, WEIGHTS, fit, load};
+use crate::plans::{Score, WEIGHTS, eligible, load};
 
 /// All ways to choose `size` of the nodes.
 fn choices(nodes: &[NodeId], size: usize) -> Vec<Vec<NodeId>> {
@@ -21,13 +21,17 @@ fn choices(nodes: &[NodeId], size: usize) -> Vec<Vec<NodeId>> {
 }
 
 /// Calls `visit` with every combination of one option for each place.
-fn every<T: Clone>(options: &[Vec<T>], taken: &mut Vec<T>, visit: &mut impl FnMut(&[T])) {
+fn for_each_combination<T: Clone>(
+    options: &[Vec<T>],
+    taken: &mut Vec<T>,
+    visit: &mut impl FnMut(&[T]),
+) {
     let Some(next) = options.get(taken.len()) else {
         return visit(taken);
     };
     for option in next {
         taken.push(option.clone());
-        every(options, taken, visit);
+        for_each_combination(options, taken, visit);
         taken.pop();
     }
 }
@@ -50,7 +54,7 @@ fn leader_score(
 fn check(map: &ClusterMap, away: &BTreeSet<NodeId>, case: &str) {
     let next = map.replan(away);
     assert_eq!(next.replan(away), next, "planned twice: {case}");
-    let hosts = fit(map, away);
+    let hosts = eligible(map, away);
     if hosts.is_empty() {
         return assert_eq!(&next, map, "{case}");
     }
@@ -74,7 +78,7 @@ fn check(map: &ClusterMap, away: &BTreeSet<NodeId>, case: &str) {
     };
     let options: Vec<_> = others.iter().map(choices_for).collect();
     let mut best = None;
-    every(&options, &mut vec![], &mut |plan| {
+    for_each_combination(&options, &mut vec![], &mut |plan| {
         let score = Score::of(&hosts, others, plan);
         best = Some(best.map_or(score, |best: Score| best.min(score)));
     });
@@ -102,7 +106,7 @@ fn check(map: &ClusterMap, away: &BTreeSet<NodeId>, case: &str) {
 
     let leaders: Vec<NodeId> = planned.iter().map(|nodes| nodes[0]).collect();
     let mut best = None;
-    every(planned, &mut vec![], &mut |leaders| {
+    for_each_combination(planned, &mut vec![], &mut |leaders| {
         let score = leader_score(&hosts, others, leaders);
         best = Some(best.map_or(score, |best: (usize, usize, usize)| best.min(score)));
     });
@@ -146,7 +150,7 @@ fn cluster(
 
 /// Checks the new plan after each event that may happen to a settled cluster.
 fn check_events(settled: &ClusterMap, zone: &str, weight: u32, case: &str) {
-    let nobody = BTreeSet::new();
+    let none_away = BTreeSet::new();
     for member in &settled.members {
         let node = member.node;
         check(
@@ -155,7 +159,7 @@ fn check_events(settled: &ClusterMap, zone: &str, weight: u32, case: &str) {
             &format!("{node} gone, {case}"),
         );
         if let Ok(drained) = settled.change(&MapChange::Drain(node)) {
-            check(&drained, &nobody, &format!("{node} drained, {case}"));
+            check(&drained, &none_away, &format!("{node} drained, {case}"));
         }
     }
     for replication in [1, 3] {
@@ -163,7 +167,7 @@ fn check_events(settled: &ClusterMap, zone: &str, weight: u32, case: &str) {
         let changed = settled.change(&change).unwrap();
         check(
             &changed,
-            &nobody,
+            &none_away,
             &format!("{replication} replicas now, {case}"),
         );
     }
@@ -175,12 +179,12 @@ fn check_events(settled: &ClusterMap, zone: &str, weight: u32, case: &str) {
             ..NodeEntry::new(settled.next_node)
         });
         joined.next_node.0 += 1;
-        check(&joined, &nobody, &format!("a node joined, {case}"));
+        check(&joined, &none_away, &format!("a node joined, {case}"));
     }
 }
 
 #[test]
-fn no_plan_of_a_small_cluster_is_better() {
+fn plans_for_small_clusters_are_optimal() {
     for (zones, weights) in ZONES
         .iter()
         .flat_map(|zones| MEMBER_WEIGHTS.map(|own| (zones, own)))

@@ -63,7 +63,7 @@ fn groups_tile_the_shards_without_gap_or_overlap() {
 }
 
 #[test]
-fn fewer_nodes_than_replicas_each_hold_everything() {
+fn every_node_holds_every_group_when_nodes_are_fewer_than_replicas() {
     let placement = Placement::new(&[NodeId(5), NodeId(2)], 8, 3).unwrap();
     for group in placement.groups() {
         let held: BTreeSet<_> = placement.replicas(group).iter().copied().collect();
@@ -76,7 +76,7 @@ fn fewer_nodes_than_replicas_each_hold_everything() {
 }
 
 #[test]
-fn impossible_plans_are_refused_by_name() {
+fn invalid_placements_are_refused_with_specific_errors() {
     let one = [NodeId(1)];
     assert_eq!(Placement::new(&[], 8, 3), Err(Error::NoNodes));
     assert_eq!(

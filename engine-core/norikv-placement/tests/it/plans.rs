@@ -70,9 +70,10 @@ pub(crate) fn load<'a>(hosts: &[&NodeEntry], placed: impl Iterator<Item = &'a No
 }
 
 /// The members that may hold replicas.
-pub(crate) fn fit<'a>(map: &'a ClusterMap, away: &BTreeSet<NodeId>) -> Vec<&'a NodeEntry> {
-    let fit = |member: &&NodeEntry| member.role == NodeRole::Active && !away.contains(&member.node);
-    map.members.iter().filter(fit).collect()
+pub(crate) fn eligible<'a>(map: &'a ClusterMap, away: &BTreeSet<NodeId>) -> Vec<&'a NodeEntry> {
+    let eligible =
+        |member: &&NodeEntry| member.role == NodeRole::Active && !away.contains(&member.node);
+    map.members.iter().filter(eligible).collect()
 }
 
 /// A multiple of every weight in these tests.

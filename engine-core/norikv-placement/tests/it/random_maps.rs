@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use proptest::sample::{select, subsequence};
 use proptest::test_runner::RngSeed;
 
-use crate::plans::{Score, fit, shared_zones};
+use crate::plans::{Score, eligible, shared_zones};
 
 fn member() -> impl Strategy<Value = NodeEntry> {
     let until = WallMs(1);
@@ -83,8 +83,8 @@ proptest! {
     })]
 
     #[test]
-    fn every_group_is_on_as_many_fit_members_and_zones_as_it_can(map in map(), away in away()) {
-        let hosts = fit(&map, &away);
+    fn every_group_spans_as_many_eligible_members_and_zones_as_possible(map in map(), away in away()) {
+        let hosts = eligible(&map, &away);
         prop_assume!(!hosts.is_empty());
         let next = map.replan(&away);
         for (before, after) in map.groups.iter().zip(&next.groups) {
@@ -95,10 +95,10 @@ proptest! {
             let distinct: BTreeSet<&NodeId> = after.replicas.iter().collect();
             prop_assert_eq!(distinct.len(), after.replicas.len());
             prop_assert_eq!(distinct.len(), wanted.min(hosts.len()));
-            let is_fit = |node: &&NodeId| hosts.iter().any(|host| host.node == **node);
-            prop_assert!(after.replicas.iter().all(|node| is_fit(&node)));
+            let is_eligible = |node: &&NodeId| hosts.iter().any(|host| host.node == **node);
+            prop_assert!(after.replicas.iter().all(|node| is_eligible(&node)));
             if before.pinned {
-                let mut staying = before.replicas.iter().filter(is_fit);
+                let mut staying = before.replicas.iter().filter(is_eligible);
                 prop_assert!(staying.all(|node| distinct.contains(node)));
             } else {
                 let shared = shared_zones(&hosts, &after.replicas);
@@ -109,8 +109,8 @@ proptest! {
     }
 
     #[test]
-    fn no_replica_is_better_on_another_node(map in map(), away in away()) {
-        let hosts = fit(&map, &away);
+    fn moving_any_single_replica_does_not_improve_the_plan(map in map(), away in away()) {
+        let hosts = eligible(&map, &away);
         prop_assume!(!hosts.is_empty());
         let next = map.replan(&away);
         let (_, before) = map.groups.split_last().unwrap();
@@ -143,7 +143,7 @@ proptest! {
     }
 
     #[test]
-    fn an_encoded_map_is_the_same_map(map in map()) {
+    fn map_round_trips(map in map()) {
         prop_assert_eq!(ClusterMap::try_decode(&map.encode()), Ok(map));
     }
 }
