@@ -3,7 +3,7 @@ use alloc::vec;
 use super::*;
 
 #[test]
-fn a_full_ring_keeps_the_latest_and_counts_the_rest() {
+fn full_ring_keeps_newest_events_and_counts_dropped_ones() {
     let ring = Ring::new(3);
     for event in 0..5_u64 {
         ring.emit(Mono::from_nanos(event), event);
@@ -29,7 +29,7 @@ fn a_full_ring_keeps_the_latest_and_counts_the_rest() {
 }
 
 #[test]
-fn a_sink_behind_a_pointer_is_a_sink() {
+fn sinks_work_as_trait_objects_in_an_arc() {
     let ring = Ring::new(1);
     let sinks: [Arc<dyn EventSink<u8>>; 2] = [Arc::new(ring.clone()), Arc::new(())];
     for sink in &sinks {

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn buckets_tile_all_values_and_stay_within_a_quarter() {
+fn buckets_cover_all_values_within_25_percent() {
     let mut lower = 0_u64;
     for bucket in 0..BUCKETS {
         let upper = upper_bound(bucket);
@@ -16,7 +16,7 @@ fn buckets_tile_all_values_and_stay_within_a_quarter() {
 }
 
 #[test]
-fn quantiles_bound_the_true_ones_from_above_by_a_quarter() {
+fn quantiles_overestimate_by_at_most_25_percent() {
     let histogram = Histogram::new();
     (1..=10_000).for_each(|value| histogram.record(value));
     let read = histogram.distribution();

@@ -46,7 +46,7 @@ fn clones_of_a_handle_record_into_one_series() {
 }
 
 #[test]
-fn a_series_registered_twice_is_refused_and_the_first_lives_on() {
+fn duplicate_series_is_refused_and_the_first_keeps_working() {
     let meter = Meter::new();
     let first = meter.counter("c", "", &[("x", "1"), ("y", "2")]).unwrap();
     let again = meter.counter("c", "", &[("y", "2"), ("x", "1")]);
@@ -56,7 +56,7 @@ fn a_series_registered_twice_is_refused_and_the_first_lives_on() {
 }
 
 #[test]
-fn a_name_keeps_its_kind_help_and_unit() {
+fn reusing_a_name_with_another_kind_help_or_unit_is_refused() {
     let meter = Meter::new();
     meter.histogram("wait_seconds", "h", &[]).unwrap();
     assert_eq!(
@@ -80,7 +80,7 @@ fn a_name_keeps_its_kind_help_and_unit() {
 }
 
 #[test]
-fn names_outside_of_the_grammar_are_refused() {
+fn invalid_names_and_labels_are_refused() {
     let meter = Meter::new();
     for name in ["", "1a", "a-b", "a b", "ä", "a\n"] {
         assert_eq!(

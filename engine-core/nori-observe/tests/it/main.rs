@@ -8,7 +8,7 @@ use nori_observe::{Meter, Value};
 use proptest::prelude::*;
 
 #[test]
-fn four_threads_lose_no_count() {
+fn concurrent_updates_are_not_lost() {
     let meter = Meter::new();
     let counter = meter.counter("c", "", &[]).unwrap();
     let histogram = meter.histogram("h", "", &[]).unwrap();
