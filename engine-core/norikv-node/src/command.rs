@@ -143,7 +143,7 @@ pub struct Decided {
 #[non_exhaustive]
 pub enum CommandError {
     /// The first byte names a format that this version does not know.
-    #[error("command of format {0}, this version reads formats {FORMAT} and {AGED}")]
+    #[error("command of format {0}, this version reads formats {FORMAT} and {FORMAT_WITH_SINCE}")]
     UnknownFormat(u8),
     /// The bytes are truncated, have trailing data, or contain an invalid value.
     #[error("malformed command of {len} bytes")]
@@ -183,7 +183,7 @@ impl Command {
     /// The stamp of an encoded command; 0 for bytes that are not a command.
     pub(crate) fn stamp_of(encoded: &[u8]) -> WallMs {
         match encoded.split_first() {
-            Some((&(FORMAT | AGED), rest)) => {
+            Some((&(FORMAT | FORMAT_WITH_SINCE), rest)) => {
                 let stamp = rest.first_chunk().copied().unwrap_or_default();
                 WallMs(u64::from_le_bytes(stamp))
             }
@@ -195,13 +195,13 @@ impl Command {
     /// key was created. Before a leader stamps the command it is the key's age in milliseconds.
     pub(crate) fn since_of(encoded: &[u8]) -> Option<u64> {
         let since = encoded.get(SINCE_AT..)?.first_chunk()?;
-        (encoded.first() == Some(&AGED)).then(|| u64::from_le_bytes(*since))
+        (encoded.first() == Some(&FORMAT_WITH_SINCE)).then(|| u64::from_le_bytes(*since))
     }
 
     /// The same encoded command with another `since`, if it has that field.
     pub(crate) fn with_since(encoded: Bytes, since: u64) -> Bytes {
         match encoded.first() {
-            Some(&AGED) => with_number(encoded, SINCE_AT, since),
+            Some(&FORMAT_WITH_SINCE) => with_number(encoded, SINCE_AT, since),
             _ => encoded,
         }
     }
@@ -231,7 +231,11 @@ impl Command {
     /// The same, with `since` in format 3 (see [`since_of`](Self::since_of)).
     pub(crate) fn encode_since(&self, since: Option<u64>) -> Bytes {
         let mut bytes = Vec::with_capacity(self.operation.bytes() + 64);
-        bytes.push(if since.is_some() { AGED } else { FORMAT });
+        bytes.push(if since.is_some() {
+            FORMAT_WITH_SINCE
+        } else {
+            FORMAT
+        });
         bytes.extend_from_slice(&self.stamp.0.to_le_bytes());
         if let Some(since) = since {
             bytes.extend_from_slice(&since.to_le_bytes());
@@ -251,7 +255,7 @@ impl Command {
             len: bytes.len() as u64,
         };
         match bytes.first() {
-            Some(&(FORMAT | AGED)) => {}
+            Some(&(FORMAT | FORMAT_WITH_SINCE)) => {}
             Some(&format) => return Err(CommandError::UnknownFormat(format)),
             None => return Err(malformed),
         }
@@ -275,7 +279,7 @@ impl Command {
             return stamped;
         }
         match encoded.first() {
-            Some(&(FORMAT | AGED)) => with_number(encoded, STAMP_AT, stamp.0),
+            Some(&(FORMAT | FORMAT_WITH_SINCE)) => with_number(encoded, STAMP_AT, stamp.0),
             _ => encoded,
         }
     }
@@ -317,7 +321,7 @@ impl Command {
 /// The operation and the idempotency key of an encoded command.
 fn body_of(encoded: &[u8]) -> &[u8] {
     let at = match encoded.first() {
-        Some(&AGED) => SINCE_AT + 8,
+        Some(&FORMAT_WITH_SINCE) => SINCE_AT + 8,
         _ => SINCE_AT,
     };
     encoded.get(at..).unwrap_or_default()
@@ -363,7 +367,7 @@ impl Operation {
 /// Version of the layout.
 const FORMAT: u8 = 2;
 /// Version of the layout with `since`.
-const AGED: u8 = 3;
+const FORMAT_WITH_SINCE: u8 = 3;
 /// Marks a stamp that holds the time of expiry, until a leader stamps the command.
 pub(crate) const UNTIL: u64 = 1 << 63;
 /// Where the stamp is.

@@ -17,19 +17,19 @@ const PEER_FRAMES: &str = include_str!("../../../docs/formats/peer-frames.md");
 const STATE: &str = include_str!("../../../docs/formats/state.md");
 
 #[test]
-fn every_item_of_a_frame_has_a_row_with_its_number() {
+fn every_frame_item_is_documented_with_its_number() {
     let documented: Vec<_> = rows(PEER_FRAMES, "item").map(|(item, _)| item).collect();
     assert_eq!(documented, numbered::<Item>());
 }
 
 #[test]
-fn every_kind_of_forwarded_work_has_a_row_with_its_number() {
+fn every_kind_of_forwarded_work_is_documented_with_its_number() {
     let documented: Vec<_> = rows(PEER_FRAMES, "work").map(|(work, _)| work).collect();
     assert_eq!(documented, numbered::<Work>());
 }
 
 #[test]
-fn every_operation_of_a_command_has_a_row_with_its_first_byte() {
+fn every_operation_is_documented_with_its_first_byte() {
     let documented: Vec<_> = rows(STATE, "operation")
         .map(|(name, layout)| format!("{name} {}", layout.split(' ').next().unwrap()))
         .collect();

@@ -70,15 +70,15 @@ struct State {
     scratch: Vec<u8>,
 }
 
-/// A batch takes at most 1/`BATCH_PART` of a segment.
-const BATCH_PART: u64 = 8;
+/// A batch takes at most 1/`BATCH_DIVISOR` of a segment.
+const BATCH_DIVISOR: u64 = 8;
 /// Bytes that one batch takes at most.
 const BATCH_BYTES_MAX: u64 = 1 << 20;
 /// A table is written after this many bytes of log. This limits how much of the log damage can make
 /// unreliable.
 const STATE_BYTES: u64 = 256 << 10;
-/// Tables take at most 1/`STATE_PART` of the log.
-const STATE_PART: u64 = 32;
+/// Tables take at most 1/`STATE_DIVISOR` of the log.
+const STATE_DIVISOR: u64 = 32;
 /// Bytes of a group in a table.
 const ROW_BYTES: u64 = 61;
 /// Space reserved in a segment for data other than records.
@@ -99,7 +99,7 @@ impl WalLog {
     ) -> Result<Self, PortError> {
         let segment_bytes = options.segment_bytes;
         let smallest = segment_bytes.min(options.first_segment_bytes);
-        let batch_bytes = (smallest / BATCH_PART).min(BATCH_BYTES_MAX);
+        let batch_bytes = (smallest / BATCH_DIVISOR).min(BATCH_BYTES_MAX);
         let mut replay = Replay::default();
         let (wal, recovery) = Wal::open(store, entropy, options, &mut |replayed| {
             replay.take(replayed);
@@ -107,8 +107,8 @@ impl WalLog {
         .map_err(port_error)?;
         let is_partial = replay.is_partial;
         let (mut groups, mut restored) = (BTreeMap::new(), BTreeMap::new());
-        for (group, (held, log)) in replay.finish(&wal.segments())? {
-            groups.insert(group, held);
+        for (group, (group_state, log)) in replay.finish(&wal.segments())? {
+            groups.insert(group, group_state);
             restored.insert(group, log);
         }
         let report = LogReport {
@@ -247,7 +247,9 @@ impl WalLog {
         let overhead = Wal::RECORD_OVERHEAD * records.len() as u64;
         let needed = scratch.len() as u64 + overhead + SLACK_BYTES;
         if self.wal.segment_remaining() < needed {
-            let rows = groups.iter().map(|(&group, held)| held.row(group));
+            let rows = groups
+                .iter()
+                .map(|(&group, group_state)| group_state.row(group));
             let table = table::encode(rows, *is_partial);
             self.wal.rotate(&table).map_err(port_error)?;
             *table_end = self.wal.end_lsn();
@@ -276,7 +278,10 @@ impl WalLog {
 
     /// Writes a table of all groups, so that damage before it does not put them in doubt.
     fn write_table(&self, state: &mut State) -> Result<(), PortError> {
-        let rows = state.groups.iter().map(|(&group, held)| held.row(group));
+        let rows = state
+            .groups
+            .iter()
+            .map(|(&group, group_state)| group_state.row(group));
         let table = table::encode(rows, state.is_partial);
         self.stage(state, &[WalRecordRef::State { table: &table }])?;
         state.table_end = self.wal.end_lsn();
@@ -299,24 +304,25 @@ impl WalLog {
         });
         let reset = reset.map(|at| WalRecordRef::Reset { group, at });
         let heads = hard_state.into_iter().chain(reset);
-        let again = rewrites.iter();
-        let again = again.map(|entry| (WalRecordRef::Rewrite { group, entry }, entry.size()));
+        let rewritten = rewrites.iter();
+        let rewritten =
+            rewritten.map(|entry| (WalRecordRef::Rewrite { group, entry }, entry.size()));
         let new = entries.iter();
         let new = new.map(|entry| (WalRecordRef::Append { group, entry }, entry.size()));
         let (mut batch, mut bytes) = (Vec::new(), 0);
-        for (record, size) in heads.map(|head| (head, 0)).chain(again).chain(new) {
+        for (record, size) in heads.map(|head| (head, 0)).chain(rewritten).chain(new) {
             batch.push(record);
             bytes += size;
             if bytes >= self.batch_bytes {
-                self.stage_of(state, group, &mut batch)?;
+                self.stage_group(state, group, &mut batch)?;
                 bytes = 0;
             }
         }
-        self.stage_of(state, group, &mut batch)
+        self.stage_group(state, group, &mut batch)
     }
 
     /// Stages the records of a group as one batch, and updates the group's state.
-    fn stage_of(
+    fn stage_group(
         &self,
         state: &mut State,
         group: GroupId,
@@ -327,9 +333,10 @@ impl WalLog {
         }
         let place = self.stage(state, batch)?;
         let is_doubtful = state.is_partial;
-        let held = (state.groups.entry(group)).or_insert_with(|| GroupState::new(is_doubtful));
+        let group_state =
+            (state.groups.entry(group)).or_insert_with(|| GroupState::new(is_doubtful));
         for record in batch.drain(..) {
-            held.apply(&record, place);
+            group_state.apply(&record, place);
         }
         Ok(())
     }
@@ -343,17 +350,17 @@ impl WalLog {
         };
         // The releases must be in the log before the segments are deleted.
         let releases: Vec<WalRecordRef<'_>> = (state.groups.iter())
-            .filter(|(_, held)| held.start != held.logged_start)
-            .map(|(&group, held)| WalRecordRef::Release {
+            .filter(|(_, group_state)| group_state.start != group_state.logged_start)
+            .map(|(&group, group_state)| WalRecordRef::Release {
                 group,
-                up_to: held.start,
+                up_to: group_state.start,
             })
             .collect();
         if !releases.is_empty() {
             let place = self.stage(&mut state, &releases)?;
             for release in &releases {
-                if let Some(held) = state.groups.get_mut(&release.group()) {
-                    held.apply(release, place);
+                if let Some(group_state) = state.groups.get_mut(&release.group()) {
+                    group_state.apply(release, place);
                 }
             }
         }
@@ -396,7 +403,7 @@ impl ReplicatedLog for WalLog {
         for persist in batch {
             self.append_one(&mut state, persist)?;
         }
-        let row_bytes = STATE_PART * ROW_BYTES * state.groups.len() as u64;
+        let row_bytes = STATE_DIVISOR * ROW_BYTES * state.groups.len() as u64;
         let due = state.table_end.0 + row_bytes.max(STATE_BYTES);
         if self.wal.end_lsn().0 >= due {
             self.write_table(&mut state)?;
@@ -444,15 +451,15 @@ impl ReplicatedLog for WalLog {
     ) -> Result<Vec<(GroupId, Stretch)>, PortError> {
         let mut state = self.state.lock();
         state.restored.remove(&group);
-        if let Some(held) = state.groups.get_mut(&group) {
-            held.release(up_to);
+        if let Some(group_state) = state.groups.get_mut(&group) {
+            group_state.release(up_to);
         }
         drop(state);
         self.free()?;
         if self.held_bytes() <= SEGMENTS_MAX * self.segment_bytes {
             return Ok(Vec::new());
         }
-        let emptied = self.empty_oldest()?;
+        let emptied = self.relocate_oldest()?;
         if emptied.is_some() {
             self.free()?;
         }
@@ -463,8 +470,8 @@ impl ReplicatedLog for WalLog {
         let mut state = self.state.lock();
         state.restored.remove(&group);
         let _place = self.stage(&mut state, &[WalRecordRef::Release { group, up_to: at }])?;
-        if let Some(held) = state.groups.get_mut(&group) {
-            held.begin_behind(at);
+        if let Some(group_state) = state.groups.get_mut(&group) {
+            group_state.begin_behind(at);
         }
         drop(state);
         self.wal.commit().map_err(port_error)?;

@@ -29,7 +29,7 @@ fn key() -> Bytes {
 }
 
 #[test]
-fn a_command_survives_its_bytes() {
+fn command_round_trips() {
     let transaction = Transaction {
         compares: vec![Compare {
             key: key(),
@@ -52,8 +52,8 @@ fn a_command_survives_its_bytes() {
         Operation::Transaction(transaction),
         Operation::Tick,
     ] {
-        for name in [None, Some(key())] {
-            let command = Command::new(operation.clone(), name);
+        for idempotency_key in [None, Some(key())] {
+            let command = Command::new(operation.clone(), idempotency_key);
             let mut keys = Vec::new();
             Command::for_each_key(&command.encode(), |key| {
                 keys.push(Bytes::copy_from_slice(key));
@@ -86,7 +86,7 @@ fn no_flipped_bit_panics() {
 }
 
 #[test]
-fn the_layout_of_format_2_is_as_written() {
+fn format_2_matches_golden_bytes() {
     let expected = [
         2, // format
         2, 1, 0, 0, 0, 0, 0, 0, // stamp
@@ -100,24 +100,27 @@ fn the_layout_of_format_2_is_as_written() {
 }
 
 #[test]
-fn format_3_has_one_number_more_and_is_the_same_request() {
+fn format_3_adds_since_and_keeps_the_fingerprint() {
     let plain = sample().encode();
     let mut expected = plain.to_vec();
     expected[0] = 3;
     expected.splice(9..9, [7, 1, 0, 0, 0, 0, 0, 0]);
-    let aged = sample().encode_since(Some(263));
-    assert_eq!(aged, expected);
-    assert_eq!(Command::decode(&aged), Ok(sample()));
-    assert_eq!(Command::stamp_of(&aged), sample().stamp);
-    assert_eq!(Command::fingerprint(&aged), Command::fingerprint(&plain));
+    let format_3 = sample().encode_since(Some(263));
+    assert_eq!(format_3, expected);
+    assert_eq!(Command::decode(&format_3), Ok(sample()));
+    assert_eq!(Command::stamp_of(&format_3), sample().stamp);
     assert_eq!(
-        (Command::since_of(&aged), Command::since_of(&plain)),
+        Command::fingerprint(&format_3),
+        Command::fingerprint(&plain)
+    );
+    assert_eq!(
+        (Command::since_of(&format_3), Command::since_of(&plain)),
         (Some(263), None)
     );
-    for len in 0..aged.len() {
-        assert!(Command::decode(&aged[..len]).is_err(), "{len} bytes");
+    for len in 0..format_3.len() {
+        assert!(Command::decode(&format_3[..len]).is_err(), "{len} bytes");
     }
-    let later = Command::with_since(aged, 264);
+    let later = Command::with_since(format_3, 264);
     assert_eq!(later, sample().encode_since(Some(264)));
     assert_eq!(Command::with_since(plain.clone(), 264), plain);
     let mut keys = Vec::new();
@@ -126,7 +129,7 @@ fn format_3_has_one_number_more_and_is_the_same_request() {
 }
 
 #[test]
-fn a_leader_stamps_without_taking_the_command_apart() {
+fn stamping_changes_only_the_timestamp() {
     let stamped = Command::stamped(sample().encode(), WallMs(u64::MAX));
     let expected = Command {
         stamp: WallMs(u64::MAX),
@@ -134,10 +137,10 @@ fn a_leader_stamps_without_taking_the_command_apart() {
     };
     assert_eq!(Command::decode(&stamped), Ok(expected));
     // Bytes that are shared are not changed.
-    let held = sample().encode();
-    let stamped = Command::stamped(held.clone(), WallMs(1));
-    assert_eq!(Command::decode(&held), Ok(sample()));
-    assert_ne!(stamped, held);
+    let shared = sample().encode();
+    let stamped = Command::stamped(shared.clone(), WallMs(1));
+    assert_eq!(Command::decode(&shared), Ok(sample()));
+    assert_ne!(stamped, shared);
     for junk in [
         b"".as_slice(),
         b"\x02short",
@@ -149,15 +152,15 @@ fn a_leader_stamps_without_taking_the_command_apart() {
 }
 
 #[test]
-fn a_value_that_ends_at_a_time_of_day_does_so_whenever_it_is_stamped() {
+fn absolute_expiry_is_independent_of_the_timestamp() {
     let end = WallMs(5_000);
-    let told = sample().until(end).encode_since(Some(40));
-    assert_eq!(Command::end(&told), Some(end));
+    let unstamped = sample().until(end).encode_since(Some(40));
+    assert_eq!(Command::end(&unstamped), Some(end));
     assert_eq!(Command::end(&sample().encode()), None);
     let mut fingerprints = Vec::new();
     // Before the end, at the end and after it.
     for wall in [1_000, 4_999, 5_000, 9_000] {
-        let stamped = Command::stamped(told.clone(), WallMs(wall));
+        let stamped = Command::stamped(unstamped.clone(), WallMs(wall));
         assert_eq!(
             Command::end(&stamped),
             None,
@@ -181,20 +184,20 @@ fn a_value_that_ends_at_a_time_of_day_does_so_whenever_it_is_stamped() {
 }
 
 #[test]
-fn only_a_put_is_told_an_end() {
+fn absolute_expiry_applies_only_to_puts() {
     let delete = Operation::Delete {
         key: key(),
         expect: Expect::Any,
     };
-    let told = Command::new(delete, None).until(WallMs(9)).encode();
-    let stamped = Command::decode(&Command::stamped(told, WallMs(7))).unwrap();
+    let unstamped = Command::new(delete, None).until(WallMs(9)).encode();
+    let stamped = Command::decode(&Command::stamped(unstamped, WallMs(7))).unwrap();
     assert_eq!(stamped.stamp, WallMs(7), "no replicated time leaps ahead");
 }
 
 #[test]
-fn the_fingerprint_tells_requests_apart_and_times_not() {
-    let of = |operation: Operation, name: &'static [u8]| {
-        Command::fingerprint(&Command::new(operation, Some(name.into())).encode())
+fn fingerprint_depends_on_request_but_not_on_timestamp() {
+    let of = |operation: Operation, idempotency_key: &'static [u8]| {
+        Command::fingerprint(&Command::new(operation, Some(idempotency_key.into())).encode())
     };
     let put = |value: &'static [u8], expect, ttl_ms| Operation::Put {
         key: key(),
@@ -204,14 +207,14 @@ fn the_fingerprint_tells_requests_apart_and_times_not() {
     };
     let base = of(put(b"v", Expect::Any, None), b"n");
     assert_eq!(base, of(put(b"v", Expect::Any, None), b"n"));
-    for (operation, name) in [
+    for (operation, idempotency_key) in [
         (put(b"w", Expect::Any, None), b"n"),
         (put(b"v", Expect::Absent, None), b"n"),
         (put(b"v", Expect::Any, Some(1)), b"n"),
         (put(b"v", Expect::Any, None), b"m"),
         (Operation::Increment { key: key(), by: 1 }, b"n"),
     ] {
-        assert_ne!(base, of(operation, name));
+        assert_ne!(base, of(operation, idempotency_key));
     }
     let late = Command::stamped(
         Command::new(put(b"v", Expect::Any, None), Some(b"n".as_slice().into())).encode(),

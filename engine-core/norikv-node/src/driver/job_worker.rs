@@ -52,8 +52,8 @@ impl JobWorker {
             }
             JobTask::ReleaseLog { group, up_to } => match self.log.release(group, up_to) {
                 Ok(damaged) => {
-                    let told = |(group, stretch)| Input::LogDamaged { group, stretch };
-                    damaged.into_iter().map(told).collect()
+                    let to_input = |(group, stretch)| Input::LogDamaged { group, stretch };
+                    damaged.into_iter().map(to_input).collect()
                 }
                 Err(error) => {
                     self.failed = true;

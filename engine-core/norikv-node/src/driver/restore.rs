@@ -83,7 +83,7 @@ pub fn restore(
     for group in groups {
         let origin = storage.origin(group)?;
         if origin == Origin::Cleared {
-            forget(log, group)?;
+            erase_log(log, group)?;
             storage.clear(group, Origin::Invited)?;
         }
         let mut raft = match origin {
@@ -141,7 +141,7 @@ pub(crate) fn empty_log_state() -> (raft::HardState, Version) {
     (raft::HardState::default(), Version::default())
 }
 
-fn forget(log: &dyn ReplicatedLog, group: GroupId) -> Result<(), PortError> {
+fn erase_log(log: &dyn ReplicatedLog, group: GroupId) -> Result<(), PortError> {
     let (hard_state, at) = empty_log_state();
     log.append(&[PersistRef::reset(group, &hard_state, at)])
 }
@@ -151,12 +151,13 @@ pub(super) fn read_group_log(
     log: &dyn ReplicatedLog,
     group: GroupId,
 ) -> Result<Option<GroupLog>, PortError> {
-    let kept = log.restore(group)?;
-    let is_empty = |kept: &GroupLog| {
-        let read = (kept.hard_state, kept.start) != empty_log_state() || !kept.entries.is_empty();
-        !read && kept.damaged.is_empty() && !kept.is_doubtful
+    let group_log = log.restore(group)?;
+    let is_empty = |group_log: &GroupLog| {
+        let read = (group_log.hard_state, group_log.start) != empty_log_state()
+            || !group_log.entries.is_empty();
+        !read && group_log.damaged.is_empty() && !group_log.is_doubtful
     };
-    Ok(kept.filter(|kept| !is_empty(kept)))
+    Ok(group_log.filter(|group_log| !is_empty(group_log)))
 }
 
 fn restore_group(
@@ -166,7 +167,7 @@ fn restore_group(
 ) -> Result<raft::Restored, PortError> {
     let applied = storage.applied(group)?;
     let configuration = storage.configuration(group)?;
-    let Some(mut kept) = read_group_log(log, group)? else {
+    let Some(mut group_log) = read_group_log(log, group)? else {
         if applied.index == LogIndex(0) {
             return Ok(raft::Restored::fresh());
         }
@@ -179,36 +180,36 @@ fn restore_group(
         };
         return reset(log, group, empty, applied, configuration);
     };
-    if applied.index < kept.start.index {
+    if applied.index < group_log.start.index {
         return Err(PortError::new(
             PortErrorKind::Corrupt,
             format!(
                 "the log of {group} is released up to {}, but the storage holds only {}",
-                kept.start.index, applied.index
+                group_log.start.index, applied.index
             ),
         ));
     }
-    if skip_applied(&mut kept, applied) {
+    if skip_applied(&mut group_log, applied) {
         log.begin_behind(group, applied)?;
     }
-    if !contains(&kept, applied) {
-        return reset(log, group, kept, applied, configuration);
+    if !contains(&group_log, applied) {
+        return reset(log, group, group_log, applied, configuration);
     }
     // The commit index is a lower bound that may lag behind what was applied.
-    kept.hard_state.commit_index = kept.hard_state.commit_index.max(applied.index);
+    group_log.hard_state.commit_index = group_log.hard_state.commit_index.max(applied.index);
     #[cfg(feature = "mutants")]
-    let applied = mutants::one_entry_earlier(applied, kept.start).unwrap_or(applied);
+    let applied = mutants::one_entry_earlier(applied, group_log.start).unwrap_or(applied);
     Ok(raft::Restored {
-        hard_state: kept.hard_state,
+        hard_state: group_log.hard_state,
         snapshot: raft::SnapshotMeta {
-            index: kept.start.index,
-            term: kept.start.term,
+            index: group_log.start.index,
+            term: group_log.start.term,
         },
         applied: applied.index,
         configuration,
-        entries: kept.entries,
-        damaged: kept.damaged,
-        amnesia: kept.is_doubtful,
+        entries: group_log.entries,
+        damaged: group_log.damaged,
+        amnesia: group_log.is_doubtful,
         fresh: false,
     })
 }
@@ -216,11 +217,11 @@ fn restore_group(
 fn reset(
     log: &dyn ReplicatedLog,
     group: GroupId,
-    kept: GroupLog,
+    group_log: GroupLog,
     applied: Version,
     configuration: Option<raft::Configuration>,
 ) -> Result<raft::Restored, PortError> {
-    let mut hard_state = kept.hard_state;
+    let mut hard_state = group_log.hard_state;
     if applied.term > hard_state.term {
         hard_state.term = applied.term;
         hard_state.voted_for = None;
@@ -237,29 +238,33 @@ fn reset(
         configuration,
         entries: Vec::new(),
         damaged: Vec::new(),
-        amnesia: kept.is_doubtful,
+        amnesia: group_log.is_doubtful,
         fresh: false,
     })
 }
 
 /// Skips damaged entries that are already applied: the log is taken to begin after the applied
 /// index. Returns whether it did.
-fn skip_applied(kept: &mut GroupLog, applied: Version) -> bool {
-    let lacks = (kept.damaged.first()).is_some_and(|stretch| stretch.from <= applied.index);
-    let reached = kept.entries.last().map(|entry| entry.index);
-    let reached = reached.max(kept.damaged.last().map(|stretch| stretch.up_to));
+fn skip_applied(group_log: &mut GroupLog, applied: Version) -> bool {
+    let lacks = (group_log.damaged.first()).is_some_and(|stretch| stretch.from <= applied.index);
+    let reached = group_log.entries.last().map(|entry| entry.index);
+    let reached = reached.max(group_log.damaged.last().map(|stretch| stretch.up_to));
     if !lacks || reached < Some(applied.index) {
         return false;
     }
-    let at = (kept.entries).binary_search_by_key(&applied.index, |entry| entry.index);
-    let entry = at.ok().and_then(|at| kept.entries.get(at));
+    let at = (group_log.entries).binary_search_by_key(&applied.index, |entry| entry.index);
+    let entry = at.ok().and_then(|at| group_log.entries.get(at));
     if entry.is_some_and(|entry| entry.term != applied.term) {
         return false;
     }
-    kept.start = applied;
-    kept.entries.retain(|entry| entry.index > applied.index);
-    kept.damaged.retain(|stretch| stretch.up_to > applied.index);
-    if let Some(first) = kept.damaged.first_mut() {
+    group_log.start = applied;
+    group_log
+        .entries
+        .retain(|entry| entry.index > applied.index);
+    group_log
+        .damaged
+        .retain(|stretch| stretch.up_to > applied.index);
+    if let Some(first) = group_log.damaged.first_mut() {
         first.from = first.from.max(applied.index.next());
     }
     true

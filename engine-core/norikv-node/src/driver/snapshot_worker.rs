@@ -72,11 +72,11 @@ impl SnapshotWorker {
                         "nothing was staged",
                     )),
                 };
-                let told = installed.and_then(|()| {
+                let metadata = installed.and_then(|()| {
                     let time = self.storage.replicated_time(group)?;
                     Ok((self.storage.configuration(group)?, time))
                 });
-                let (result, time) = match told {
+                let (result, time) = match metadata {
                     Ok((configuration, time)) => (Ok(configuration), time),
                     Err(error) => (Err(error), WallMs(0)),
                 };

@@ -17,7 +17,7 @@ impl Node {
             return;
         }
         if self.map_tasks.take_lookup(&self.replicas) {
-            self.start_own_task(MapGoal::Look);
+            self.start_own_task(MapGoal::Lookup);
         }
         self.planner.note_gone(&self.cx, &self.liveness, &self.map);
         if let Some(change) =

@@ -194,7 +194,7 @@ impl Node {
             from: installed.source,
             version,
         });
-        self.advance_all(proposals, &Action::OVERTAKEN);
+        self.advance_all(proposals, &Action::COVERED_BY_SNAPSHOT);
         self.advance_all(reads, &Action::Read);
         self.wake_watches(self.watches.ids(), group);
         let input = raft::Input::SnapshotInstalled {
@@ -258,7 +258,7 @@ impl Node {
                 self.remove_replica(group);
             }
         }
-        lifecycle::tell_removed_candidate(&mut self.cx, &self.replicas, from, group, &message);
+        lifecycle::notify_removed_candidate(&mut self.cx, &self.replicas, from, group, &message);
         self.replicas
             .input(&mut self.cx, group, raft::Input::Receive { from, message });
     }

@@ -28,9 +28,11 @@ pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work)
             (cx.router.group_of(shard), work)
         }
         // Older members cannot read commands that carry an age.
-        Call::Aged { write, age_ms } => {
-            write_of(cx, *write, (version >= AGES_SINCE).then_some(age_ms))
-        }
+        Call::Aged { write, age_ms } => write_of(
+            cx,
+            *write,
+            (version >= KEY_AGE_VERSION_MIN).then_some(age_ms),
+        ),
         write => write_of(cx, write, None),
     }
 }
@@ -102,4 +104,4 @@ fn command_of(cx: &Context, write: Call) -> Command {
 }
 
 /// The first cluster version in which every member can read commands of format 3.
-const AGES_SINCE: u16 = 2;
+const KEY_AGE_VERSION_MIN: u16 = 2;

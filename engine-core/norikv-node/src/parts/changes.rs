@@ -47,7 +47,7 @@ pub(crate) enum Step {
     /// Ask Raft for this membership change.
     Propose(MembershipChange),
     /// Ask Raft to make this node the leader.
-    HandOver(NodeId),
+    TransferLeadership(NodeId),
 }
 
 impl Changes {
@@ -96,10 +96,14 @@ impl Changes {
                 step => step,
             },
             Work::Transfer { to } if *to == cx.config.id => Step::Done,
-            Work::Transfer { to } if map.get().is_some_and(|map| !leads_by(map, group, *to)) => {
+            Work::Transfer { to }
+                if map
+                    .get()
+                    .is_some_and(|map| !is_planned_leader(map, group, *to)) =>
+            {
                 Step::Wait(String::from("the group's leader is about to hear of it"))
             }
-            Work::Transfer { to } => Step::HandOver(*to),
+            Work::Transfer { to } => Step::TransferLeadership(*to),
             _ => return None,
         };
         let proposal = raft::ProposalId(id.0);
@@ -119,9 +123,9 @@ impl Changes {
                     raft::Input::ChangeMembership { proposal, change },
                 );
             }
-            Step::HandOver(to) => {
+            Step::TransferLeadership(to) => {
                 if client == Client::Placing {
-                    self.transferred.insert(group, cx.now + HAND_OVER_AGAIN);
+                    self.transferred.insert(group, cx.now + TRANSFER_COOLDOWN);
                 }
                 requests.wait_for_change(id, None, None);
                 replicas.input(cx, group, raft::Input::Transfer { proposal, to });
@@ -183,8 +187,8 @@ pub(crate) fn promotion(
 /// removed.
 fn next_promotion(requests: &Requests, replica: &LocalReplica, nodes: &[NodeId]) -> Step {
     let own = replica.raft.configuration();
-    let learns = |node: &NodeId| own.is_some_and(|own| own.is_learner(*node));
-    if !nodes.iter().all(learns) {
+    let is_learner = |node: &NodeId| own.is_some_and(|own| own.is_learner(*node));
+    if !nodes.iter().all(is_learner) {
         return Step::Done;
     }
     if requests.table().is_added_by_client(replica.id, nodes) {
@@ -244,8 +248,8 @@ pub(crate) fn next_step(replica: &LocalReplica, add: &[NodeId], remove: &[NodeId
             (peer.match_index, Some(peer.state))
         });
         let lag = status.last.index.0.saturating_sub(matched.0);
-        let knows_itself = matched >= replica.bookkeeping().configuration_index;
-        if !knows_itself || lag > LAG_MAX || state != Some(PeerState::Replicate) {
+        let has_configuration = matched >= replica.bookkeeping().configuration_index;
+        if !has_configuration || lag > LAG_MAX || state != Some(PeerState::Replicate) {
             let how = match state {
                 Some(PeerState::Snapshot) => "gets a snapshot",
                 _ => "catches up",
@@ -273,7 +277,7 @@ pub(crate) fn next_step(replica: &LocalReplica, add: &[NodeId], remove: &[NodeId
 }
 
 /// Whether the map names `node` as the group's leader.
-fn leads_by(map: &ClusterMap, group: GroupId, node: NodeId) -> bool {
+fn is_planned_leader(map: &ClusterMap, group: GroupId, node: NodeId) -> bool {
     map.replicas(group).first() == Some(&node)
 }
 
@@ -284,4 +288,4 @@ const LAG_MAX: u64 = 256;
 /// The deadline of internal requests: longer than any node leads.
 pub(crate) const FOREVER: Duration = Duration::from_secs(100 * 365 * 86_400);
 /// The shortest time between two leadership transfers of a group. Writes wait during a transfer.
-const HAND_OVER_AGAIN: Duration = Duration::from_secs(5);
+const TRANSFER_COOLDOWN: Duration = Duration::from_secs(5);

@@ -129,8 +129,8 @@ impl Context {
 
     pub(crate) fn pop_output(&mut self) -> Option<Output> {
         let output = self.outbox.pop_front();
-        if output.is_none() && self.outbox.capacity() > OUTBOX_KEPT {
-            self.outbox.shrink_to(OUTBOX_KEPT);
+        if output.is_none() && self.outbox.capacity() > OUTBOX_IDLE_CAPACITY {
+            self.outbox.shrink_to(OUTBOX_IDLE_CAPACITY);
         }
         output
     }
@@ -153,4 +153,4 @@ pub(crate) fn all_groups(router: &dyn Router) -> impl Iterator<Item = GroupId> +
 
 /// The capacity that the output queue retains. A start or failover of many groups briefly needs
 /// more.
-const OUTBOX_KEPT: usize = 128;
+const OUTBOX_IDLE_CAPACITY: usize = 128;

@@ -51,7 +51,7 @@ pub(crate) struct Founding {
     /// When this node started.
     since: Mono,
     /// When to ask the peers again; `None` after the decision.
-    ask_at: Option<Mono>,
+    query_at: Option<Mono>,
     /// The decision is being made durable.
     settling: Option<Directory>,
     /// The nodes whose answers are missing, as last reported.
@@ -77,7 +77,7 @@ impl Founding {
         Self {
             peers: BTreeMap::new(),
             since: now,
-            ask_at: undecided.then(|| now + ASK_AGAIN),
+            query_at: undecided.then(|| now + QUERY_INTERVAL),
             settling: None,
             awaited: Vec::new(),
             founded_map: false,
@@ -85,7 +85,7 @@ impl Founding {
     }
 
     pub(crate) const fn poll_timeout(&self) -> Option<Mono> {
-        self.ask_at
+        self.query_at
     }
 
     /// The highest cluster version that a peer supports; 0 if it has not reported one.
@@ -316,7 +316,7 @@ impl Founding {
         let role = directory.standing;
         let before = core::mem::replace(&mut cx.config.directory, directory);
         if before.standing == FoundingRole::Undecided {
-            self.ask_at = None;
+            self.query_at = None;
             cx.emit_event(Event::Settled(role));
             if role == FoundingRole::Founder {
                 self.begin_founding_replicas(cx, replicas, (0..cx.router.groups()).map(GroupId));
@@ -359,10 +359,10 @@ impl Founding {
 
     /// Asks the other nodes again, and reports those that have not answered.
     pub(crate) fn handle_timeout(&mut self, cx: &mut Context) {
-        if self.ask_at.is_none_or(|at| cx.now < at) {
+        if self.query_at.is_none_or(|at| cx.now < at) {
             return;
         }
-        self.ask_at = Some(cx.now + ASK_AGAIN);
+        self.query_at = Some(cx.now + QUERY_INTERVAL);
         let known = |peer: &Peer| matches!(peer, Peer::Known(_));
         let peers = self.peers.iter();
         let peers: Vec<NodeId> = peers
@@ -429,7 +429,7 @@ fn mismatch(
             theirs: theirs.replication,
             ours: ours.replication,
         },
-        Some(theirs) if begins_elsewhere(cx, from, theirs) => Setting::Beginning {
+        Some(theirs) if has_other_beginning(cx, from, theirs) => Setting::Beginning {
             theirs: theirs.beginning,
             ours: ours.beginning,
         },
@@ -456,7 +456,7 @@ const fn refusal(cx: &Context, peer: NodeId, setting: Setting, wrong: Option<Nod
 
 /// Whether a peer and this node are both initial nodes and have different [`Beginning`]s. Nodes
 /// that join later need none.
-fn begins_elsewhere(cx: &Context, from: NodeId, theirs: &Introduction) -> bool {
+fn has_other_beginning(cx: &Context, from: NodeId, theirs: &Introduction) -> bool {
     let is_initial = |node| cx.config.nodes.contains(&node);
     is_initial(from) && is_initial(cx.config.id) && theirs.beginning != cx.config.beginning
 }
@@ -486,6 +486,6 @@ fn too_old(theirs: u16, cluster: u16) -> Option<Setting> {
 }
 
 /// How often an undecided node asks again.
-const ASK_AGAIN: Duration = Duration::from_millis(500);
+const QUERY_INTERVAL: Duration = Duration::from_millis(500);
 /// After this time without a decision the operator is told which answers are missing.
 const REPORT_AFTER: Duration = Duration::from_secs(2);

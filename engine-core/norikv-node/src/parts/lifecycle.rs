@@ -37,7 +37,7 @@ use norikv_types::{GroupId, Mono, Term, Version};
 
 use self::invitations::Invitations;
 use self::removal::Draining;
-pub(crate) use self::removal::{answer_member_query, is_removed_at, tell_removed_candidate};
+pub(crate) use self::removal::{answer_member_query, is_removed_at, notify_removed_candidate};
 use super::context::Context;
 #[cfg(feature = "mutants")]
 use super::mutants;
@@ -63,7 +63,7 @@ enum Transition {
     /// Removed: the storage is being cleared.
     Clearing,
     /// Removed: the log is being reset.
-    Forgetting,
+    ResettingLog,
     /// Removed: the origin is being set to `Invited`, which marks the erasure as complete.
     Finishing,
     /// Invited: the origin is being stored, so that a restart does not treat the replica as a
@@ -113,7 +113,7 @@ impl Lifecycle {
                 self.transitions.remove(&id);
                 self.start_empty(cx, replicas, id, since);
             }
-            (transition @ Transition::Forgetting, Completed::Persist) => {
+            (transition @ Transition::ResettingLog, Completed::Persist) => {
                 *transition = Transition::Finishing;
                 let origin = Origin::Invited;
                 cx.outbox.push_back(Output::Clear { group: id, origin });
@@ -133,7 +133,7 @@ impl Lifecycle {
     ) {
         match self.transitions.remove(&id) {
             Some(Transition::Clearing) => {
-                self.transitions.insert(id, Transition::Forgetting);
+                self.transitions.insert(id, Transition::ResettingLog);
                 let (hard_state, _) = empty_log_state();
                 persist_state(cx, id, hard_state, Some(raft::SnapshotMeta::default()));
             }

@@ -33,9 +33,9 @@ pub(crate) struct Liveness {
     down: BTreeSet<NodeId>,
     heard: BTreeMap<NodeId, PeerLiveness>,
     /// When to send the next `Alive`; `None` if groups never sleep.
-    beat_at: Option<Mono>,
+    heartbeat_at: Option<Mono>,
     /// The next frames must carry `Alive`.
-    beat_due: bool,
+    heartbeat_due: bool,
 }
 
 /// The liveness of one peer.
@@ -46,7 +46,7 @@ struct PeerLiveness {
     at: Mono,
     /// When its silence was noticed. This node may have been paused itself and have unread messages
     /// from the peer, so it waits briefly before it marks the peer as silent.
-    doubted: Option<Mono>,
+    suspected_at: Option<Mono>,
     /// It has sent nothing for longer than the silence timeout.
     silent: bool,
     /// How many sleeping local replicas have it as their leader.
@@ -58,7 +58,7 @@ impl PeerLiveness {
         Self {
             boot: None,
             at: now,
-            doubted: None,
+            suspected_at: None,
             silent: false,
             sleeping: 0,
         }
@@ -66,17 +66,17 @@ impl PeerLiveness {
 
     /// When to check it next; `None` if no message is expected from it, or if it is already silent.
     fn deadline(&self, options: &RaftOptions) -> Option<Mono> {
-        let speaks = self.sleeping > 0 || self.boot.is_some();
-        (speaks && !self.silent).then(|| match self.doubted {
+        let expects_messages = self.sleeping > 0 || self.boot.is_some();
+        (expects_messages && !self.silent).then(|| match self.suspected_at {
             Some(at) => at + options.heartbeat_interval / 8,
             None => self.at + silence_timeout(options),
         })
     }
 
     /// Notes a message from the peer.
-    fn spoke(&mut self, now: Mono) {
+    fn record_message(&mut self, now: Mono) {
         self.at = self.at.max(now);
-        self.doubted = None;
+        self.suspected_at = None;
         self.silent = false;
     }
 }
@@ -94,8 +94,8 @@ impl Liveness {
                 .filter(|node| *node != cx.config.id)
                 .collect(),
             heard: BTreeMap::new(),
-            beat_at: options.quiesce_after.map(|_| first_beat),
-            beat_due: false,
+            heartbeat_at: options.quiesce_after.map(|_| first_beat),
+            heartbeat_due: false,
         }
     }
 
@@ -150,7 +150,7 @@ impl Liveness {
             .values()
             .filter_map(|peer| peer.deadline(options));
         silences
-            .chain(self.beat_at)
+            .chain(self.heartbeat_at)
             .chain(self.membership.poll_timeout())
             .min()
     }
@@ -174,17 +174,17 @@ impl Liveness {
 
     /// Marks and returns the peers that have just become silent, each with the time of its last
     /// message.
-    fn fall_silent(&mut self, options: &RaftOptions, now: Mono) -> Vec<(NodeId, Mono)> {
+    fn mark_silent_peers(&mut self, options: &RaftOptions, now: Mono) -> Vec<(NodeId, Mono)> {
         let mut silent = Vec::new();
         for (node, heard) in &mut self.heard {
             if heard.deadline(options).is_none_or(|at| at > now) {
                 continue;
             }
-            if heard.doubted.is_some() {
+            if heard.suspected_at.is_some() {
                 heard.silent = true;
                 silent.push((*node, heard.at));
             } else {
-                heard.doubted = Some(now);
+                heard.suspected_at = Some(now);
             }
         }
         silent
@@ -209,7 +209,7 @@ impl Liveness {
                 .or_insert_with(|| PeerLiveness::new(cx.now));
             peer.sleeping += 1;
             // The leader has just sent a message for this group.
-            peer.spoke(cx.now);
+            peer.record_message(cx.now);
         }
     }
 
@@ -234,7 +234,7 @@ impl Liveness {
             .heard
             .entry(from)
             .or_insert_with(|| PeerLiveness::new(now));
-        heard.spoke(now);
+        heard.record_message(now);
         let restarted = heard.boot.replace(boot) != Some(boot);
         #[cfg(feature = "mutants")]
         let restarted = restarted && !mutants::new_start_unnoticed();
@@ -246,17 +246,17 @@ impl Liveness {
     /// Schedules `Alive`. Returns the peers that have just become silent, each with the time of its
     /// last message.
     pub(crate) fn handle_timeout(&mut self, cx: &Context) -> Vec<(NodeId, Mono)> {
-        if self.beat_at.is_some_and(|at| at <= cx.now) {
+        if self.heartbeat_at.is_some_and(|at| at <= cx.now) {
             let interval = cx.config.raft.heartbeat_interval;
-            self.beat_at = Some(raft::next_beat(interval, cx.now));
-            self.beat_due = true;
+            self.heartbeat_at = Some(raft::next_beat(interval, cx.now));
+            self.heartbeat_due = true;
         }
-        self.fall_silent(&cx.config.raft, cx.now)
+        self.mark_silent_peers(&cx.config.raft, cx.now)
     }
 
     /// Appends `Alive` to the control frame of every connected peer, if it is due.
     pub(crate) fn send_alive(&mut self, cx: &mut Context, map: &MapCopy) {
-        if !core::mem::take(&mut self.beat_due) {
+        if !core::mem::take(&mut self.heartbeat_due) {
             return;
         }
         let boot = cx.config.boot;

@@ -118,12 +118,12 @@ impl MapCopy {
         let own = cx.config.id;
         // A map from before this node's invitation has no entry for it either.
         let is_removed = |map: &ClusterMap| map.member(own).is_none() && map.was_removed(own);
-        let is_news = !self.is_dismissed && self.get().is_some_and(is_removed);
-        if is_news {
+        let is_newly_dismissed = !self.is_dismissed && self.get().is_some_and(is_removed);
+        if is_newly_dismissed {
             self.is_dismissed = true;
             cx.emit_event(Event::Dismissed);
         }
-        is_news
+        is_newly_dismissed
     }
 
     pub(crate) fn get(&self) -> Option<&ClusterMap> {

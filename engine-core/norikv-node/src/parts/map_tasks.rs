@@ -61,7 +61,7 @@ pub(crate) struct MapTask {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MapGoal {
     /// Look up the map in the replica here.
-    Look,
+    Lookup,
     /// Make this change.
     Change(MapChange),
     /// Make the planner's changes, as the leader of the map's group.
@@ -208,7 +208,7 @@ impl MapTasks {
     ) -> Option<TaskStep> {
         let task = self.by_id.get_mut(&id)?;
         let next = match &task.goal {
-            MapGoal::Look | MapGoal::Found(_) => Ok(stored.clone()),
+            MapGoal::Lookup | MapGoal::Found(_) => Ok(stored.clone()),
             MapGoal::Change(change) => stored.change(change),
             MapGoal::Plan => Ok(plan(stored)),
         };
@@ -225,7 +225,7 @@ impl MapTasks {
     /// Removes a task that has ended.
     pub(crate) fn remove(&mut self, id: MapTaskId, has_failed: bool) -> Option<MapTask> {
         let task = self.by_id.remove(&id)?;
-        if has_failed && task.goal == MapGoal::Look {
+        if has_failed && task.goal == MapGoal::Lookup {
             // Make the next poll read the map again.
             self.seen = LogIndex(0);
         }
@@ -242,7 +242,7 @@ impl MapTasks {
 fn read_map(map: &MapCopy, id: MapTaskId, task: &MapTask) -> NewRequest {
     let consistency = match task.goal {
         // A replica that replays its log passes through old maps, whose access rules are revoked.
-        MapGoal::Look if map.get().is_some() => Consistency::StaleOk,
+        MapGoal::Lookup if map.get().is_some() => Consistency::StaleOk,
         _ => Consistency::Linearizable,
     };
     let key = Bytes::from_static(MAP_KEY);

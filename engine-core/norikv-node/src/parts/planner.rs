@@ -45,7 +45,7 @@ pub(crate) struct PlanCache {
 impl PlanCache {
     /// Whether the map needs no moves while the members in `away` are absent. Calls `is_placed`
     /// only if the answer is not cached.
-    fn holds(&mut self, away: BTreeSet<NodeId>, is_placed: impl FnOnce() -> bool) -> bool {
+    fn is_balanced(&mut self, away: BTreeSet<NodeId>, is_placed: impl FnOnce() -> bool) -> bool {
         if self.away.as_ref() != Some(&away) {
             self.away = is_placed().then_some(away);
         }
@@ -87,7 +87,7 @@ impl Planner {
         let is_placed = || self.planned(cx, founding, map) == *map;
         let is_as_planned =
             if self.pruned(cx, founding, map) == *map && self.awaited(map).is_empty() {
-                cache.holds(self.away(cx, map), is_placed)
+                cache.is_balanced(self.away(cx, map), is_placed)
             } else {
                 is_placed()
             };
@@ -167,9 +167,9 @@ impl Planner {
         let Some(current) = map.get() else {
             return MapGoal::Found(first_map(cx, founding, members).into());
         };
-        let holds = |node: &NodeId| members.values().any(|nodes| nodes.contains(node));
+        let has_replica = |node: &NodeId| members.values().any(|nodes| nodes.contains(node));
         let nodes = current.members.iter().map(|member| member.node);
-        self.empty = nodes.filter(|node| !holds(node)).collect();
+        self.empty = nodes.filter(|node| !has_replica(node)).collect();
         MapGoal::Plan
     }
 }

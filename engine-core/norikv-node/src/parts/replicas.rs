@@ -41,7 +41,7 @@ pub(crate) struct LocalReplicas {
     /// Bytes of log not yet flushed, over all groups.
     unflushed_bytes: u64,
     /// A flush was requested, and none has completed since.
-    flush_asked: bool,
+    flush_requested: bool,
     pressure: Pressure,
 }
 
@@ -73,7 +73,7 @@ impl LocalReplicas {
             deadlines: BTreeSet::new(),
             leader_hints: BTreeMap::new(),
             unflushed_bytes: 0,
-            flush_asked: false,
+            flush_requested: false,
             pressure: Pressure::None,
         };
         for (id, restored) in restored {
@@ -255,7 +255,7 @@ impl LocalReplicas {
         }
         self.count_unflushed(group);
         cx.outbox.push_back(Output::Persist { group, persist });
-        self.ask_for_flush(cx);
+        self.request_flush_if_needed(cx);
     }
 
     pub(crate) fn handle_durable(

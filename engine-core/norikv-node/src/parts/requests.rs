@@ -112,7 +112,7 @@ impl NewRequest {
 
 impl Action {
     /// The action for a request whose log position a snapshot has covered.
-    pub(crate) const OVERTAKEN: Self =
+    pub(crate) const COVERED_BY_SNAPSHOT: Self =
         Self::RetryIfSafe("a snapshot took the place of the write's log position");
 
     /// Ends a request that was not applied.

@@ -133,7 +133,7 @@ impl Watches {
         let taken = first.and_then(|first| self.applying.remove(first));
         if self.applying.is_empty() {
             // The queue grows at startup, when all groups apply entries at once.
-            self.applying.shrink_to(APPLYING_KEPT);
+            self.applying.shrink_to(APPLYING_IDLE_CAPACITY);
         }
         taken.map(|(_, entries)| entries).unwrap_or_default()
     }
@@ -186,7 +186,7 @@ impl Watches {
         id: WatchId,
     ) -> Option<WatchEffect> {
         let watch = self.by_id.get_mut(&id)?;
-        if watch.at_once && watch.knows_all() {
+        if watch.at_once && watch.has_all_positions() {
             return self.answer(cx, id, Vec::new());
         }
         if !watch.reading.is_empty() {
@@ -270,7 +270,7 @@ impl Watches {
     ) -> Option<WatchEffect> {
         let watch = self.by_id.get_mut(&id)?;
         watch.catch_up(replicas);
-        if watch.knows_all() {
+        if watch.has_all_positions() {
             return self.answer(cx, id, Vec::new());
         }
         let message = "not every group has said where it is";
@@ -414,7 +414,7 @@ impl Watch {
         }
     }
 
-    fn knows_all(&self) -> bool {
+    fn has_all_positions(&self) -> bool {
         self.cursor.values().all(Option::is_some)
     }
 
@@ -448,6 +448,6 @@ pub(crate) fn is_quiet(result: &Result<Answer, Failure>) -> bool {
 }
 
 /// The capacity that `applying` keeps when it is empty.
-const APPLYING_KEPT: usize = 32;
+const APPLYING_IDLE_CAPACITY: usize = 32;
 /// How long a remote replica waits for events before it answers.
 const REMOTE_WAIT: Duration = Duration::from_secs(1);

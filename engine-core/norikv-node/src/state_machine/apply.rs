@@ -146,11 +146,12 @@ impl<'a, V: StateView> StateMachine<'a, V> {
     /// Whether the command is one that this group can hold. The bounds are the same everywhere.
     fn fits(&self, command: &Command) -> bool {
         let within = |len: usize, max: u32| len as u64 <= u64::from(max);
-        let name = command.idempotency.as_ref();
+        let idempotency_key = command.idempotency.as_ref();
         within(
             command.operation.bytes(),
             VALUE_BYTES_MAX.saturating_add(KEY_BYTES_MAX),
-        ) && name.is_none_or(|name| within(name.len(), IDEMPOTENCY_BYTES_MAX))
+        ) && idempotency_key
+            .is_none_or(|idempotency_key| within(idempotency_key.len(), IDEMPOTENCY_BYTES_MAX))
             && command.operation.keys().all(|key| {
                 within(key.len(), KEY_BYTES_MAX)
                     && self.shards.contains(&shard_for(self.group, key))

@@ -24,9 +24,9 @@ pub(crate) fn reads_only_cached(
     let Ok(command) = Command::decode(bytes) else {
         return true;
     };
-    if let Some(name) = &command.idempotency {
+    if let Some(idempotency_key) = &command.idempotency {
         let since = Command::since_of(bytes).map(WallMs);
-        if !sessions.knows_as_new(name, since, command.stamp) {
+        if !sessions.is_known_new(idempotency_key, since, command.stamp) {
             return false;
         }
     }

@@ -128,7 +128,7 @@ pub(crate) fn encode_group(record: GroupRecord) -> Bytes {
 /// # Errors
 /// `Corrupt` when the bytes are not a valid record of this kind.
 pub(crate) fn decode_group(key: &[u8], stored: &Bytes) -> Result<GroupRecord, PortError> {
-    whole(GROUP, key, stored)
+    decode_exact(GROUP, key, stored)
 }
 
 /// The record of the group's configuration.
@@ -141,7 +141,7 @@ pub(crate) fn encode_configuration(configuration: &Configuration) -> Bytes {
 /// # Errors
 /// `Corrupt` when the bytes are not a valid record of this kind.
 pub(crate) fn decode_configuration(key: &[u8], stored: &Bytes) -> Result<Configuration, PortError> {
-    whole(CONFIGURATION, key, stored)
+    decode_exact(CONFIGURATION, key, stored)
 }
 
 /// The record of a named write.
@@ -154,7 +154,7 @@ pub(crate) fn encode_session(session: &Session) -> Bytes {
 /// # Errors
 /// `Corrupt` when the bytes are not a valid record of this kind.
 pub(crate) fn decode_session(key: &[u8], stored: &Bytes) -> Result<Session, PortError> {
-    whole(SESSION, key, stored)
+    decode_exact(SESSION, key, stored)
 }
 
 fn encode<T: Serialize>(kind: u8, content: &T) -> Bytes {
@@ -185,7 +185,7 @@ fn split<T: DeserializeOwned>(
     }
 }
 
-fn whole<T: DeserializeOwned>(kind: u8, key: &[u8], stored: &Bytes) -> Result<T, PortError> {
+fn decode_exact<T: DeserializeOwned>(kind: u8, key: &[u8], stored: &Bytes) -> Result<T, PortError> {
     match split(kind, key, stored)? {
         (content, 0) => Ok(content),
         _ => Err(corrupt(key, stored)),

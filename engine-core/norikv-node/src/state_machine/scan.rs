@@ -94,7 +94,7 @@ pub(crate) fn scan<V: StateView>(view: &V, query: &ScanQuery<'_>) -> Result<Page
             cursors.push(cursor);
         } else {
             match cursor.key_after_range().as_deref().and_then(shard_in) {
-                Some(behind) => next = next.max(behind.0),
+                Some(next_shard) => next = next.max(next_shard.0),
                 None => break,
             }
         }
@@ -151,7 +151,7 @@ pub(crate) fn scan_shards<V: StateView>(
             page.items.push(head.item);
         }
         match cursor.key_after_range().as_deref().and_then(shard_in) {
-            Some(behind) => next = next.max(behind.0),
+            Some(next_shard) => next = next.max(next_shard.0),
             None => break,
         }
     }

@@ -36,13 +36,13 @@ pub(crate) const SESSION_BYTES_MAX: u64 = 16 << 20;
 pub(crate) struct Sessions {
     count_max: u32,
     /// `None` until the slots were read.
-    known: Option<Known>,
+    known: Option<SessionIndex>,
 }
 
 #[derive(Debug, Default)]
-struct Known {
+struct SessionIndex {
     /// Oldest first.
-    order: VecDeque<Remembered>,
+    order: VecDeque<SessionEntry>,
     /// The number of each name's write.
     numbers: BTreeMap<u128, u64>,
     /// The number of the next named write.
@@ -52,7 +52,7 @@ struct Known {
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Remembered {
+struct SessionEntry {
     name: u128,
     number: u64,
     stamp: WallMs,
@@ -81,11 +81,11 @@ impl Sessions {
 
     /// Whether the cache alone proves at `now` that no write had `name`. The name was created at
     /// `since`.
-    pub(super) fn knows_as_new(&self, name: &[u8], since: Option<WallMs>, now: WallMs) -> bool {
+    pub(super) fn is_known_new(&self, name: &[u8], since: Option<WallMs>, now: WallMs) -> bool {
         let Some(known) = &self.known else {
             return false;
         };
-        let oldest = || known.order.iter().find(|kept| !is_old(kept.stamp, now));
+        let oldest = || known.order.iter().find(|kept| !is_expired(kept.stamp, now));
         let is_younger = |since| oldest().is_some_and(|oldest| oldest.stamp < since);
         !known.numbers.contains_key(&Self::name(name)) && since.is_none_or(is_younger)
     }
@@ -100,49 +100,49 @@ impl Sessions {
         view: &V,
         group: GroupId,
         now: WallMs,
-    ) -> Result<&mut Known, PortError> {
+    ) -> Result<&mut SessionIndex, PortError> {
         let known = match self.known.take() {
             Some(known) => known,
-            None => Known::read(view, group, now)?,
+            None => SessionIndex::read(view, group, now)?,
         };
         Ok(self.known.insert(known))
     }
 }
 
-impl Known {
+impl SessionIndex {
     fn read<V: StateView>(view: &V, group: GroupId, now: WallMs) -> Result<Self, PortError> {
         let range = keys::slots_range(group);
         let mut slots = view.range(range.start, range.end);
         let mut by_number = BTreeMap::new();
         while let Some((key, stored)) = slots.next()? {
             let session = decode_session(&key, &stored)?;
-            let remembered = Remembered {
+            let entry = SessionEntry {
                 name: session.name,
                 number: session.number,
                 stamp: session.stamp,
                 bytes: stored.len() as u64,
             };
-            by_number.insert(session.number, remembered);
+            by_number.insert(session.number, entry);
         }
         let mut known = Self {
             next: by_number.last_key_value().map_or(0, |(last, _)| last + 1),
             ..Self::default()
         };
-        for remembered in by_number.into_values() {
-            if !is_old(remembered.stamp, now) {
-                known.push(remembered);
+        for entry in by_number.into_values() {
+            if !is_expired(entry.stamp, now) {
+                known.push(entry);
             }
         }
         Ok(known)
     }
 
-    fn push(&mut self, remembered: Remembered) {
-        self.bytes += remembered.bytes;
-        self.numbers.insert(remembered.name, remembered.number);
-        self.order.push_back(remembered);
+    fn push(&mut self, entry: SessionEntry) {
+        self.bytes += entry.bytes;
+        self.numbers.insert(entry.name, entry.number);
+        self.order.push_back(entry);
     }
 
-    fn pop(&mut self) -> Option<Remembered> {
+    fn pop(&mut self) -> Option<SessionEntry> {
         let oldest = self.order.pop_front()?;
         self.bytes -= oldest.bytes;
         // A name that was used again after it was forgotten has a later number.
@@ -161,7 +161,7 @@ impl<V: StateView> StateMachine<'_, V> {
         while known
             .order
             .front()
-            .is_some_and(|oldest| is_old(oldest.stamp, now))
+            .is_some_and(|oldest| is_expired(oldest.stamp, now))
         {
             known.pop();
         }
@@ -221,7 +221,7 @@ impl<V: StateView> StateMachine<'_, V> {
             known.pop();
         }
         let bytes = stored.len() as u64;
-        known.push(Remembered {
+        known.push(SessionEntry {
             name,
             number,
             stamp,
@@ -231,8 +231,8 @@ impl<V: StateView> StateMachine<'_, V> {
             .sessions
             .known
             .as_ref()
-            .is_some_and(Known::is_over_budget)
-            && let Some(oldest) = self.sessions.known.as_mut().and_then(Known::pop)
+            .is_some_and(SessionIndex::is_over_budget)
+            && let Some(oldest) = self.sessions.known.as_mut().and_then(SessionIndex::pop)
         {
             let key = keys::slot_key(self.group, self.sessions.slot(oldest.number));
             self.changes.delete(key);
@@ -242,7 +242,7 @@ impl<V: StateView> StateMachine<'_, V> {
     }
 }
 
-impl Known {
+impl SessionIndex {
     /// Whether the sessions exceed their byte limit. A single session never does.
     fn is_over_budget(&self) -> bool {
         self.bytes > SESSION_BYTES_MAX && self.order.len() > 1
@@ -250,6 +250,6 @@ impl Known {
 }
 
 /// Whether a named write of `stamp` is forgotten at `now`.
-fn is_old(stamp: WallMs, now: WallMs) -> bool {
+fn is_expired(stamp: WallMs, now: WallMs) -> bool {
     stamp.0.saturating_add(SESSION_AGE_MS) <= now.0
 }

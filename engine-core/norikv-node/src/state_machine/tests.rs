@@ -18,7 +18,7 @@ use crate::{
 
 pub(super) const GROUP: GroupId = GroupId(5);
 /// How many named writes the group remembers.
-const REMEMBERED: u32 = 64;
+const SESSIONS_MAX: u32 = 64;
 
 /// A store that is a map.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
@@ -26,7 +26,7 @@ pub(super) struct MapView(pub(super) BTreeMap<Bytes, Bytes>);
 
 pub(super) struct MapCursor {
     items: vec::IntoIter<(Bytes, Bytes)>,
-    behind: Option<Bytes>,
+    next_key: Option<Bytes>,
 }
 
 impl StateView for MapView {
@@ -41,7 +41,7 @@ impl StateView for MapView {
         let items: Vec<_> = range.map(|(k, v)| (k.clone(), v.clone())).collect();
         MapCursor {
             items: items.into_iter(),
-            behind: self.0.range(to..).next().map(|(key, _)| key.clone()),
+            next_key: self.0.range(to..).next().map(|(key, _)| key.clone()),
         }
     }
 }
@@ -52,7 +52,7 @@ impl Cursor for MapCursor {
     }
 
     fn key_after_range(&self) -> Option<Bytes> {
-        self.behind.clone()
+        self.next_key.clone()
     }
 }
 
@@ -72,7 +72,7 @@ impl MapView {
 
     /// Applies entries as after a restart: the sessions are read from the store.
     pub(super) fn apply(&mut self, entries: &[Entry]) -> Vec<Decided> {
-        self.apply_with(entries, &mut Sessions::new(REMEMBERED))
+        self.apply_with(entries, &mut Sessions::new(SESSIONS_MAX))
     }
 
     fn apply_with(&mut self, entries: &[Entry], sessions: &mut Sessions) -> Vec<Decided> {
@@ -116,9 +116,10 @@ fn entry(index: u64, payload: Payload) -> Entry {
     }
 }
 
-fn named(operation: Operation, name: Option<&str>) -> Command {
-    let name = name.map(|name| Bytes::copy_from_slice(name.as_bytes()));
-    Command::new(operation, name)
+fn new_command(operation: Operation, idempotency_key: Option<&str>) -> Command {
+    let idempotency_key =
+        idempotency_key.map(|idempotency_key| Bytes::copy_from_slice(idempotency_key.as_bytes()));
+    Command::new(operation, idempotency_key)
 }
 
 fn stamped(command: Command, stamp: u64) -> Command {
@@ -141,7 +142,7 @@ fn delete(key: &Bytes, expect: Expect) -> Operation {
 }
 
 pub(super) fn put(key: &Bytes, value: &[u8]) -> Command {
-    named(put_if(key, value, Expect::Any), None)
+    new_command(put_if(key, value, Expect::Any), None)
 }
 
 pub(super) fn log(commands: impl IntoIterator<Item = Command>) -> Vec<Entry> {
@@ -166,11 +167,11 @@ fn written(index: u64) -> Outcome {
 }
 
 #[test]
-fn a_write_without_a_name_is_one_change_and_a_named_one_two() {
+fn write_changes_one_record_or_two_with_an_idempotency_key() {
     let keys = keys(2);
     let changed = |command: Command| {
         let view = MapView::default();
-        let mut sessions = Sessions::new(REMEMBERED);
+        let mut sessions = Sessions::new(SESSIONS_MAX);
         let record = GroupRecord::default();
         let mut machine = StateMachine::new(&view, GROUP, shards(), record, &mut sessions);
         machine.execute(&log([command])[0]).unwrap();
@@ -179,21 +180,21 @@ fn a_write_without_a_name_is_one_change_and_a_named_one_two() {
     };
     assert_eq!(changed(put(&keys[0], b"v")), 1);
     let operation = put_if(&keys[0], b"v", Expect::Any);
-    assert_eq!(changed(named(operation, Some("n"))), 2);
+    assert_eq!(changed(new_command(operation, Some("n"))), 2);
 }
 
 #[test]
-fn a_batch_leaves_what_its_entries_leave_one_by_one() {
+fn batch_has_the_same_effect_as_its_entries_one_by_one() {
     let keys = keys(2);
     let (a, b) = (&keys[0], &keys[1]);
-    let put_if = |expect, name| named(put_if(a, b, expect), name);
+    let put_if = |expect, idempotency_key| new_command(put_if(a, b, expect), idempotency_key);
     let commands = [
         put_if(Expect::Absent, Some("once")),
         put_if(Expect::Absent, Some("once")),
         put_if(Expect::Absent, None),
         put_if(Expect::Version(version(1)), None),
         put_if(Expect::Any, Some("once")),
-        named(delete(a, Expect::Version(version(4))), None),
+        new_command(delete(a, Expect::Version(version(4))), None),
         put_if(Expect::Version(version(4)), None),
         put(b, b"end"),
     ];
@@ -224,9 +225,9 @@ fn a_batch_leaves_what_its_entries_leave_one_by_one() {
 }
 
 #[test]
-fn of_sixteen_writes_that_expect_an_absent_key_one_happens() {
+fn only_one_of_sixteen_put_if_absent_writes_succeeds() {
     let key = &keys(1)[0];
-    let attempts = (0..16_u8).map(|n| named(put_if(key, &[n], Expect::Absent), None));
+    let attempts = (0..16_u8).map(|n| new_command(put_if(key, &[n], Expect::Absent), None));
     let decided = MapView::default().apply(&log(attempts));
     let actual = Some(version(1));
     let expected =
@@ -235,13 +236,13 @@ fn of_sixteen_writes_that_expect_an_absent_key_one_happens() {
 }
 
 #[test]
-fn a_group_remembers_exactly_its_last_named_writes() {
+fn group_remembers_exactly_its_latest_idempotency_keys() {
     let key = &keys(1)[0];
     let write = |number: u64| {
         let operation = put_if(key, &number.to_le_bytes(), Expect::Any);
-        named(operation, Some(&format!("n{number}")))
+        new_command(operation, Some(&format!("n{number}")))
     };
-    let ring = u64::from(REMEMBERED);
+    let ring = u64::from(SESSIONS_MAX);
     let mut view = MapView::default();
     view.apply(&log((1..=ring).map(write)));
     let repeat = |view: &mut MapView, number: u64| {
@@ -263,9 +264,14 @@ fn a_group_remembers_exactly_its_last_named_writes() {
 }
 
 #[test]
-fn a_name_is_forgotten_by_the_replicated_time_and_not_before() {
+fn idempotency_key_expires_by_replicated_time_and_not_earlier() {
     let key = &keys(1)[0];
-    let write = |stamp| stamped(named(put_if(key, b"v", Expect::Any), Some("n")), stamp);
+    let write = |stamp| {
+        stamped(
+            new_command(put_if(key, b"v", Expect::Any), Some("n")),
+            stamp,
+        )
+    };
     let decided = MapView::default().apply(&log([
         write(1_000),
         write(1_000 + SESSION_AGE_MS - 1),
@@ -278,9 +284,9 @@ fn a_name_is_forgotten_by_the_replicated_time_and_not_before() {
 }
 
 #[test]
-fn a_repeated_write_is_refused_where_its_name_may_have_been_forgotten() {
+fn retry_is_refused_if_its_idempotency_key_may_have_been_evicted() {
     let key = &keys(1)[0];
-    let ring = u64::from(REMEMBERED);
+    let ring = u64::from(SESSIONS_MAX);
     // The n-th name was made and written at n seconds.
     let write = |number: u64| {
         let operation = Operation::Increment {
@@ -288,7 +294,7 @@ fn a_repeated_write_is_refused_where_its_name_may_have_been_forgotten() {
             by: 1,
         };
         stamped(
-            named(operation, Some(&format!("n{number}"))),
+            new_command(operation, Some(&format!("n{number}"))),
             number * 1_000,
         )
     };
@@ -336,7 +342,7 @@ fn large_answers_are_remembered_within_a_bound() {
             then: vec![Step::Get { key }],
             ..Transaction::default()
         };
-        named(
+        new_command(
             Operation::Transaction(transaction),
             Some(&format!("n{number}")),
         )
@@ -366,7 +372,7 @@ fn large_answers_are_remembered_within_a_bound() {
 }
 
 #[test]
-fn a_number_is_counted_exactly_and_refused_beyond_64_bits() {
+fn increment_is_exact_and_refuses_overflow_and_non_numbers() {
     let keys = keys(2);
     let count = |by| {
         let key = keys[0].clone();
@@ -435,7 +441,7 @@ fn get_of(view: &MapView, key: &Bytes) -> Result<Answer, PortError> {
 }
 
 #[test]
-fn what_is_no_command_of_this_group_is_refused_everywhere_alike() {
+fn invalid_or_foreign_command_is_malformed_and_changes_no_data() {
     let placement = Placement::new(&[NodeId(1)], 8, 1).unwrap();
     let foreign = (0_u32..)
         .map(|number| Bytes::from(format!("{number}")))
@@ -450,7 +456,7 @@ fn what_is_no_command_of_this_group_is_refused_everywhere_alike() {
         .find(|key| shards().contains(&shard_of(key)))
         .unwrap();
     let key = &keys(1)[0];
-    let long_name = "n".repeat(40_000);
+    let long_idempotency_key = "n".repeat(40_000);
     let mut truncated = put(key, b"value").encode();
     truncated.truncate(5);
     let refused = [
@@ -460,7 +466,7 @@ fn what_is_no_command_of_this_group_is_refused_everywhere_alike() {
         put(&foreign, b"value").encode(),
         put(&long_key, b"value").encode(),
         put(key, &vec![0; 5 << 20]).encode(),
-        named(delete(key, Expect::Any), Some(&long_name)).encode(),
+        new_command(delete(key, Expect::Any), Some(&long_idempotency_key)).encode(),
         Command::new(
             Operation::Transaction(Transaction {
                 then: vec![Step::Get { key: key.clone() }, Step::Get { key: foreign }],
@@ -485,7 +491,7 @@ fn what_is_no_command_of_this_group_is_refused_everywhere_alike() {
 #[test]
 fn removing_an_absent_key_is_a_write_like_any_other() {
     let key = &keys(1)[0];
-    let delete = |expect| named(delete(key, expect), None);
+    let delete = |expect| new_command(delete(key, expect), None);
     let mut view = MapView::default();
     let decided = view.apply(&log([
         delete(Expect::Any),
@@ -512,7 +518,10 @@ fn removing_an_absent_key_is_a_write_like_any_other() {
 fn a_damaged_record_is_an_error_and_never_an_absent_key() {
     let key = &keys(1)[0];
     let mut view = MapView::default();
-    view.apply(&log([named(put_if(key, key, Expect::Any), Some("name"))]));
+    view.apply(&log([new_command(
+        put_if(key, key, Expect::Any),
+        Some("name"),
+    )]));
     let records: Vec<_> = view.0.keys().cloned().collect();
     assert_eq!(records.len(), 3);
     for record in records {
@@ -524,9 +533,9 @@ fn a_damaged_record_is_an_error_and_never_an_absent_key() {
             applied: version(1),
             stamp: WallMs(0),
         };
-        let probe = |name| {
-            let command = named(delete(key, Expect::Absent), name);
-            let mut sessions = Sessions::new(REMEMBERED);
+        let probe = |idempotency_key| {
+            let command = new_command(delete(key, Expect::Absent), idempotency_key);
+            let mut sessions = Sessions::new(SESSIONS_MAX);
             let mut machine = StateMachine::new(&damaged, GROUP, shards(), stands, &mut sessions);
             let probe = entry(2, Payload::Command(command.encode()));
             machine.execute(&probe).map(|_| ())
@@ -559,11 +568,11 @@ fn an_earlier_stamp_does_not_set_the_time_of_a_group_back() {
 
 /// The tests above must detect this mutant.
 #[test]
-fn the_mutant_answers_another_request_of_the_same_name() {
+fn the_mutant_accepts_a_different_request_with_the_same_idempotency_key() {
     let key = &keys(1)[0];
     let entries = log([
-        named(put_if(key, b"v", Expect::Any), Some("n")),
-        named(delete(key, Expect::Any), Some("n")),
+        new_command(put_if(key, b"v", Expect::Any), Some("n")),
+        new_command(delete(key, Expect::Any), Some("n")),
     ]);
     let refused = outcomes(MapView::default().apply(&entries));
     assert_eq!(refused, [written(1), Outcome::IdempotencyMismatch]);

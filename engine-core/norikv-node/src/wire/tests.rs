@@ -42,7 +42,7 @@ fn open(bytes: &[u8]) -> Result<FrameReader<'_>, FrameRefusal> {
 }
 
 #[test]
-fn a_frame_gives_back_its_items_in_order() {
+fn frame_yields_its_items_in_order() {
     let bytes = frame();
     let mut reader = open(&bytes).unwrap();
     assert_eq!(reader.next(), Ok(Some(item(b"one"))));
@@ -51,7 +51,7 @@ fn a_frame_gives_back_its_items_in_order() {
 }
 
 #[test]
-fn a_frame_for_someone_else_is_refused() {
+fn frame_with_wrong_cluster_address_or_version_is_refused() {
     let bytes = frame();
     let refusal = |cluster, from, to| {
         FrameReader::open(&bytes, cluster, NodeId(from), NodeId(to)).map(|_| ())
@@ -65,21 +65,21 @@ fn a_frame_for_someone_else_is_refused() {
 }
 
 #[test]
-fn no_truncation_and_no_flipped_bit_panics_or_passes_as_the_whole() {
+fn damaged_frame_neither_panics_nor_decodes_as_the_original() {
     let bytes = frame();
-    let whole = items(&bytes);
+    let intact = items(&bytes);
     for len in 0..bytes.len() {
-        assert_ne!(items(&bytes[..len]), whole, "{len} bytes");
+        assert_ne!(items(&bytes[..len]), intact, "{len} bytes");
     }
     for bit in 0..bytes.len() * 8 {
         let mut flipped = bytes.to_vec();
         flipped[bit / 8] ^= 1 << (bit % 8);
-        assert_ne!(items(&flipped), whole, "bit {bit}");
+        assert_ne!(items(&flipped), intact, "bit {bit}");
     }
 }
 
 #[test]
-fn a_long_frame_is_closed_and_another_begun() {
+fn writer_starts_a_new_frame_at_the_size_limit() {
     let mut writer = FrameWriter::new(77, NodeId(1));
     let big = Item::Alive { boot: u64::MAX };
     let count = 100_000;

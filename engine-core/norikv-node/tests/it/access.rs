@@ -21,22 +21,22 @@ fn token(id: u32) -> Token {
     }
 }
 
-fn closed(seed: u64) -> (Cluster, Access) {
+fn with_required_tokens(seed: u64) -> (Cluster, Access) {
     let access = Access {
         mode: AccessMode::Required,
         tokens: vec![token(1)],
     };
-    let told = access.clone();
-    let cluster = Cluster::with_map(3, seed, |config| config.access = Some(told.clone()));
+    let initial = access.clone();
+    let cluster = Cluster::with_map(3, seed, |config| config.access = Some(initial.clone()));
     (cluster, access)
 }
 
 #[test]
-fn a_cluster_is_never_open_that_was_founded_closed() {
-    let (mut cluster, access) = closed(1);
+fn cluster_founded_with_required_tokens_always_requires_them() {
+    let (mut cluster, access) = with_required_tokens(1);
     for node in (1..=3).map(NodeId) {
-        let told = KnownAccess::Founding(access.clone());
-        assert_eq!(cluster.node(node).access(), told);
+        let expected = KnownAccess::Founding(access.clone());
+        assert_eq!(cluster.node(node).access(), expected);
     }
     until_known(&mut cluster);
     let known = &map(&cluster, NodeId(1)).access;
@@ -47,8 +47,8 @@ fn a_cluster_is_never_open_that_was_founded_closed() {
 }
 
 #[test]
-fn a_node_with_a_new_disk_does_not_go_by_what_held_at_the_founding() {
-    let (mut cluster, _) = closed(2);
+fn node_with_a_new_disk_ignores_the_initial_access_rules() {
+    let (mut cluster, _) = with_required_tokens(2);
     until_known(&mut cluster);
     let at = NodeId(1);
     change(&mut cluster, at, MapChange::CreateToken(token(2))).unwrap();
@@ -69,9 +69,9 @@ fn a_node_with_a_new_disk_does_not_go_by_what_held_at_the_founding() {
 }
 
 #[test]
-fn every_node_knows_a_new_token_before_it_looks_by_itself() {
+fn new_token_reaches_every_node_before_the_next_poll() {
     for seed in 0..10 {
-        let (mut cluster, _) = closed(seed);
+        let (mut cluster, _) = with_required_tokens(seed);
         until_known(&mut cluster);
         for (node, id) in (1..=3).map(NodeId).zip(10..) {
             change(&mut cluster, node, MapChange::CreateToken(token(id))).unwrap();
@@ -85,14 +85,14 @@ fn every_node_knows_a_new_token_before_it_looks_by_itself() {
 }
 
 #[test]
-fn a_node_that_lost_its_map_and_reaches_nobody_admits_nobody() {
+fn isolated_node_without_a_map_has_no_access_rules() {
     let third = NodeId(3);
     for (loses_disk, initial_cluster) in [
         (false, InitialCluster::Unknown),
         (true, InitialCluster::Unknown),
         (true, InitialCluster::Existing),
     ] {
-        let (mut cluster, _) = closed(3);
+        let (mut cluster, _) = with_required_tokens(3);
         until_known(&mut cluster);
         cluster.kill(third);
         if loses_disk {
@@ -127,7 +127,7 @@ fn a_new_disk_uses_the_initial_rules_once_a_founder_reports_no_map() {
 #[test]
 fn nodes_that_all_lost_their_copies_never_use_an_older_map() {
     for seed in 0..10 {
-        let (mut cluster, _) = closed(seed);
+        let (mut cluster, _) = with_required_tokens(seed);
         until_known(&mut cluster);
         let nodes = [1, 2, 3].map(NodeId);
         // The flushed map is the one that a replica finds first after a restart.

@@ -47,7 +47,7 @@ fn old_versions_and_cursors_are_out_of_date_in_a_restored_cluster() {
 }
 
 #[test]
-fn what_had_ended_in_the_earlier_cluster_has_ended_in_the_restored_one() {
+fn values_expired_before_a_restore_stay_expired() {
     let mut cluster = Cluster::with_map(3, 1, restored);
     cluster.until_ready();
     for id in (1..=3).map(NodeId) {
@@ -114,7 +114,7 @@ fn a_lost_disk_is_replaced_in_a_restored_cluster() {
 }
 
 #[test]
-fn a_node_that_was_told_another_beginning_is_refused() {
+fn node_with_a_different_beginning_is_refused() {
     let mut cluster = Cluster::with_map(3, 1, |config| {
         restored(config);
         if config.id == NodeId(3) {

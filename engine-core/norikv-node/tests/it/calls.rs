@@ -25,7 +25,7 @@ fn three_nodes_are_ready_within_two_seconds() {
 }
 
 #[test]
-fn what_is_put_through_one_node_is_read_through_every_other() {
+fn write_through_one_node_is_readable_through_all() {
     let mut cluster = Cluster::new(3, 1);
     cluster.until_ready();
     for round in 0..20 {
@@ -62,7 +62,7 @@ fn a_deleted_key_is_absent_and_deleting_it_again_is_a_write() {
 }
 
 #[test]
-fn a_compare_and_set_on_another_version_changes_nothing_and_names_what_is_there() {
+fn failed_compare_and_set_changes_nothing_and_returns_current_version() {
     let mut cluster = Cluster::new(3, 3);
     cluster.until_ready();
     let first = cluster.put(NodeId(1), "k", "1");
@@ -84,7 +84,7 @@ fn a_compare_and_set_on_another_version_changes_nothing_and_names_what_is_there(
 }
 
 #[test]
-fn of_sixteen_concurrent_compare_and_sets_exactly_one_wins() {
+fn exactly_one_of_sixteen_concurrent_compare_and_sets_wins() {
     for seed in 0..10 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
@@ -161,7 +161,7 @@ fn a_scan_pages_through_every_group_in_byte_order() {
 }
 
 #[test]
-fn a_page_ends_where_a_group_ends_for_its_bytes_and_the_next_one_goes_on() {
+fn scan_paged_by_the_byte_limit_misses_no_key() {
     let mut cluster = Cluster::with(3, 6, |config| config.limits.scan_bytes_max = 30);
     cluster.until_ready();
     for n in 0..60 {
@@ -192,7 +192,7 @@ fn a_page_ends_where_a_group_ends_for_its_bytes_and_the_next_one_goes_on() {
 }
 
 #[test]
-fn a_node_without_a_replica_of_the_key_serves_it_all_the_same() {
+fn node_without_a_replica_serves_any_key() {
     let mut cluster = Cluster::new(5, 7);
     cluster.until_ready();
     for n in 0..40 {
@@ -220,7 +220,7 @@ fn a_node_without_a_replica_of_the_key_serves_it_all_the_same() {
 }
 
 #[test]
-fn what_is_over_a_limit_is_refused_by_the_limits_name() {
+fn oversized_call_is_refused_with_the_limit_in_the_message() {
     let mut cluster = Cluster::new(3, 8);
     cluster.until_ready();
     let fits = put(&"k".repeat(1_024), &"v".repeat(1 << 20));
@@ -239,11 +239,15 @@ fn what_is_over_a_limit_is_refused_by_the_limits_name() {
             "256",
         ),
     ];
-    for (call, kind, words) in cases {
+    for (call, kind, message_part) in cases {
         let failure = cluster.call(NodeId(2), call).unwrap_err();
         assert_eq!(failure.kind, kind);
         assert_eq!(failure.applied, Applied::No);
-        assert!(failure.message.contains(words), "{}", failure.message);
+        assert!(
+            failure.message.contains(message_part),
+            "{}",
+            failure.message
+        );
     }
 }
 
@@ -269,7 +273,7 @@ fn calls_above_the_bound_are_refused_and_the_others_answered() {
 }
 
 #[test]
-fn an_expected_version_that_never_was_fails() {
+fn compare_and_set_on_an_absent_key_fails() {
     let mut cluster = Cluster::new(3, 10);
     cluster.until_ready();
     let version = Version {

@@ -10,7 +10,7 @@ use crate::cluster::{Cluster, HELLO, put, written};
 
 const HOUR_MS: u64 = 3_600_000;
 
-fn tell_time(cluster: &mut Cluster, wall: u64) {
+fn set_wall_clocks(cluster: &mut Cluster, wall: u64) {
     for id in (1..=3).map(NodeId) {
         cluster.input(id, Input::Wall(WallMs(wall)));
     }
@@ -27,7 +27,7 @@ fn lock(ttl_ms: u64) -> Call {
 }
 
 /// Takes a lock of three seconds: whether it is held after two, and after four.
-fn held(cluster: &mut Cluster, at: NodeId) -> [bool; 2] {
+fn lock_lifetime(cluster: &mut Cluster, at: NodeId) -> [bool; 2] {
     written(cluster.call(at, lock(3_000)));
     [2, 2].map(|secs| {
         cluster.run_for(Duration::from_secs(secs));
@@ -39,15 +39,15 @@ fn held(cluster: &mut Cluster, at: NodeId) -> [bool; 2] {
 }
 
 /// A cluster whose clocks were an hour ahead when something was written, and are set right.
-fn set_right(seed: u64) -> Cluster {
+fn with_clocks_set_back(seed: u64) -> Cluster {
     let mut cluster = Cluster::with(3, seed, |config| {
         config.keep_log_bytes = 0;
         config.keep_log_entries = 0;
     });
     cluster.until_ready();
-    tell_time(&mut cluster, 2 * HOUR_MS);
+    set_wall_clocks(&mut cluster, 2 * HOUR_MS);
     cluster.put(NodeId(1), "hello", "0");
-    tell_time(&mut cluster, HOUR_MS);
+    set_wall_clocks(&mut cluster, HOUR_MS);
     let delete = Call::Delete {
         key: Bytes::from_static(b"hello"),
         expect: Expect::Any,
@@ -59,26 +59,32 @@ fn set_right(seed: u64) -> Cluster {
 }
 
 #[test]
-fn a_lock_of_three_seconds_lives_for_three_seconds_after_the_clock_was_set_back() {
-    assert_eq!(held(&mut set_right(1), NodeId(1)), [true, false]);
+fn ttl_keeps_its_length_after_the_clock_is_set_back() {
+    assert_eq!(
+        lock_lifetime(&mut with_clocks_set_back(1), NodeId(1)),
+        [true, false]
+    );
     let _planted = Mutant::StampsByWallClock.plant();
-    assert_eq!(held(&mut set_right(1), NodeId(1)), [true, true]);
+    assert_eq!(
+        lock_lifetime(&mut with_clocks_set_back(1), NodeId(1)),
+        [true, true]
+    );
 }
 
 #[test]
-fn the_next_leader_goes_on_with_the_time_of_the_last() {
-    let mut cluster = set_right(2);
+fn new_leader_continues_the_group_time() {
+    let mut cluster = with_clocks_set_back(2);
     let leader = cluster.leader(HELLO).unwrap();
     cluster.kill(leader);
     cluster.run_for(Duration::from_secs(2));
     let other = NodeId(leader.0 % 3 + 1);
-    assert_eq!(held(&mut cluster, other), [true, false]);
+    assert_eq!(lock_lifetime(&mut cluster, other), [true, false]);
 }
 
 #[test]
-fn the_time_goes_on_after_all_nodes_were_restarted() {
+fn group_time_survives_a_restart_of_all_nodes() {
     for flushed in [true, false] {
-        let mut cluster = set_right(3);
+        let mut cluster = with_clocks_set_back(3);
         for id in (1..=3).map(NodeId) {
             if flushed {
                 // The log is released: only the storage knows the time.
@@ -89,15 +95,15 @@ fn the_time_goes_on_after_all_nodes_were_restarted() {
         for id in (1..=3).map(NodeId) {
             cluster.start(id);
         }
-        tell_time(&mut cluster, HOUR_MS);
+        set_wall_clocks(&mut cluster, HOUR_MS);
         cluster.until_ready();
-        assert_eq!(held(&mut cluster, NodeId(1)), [true, false]);
+        assert_eq!(lock_lifetime(&mut cluster, NodeId(1)), [true, false]);
     }
 }
 
 #[test]
-fn a_snapshot_brings_the_time_with_it() {
-    let mut cluster = set_right(4);
+fn snapshot_carries_the_group_time() {
+    let mut cluster = with_clocks_set_back(4);
     let leader = cluster.leader(HELLO).unwrap();
     let new = NodeId(leader.0 % 3 + 1);
     cluster.kill(new);
@@ -107,7 +113,7 @@ fn a_snapshot_brings_the_time_with_it() {
         .filter(|id| *id != new)
         .for_each(|id| cluster.flush(id));
     cluster.start(new);
-    tell_time(&mut cluster, HOUR_MS);
+    set_wall_clocks(&mut cluster, HOUR_MS);
     cluster.run_for(Duration::from_secs(5));
     let admin = norikv_node::Admin::Transfer {
         group: HELLO,
@@ -115,12 +121,12 @@ fn a_snapshot_brings_the_time_with_it() {
     };
     cluster.call(new, Call::Admin(admin)).unwrap();
     assert_eq!(cluster.leader(HELLO), Some(new));
-    assert_eq!(held(&mut cluster, new), [true, false]);
+    assert_eq!(lock_lifetime(&mut cluster, new), [true, false]);
 }
 
 #[test]
-fn a_value_ends_at_its_time_of_day_though_the_leaders_clock_was_set_back() {
-    let mut cluster = set_right(5);
+fn absolute_expiry_is_kept_after_the_leaders_clock_is_set_back() {
+    let mut cluster = with_clocks_set_back(5);
     let end = WallMs(2 * HOUR_MS + 10_000);
     let until = Call::PutUntil {
         key: Bytes::from_static(b"hello"),
@@ -161,7 +167,7 @@ fn read_alone(lease_reads: bool) -> bool {
 }
 
 #[test]
-fn without_lease_reads_no_leader_answers_alone() {
+fn isolated_leader_serves_reads_only_with_leases_enabled() {
     assert!(read_alone(true));
     assert!(!read_alone(false));
 }

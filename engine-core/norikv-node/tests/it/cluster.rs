@@ -28,7 +28,7 @@ pub(crate) struct Cluster {
     /// Pairs of nodes that cannot reach each other.
     cut: BTreeSet<(NodeId, NodeId)>,
     /// Lanes (from, to) that lose every frame.
-    pub(crate) deaf: BTreeSet<(NodeId, NodeId, Lane)>,
+    pub(crate) lossy_lanes: BTreeSet<(NodeId, NodeId, Lane)>,
     /// When the last frame of each lane arrives; a lane keeps the order of its frames.
     lanes: BTreeMap<(NodeId, NodeId, Lane), Mono>,
     pub(crate) replies: BTreeMap<RequestId, (Mono, Result<Answer, Failure>)>,
@@ -93,7 +93,7 @@ impl Cluster {
             sequence: 0,
             prng: Prng::new(seed),
             cut: BTreeSet::new(),
-            deaf: BTreeSet::new(),
+            lossy_lanes: BTreeSet::new(),
             lanes: BTreeMap::new(),
             replies: BTreeMap::new(),
             requests: 0,
@@ -206,7 +206,7 @@ impl Cluster {
     }
 
     /// Stops a node; returns the heap bytes of its state machine, without log, storage and workers.
-    pub(crate) fn weigh(&mut self, id: NodeId) -> usize {
+    pub(crate) fn stop_and_measure_heap(&mut self, id: NodeId) -> usize {
         let running = self.servers.get_mut(&id).unwrap().running.take().unwrap();
         let Running { node, .. } = running;
         let before = allocator::live();
@@ -373,8 +373,8 @@ impl Cluster {
                 Task::Job(task) => {
                     inputs.extend(running.job.run(&task).into_iter().map(|input| (3, input)));
                     loop {
-                        let (rest, told) = running.job.step(1 << 20);
-                        inputs.extend(told.into_iter().map(|input| (3, input)));
+                        let (rest, results) = running.job.step(1 << 20);
+                        inputs.extend(results.into_iter().map(|input| (3, input)));
                         if rest != (Maintenance::More {}) {
                             break;
                         }
@@ -404,7 +404,7 @@ impl Cluster {
     }
 
     /// Lets the stalled applier go on, with the waiting tasks first.
-    pub(crate) fn apply_again(&mut self) {
+    pub(crate) fn resume_applier(&mut self) {
         let Some(id) = self.stalled.take() else {
             return;
         };
@@ -424,7 +424,7 @@ impl Cluster {
     fn send(&mut self, from: NodeId, to: NodeId, lane: Lane, bytes: Bytes) {
         *self.frames.entry((from, to)).or_default() += 1;
         self.sent_bytes += bytes.len();
-        if self.deaf.contains(&(from, to, lane)) {
+        if self.lossy_lanes.contains(&(from, to, lane)) {
             return;
         }
         let arrival = self.now + self.delay();
@@ -495,7 +495,7 @@ impl Cluster {
     }
 
     /// Pauses one node for `time`. Then it gets its timeout first, then the waiting messages.
-    pub(crate) fn stand_still(&mut self, id: NodeId, time: Duration) {
+    pub(crate) fn pause(&mut self, id: NodeId, time: Duration) {
         let end = self.now + time;
         let mut still = self.servers.get_mut(&id).unwrap().running.take();
         let mut waiting = Vec::new();
@@ -647,7 +647,7 @@ pub(crate) fn put_if(key: &str, value: &str, expect: Expect, idempotency: Option
         key: Bytes::copy_from_slice(key.as_bytes()),
         value: Bytes::copy_from_slice(value.as_bytes()),
         expect,
-        idempotency: idempotency.map(|name| Bytes::copy_from_slice(name.as_bytes())),
+        idempotency: idempotency.map(|key| Bytes::copy_from_slice(key.as_bytes())),
         ttl_ms: None,
     }
 }

@@ -8,7 +8,7 @@ use norikv_types::NodeId;
 use crate::cluster::{Cluster, HELLO};
 
 #[test]
-fn entries_that_one_log_lost_come_back_from_peers_while_the_cluster_serves() {
+fn lost_entries_are_repaired_from_peers_while_the_cluster_serves() {
     for seed in 0..10 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
@@ -16,18 +16,18 @@ fn entries_that_one_log_lost_come_back_from_peers_while_the_cluster_serves() {
             cluster.put(NodeId(1), "hello", &format!("value {number}"));
         }
         let leader = cluster.leader(HELLO).unwrap();
-        let hurt = NodeId(leader.0 % 3 + 1);
-        cluster.kill(hurt);
-        let lost = cluster.log(hurt).damage(HELLO);
-        cluster.start(hurt);
+        let victim = NodeId(leader.0 % 3 + 1);
+        cluster.kill(victim);
+        let lost = cluster.log(victim).damage(HELLO);
+        cluster.start(victim);
         // The other two serve meanwhile.
         cluster.put(leader, "hello", "meanwhile");
         cluster.run_until(Duration::from_secs(10), "repaired", |cluster| {
-            cluster.log(hurt).kept(HELLO).damaged.is_empty()
+            cluster.log(victim).kept(HELLO).damaged.is_empty()
         });
         cluster.until_ready();
-        let kept = cluster.log(hurt).kept(HELLO);
-        let whole = cluster.log(leader).kept(HELLO);
+        let kept = cluster.log(victim).kept(HELLO);
+        let intact = cluster.log(leader).kept(HELLO);
         for index in lost.from.0..=lost.up_to.0 {
             let at = |log: &norikv_node::GroupLog| {
                 let entries = log.entries.iter();
@@ -36,23 +36,26 @@ fn entries_that_one_log_lost_come_back_from_peers_while_the_cluster_serves() {
                     .find(|entry| entry.index.0 == index)
                     .cloned()
             };
-            assert_eq!(at(&kept), at(&whole), "seed {seed}, entry {index}");
+            assert_eq!(at(&kept), at(&intact), "seed {seed}, entry {index}");
         }
-        let told = |wanted: fn(&nori_raft::Event) -> bool| {
+        let has_event = |wanted: fn(&nori_raft::Event) -> bool| {
             cluster.events.iter().any(|(node, event)| {
-                *node == hurt
+                *node == victim
                     && matches!(event, Event::Raft { group: HELLO, event } if wanted(event))
             })
         };
-        assert!(told(|event| matches!(
+        assert!(has_event(|event| matches!(
             event,
             nori_raft::Event::EntriesDamaged { .. }
         )));
-        assert!(told(|event| matches!(event, nori_raft::Event::Repaired)));
+        assert!(has_event(|event| matches!(
+            event,
+            nori_raft::Event::Repaired
+        )));
         // It votes and leads again, and has applied what it lost.
         cluster.kill(leader);
         assert_eq!(
-            cluster.get(hurt, "hello", Consistency::Linearizable),
+            cluster.get(victim, "hello", Consistency::Linearizable),
             Some("meanwhile".into()),
             "seed {seed}"
         );
@@ -60,7 +63,7 @@ fn entries_that_one_log_lost_come_back_from_peers_while_the_cluster_serves() {
 }
 
 #[test]
-fn what_rots_in_the_log_of_a_node_that_runs_is_found_and_repaired() {
+fn scrub_finds_and_repairs_log_damage_on_a_running_node() {
     for seed in 0..10 {
         let mut cluster = Cluster::with(3, seed, |config| {
             config.scrub.interval = Some(Duration::from_millis(50));
@@ -71,20 +74,24 @@ fn what_rots_in_the_log_of_a_node_that_runs_is_found_and_repaired() {
         }
         let leader = cluster.leader(HELLO).unwrap();
         // The leader itself, or a follower.
-        let hurt = NodeId((leader.0 + seed) % 3 + 1);
-        let whole = cluster.log(hurt).kept(HELLO).entries;
-        cluster.log(hurt).damage(HELLO);
+        let victim = NodeId((leader.0 + seed) % 3 + 1);
+        let intact = cluster.log(victim).kept(HELLO).entries;
+        cluster.log(victim).damage(HELLO);
         cluster.run_until(Duration::from_secs(10), "repaired", |cluster| {
-            cluster.log(hurt).kept(HELLO).damaged.is_empty()
+            cluster.log(victim).kept(HELLO).damaged.is_empty()
         });
-        assert_eq!(cluster.log(hurt).kept(HELLO).entries, whole, "seed {seed}");
+        assert_eq!(
+            cluster.log(victim).kept(HELLO).entries,
+            intact,
+            "seed {seed}"
+        );
         // Each lost entry was reported once.
         let found = cluster.events.iter().filter(|(node, event)| {
             let event = match event {
                 Event::Raft {
                     group: HELLO,
                     event,
-                } if *node == hurt => event,
+                } if *node == victim => event,
                 _ => return false,
             };
             matches!(event, nori_raft::Event::EntriesDamaged { .. })
@@ -95,7 +102,7 @@ fn what_rots_in_the_log_of_a_node_that_runs_is_found_and_repaired() {
 }
 
 #[test]
-fn a_leader_goes_on_when_its_peers_released_what_its_log_lost() {
+fn leader_keeps_leading_when_peers_have_released_its_damaged_entries() {
     for seed in 0..10 {
         let mut cluster = Cluster::with(3, seed, |config| {
             config.scrub.interval = Some(Duration::from_millis(50));

@@ -57,16 +57,16 @@ fn a_replica_in_doubt_votes_again_without_an_operator() {
         cluster.put(NodeId(1), "hello", "before");
         let leader = cluster.leader(HELLO).unwrap();
         // A follower, or the leader itself.
-        let hurt = NodeId((leader.0 + seed) % 3 + 1);
-        start_in_doubt(&mut cluster, hurt);
-        assert!(is_in_doubt(&cluster, hurt) && !cluster.node(hurt).ready());
-        until_it_votes(&mut cluster, hurt);
+        let victim = NodeId((leader.0 + seed) % 3 + 1);
+        start_in_doubt(&mut cluster, victim);
+        assert!(is_in_doubt(&cluster, victim) && !cluster.node(victim).ready());
+        until_it_votes(&mut cluster, victim);
         // Its vote and its copy are needed now.
         let leader = cluster.leader(HELLO).unwrap();
-        let gone = ALL.into_iter().find(|id| *id != hurt && *id != leader);
+        let gone = ALL.into_iter().find(|id| *id != victim && *id != leader);
         cluster.kill(gone.unwrap());
-        cluster.put(hurt, "hello", "after");
-        let read = cluster.get(hurt, "hello", Consistency::Linearizable);
+        cluster.put(victim, "hello", "after");
+        let read = cluster.get(victim, "hello", Consistency::Linearizable);
         assert_eq!(read.as_deref(), Some("after"), "seed {seed}");
     }
 }
@@ -76,19 +76,19 @@ fn with_two_of_three_in_doubt_nothing_is_erased() {
     for seed in 0..10 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
-        let whole = NodeId(seed % 3 + 1);
+        let intact = NodeId(seed % 3 + 1);
         // Only the other two have the last acknowledged write.
-        cluster.partition(&[whole]);
+        cluster.partition(&[intact]);
         cluster.run_for(Duration::from_secs(3));
-        let hurt: Vec<NodeId> = ALL.into_iter().filter(|id| *id != whole).collect();
-        cluster.put(hurt[0], "hello", "acknowledged");
+        let victim: Vec<NodeId> = ALL.into_iter().filter(|id| *id != intact).collect();
+        cluster.put(victim[0], "hello", "acknowledged");
         ALL.into_iter().for_each(|id| cluster.kill(id));
         let logs = |cluster: &Cluster| -> Vec<_> {
-            let logs = hurt.iter().map(|id| cluster.log(*id).kept(HELLO));
+            let logs = victim.iter().map(|id| cluster.log(*id).kept(HELLO));
             logs.map(|log| (log.start, log.entries)).collect()
         };
         let before = logs(&cluster);
-        hurt.iter().for_each(|id| cluster.log(*id).doubt(HELLO));
+        victim.iter().for_each(|id| cluster.log(*id).doubt(HELLO));
         cluster.heal();
         ALL.into_iter().for_each(|id| cluster.start(id));
         cluster.run_for(Duration::from_secs(600));
@@ -97,9 +97,9 @@ fn with_two_of_three_in_doubt_nothing_is_erased() {
         assert_eq!(cluster.leader(HELLO), None);
         for id in ALL {
             assert!(!cluster.node(id).ready());
-            assert_eq!(is_in_doubt(&cluster, id), id != whole);
+            assert_eq!(is_in_doubt(&cluster, id), id != intact);
         }
-        let refused = cluster.call(whole, put("hello", "lost")).unwrap_err();
+        let refused = cluster.call(intact, put("hello", "lost")).unwrap_err();
         assert_eq!(refused.kind, ErrorKind::NoLeader);
     }
 }
@@ -110,19 +110,19 @@ fn two_of_five_in_doubt_are_replaced_one_after_the_other() {
         let mut cluster = Cluster::with(5, seed, |config| config.replication = 5);
         cluster.until_ready();
         cluster.put(NodeId(1), "hello", "before");
-        let hurt = [2, 4].map(NodeId);
-        hurt.into_iter().for_each(|id| cluster.kill(id));
-        for id in hurt {
+        let victim = [2, 4].map(NodeId);
+        victim.into_iter().for_each(|id| cluster.kill(id));
+        for id in victim {
             cluster.log(id).doubt(HELLO);
             cluster.start(id);
         }
         cluster.run_until(Duration::from_secs(30), "five voters", |cluster| {
-            let doubted = hurt.iter().any(|id| is_in_doubt(cluster, *id));
+            let doubted = victim.iter().any(|id| is_in_doubt(cluster, *id));
             !doubted && voters(cluster).len() == 5
         });
         let mut removed = removed(&cluster);
         removed.sort_unstable();
-        assert_eq!(removed, hurt, "seed {seed}");
+        assert_eq!(removed, victim, "seed {seed}");
     }
 }
 
@@ -133,70 +133,70 @@ fn a_replica_in_doubt_is_kept_while_its_leader_has_no_quorum() {
         cluster.until_ready();
         cluster.put(NodeId(1), "hello", "acknowledged");
         let leader = cluster.leader(HELLO).unwrap();
-        let hurt = NodeId(leader.0 % 3 + 1);
-        let away = NodeId(hurt.0 % 3 + 1);
+        let victim = NodeId(leader.0 % 3 + 1);
+        let away = NodeId(victim.0 % 3 + 1);
         // The leader learns of the doubt before it knows that the third node is away.
         cluster.partition(&[away]);
-        start_in_doubt(&mut cluster, hurt);
+        start_in_doubt(&mut cluster, victim);
         cluster.run_for(Duration::from_secs(60));
         assert_eq!(removed(&cluster), [], "seed {seed}");
-        assert!(is_in_doubt(&cluster, hurt));
+        assert!(is_in_doubt(&cluster, victim));
         cluster.heal();
-        until_it_votes(&mut cluster, hurt);
+        until_it_votes(&mut cluster, victim);
         let read = cluster.get(away, "hello", Consistency::Linearizable);
         assert_eq!(read.as_deref(), Some("acknowledged"), "seed {seed}");
     }
 }
 
 #[test]
-fn a_replacement_goes_on_after_any_node_was_stopped_in_the_middle() {
+fn replacement_resumes_after_replica_or_leader_restarts() {
     for seed in 0..60 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
         cluster.put(NodeId(1), "hello", "before");
         let leader = cluster.leader(HELLO).unwrap();
-        let hurt = NodeId(leader.0 % 3 + 1);
-        start_in_doubt(&mut cluster, hurt);
+        let victim = NodeId(leader.0 % 3 + 1);
+        start_in_doubt(&mut cluster, victim);
         cluster.run_for(Duration::from_millis(2 + seed * 2));
-        let stopped = if seed % 2 == 0 { hurt } else { leader };
+        let stopped = if seed % 2 == 0 { victim } else { leader };
         cluster.kill(stopped);
         cluster.run_for(Duration::from_millis(seed * 7));
         cluster.start(stopped);
-        until_it_votes(&mut cluster, hurt);
-        let read = cluster.get(hurt, "hello", Consistency::Linearizable);
+        until_it_votes(&mut cluster, victim);
+        let read = cluster.get(victim, "hello", Consistency::Linearizable);
         assert_eq!(read.as_deref(), Some("before"), "seed {seed}");
     }
 }
 
 #[test]
-fn a_replica_in_doubt_that_is_removed_meanwhile_stays_away() {
+fn replica_in_doubt_that_is_removed_stays_removed() {
     for seed in 0..20 {
         let mut cluster = Cluster::new(4, seed);
         cluster.until_ready();
         cluster.put(NodeId(1), "hello", "before");
         let leader = cluster.leader(HELLO).unwrap();
         let members = voters(&cluster);
-        let hurt = *members.iter().find(|id| **id != leader).unwrap();
+        let victim = *members.iter().find(|id| **id != leader).unwrap();
         let spare = (1..=4).map(NodeId).find(|id| !members.contains(id));
-        start_in_doubt(&mut cluster, hurt);
+        start_in_doubt(&mut cluster, victim);
         cluster.run_for(Duration::from_millis(seed * 3));
         let change = Call::Admin(Admin::ChangeReplicas {
             group: HELLO,
             add: vec![spare.unwrap()],
-            remove: vec![hurt],
+            remove: vec![victim],
         });
         let request = cluster.begin(leader, change, Duration::from_secs(20));
         let changed = cluster.finish(request);
         assert!(
-            matches!(&changed, Ok(Answer::Replicas(own)) if !own.voters.contains(&hurt)),
+            matches!(&changed, Ok(Answer::Replicas(own)) if !own.voters.contains(&victim)),
             "seed {seed}: {changed:?}"
         );
         cluster.run_until(Duration::from_secs(20), "no replica", |cluster| {
-            cluster.status(hurt).groups[2].replica.is_none()
+            cluster.status(victim).groups[2].replica.is_none()
         });
         cluster.run_for(Duration::from_secs(10));
-        assert!(cluster.status(hurt).groups[2].replica.is_none());
-        assert!(!voters(&cluster).contains(&hurt));
+        assert!(cluster.status(victim).groups[2].replica.is_none());
+        assert!(!voters(&cluster).contains(&victim));
         cluster.until_ready();
     }
 }

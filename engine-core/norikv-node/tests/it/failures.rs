@@ -49,7 +49,7 @@ fn a_call_made_while_there_is_no_leader_waits_for_one() {
 }
 
 #[test]
-fn a_named_write_on_its_way_to_a_leader_that_fell_silent_goes_to_the_next_one() {
+fn idempotent_write_to_a_silent_leader_is_retried_at_the_next_leader() {
     for seed in 0..10 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
@@ -67,7 +67,7 @@ fn a_named_write_on_its_way_to_a_leader_that_fell_silent_goes_to_the_next_one() 
 }
 
 #[test]
-fn a_minority_is_not_ready_and_says_that_it_did_not_write() {
+fn minority_is_not_ready_and_reports_writes_as_not_applied() {
     let mut cluster = Cluster::new(3, 2);
     cluster.until_ready();
     let alone = NodeId(1);
@@ -131,18 +131,18 @@ fn a_write_that_a_deposed_leader_had_appended_is_carried_out_by_the_new_one() {
 }
 
 #[test]
-fn a_forwarded_write_whose_carrier_dies_is_unknown_unless_it_has_a_name() {
+fn forwarded_write_is_unknown_after_leader_crash_unless_idempotent() {
     let mut cluster = Cluster::new(3, 4);
     cluster.until_ready();
     let leader = cluster.leader(HELLO).unwrap();
     let at = other_than(leader);
-    let nameless = cluster.begin(at, put("hello", "1"), Duration::from_secs(5));
-    let named = put_if("hello", "2", Expect::Any, Some("n"));
-    let named = cluster.begin(at, named, Duration::from_secs(5));
+    let plain = cluster.begin(at, put("hello", "1"), Duration::from_secs(5));
+    let idempotent = put_if("hello", "2", Expect::Any, Some("n"));
+    let idempotent = cluster.begin(at, idempotent, Duration::from_secs(5));
     cluster.kill(leader);
-    let failure = cluster.finish(nameless).unwrap_err();
+    let failure = cluster.finish(plain).unwrap_err();
     assert_eq!(failure.applied, Applied::Unknown);
-    let version = written(cluster.finish(named));
+    let version = written(cluster.finish(idempotent));
     let again = put_if("hello", "2", Expect::Any, Some("n"));
     assert_eq!(written(cluster.call(at, again)), version);
 }

@@ -20,7 +20,7 @@ fn follower_of(leader: NodeId) -> NodeId {
 }
 
 #[test]
-fn every_replica_sees_what_was_acknowledged_before_it_was_asked() {
+fn follower_read_sees_every_acknowledged_write() {
     for seed in 0..5 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
@@ -38,7 +38,7 @@ fn every_replica_sees_what_was_acknowledged_before_it_was_asked() {
 }
 
 #[test]
-fn the_replica_that_was_asked_looks_it_up_itself() {
+fn follower_read_is_served_from_the_local_replica() {
     let mut cluster = Cluster::new(3, 1);
     cluster.until_ready();
     cluster.put(NodeId(1), "hello", "v");
@@ -56,7 +56,7 @@ fn the_replica_that_was_asked_looks_it_up_itself() {
 }
 
 #[test]
-fn a_replica_that_is_cut_off_answers_nothing_old_and_says_that_it_hears_no_leader() {
+fn partitioned_follower_fails_with_no_leader_instead_of_stale_data() {
     for seed in 0..5 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
@@ -132,13 +132,13 @@ fn a_node_without_a_replica_passes_the_read_to_one_that_has_it() {
 }
 
 #[test]
-fn a_value_that_has_ended_by_the_followers_clock_is_not_read_there() {
+fn follower_read_does_not_return_an_expired_value() {
     let mut cluster = Cluster::new(3, 4);
     cluster.until_ready();
     let Call::Put { key, value, .. } = put("hello", "v") else {
         unreachable!();
     };
-    let lend = Call::Put {
+    let put_with_ttl = Call::Put {
         key,
         value,
         expect: Expect::Any,
@@ -148,7 +148,7 @@ fn a_value_that_has_ended_by_the_followers_clock_is_not_read_there() {
     for id in (1..=3).map(NodeId) {
         cluster.input(id, Input::Wall(WallMs(1_000_000)));
     }
-    cluster.call(NodeId(1), lend).unwrap();
+    cluster.call(NodeId(1), put_with_ttl).unwrap();
     let at = follower_of(cluster.leader(HELLO).unwrap());
     assert!(cluster.get(at, "hello", Consistency::Follower).is_some());
     cluster.run_for(Duration::from_millis(600));
@@ -156,7 +156,7 @@ fn a_value_that_has_ended_by_the_followers_clock_is_not_read_there() {
 }
 
 #[test]
-fn a_node_whose_replica_has_gone_asks_others_and_never_itself() {
+fn node_whose_replica_was_removed_forwards_reads_to_others() {
     for seed in 0..3 {
         let mut cluster = Cluster::new(4, seed);
         cluster.until_ready();

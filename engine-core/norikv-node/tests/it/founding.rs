@@ -22,8 +22,8 @@ fn standing(cluster: &Cluster, id: NodeId) -> FoundingRole {
 }
 
 fn awaited(cluster: &Cluster, id: NodeId) -> Option<Vec<NodeId>> {
-    let told = cluster.events.iter().rev().filter(|(node, _)| *node == id);
-    told.into_iter().find_map(|(_, event)| match event {
+    let events = cluster.events.iter().rev().filter(|(node, _)| *node == id);
+    events.into_iter().find_map(|(_, event)| match event {
         Event::AwaitsPeers(nodes) => Some(nodes.clone()),
         _ => None,
     })
@@ -60,7 +60,7 @@ fn a_node_alone_in_its_cluster_founds_it_at_once() {
 }
 
 #[test]
-fn an_empty_node_waits_for_every_other_one_and_names_those_that_are_missing() {
+fn empty_node_waits_for_all_peers_and_reports_the_missing_ones() {
     let mut cluster = empty(3, 1);
     cluster.kill(NodeId(3));
     cluster.run_for(Duration::from_secs(10));
@@ -77,7 +77,7 @@ fn an_empty_node_waits_for_every_other_one_and_names_those_that_are_missing() {
 }
 
 #[test]
-fn machines_that_the_cluster_was_not_made_with_do_not_found_it() {
+fn nodes_outside_the_initial_list_do_not_count_for_founding() {
     let mut cluster = empty(3, 1);
     cluster.kill(NodeId(1));
     cluster.kill(NodeId(3));
@@ -92,7 +92,7 @@ fn machines_that_the_cluster_was_not_made_with_do_not_found_it() {
 }
 
 #[test]
-fn two_of_three_that_stop_during_the_first_start_go_on_where_they_were() {
+fn founding_resumes_after_two_of_three_nodes_restart() {
     for seed in 0..50 {
         let mut cluster = empty(3, seed);
         // Somewhere in the middle of the founding.
@@ -129,7 +129,7 @@ fn a_disk_that_is_lost_during_the_founding_does_not_stop_it() {
 }
 
 #[test]
-fn an_empty_directory_does_not_vote_in_place_of_one_that_did() {
+fn wiped_node_does_not_vote_as_its_former_self() {
     for seed in 0..20 {
         let mut cluster = empty(3, seed);
         cluster.until_ready();
@@ -155,7 +155,7 @@ fn an_empty_directory_does_not_vote_in_place_of_one_that_did() {
 }
 
 #[test]
-fn a_majority_is_enough_where_the_operator_says_that_the_cluster_is_new() {
+fn majority_founds_the_cluster_if_initial_cluster_is_new() {
     let mut cluster = Cluster::with(3, 1, |config| {
         config.directory = Directory::new(DirectoryId(config.id.0));
         config.initial_cluster = InitialCluster::New;
@@ -174,7 +174,7 @@ fn a_majority_is_enough_where_the_operator_says_that_the_cluster_is_new() {
 }
 
 #[test]
-fn a_node_that_joins_by_its_operators_word_asks_nobody() {
+fn node_joins_without_asking_peers_if_initial_cluster_is_existing() {
     let mut cluster = Cluster::new(3, 1);
     cluster.until_ready();
     cluster.kill(NodeId(2));
@@ -188,7 +188,7 @@ fn a_node_that_joins_by_its_operators_word_asks_nobody() {
 }
 
 #[test]
-fn a_cluster_of_the_first_release_exists() {
+fn peer_without_an_introduction_implies_an_existing_cluster() {
     let mut cluster = Cluster::new(3, 1);
     cluster.until_ready();
     cluster.kill(NodeId(2));
@@ -213,7 +213,7 @@ fn refusals(cluster: &Cluster, id: NodeId) -> Vec<(NodeId, Setting, Option<NodeI
 }
 
 #[test]
-fn nodes_that_were_told_different_numbers_of_groups_do_not_found_a_cluster() {
+fn nodes_with_different_group_counts_do_not_found_a_cluster() {
     let mut cluster = Cluster::with(3, 1, |config| {
         config.directory = Directory::new(DirectoryId(config.id.0));
         if config.id == NodeId(3) {
@@ -222,10 +222,10 @@ fn nodes_that_were_told_different_numbers_of_groups_do_not_found_a_cluster() {
     });
     cluster.run_for(Duration::from_secs(10));
     let groups = |theirs, ours| Setting::Groups { theirs, ours };
-    let told = refusals(&cluster, NodeId(1));
-    assert_eq!(told, [(NodeId(3), groups(16, 8), None)], "told once");
-    let told = refusals(&cluster, NodeId(3));
-    assert_eq!(told.len(), 2, "{told:?}");
+    let reported = refusals(&cluster, NodeId(1));
+    assert_eq!(reported, [(NodeId(3), groups(16, 8), None)], "told once");
+    let reported = refusals(&cluster, NodeId(3));
+    assert_eq!(reported.len(), 2, "{reported:?}");
     for id in ALL {
         assert_eq!(standing(&cluster, id), FoundingRole::Undecided);
     }
@@ -253,11 +253,12 @@ fn data_of_an_earlier_cluster_does_not_mix_with_that_of_a_new_one() {
     cluster.start(NodeId(3));
     cluster.run_for(Duration::from_secs(5));
     for id in ALL {
-        let told = refusals(&cluster, id);
+        let reported = refusals(&cluster, id);
         assert!(
-            told.iter()
+            reported
+                .iter()
                 .any(|(_, setting, _)| *setting == Setting::Founding),
-            "{id}: {told:?}"
+            "{id}: {reported:?}"
         );
     }
     let read = cluster.get(NodeId(1), "hello", Consistency::Linearizable);
@@ -265,7 +266,7 @@ fn data_of_an_earlier_cluster_does_not_mix_with_that_of_a_new_one() {
 }
 
 #[test]
-fn a_node_with_another_list_of_nodes_is_refused_by_a_cluster_that_works() {
+fn running_cluster_refuses_a_node_with_a_different_node_list() {
     let mut cluster = Cluster::new(4, 1);
     cluster.until_ready();
     let wrong = NodeId(3);
@@ -277,9 +278,9 @@ fn a_node_with_another_list_of_nodes_is_refused_by_a_cluster_that_works() {
     cluster.run_for(Duration::from_secs(5));
     assert_eq!(standing(&cluster, wrong), FoundingRole::Undecided);
     for id in [1, 2, 4].map(NodeId) {
-        let told = refusals(&cluster, id);
-        let [(peer, Setting::Nodes { theirs, ours }, culprit)] = &told[..] else {
-            panic!("{id}: {told:?}");
+        let reported = refusals(&cluster, id);
+        let [(peer, Setting::Nodes { theirs, ours }, culprit)] = &reported[..] else {
+            panic!("{id}: {reported:?}");
         };
         assert_eq!((*peer, *culprit), (wrong, Some(wrong)));
         assert_eq!((theirs.len(), ours.len()), (3, 4));

@@ -14,7 +14,7 @@ fn groups(count: u32) -> impl Fn(&mut NodeConfig) {
     move |config| config.groups = count
 }
 
-fn sleepy(count: u32) -> impl Fn(&mut NodeConfig) {
+fn quiescent_groups(count: u32) -> impl Fn(&mut NodeConfig) {
     move |config| {
         config.groups = count;
         config.raft.quiesce_after = Some(Duration::from_secs(1));
@@ -60,7 +60,7 @@ fn a_node_sends_two_frames_an_interval_for_any_number_of_awake_groups() {
 
 #[test]
 fn a_node_sends_one_frame_an_interval_for_any_number_of_sleeping_groups() {
-    let mut cluster = Cluster::with(3, 6, sleepy(ALL));
+    let mut cluster = Cluster::with(3, 6, quiescent_groups(ALL));
     cluster.until_ready();
     until_asleep(&mut cluster, 3 * ALL as usize);
     assert_eq!(frames_per_interval(&mut cluster, 20), 1);
@@ -68,8 +68,8 @@ fn a_node_sends_one_frame_an_interval_for_any_number_of_sleeping_groups() {
 }
 
 #[test]
-fn a_write_wakes_its_group_alone_and_it_falls_asleep_again() {
-    let mut cluster = Cluster::with(3, 7, sleepy(16));
+fn write_wakes_only_its_own_group_which_then_sleeps_again() {
+    let mut cluster = Cluster::with(3, 7, quiescent_groups(16));
     cluster.until_ready();
     until_asleep(&mut cluster, 48);
     for node in [1, 2, 3] {
@@ -93,7 +93,7 @@ fn assert_serves(cluster: &mut Cluster, through: u64) {
 
 #[test]
 fn sleeping_groups_elect_another_leader_when_theirs_falls_silent() {
-    let mut cluster = Cluster::with(3, 8, sleepy(64));
+    let mut cluster = Cluster::with(3, 8, quiescent_groups(64));
     cluster.until_ready();
     until_asleep(&mut cluster, 192);
     cluster.silent = true;
@@ -108,7 +108,7 @@ fn sleeping_groups_elect_another_leader_when_theirs_falls_silent() {
 
 #[test]
 fn sleeping_groups_elect_another_leader_when_the_connection_to_theirs_is_lost() {
-    let mut cluster = Cluster::with(3, 9, sleepy(64));
+    let mut cluster = Cluster::with(3, 9, quiescent_groups(64));
     cluster.until_ready();
     until_asleep(&mut cluster, 192);
     cluster.kill(NodeId(3));
@@ -118,7 +118,7 @@ fn sleeping_groups_elect_another_leader_when_the_connection_to_theirs_is_lost() 
 
 /// How many groups wake after their leader restarted too fast for its silence to be noticed.
 fn led_after_a_quick_restart() -> usize {
-    let mut cluster = Cluster::with(3, 10, sleepy(64));
+    let mut cluster = Cluster::with(3, 10, quiescent_groups(64));
     cluster.until_ready();
     until_asleep(&mut cluster, 192);
     cluster.silent = true;
@@ -134,7 +134,7 @@ fn led_after_a_quick_restart() -> usize {
 }
 
 #[test]
-fn groups_wake_when_their_leader_comes_back_as_another_start() {
+fn groups_wake_when_their_leader_restarts() {
     let noticed = led_after_a_quick_restart();
     assert!(noticed > 10, "{noticed} groups were woken");
     let _planted = Mutant::NewStartUnnoticed.plant();
@@ -143,7 +143,7 @@ fn groups_wake_when_their_leader_comes_back_as_another_start() {
 
 #[test]
 fn a_cluster_that_was_killed_asleep_serves_again() {
-    let mut cluster = Cluster::with(3, 11, sleepy(64));
+    let mut cluster = Cluster::with(3, 11, quiescent_groups(64));
     cluster.until_ready();
     assert_serves(&mut cluster, 2);
     until_asleep(&mut cluster, 192);
@@ -158,8 +158,8 @@ fn a_cluster_that_was_killed_asleep_serves_again() {
 }
 
 #[test]
-fn a_node_cut_off_while_all_sleep_neither_disturbs_nor_serves() {
-    let mut cluster = Cluster::with(3, 12, sleepy(16));
+fn cluster_serves_during_and_after_the_partition_of_a_sleeping_node() {
+    let mut cluster = Cluster::with(3, 12, quiescent_groups(16));
     cluster.until_ready();
     until_asleep(&mut cluster, 48);
     cluster.partition(&[NodeId(3)]);
@@ -172,8 +172,8 @@ fn a_node_cut_off_while_all_sleep_neither_disturbs_nor_serves() {
 }
 
 /// Bytes of heap of a node in which all groups sleep, after some writes to each.
-fn weight(count: u32) -> usize {
-    let mut cluster = Cluster::with(3, 13, sleepy(count));
+fn heap_bytes(count: u32) -> usize {
+    let mut cluster = Cluster::with(3, 13, quiescent_groups(count));
     cluster.until_ready();
     let puts = (0..count * 4)
         .map(|key| put(&key.to_string(), "v"))
@@ -183,12 +183,12 @@ fn weight(count: u32) -> usize {
     }
     until_asleep(&mut cluster, 3 * count as usize);
     // Node 1 got no requests from the others. A node remembers such requests for a while.
-    cluster.weigh(NodeId(1))
+    cluster.stop_and_measure_heap(NodeId(1))
 }
 
 #[test]
 fn a_sleeping_replica_takes_half_a_kibibyte() {
-    let (few, all) = (weight(8), weight(ALL));
+    let (few, all) = (heap_bytes(8), heap_bytes(ALL));
     let each = (all - few) / (ALL as usize - 8);
     println!("{all} bytes for {ALL} groups, {few} for 8: {each} bytes a replica");
     assert!(each <= 512, "{each} bytes a replica");
@@ -196,7 +196,7 @@ fn a_sleeping_replica_takes_half_a_kibibyte() {
 }
 
 #[test]
-fn the_log_kept_for_followers_is_as_much_for_any_number_of_groups() {
+fn total_retained_log_is_independent_of_the_group_count() {
     let kept = |groups| {
         let config = NodeConfig::new(NodeId(1), vec![NodeId(1)], 7).with_groups(groups);
         let groups = u64::from(groups);
@@ -213,12 +213,12 @@ fn the_log_kept_for_followers_is_as_much_for_any_number_of_groups() {
 }
 
 #[test]
-fn a_node_that_stood_still_reads_what_came_meanwhile_before_it_doubts_its_leaders() {
-    let mut cluster = Cluster::with(3, 14, sleepy(64));
+fn paused_node_reads_queued_messages_before_suspecting_leaders() {
+    let mut cluster = Cluster::with(3, 14, quiescent_groups(64));
     cluster.until_ready();
     until_asleep(&mut cluster, 192);
     for _ in 0..5 {
-        cluster.stand_still(NodeId(2), Duration::from_secs(2));
+        cluster.pause(NodeId(2), Duration::from_secs(2));
         cluster.run_for(INTERVAL * 4);
         assert_eq!(asleep(&cluster), 192);
     }

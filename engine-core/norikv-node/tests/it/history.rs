@@ -13,11 +13,11 @@ use norikv_types::{Applied, ErrorKind, NodeId, Prng, Version};
 
 use crate::cluster::Cluster;
 
-type Judged = History<u64, VersionedInput<u64, Version>, VersionedOutput<u64, Version>>;
+type KeyHistory = History<u64, VersionedInput<u64, Version>, VersionedOutput<u64, Version>>;
 
 struct Clients {
     prng: Prng,
-    history: Judged,
+    history: KeyHistory,
     /// What each client waits for, and from which start of which node.
     waiting: BTreeMap<u64, (RequestId, OperationId, (NodeId, u64))>,
     /// The newest version that anybody saw, for compare-and-sets that may succeed.
@@ -89,8 +89,8 @@ impl Clients {
             Expect::Version(version) => ModelExpect::Version(version),
         };
         self.values += 1;
-        let named = self.prng.chance_ppm(500_000);
-        let idempotency = named.then(|| Bytes::from(format!("name-{}", self.values)));
+        let is_idempotent = self.prng.chance_ppm(500_000);
+        let idempotency = is_idempotent.then(|| Bytes::from(format!("name-{}", self.values)));
         let (input, call) = match self.prng.below(8) {
             0..4 => {
                 let consistency = if self.prng.chance_ppm(500_000) {
@@ -150,7 +150,7 @@ fn output_of(result: &Result<Answer, Failure>) -> Option<VersionedOutput<u64, Ve
     }
 }
 
-fn disturb(cluster: &mut Cluster, prng: &mut Prng) {
+fn inject_fault(cluster: &mut Cluster, prng: &mut Prng) {
     let id = NodeId(prng.below(cluster.servers.len() as u64) + 1);
     match prng.below(6) {
         0 if cluster.is_running(id) => cluster.kill(id),
@@ -171,7 +171,7 @@ fn run(seed: u64, nodes: u64) -> usize {
     let mut prng = Prng::new(seed ^ 0xfa17);
     let mut clients = Clients {
         prng: Prng::new(seed ^ 0xc11e),
-        history: Judged::new(),
+        history: KeyHistory::new(),
         waiting: BTreeMap::new(),
         seen: BTreeMap::new(),
         values: 0,
@@ -189,7 +189,7 @@ fn run(seed: u64, nodes: u64) -> usize {
         clients.collect(&cluster);
         if cluster.now >= next_fault {
             next_fault = cluster.now + prng.duration(Duration::ZERO, Duration::from_millis(800));
-            disturb(&mut cluster, &mut prng);
+            inject_fault(&mut cluster, &mut prng);
         }
     }
     cluster.heal();
@@ -216,7 +216,7 @@ fn run(seed: u64, nodes: u64) -> usize {
 }
 
 #[test]
-fn clients_of_three_failing_nodes_see_one_history() {
+fn history_is_linearizable_with_three_nodes_under_faults() {
     for seed in 0..15 {
         let returned = run(seed, 3);
         println!("seed {seed}: {returned} operations answered");
@@ -228,7 +228,7 @@ fn clients_of_three_failing_nodes_see_one_history() {
 }
 
 #[test]
-fn clients_of_five_failing_nodes_see_one_history() {
+fn history_is_linearizable_with_five_nodes_under_faults() {
     for seed in 100..108 {
         let returned = run(seed, 5);
         println!("seed {seed}: {returned} operations answered");

@@ -39,7 +39,7 @@ fn with_a_learner(nodes: u64, seed: u64) -> (Cluster, NodeId, NodeId) {
 }
 
 #[test]
-fn a_learner_votes_again_though_the_leader_that_made_it_one_restarts() {
+fn learner_is_promoted_after_the_leader_restarts() {
     for seed in 0..10 {
         let (mut cluster, leader, wiped) = with_a_learner(3, seed);
         cluster.run_for(Duration::from_millis(seed * 3));
@@ -53,7 +53,7 @@ fn a_learner_votes_again_though_the_leader_that_made_it_one_restarts() {
 }
 
 #[test]
-fn a_learner_that_was_away_for_long_votes_again() {
+fn learner_is_promoted_after_a_long_outage() {
     let (mut cluster, _, wiped) = with_a_learner(3, 1);
     cluster.kill(wiped);
     cluster.run_for(Duration::from_secs(660));
@@ -100,7 +100,7 @@ fn a_learner_that_an_operator_removes_stays_removed() {
 }
 
 #[test]
-fn a_node_learns_that_its_group_moved_away_altogether() {
+fn node_drops_its_replica_after_all_voters_were_replaced() {
     let mut cluster = Cluster::new(6, 1);
     cluster.until_ready();
     cluster.put(NodeId(1), "hello", "old");
@@ -127,7 +127,7 @@ fn a_node_learns_that_its_group_moved_away_altogether() {
 
 /// Frames sent before a replica began report that there is none. The network may repeat them.
 #[test]
-fn a_late_word_that_there_is_no_replica_costs_a_voter_nothing() {
+fn delayed_no_replica_message_does_not_demote_a_voter() {
     for reachable in [true, false] {
         for seed in 0..5 {
             let mut cluster = Cluster::new(3, seed);

@@ -96,7 +96,7 @@ fn start(disk: &MemStore, storage: &MemoryStorage, groups: u32) {
 }
 
 #[test]
-fn a_start_holds_the_entries_that_it_applies_again_about_once() {
+fn replay_at_startup_holds_about_one_copy_of_each_entry() {
     for groups in [1, 8] {
         let disk = MemStore::default();
         write(&disk, groups);

@@ -38,8 +38,8 @@ pub(crate) fn until_known(cluster: &mut Cluster) {
         let maps = running.iter().map(|id| cluster.node(*id).map());
         let maps: Option<Vec<&ClusterMap>> = maps.collect();
         maps.is_some_and(|maps| {
-            let says = |id| maps[0].member(id).is_some_and(|own| own.directory > 0);
-            maps.iter().all(|map| *map == maps[0]) && running.iter().all(|id| says(*id))
+            let has_directory = |id| maps[0].member(id).is_some_and(|own| own.directory > 0);
+            maps.iter().all(|map| *map == maps[0]) && running.iter().all(|id| has_directory(*id))
         })
     });
 }
@@ -118,7 +118,7 @@ fn a_new_cluster_has_a_map_that_every_node_knows() {
 }
 
 #[test]
-fn a_cluster_gets_its_map_once_every_node_is_new() {
+fn map_is_created_once_every_node_is_upgraded() {
     for seed in 0..10 {
         let mut cluster = Cluster::new(4, seed);
         cluster.until_ready();
@@ -161,7 +161,7 @@ fn an_older_release_is_refused_once_there_is_a_map() {
         .version_max = 1;
     cluster.start(NodeId(3));
     cluster.run_for(Duration::from_secs(1));
-    let told = cluster.events.iter().any(|(at, event)| match event {
+    let is_refused = cluster.events.iter().any(|(at, event)| match event {
         Event::PeerRefused(why) => {
             let setting = Setting::Version {
                 theirs: 1,
@@ -171,7 +171,7 @@ fn an_older_release_is_refused_once_there_is_a_map() {
         }
         _ => false,
     });
-    assert!(told);
+    assert!(is_refused);
 }
 
 #[test]
@@ -197,7 +197,7 @@ fn a_node_that_joins_gets_its_share_and_serves() {
 }
 
 #[test]
-fn replicas_of_a_node_that_is_gone_are_made_anew() {
+fn replicas_of_a_dead_node_are_replaced() {
     for seed in 0..5 {
         let mut cluster = cluster(4, seed);
         cluster.put(NodeId(1), "hello", "world");
@@ -224,7 +224,7 @@ fn replicas_of_a_node_that_is_gone_are_made_anew() {
 }
 
 #[test]
-fn nothing_moves_by_itself_while_two_nodes_are_gone() {
+fn no_replica_is_replaced_while_two_nodes_are_down() {
     let mut cluster = cluster(5, 1);
     until_placed(&mut cluster);
     let before = map(&cluster, NodeId(1)).groups.clone();
@@ -246,7 +246,7 @@ fn nothing_moves_by_itself_while_two_nodes_are_gone() {
 }
 
 #[test]
-fn a_node_that_is_removed_gives_everything_up_and_is_no_member_any_more() {
+fn removed_node_is_drained_and_leaves_the_map() {
     for seed in 0..5 {
         let mut cluster = cluster(4, seed);
         until_placed(&mut cluster);
@@ -263,7 +263,7 @@ fn a_node_that_is_removed_gives_everything_up_and_is_no_member_any_more() {
         });
         cluster.run_until(SOON, "a word to the one that left", |cluster| {
             let mut events = cluster.events.iter();
-            events.any(|told| *told == (gone, Event::Dismissed))
+            events.any(|event| *event == (gone, Event::Dismissed))
         });
         let refused = change(&mut cluster, other, MapChange::Drain(other)).unwrap_err();
         assert_eq!(refused.kind, ErrorKind::Invalid);
@@ -272,7 +272,7 @@ fn a_node_that_is_removed_gives_everything_up_and_is_no_member_any_more() {
 }
 
 #[test]
-fn a_node_that_comes_back_after_it_was_removed_hears_that_and_serves_no_more() {
+fn removed_node_that_returns_is_dismissed_and_refuses_calls() {
     for seed in 0..6 {
         let mut cluster = cluster(4, seed);
         let gone = NodeId(seed % 4 + 1);
@@ -320,7 +320,7 @@ fn leaders_are_spread_again_after_every_node_was_restarted() {
 }
 
 #[test]
-fn what_an_operator_places_stays_until_it_is_balanced_anew() {
+fn manual_placement_is_pinned_until_a_rebalance() {
     let mut cluster = cluster(4, 3);
     until_placed(&mut cluster);
     let before = map(&cluster, NodeId(1)).groups.clone();
@@ -383,7 +383,7 @@ fn the_number_of_replicas_changes_while_the_cluster_serves() {
 }
 
 #[test]
-fn a_directory_that_is_new_does_not_vote_on_the_map_in_place_of_one_that_did() {
+fn map_is_created_despite_a_disk_loss_during_founding() {
     for seed in 0..30 {
         let mut cluster = Cluster::with_map(3, seed, |_| {});
         // Somewhere in the middle of the founding.

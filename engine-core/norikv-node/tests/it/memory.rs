@@ -134,7 +134,7 @@ impl MemoryLog {
     }
 
     /// Drops a group's entries after `index`, as if a reset of the log had not become durable.
-    pub(crate) fn cut_behind(&self, group: GroupId, index: LogIndex) {
+    pub(crate) fn truncate_after(&self, group: GroupId, index: LogIndex) {
         let mut inner = self.inner.lock().unwrap();
         let log = inner.groups.get_mut(&group).unwrap();
         log.entries.retain(|entry| entry.index <= index);

@@ -7,7 +7,7 @@ use norikv_types::{ErrorKind, GroupId, NodeId, Term, Version};
 
 use crate::cluster::{Cluster, HELLO};
 
-fn four(seed: u64) -> Cluster {
+fn four_node_cluster(seed: u64) -> Cluster {
     let mut cluster = Cluster::new(4, seed);
     cluster.until_ready();
     cluster
@@ -39,7 +39,7 @@ fn voters(cluster: &Cluster) -> Vec<NodeId> {
     replica.configuration.unwrap().voters().to_vec()
 }
 
-fn stranger(cluster: &Cluster) -> NodeId {
+fn non_voter(cluster: &Cluster) -> NodeId {
     let voters = voters(cluster);
     let mut all = cluster.servers.keys().copied();
     all.find(|id| !voters.contains(id)).unwrap()
@@ -61,7 +61,7 @@ fn until_erased(cluster: &mut Cluster, id: NodeId) {
     assert_eq!(kept.hard_state, Default::default());
 }
 
-fn same_everywhere(cluster: &mut Cluster) {
+fn assert_converged(cluster: &mut Cluster) {
     cluster.run_for(Duration::from_secs(2));
     let voters = voters(cluster);
     let states: Vec<_> = voters
@@ -75,8 +75,8 @@ fn same_everywhere(cluster: &mut Cluster) {
 #[test]
 fn a_replica_is_added_and_another_removed_and_nothing_is_lost() {
     for seed in 0..10 {
-        let mut cluster = four(seed);
-        let (old, new) = (voters(&cluster), stranger(&cluster));
+        let mut cluster = four_node_cluster(seed);
+        let (old, new) = (voters(&cluster), non_voter(&cluster));
         cluster.put(NodeId(1), "hello", "before");
         let replicas = change(&mut cluster, NodeId(1), &[new], &[]).unwrap();
         assert_eq!(replicas.voters, [1, 2, 3, 4].map(NodeId));
@@ -97,7 +97,7 @@ fn a_replica_is_added_and_another_removed_and_nothing_is_lost() {
             }
             cluster.put(id, "hello", "between");
         }
-        same_everywhere(&mut cluster);
+        assert_converged(&mut cluster);
     }
 }
 
@@ -110,7 +110,7 @@ fn a_replica_is_replaced_in_one_change_by_a_snapshot() {
             config.snapshot.chunk_bytes = 64;
         });
         cluster.until_ready();
-        let (old, new) = (voters(&cluster), stranger(&cluster));
+        let (old, new) = (voters(&cluster), non_voter(&cluster));
         for n in 0..60 {
             cluster.put(NodeId(1), "hello", &format!("{n}"));
         }
@@ -123,7 +123,7 @@ fn a_replica_is_replaced_in_one_change_by_a_snapshot() {
         assert!(replicas.outgoing.is_empty() && replicas.learners.is_empty());
         until_erased(&mut cluster, gone);
         cluster.put(gone, "hello", "after");
-        same_everywhere(&mut cluster);
+        assert_converged(&mut cluster);
         // The same change again succeeds at once.
         assert_eq!(
             change(&mut cluster, gone, &[new], &[gone]).unwrap().voters,
@@ -133,10 +133,10 @@ fn a_replica_is_replaced_in_one_change_by_a_snapshot() {
 }
 
 #[test]
-fn a_removed_replica_stays_away_after_a_restart_and_may_return_empty() {
+fn removed_replica_stays_removed_after_restart_and_can_be_added_again() {
     for seed in 0..5 {
-        let mut cluster = four(seed);
-        let (old, new) = (voters(&cluster), stranger(&cluster));
+        let mut cluster = four_node_cluster(seed);
+        let (old, new) = (voters(&cluster), non_voter(&cluster));
         cluster.put(NodeId(1), "hello", "1");
         let gone = old[0];
         change(&mut cluster, NodeId(1), &[new], &[gone]).unwrap();
@@ -152,7 +152,7 @@ fn a_removed_replica_stays_away_after_a_restart_and_may_return_empty() {
         assert!(replicas.voters.contains(&gone));
         until_erased(&mut cluster, new);
         cluster.put(gone, "hello", "2");
-        same_everywhere(&mut cluster);
+        assert_converged(&mut cluster);
         cluster.kill(gone);
         cluster.start(gone);
         cluster.until_ready();
@@ -161,10 +161,10 @@ fn a_removed_replica_stays_away_after_a_restart_and_may_return_empty() {
 }
 
 #[test]
-fn a_node_that_was_away_when_it_was_removed_learns_of_it() {
+fn replica_removed_during_a_partition_is_erased_afterwards() {
     for seed in 0..10 {
-        let mut cluster = four(seed);
-        let (old, new) = (voters(&cluster), stranger(&cluster));
+        let mut cluster = four_node_cluster(seed);
+        let (old, new) = (voters(&cluster), non_voter(&cluster));
         let gone = old[(seed % 3) as usize];
         let at = old[((seed + 1) % 3) as usize];
         cluster.put(at, "hello", "1");
@@ -176,15 +176,15 @@ fn a_node_that_was_away_when_it_was_removed_learns_of_it() {
         cluster.heal();
         until_erased(&mut cluster, gone);
         cluster.put(gone, "hello", "2");
-        same_everywhere(&mut cluster);
+        assert_converged(&mut cluster);
     }
 }
 
 #[test]
-fn a_removed_node_that_knows_an_older_configuration_than_it_has_applied_learns_of_it() {
+fn removed_replica_with_an_uncommitted_configuration_is_erased() {
     for seed in 0..10 {
-        let mut cluster = four(seed);
-        let (old, new) = (voters(&cluster), stranger(&cluster));
+        let mut cluster = four_node_cluster(seed);
+        let (old, new) = (voters(&cluster), non_voter(&cluster));
         let leader = cluster.leader(HELLO).unwrap();
         let gone = old.into_iter().find(|id| *id != leader).unwrap();
         let admin = Admin::ChangeReplicas {
@@ -204,15 +204,15 @@ fn a_removed_node_that_knows_an_older_configuration_than_it_has_applied_learns_o
         cluster.heal();
         until_erased(&mut cluster, gone);
         cluster.put(gone, "hello", "2");
-        same_everywhere(&mut cluster);
+        assert_converged(&mut cluster);
     }
 }
 
 #[test]
-fn a_learner_that_was_removed_while_it_was_away_learns_of_it() {
+fn learner_removed_during_a_partition_is_erased_afterwards() {
     for seed in 0..10 {
-        let mut cluster = four(seed);
-        let (at, new) = (cluster.leader(HELLO).unwrap(), stranger(&cluster));
+        let mut cluster = four_node_cluster(seed);
+        let (at, new) = (cluster.leader(HELLO).unwrap(), non_voter(&cluster));
         let admin = |add: &[NodeId], remove: &[NodeId]| {
             Call::Admin(Admin::ChangeReplicas {
                 group: HELLO,
@@ -239,14 +239,14 @@ fn a_learner_that_was_removed_while_it_was_away_learns_of_it() {
         cluster.heal();
         until_erased(&mut cluster, new);
         cluster.put(new, "hello", "2");
-        same_everywhere(&mut cluster);
+        assert_converged(&mut cluster);
     }
 }
 
 #[test]
-fn a_node_without_a_replica_asks_another_one_than_one_that_was_dead_before_it_started() {
-    let mut cluster = four(1);
-    let asks = stranger(&cluster);
+fn node_without_a_replica_skips_a_peer_that_died_before_it_started() {
+    let mut cluster = four_node_cluster(1);
+    let asks = non_voter(&cluster);
     cluster.put(asks, "hello", "1");
     // The first one that the plan names.
     let dead = voters(&cluster)[0];
@@ -262,8 +262,8 @@ fn a_node_without_a_replica_asks_another_one_than_one_that_was_dead_before_it_st
 #[test]
 fn a_removal_that_a_crash_interrupts_is_completed_at_the_next_start() {
     for seed in 0..20 {
-        let mut cluster = four(seed);
-        let (old, new) = (voters(&cluster), stranger(&cluster));
+        let mut cluster = four_node_cluster(seed);
+        let (old, new) = (voters(&cluster), non_voter(&cluster));
         cluster.put(NodeId(1), "hello", "1");
         let gone = old[0];
         let replicas = change(&mut cluster, new, &[new], &[gone]).unwrap();
@@ -273,15 +273,15 @@ fn a_removal_that_a_crash_interrupts_is_completed_at_the_next_start() {
         cluster.start(gone);
         until_erased(&mut cluster, gone);
         cluster.put(gone, "hello", "2");
-        same_everywhere(&mut cluster);
+        assert_converged(&mut cluster);
     }
 }
 
 #[test]
-fn a_change_goes_on_under_another_leader() {
+fn membership_change_completes_under_a_new_leader() {
     for seed in 0..10 {
-        let mut cluster = four(seed);
-        let (old, new) = (voters(&cluster), stranger(&cluster));
+        let mut cluster = four_node_cluster(seed);
+        let (old, new) = (voters(&cluster), non_voter(&cluster));
         cluster.put(NodeId(1), "hello", "1");
         let leader = cluster.leader(HELLO).unwrap();
         let gone = *old.iter().find(|id| **id != leader).unwrap();
@@ -299,12 +299,12 @@ fn a_change_goes_on_under_another_leader() {
         let voters = voters(&cluster);
         assert!(voters.contains(&new) && !voters.contains(&gone));
         until_erased(&mut cluster, gone);
-        same_everywhere(&mut cluster);
+        assert_converged(&mut cluster);
     }
 }
 
 #[test]
-fn a_node_with_a_new_disk_promises_nothing_until_it_was_made_a_learner() {
+fn node_with_a_new_disk_becomes_a_voter_again() {
     for seed in 0..10 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
@@ -331,7 +331,7 @@ fn a_node_with_a_new_disk_promises_nothing_until_it_was_made_a_learner() {
                 votes && begun && cluster.node(wiped).ready()
             })
         });
-        same_everywhere(&mut cluster);
+        assert_converged(&mut cluster);
         // It is a voter again, so the cluster survives the loss of another node.
         let other = NodeId(wiped.0 % 3 + 1);
         cluster.kill(other);
@@ -345,7 +345,7 @@ fn a_node_with_a_new_disk_promises_nothing_until_it_was_made_a_learner() {
 }
 
 #[test]
-fn a_new_disk_cannot_elect_a_leader_that_lacks_what_was_acknowledged() {
+fn wiped_node_cannot_elect_a_leader_that_lacks_acknowledged_writes() {
     for seed in 0..10 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
@@ -371,7 +371,7 @@ fn a_new_disk_cannot_elect_a_leader_that_lacks_what_was_acknowledged() {
 }
 
 #[test]
-fn nobody_is_invited_before_the_configuration_that_makes_it_a_learner_is_committed() {
+fn learner_is_invited_only_after_its_configuration_commits() {
     for seed in 0..10 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
@@ -379,7 +379,7 @@ fn nobody_is_invited_before_the_configuration_that_makes_it_a_learner_is_committ
         let other = NodeId(leader.0 % 3 + 1);
         let wiped = NodeId(other.0 % 3 + 1);
         // The other node gets heartbeats, but no entries.
-        cluster.deaf.insert((leader, other, Lane::Append));
+        cluster.lossy_lanes.insert((leader, other, Lane::Append));
         cluster.put(leader, "hello", "acknowledged");
         cluster.kill(wiped);
         cluster.lose_disk(wiped);
@@ -396,7 +396,7 @@ fn nobody_is_invited_before_the_configuration_that_makes_it_a_learner_is_committ
             None,
             "the other lacks what was acknowledged"
         );
-        cluster.deaf.clear();
+        cluster.lossy_lanes.clear();
         cluster.start(leader);
         assert_eq!(
             cluster.get(wiped, "hello", Consistency::Linearizable),
@@ -417,7 +417,7 @@ fn transfer(cluster: &mut Cluster, at: NodeId, to: NodeId) -> Result<Replicas, F
 #[test]
 fn a_leader_hands_over_to_another_voter_while_writes_go_on() {
     for seed in 0..10 {
-        let mut cluster = four(seed);
+        let mut cluster = four_node_cluster(seed);
         for n in 0..6 {
             let voters = voters(&cluster);
             let to = voters[(seed as usize + n) % 3];
@@ -437,7 +437,7 @@ fn a_leader_hands_over_to_another_voter_while_writes_go_on() {
         let replica = cluster.status(leader).groups[2].replica.clone().unwrap();
         assert!(replica.term <= Term(12), "orders fought: {}", replica.term);
         let failure = {
-            let none = stranger(&cluster);
+            let none = non_voter(&cluster);
             transfer(&mut cluster, NodeId(1), none).unwrap_err()
         };
         assert_eq!(failure.kind, ErrorKind::Invalid);
@@ -447,21 +447,21 @@ fn a_leader_hands_over_to_another_voter_while_writes_go_on() {
 #[test]
 fn a_leader_that_is_removed_hands_over_first() {
     for seed in 0..10 {
-        let mut cluster = four(seed);
-        let new = stranger(&cluster);
+        let mut cluster = four_node_cluster(seed);
+        let new = non_voter(&cluster);
         let leader = cluster.leader(HELLO).unwrap();
         cluster.put(leader, "hello", "1");
         let replicas = change(&mut cluster, leader, &[new], &[leader]).unwrap();
         assert!(!replicas.voters.contains(&leader), "{replicas:?}");
         until_erased(&mut cluster, leader);
         cluster.put(leader, "hello", "2");
-        same_everywhere(&mut cluster);
+        assert_converged(&mut cluster);
     }
 }
 
 #[test]
-fn what_cannot_be_done_is_refused_and_says_why() {
-    let mut cluster = four(1);
+fn impossible_membership_change_fails_with_a_reason() {
+    let mut cluster = four_node_cluster(1);
     let failure = change(&mut cluster, NodeId(1), &[NodeId(9)], &[]).unwrap_err();
     assert_eq!(failure.kind, ErrorKind::Invalid);
     assert!(failure.message.contains('9'), "{failure}");
@@ -472,7 +472,7 @@ fn what_cannot_be_done_is_refused_and_says_why() {
     assert_eq!(failure.kind, ErrorKind::Invalid);
     assert!(failure.message.contains("no voter"), "{failure}");
     // A learner that cannot catch up.
-    let new = stranger(&cluster);
+    let new = non_voter(&cluster);
     cluster.kill(new);
     let admin = Admin::ChangeReplicas {
         group: HELLO,
@@ -487,7 +487,7 @@ fn what_cannot_be_done_is_refused_and_says_why() {
 
 /// A node that is about to stop hands over all its groups, even if the map has it lead some.
 #[test]
-fn a_node_that_leaves_leads_nothing_and_serves_until_it_is_gone() {
+fn leaving_node_transfers_all_leadership_and_keeps_serving() {
     for seed in 0..5 {
         let mut cluster = Cluster::with_map(3, seed, |config| config.groups = 8);
         cluster.until_ready();

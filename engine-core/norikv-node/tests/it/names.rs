@@ -22,24 +22,29 @@ fn cluster(seed: u64, version: u16) -> Cluster {
     });
     cluster.until_ready();
     cluster.run_for(Duration::from_secs(2));
-    tell_time(&mut cluster, HOUR_MS);
+    set_wall_clocks(&mut cluster, HOUR_MS);
     cluster
 }
 
-fn tell_time(cluster: &mut Cluster, wall: u64) {
+fn set_wall_clocks(cluster: &mut Cluster, wall: u64) {
     for id in (1..=3).map(NodeId) {
         cluster.input(id, Input::Wall(WallMs(wall)));
     }
 }
 
-/// Increments the counter under a name that was made at `made`.
-fn count(cluster: &mut Cluster, at: NodeId, name: &str, made: Mono) -> Result<i64, Failure> {
+/// Increments the counter under an idempotency key that was created at `created_at`.
+fn count(
+    cluster: &mut Cluster,
+    at: NodeId,
+    idempotency_key: &str,
+    created_at: Mono,
+) -> Result<i64, Failure> {
     let write = Box::new(Call::Increment {
         key: Bytes::from_static(b"hello"),
         by: 1,
-        idempotency: Some(Bytes::copy_from_slice(name.as_bytes())),
+        idempotency: Some(Bytes::copy_from_slice(idempotency_key.as_bytes())),
     });
-    let age = cluster.now.since(made).as_millis();
+    let age = cluster.now.since(created_at).as_millis();
     let age_ms = u64::try_from(age).unwrap();
     match cluster.call(at, Call::Aged { write, age_ms })? {
         Answer::Counted { value, .. } => Ok(value),
@@ -69,23 +74,23 @@ fn number(cluster: &mut Cluster, at: NodeId) -> Option<String> {
 }
 
 #[test]
-fn a_repeated_increment_counts_once_however_many_names_came_between() {
+fn retried_increment_counts_once_even_after_its_key_is_evicted() {
     let mut cluster = cluster(1, 2);
-    let made = cluster.now;
-    assert_eq!(count(&mut cluster, NodeId(1), "a", made), Ok(1));
+    let created_at = cluster.now;
+    assert_eq!(count(&mut cluster, NodeId(1), "a", created_at), Ok(1));
     assert_eq!(
-        count(&mut cluster, NodeId(2), "a", made),
+        count(&mut cluster, NodeId(2), "a", created_at),
         Ok(1),
         "the first answer"
     );
     write_others(&mut cluster, NodeId(1));
     for at in (1..=3).map(NodeId) {
-        assert_expired(&count(&mut cluster, at, "a", made));
+        assert_expired(&count(&mut cluster, at, "a", created_at));
         assert_eq!(number(&mut cluster, at).as_deref(), Some("1"));
     }
-    let made = cluster.now;
+    let created_at = cluster.now;
     assert_eq!(
-        count(&mut cluster, NodeId(3), "b", made),
+        count(&mut cluster, NodeId(3), "b", created_at),
         Ok(2),
         "new names are not refused"
     );
@@ -94,54 +99,60 @@ fn a_repeated_increment_counts_once_however_many_names_came_between() {
 }
 
 #[test]
-fn the_next_leader_refuses_it_too_whatever_its_clock_shows() {
+fn new_leader_never_applies_a_retry_twice_regardless_of_its_clock() {
     for (seed, ahead_ms) in [(2, 0), (3, HOUR_MS)] {
         for others in [true, false] {
             let mut cluster = cluster(seed, 2);
-            let made = cluster.now;
-            assert_eq!(count(&mut cluster, NodeId(1), "a", made), Ok(1));
+            let created_at = cluster.now;
+            assert_eq!(count(&mut cluster, NodeId(1), "a", created_at), Ok(1));
             if others {
                 write_others(&mut cluster, NodeId(1));
             }
             let leader = cluster.leader(HELLO).unwrap();
             cluster.kill(leader);
             let at = NodeId(leader.0 % 3 + 1);
-            tell_time(&mut cluster, HOUR_MS + ahead_ms);
-            let again = count(&mut cluster, at, "a", made);
+            set_wall_clocks(&mut cluster, HOUR_MS + ahead_ms);
+            let again = count(&mut cluster, at, "a", created_at);
             if others || ahead_ms > 0 {
                 assert_expired(&again);
             } else {
                 assert_eq!(again, Ok(1));
             }
             assert_eq!(number(&mut cluster, at).as_deref(), Some("1"));
-            let made = cluster.now;
-            assert_eq!(count(&mut cluster, at, "b", made), Ok(2));
+            let created_at = cluster.now;
+            assert_eq!(count(&mut cluster, at, "b", created_at), Ok(2));
         }
     }
 }
 
 #[test]
-fn a_group_that_was_idle_refuses_no_new_name() {
+fn idle_group_accepts_new_idempotency_keys() {
     let mut cluster = cluster(4, 2);
     for nth in 1..=3 {
         // All names in the group are older than ten minutes by now.
-        tell_time(&mut cluster, (nth + 1) * HOUR_MS);
-        let made = cluster.now;
+        set_wall_clocks(&mut cluster, (nth + 1) * HOUR_MS);
+        let created_at = cluster.now;
         // As if an earlier attempt had been lost.
         cluster.run_for(Duration::from_millis(50));
-        let name = nth.to_string();
+        let idempotency_key = nth.to_string();
         let counted = i64::try_from(nth).unwrap();
-        assert_eq!(count(&mut cluster, NodeId(nth), &name, made), Ok(counted));
+        assert_eq!(
+            count(&mut cluster, NodeId(nth), &idempotency_key, created_at),
+            Ok(counted)
+        );
         cluster.run_for(Duration::from_secs(1));
-        assert_eq!(count(&mut cluster, NodeId(1), &name, made), Ok(counted));
+        assert_eq!(
+            count(&mut cluster, NodeId(1), &idempotency_key, created_at),
+            Ok(counted)
+        );
     }
 }
 
 #[test]
-fn an_age_is_dropped_while_a_member_may_not_read_it() {
+fn key_age_is_omitted_while_a_member_runs_an_older_version() {
     let mut cluster = cluster(5, 1);
-    let made = cluster.now;
-    assert_eq!(count(&mut cluster, NodeId(1), "a", made), Ok(1));
+    let created_at = cluster.now;
+    assert_eq!(count(&mut cluster, NodeId(1), "a", created_at), Ok(1));
     write_others(&mut cluster, NodeId(1));
-    assert_eq!(count(&mut cluster, NodeId(2), "a", made), Ok(2));
+    assert_eq!(count(&mut cluster, NodeId(2), "a", created_at), Ok(2));
 }

@@ -16,11 +16,11 @@ fn bytes(text: &str) -> Bytes {
     Bytes::copy_from_slice(text.as_bytes())
 }
 
-fn incr(key: &str, by: i64, name: Option<&str>) -> Call {
+fn incr(key: &str, by: i64, idempotency_key: Option<&str>) -> Call {
     Call::Increment {
         key: bytes(key),
         by,
-        idempotency: name.map(bytes),
+        idempotency: idempotency_key.map(bytes),
     }
 }
 
@@ -56,7 +56,7 @@ fn kind(result: Result<Answer, Failure>) -> ErrorKind {
 }
 
 /// Tells every running node the time of day, each with an error of its own.
-fn tell_time(cluster: &mut Cluster, wall: u64, errors: [u64; 3]) {
+fn set_wall_clocks(cluster: &mut Cluster, wall: u64, errors: [u64; 3]) {
     for (id, error) in (1..).map(NodeId).zip(errors) {
         if cluster.is_running(id) {
             cluster.input(id, Input::Wall(WallMs(wall + error)));
@@ -65,14 +65,14 @@ fn tell_time(cluster: &mut Cluster, wall: u64, errors: [u64; 3]) {
 }
 
 /// Kills the leader of the group of `key` and waits for another one.
-fn depose(cluster: &mut Cluster, group: GroupId) -> NodeId {
+fn kill_leader(cluster: &mut Cluster, group: GroupId) -> NodeId {
     let leader = cluster.leader(group).unwrap();
     cluster.kill(leader);
     cluster.run_for(Duration::from_secs(2));
     leader
 }
 
-fn assert_alike(cluster: &Cluster) {
+fn assert_converged(cluster: &Cluster) {
     for group in (0..8).map(GroupId) {
         let of = |id| cluster.servers[&NodeId(id)].storage.state(group);
         assert_eq!(of(2), of(1), "{group}");
@@ -87,33 +87,36 @@ fn a_counter_counts_every_increment_once_through_crashes() {
         cluster.until_ready();
         for n in 1..=30_i64 {
             let at = NodeId(n.unsigned_abs() % 3 + 1);
-            let name = format!("n{n}");
+            let idempotency_key = format!("n{n}");
             if n % 10 == 0 {
-                let dead = depose(&mut cluster, GroupId(2));
+                let dead = kill_leader(&mut cluster, GroupId(2));
                 let at = if at == dead {
                     NodeId(dead.0 % 3 + 1)
                 } else {
                     at
                 };
-                assert_eq!(counted(cluster.call(at, incr("hello", 1, Some(&name)))), n);
+                assert_eq!(
+                    counted(cluster.call(at, incr("hello", 1, Some(&idempotency_key)))),
+                    n
+                );
                 cluster.start(dead);
                 cluster.until_ready();
             }
             // The same write again, also at other nodes.
             for at in [at, NodeId(1), NodeId(2)] {
-                let again = cluster.call(at, incr("hello", 1, Some(&name)));
+                let again = cluster.call(at, incr("hello", 1, Some(&idempotency_key)));
                 assert_eq!(counted(again), n, "the first answer");
             }
         }
         let other = cluster.call(NodeId(1), incr("hello", 2, Some("n1")));
         assert_eq!(kind(other), ErrorKind::IdempotencyMismatch);
         cluster.run_for(Duration::from_secs(2));
-        assert_alike(&cluster);
+        assert_converged(&cluster);
     }
 }
 
 #[test]
-fn what_cannot_be_counted_is_refused_by_its_kind() {
+fn increment_fails_with_not_a_number_or_overflow() {
     let mut cluster = Cluster::new(3, 1);
     cluster.until_ready();
     cluster.put(NodeId(1), "hello", "world");
@@ -127,7 +130,7 @@ fn what_cannot_be_counted_is_refused_by_its_kind() {
 }
 
 #[test]
-fn of_sixteen_concurrent_compare_and_sets_one_succeeds() {
+fn exactly_one_of_sixteen_concurrent_put_if_absent_calls_succeeds() {
     for seed in 0..5 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
@@ -144,7 +147,7 @@ fn of_sixteen_concurrent_compare_and_sets_one_succeeds() {
 }
 
 #[test]
-fn a_transaction_happens_whole_once_or_not_at_all() {
+fn transaction_is_atomic_and_applied_once_across_leader_changes() {
     for seed in 0..5 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
@@ -170,7 +173,7 @@ fn a_transaction_happens_whole_once_or_not_at_all() {
                 transaction,
                 idempotency: Some(bytes(&format!("t{n}"))),
             };
-            let dead = (n % 4 == 3).then(|| depose(&mut cluster, group));
+            let dead = (n % 4 == 3).then(|| kill_leader(&mut cluster, group));
             let at = NodeId(dead.map_or(n % 3, |dead| dead.0) % 3 + 1);
             let first = cluster.call(at, call.clone());
             let Ok(Answer::Transacted {
@@ -196,7 +199,7 @@ fn a_transaction_happens_whole_once_or_not_at_all() {
             assert_eq!(sum, 100);
         }
         cluster.run_for(Duration::from_secs(2));
-        assert_alike(&cluster);
+        assert_converged(&cluster);
     }
 }
 
@@ -214,19 +217,19 @@ fn a_transaction_over_several_groups_is_refused_and_names_the_shards() {
     };
     let failure = cluster.call(NodeId(1), call).unwrap_err();
     assert_eq!(failure.kind, ErrorKind::SeveralGroups);
-    for named in ["309", "752"] {
-        assert!(failure.message.contains(named), "{failure}");
+    for shard in ["309", "752"] {
+        assert!(failure.message.contains(shard), "{failure}");
     }
     assert_eq!(cluster.get(NodeId(1), "hello", Consistency::Lease), None);
 }
 
 #[test]
-fn a_value_is_gone_when_its_time_has_passed_and_not_earlier() {
+fn value_expires_after_its_ttl_and_not_earlier() {
     for seed in 0..5 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
         let errors = [0, 40, 15];
-        tell_time(&mut cluster, 1_000_000, errors);
+        set_wall_clocks(&mut cluster, 1_000_000, errors);
         let at = cluster.now;
         written(cluster.call(NodeId(1), put_for("hello", "v", 3_000)));
         let lived = |cluster: &Cluster| cluster.now.since(at);
@@ -255,23 +258,23 @@ fn a_value_is_gone_when_its_time_has_passed_and_not_earlier() {
         let again = put_if("hello", "new", Expect::Absent, None);
         written(cluster.call(NodeId(2), again));
         cluster.run_for(Duration::from_secs(1));
-        assert_alike(&cluster);
+        assert_converged(&cluster);
     }
 }
 
 #[test]
-fn a_value_ends_at_the_time_of_day_that_it_was_told_whoever_leads() {
+fn absolute_expiry_is_the_same_under_any_leader() {
     let mut cluster = Cluster::new(3, 8);
     cluster.until_ready();
     let end = WallMs(1_700_000);
-    let put_until = |name: &str, value: &str| Call::PutUntil {
+    let put_until = |idempotency_key: &str, value: &str| Call::PutUntil {
         key: bytes("hello"),
         value: bytes(value),
         expect: Expect::Any,
-        idempotency: Some(bytes(name)),
+        idempotency: Some(bytes(idempotency_key)),
         expires_at: end,
     };
-    let held_end = |cluster: &mut Cluster| {
+    let stored_expiry = |cluster: &mut Cluster| {
         let key = bytes("hello");
         let consistency = Consistency::Linearizable;
         match cluster.call(NodeId(2), Call::Get { key, consistency }) {
@@ -280,14 +283,14 @@ fn a_value_ends_at_the_time_of_day_that_it_was_told_whoever_leads() {
         }
     };
     // The first leader's clock is ahead of the others: the next one proposes with an earlier stamp.
-    tell_time(&mut cluster, 1_000_000, [0; 3]);
+    set_wall_clocks(&mut cluster, 1_000_000, [0; 3]);
     let leader = cluster.leader(GroupId(2)).unwrap();
     cluster.input(leader, Input::Wall(WallMs(1_300_000)));
     let first = [1, 2, 3].map(|at| written(cluster.call(NodeId(at), put_until("a", "v"))));
     assert_eq!(first, [first[0]; 3], "it happened once");
-    assert_eq!(held_end(&mut cluster), Some(end));
+    assert_eq!(stored_expiry(&mut cluster), Some(end));
 
-    let dead = depose(&mut cluster, GroupId(2));
+    let dead = kill_leader(&mut cluster, GroupId(2));
     let at = NodeId(dead.0 % 3 + 1);
     assert_eq!(written(cluster.call(at, put_until("a", "v"))), first[0]);
     let other = cluster.call(at, put_until("a", "w"));
@@ -295,29 +298,29 @@ fn a_value_ends_at_the_time_of_day_that_it_was_told_whoever_leads() {
     cluster.start(dead);
     cluster.until_ready();
     assert!(written(cluster.call(at, put_until("b", "w"))) > first[0]);
-    assert_eq!(held_end(&mut cluster), Some(end));
+    assert_eq!(stored_expiry(&mut cluster), Some(end));
 
-    tell_time(&mut cluster, 1_700_000, [0; 3]);
+    set_wall_clocks(&mut cluster, 1_700_000, [0; 3]);
     assert_eq!(cluster.get(at, "hello", Consistency::Linearizable), None);
     assert_eq!(written(cluster.call(at, put_until("a", "v"))), first[0]);
     written(cluster.call(at, put_until("c", "too late")));
     assert_eq!(cluster.get(at, "hello", Consistency::Linearizable), None);
     cluster.run_for(Duration::from_secs(1));
-    assert_alike(&cluster);
+    assert_converged(&cluster);
 }
 
 #[test]
-fn a_leader_whose_clock_is_behind_brings_nothing_back() {
+fn leader_with_a_lagging_clock_does_not_revive_expired_values() {
     let mut cluster = Cluster::new(3, 3);
     cluster.until_ready();
     let leader = cluster.leader(GroupId(2)).unwrap();
-    tell_time(&mut cluster, 1_000_000, [0; 3]);
+    set_wall_clocks(&mut cluster, 1_000_000, [0; 3]);
     cluster.input(leader, Input::Wall(WallMs(2_000_000)));
     written(cluster.call(leader, put_for("hello", "v", 1_000)));
     cluster.run_for(Duration::from_millis(1_500));
     assert_eq!(cluster.get(leader, "hello", Consistency::Lease), None);
     // The next leader's clock is a quarter of an hour behind.
-    let dead = depose(&mut cluster, GroupId(2));
+    let dead = kill_leader(&mut cluster, GroupId(2));
     let at = NodeId(dead.0 % 3 + 1);
     let read = cluster.get(at, "hello", Consistency::Linearizable);
     assert_eq!(read, None);
@@ -336,7 +339,7 @@ fn a_leader_whose_clock_is_behind_brings_nothing_back() {
     cluster.start(dead);
     cluster.until_ready();
     cluster.run_for(Duration::from_secs(1));
-    assert_alike(&cluster);
+    assert_converged(&cluster);
 }
 
 #[test]
@@ -348,7 +351,7 @@ fn sessions_and_times_survive_snapshots_and_restarts() {
             config.snapshot.chunk_bytes = 512;
         });
         cluster.until_ready();
-        tell_time(&mut cluster, 1_000_000, [0; 3]);
+        set_wall_clocks(&mut cluster, 1_000_000, [0; 3]);
         cluster.kill(NodeId(3));
         cluster.run_for(Duration::from_millis(10));
         let mut first = Vec::new();
@@ -367,7 +370,7 @@ fn sessions_and_times_survive_snapshots_and_restarts() {
         cluster.start(NodeId(3));
         cluster.until_ready();
         cluster.run_for(Duration::from_secs(2));
-        assert_alike(&cluster);
+        assert_converged(&cluster);
         // Without node 1, the node that got a snapshot is part of every majority.
         cluster.partition(&[NodeId(1)]);
         cluster.run_for(Duration::from_secs(3));
@@ -382,7 +385,7 @@ fn sessions_and_times_survive_snapshots_and_restarts() {
         }
         cluster.heal();
         cluster.run_for(Duration::from_secs(3));
-        assert_alike(&cluster);
+        assert_converged(&cluster);
     }
 }
 
@@ -426,7 +429,7 @@ impl Watcher {
 }
 
 #[test]
-fn a_watcher_hears_of_every_version_once_whoever_leads_and_whomever_it_asks() {
+fn watcher_sees_every_version_once_across_leaders_and_nodes() {
     for seed in 0..5 {
         let mut cluster = Cluster::new(3, seed);
         cluster.until_ready();
@@ -464,7 +467,7 @@ fn a_watcher_hears_of_every_version_once_whoever_leads_and_whomever_it_asks() {
                 }
             }
             if n % 20 == 10 {
-                let dead = depose(&mut cluster, GroupId(2));
+                let dead = kill_leader(&mut cluster, GroupId(2));
                 cluster.run_for(Duration::from_secs(1));
                 cluster.start(dead);
                 cluster.until_ready();
@@ -476,25 +479,29 @@ fn a_watcher_hears_of_every_version_once_whoever_leads_and_whomever_it_asks() {
             .unwrap()
             > 0
         {}
-        let heard: BTreeMap<_, _> = watcher
+        let received: BTreeMap<_, _> = watcher
             .events
             .iter()
             .flat_map(|(group, events)| {
                 assert!(events.is_sorted_by_key(|event| event.version.index));
-                let heard = events.iter();
-                heard.map(|event| ((*group, event.version.index), event.key.clone()))
+                let received = events.iter();
+                received.map(|event| ((*group, event.version.index), event.key.clone()))
             })
             .collect();
         let total: usize = watcher.events.values().map(Vec::len).sum();
-        assert_eq!(total, heard.len(), "nothing twice");
+        assert_eq!(total, received.len(), "nothing twice");
         for (at, key) in &written_at {
-            assert_eq!(heard.get(at), Some(key), "seed {seed}: {at:?} was missed");
+            assert_eq!(
+                received.get(at),
+                Some(key),
+                "seed {seed}: {at:?} was missed"
+            );
         }
     }
 }
 
 #[test]
-fn a_watch_waits_for_what_happens_and_is_answered_with_it() {
+fn watch_blocks_until_a_matching_write_or_its_deadline() {
     let mut cluster = Cluster::new(3, 4);
     cluster.until_ready();
     let mut watcher = Watcher::new(&mut cluster);
@@ -520,7 +527,7 @@ fn a_watch_waits_for_what_happens_and_is_answered_with_it() {
 }
 
 #[test]
-fn a_past_that_is_gone_is_refused_with_the_oldest_position() {
+fn compacted_cursor_is_refused_with_oldest_position() {
     let mut cluster = Cluster::new(3, 5);
     cluster.until_ready();
     let mut watcher = Watcher::new(&mut cluster);
@@ -557,16 +564,16 @@ fn a_node_without_a_replica_watches_through_one_that_has() {
         for n in 0..8 {
             cluster.put(NodeId(1), &format!("key-{n}"), "v");
         }
-        let mut heard = 0;
+        let mut received = 0;
         for _ in 0..20 {
-            heard += watcher.page(&mut cluster, at).unwrap();
+            received += watcher.page(&mut cluster, at).unwrap();
         }
-        assert_eq!(heard, 8, "{at}");
+        assert_eq!(received, 8, "{at}");
     }
 }
 
 #[test]
-fn a_client_has_a_node_flush_what_it_keeps_in_memory() {
+fn admin_flush_flushes_only_the_addressed_node() {
     let mut cluster = Cluster::new(3, 1);
     cluster.until_ready();
     cluster.put(NodeId(1), "hello", "world");

@@ -22,7 +22,7 @@ fn timed<T>(cluster: &mut Cluster, call: impl FnOnce(&mut Cluster) -> T) -> (T, 
 }
 
 #[test]
-fn a_node_cut_off_from_the_leader_alone_is_served_by_way_of_the_third() {
+fn node_cut_off_from_the_leader_relays_calls_through_a_third_node() {
     for noticed in [true, false] {
         for seed in 0..5 {
             let mut cluster = Cluster::new(3, seed);
@@ -63,7 +63,7 @@ fn a_node_cut_off_from_the_leader_alone_is_served_by_way_of_the_third() {
 }
 
 #[test]
-fn a_call_that_waits_when_the_link_is_cut_goes_on_after_an_election_timeout_or_two() {
+fn call_right_after_a_link_breaks_completes_within_two_seconds() {
     let mut cluster = Cluster::new(3, 3);
     cluster.until_ready();
     let leader = cluster.leader(HELLO).unwrap();
@@ -77,7 +77,7 @@ fn a_call_that_waits_when_the_link_is_cut_goes_on_after_an_election_timeout_or_t
 }
 
 #[test]
-fn a_call_does_not_wait_for_a_dead_leader_until_its_connection_is_given_up() {
+fn call_does_not_wait_for_a_dead_leaders_connection_to_time_out() {
     for seed in 0..20 {
         let mut cluster = Cluster::with(5, seed, |config| {
             config.raft.quiesce_after = Some(Duration::from_secs(1));
@@ -91,8 +91,8 @@ fn a_call_does_not_wait_for_a_dead_leader_until_its_connection_is_given_up() {
         cluster.put(asked, "hello", "0");
         cluster.silent = true;
         cluster.kill(cluster.leader(HELLO).unwrap());
-        let named = put_if("hello", "1", Expect::Any, Some("a write"));
-        let (answer, took) = timed(&mut cluster, |cluster| cluster.call(asked, named));
+        let idempotent = put_if("hello", "1", Expect::Any, Some("a write"));
+        let (answer, took) = timed(&mut cluster, |cluster| cluster.call(asked, idempotent));
         written(answer);
         assert!(took < Duration::from_millis(1_500), "{took:?}");
         let (read, took) = timed(&mut cluster, |cluster| {
@@ -104,7 +104,7 @@ fn a_call_does_not_wait_for_a_dead_leader_until_its_connection_is_given_up() {
 }
 
 #[test]
-fn where_nobody_knows_a_leader_a_write_is_certainly_not_applied() {
+fn write_in_a_leaderless_minority_is_reported_as_not_applied() {
     let mut cluster = Cluster::with(5, 1, |config| config.replication = 5);
     cluster.until_ready();
     let leader = cluster.leader(HELLO).unwrap();
@@ -117,7 +117,7 @@ fn where_nobody_knows_a_leader_a_write_is_certainly_not_applied() {
 }
 
 #[test]
-fn a_node_without_connections_goes_on_with_its_calls_as_soon_as_it_has_one() {
+fn pending_calls_proceed_as_soon_as_a_peer_connects() {
     let mut cluster = Cluster::new(4, 1);
     cluster.until_ready();
     cluster.put(NodeId(1), "hello", "1");

@@ -71,7 +71,7 @@ fn an_invited_node_waits_for_lost_votes_but_not_for_its_share() {
     let mut cluster = cluster(3, 1);
     let node = join(&mut cluster, NodeId(1));
     // It gets the map, but no entries.
-    cluster.deaf = (1..=3)
+    cluster.lossy_lanes = (1..=3)
         .map(|from| (NodeId(from), node, Lane::Append))
         .collect();
     until_known(&mut cluster);
@@ -80,7 +80,7 @@ fn an_invited_node_waits_for_lost_votes_but_not_for_its_share() {
     let directory = cluster.node(node).config().directory.id;
     let entry = map(&cluster, node).member(node).unwrap();
     assert_eq!(entry.directory, directory.0, "nothing is left to wait for");
-    cluster.deaf.clear();
+    cluster.lossy_lanes.clear();
     until_placed(&mut cluster);
     replace_disk(&mut cluster, node);
     until_ready(&mut cluster, node);

@@ -173,7 +173,7 @@ fn one_of_three_nodes_goes_on_alone_until_others_join() {
 }
 
 #[test]
-fn lost_nodes_that_come_back_are_told_so_and_serve_nobody() {
+fn lost_nodes_that_return_are_dismissed_and_refuse_calls() {
     for seed in 0..5 {
         let mut cluster = cluster(3, seed);
         fill(&mut cluster);
@@ -208,20 +208,20 @@ fn a_survivor_that_was_behind_follows_the_one_with_the_newest_log() {
         let mut cluster = Cluster::with_map(5, seed, |config| config.replication = 5);
         until_known(&mut cluster);
         fill(&mut cluster);
-        let behind = cluster.leader(HELLO).unwrap().0 % 5 + 1;
-        let newest = NodeId(behind % 5 + 1);
-        cluster.partition(&[NodeId(behind)]);
+        let lagging = cluster.leader(HELLO).unwrap().0 % 5 + 1;
+        let newest = NodeId(lagging % 5 + 1);
+        cluster.partition(&[NodeId(lagging)]);
         cluster.put(newest, "hello", "newest");
         let gone: Vec<NodeId> = running(&cluster)
             .into_iter()
-            .filter(|id| ![NodeId(behind), newest].contains(id))
+            .filter(|id| ![NodeId(lagging), newest].contains(id))
             .collect();
         cluster.run_for(Duration::from_secs(1));
         gone.iter().for_each(|id| cluster.kill(*id));
         cluster.heal();
         cluster.run_for(Duration::from_secs(40));
         assert_eq!(recover(&mut cluster, &gone), 9, "seed {seed}");
-        let read = cluster.get(NodeId(behind), "hello", Consistency::Linearizable);
+        let read = cluster.get(NodeId(lagging), "hello", Consistency::Linearizable);
         assert_eq!(read.as_deref(), Some("newest"), "seed {seed}");
         cluster.run_until(SOON, "two voters", |cluster| voters(cluster) == [2; 8]);
     }
@@ -229,7 +229,7 @@ fn a_survivor_that_was_behind_follows_the_one_with_the_newest_log() {
 
 /// All three nodes of a group are lost: first those of a data group, then of the map's group.
 #[test]
-fn a_group_without_any_survivor_begins_anew() {
+fn group_without_survivors_restarts_empty() {
     for group in [HELLO, GroupId::MAP] {
         let mut cluster = cluster(5, 1);
         until_placed(&mut cluster);
@@ -252,7 +252,7 @@ fn a_group_without_any_survivor_begins_anew() {
 }
 
 #[test]
-fn a_recovery_that_was_cut_off_goes_on() {
+fn interrupted_recovery_can_be_completed() {
     for seed in 0..20 {
         let mut cluster = cluster(3, seed);
         fill(&mut cluster);
@@ -283,7 +283,7 @@ fn a_recovery_that_was_cut_off_goes_on() {
 }
 
 #[test]
-fn nobody_that_answers_is_given_up() {
+fn recovery_is_refused_for_live_nodes_and_groups_with_a_leader() {
     let mut cluster = cluster(3, 1);
     let recovery = |gone: &[u64]| Recovery {
         gone: gone.iter().copied().map(NodeId).collect(),

@@ -31,7 +31,7 @@ fn three_nodes_killed_at_once_come_back_with_everything_acknowledged() {
 }
 
 #[test]
-fn a_restarted_node_does_not_execute_what_its_storage_holds() {
+fn restarted_node_does_not_reapply_flushed_entries() {
     let mut cluster = Cluster::new(3, 1);
     cluster.until_ready();
     cluster.put(NodeId(1), "hello", "1");
@@ -59,7 +59,7 @@ fn a_log_without_the_applied_entry_is_reset_to_it() {
     let server = &cluster.servers[&NodeId(3)];
     let applied = server.storage.state(GroupId(2)).applied;
     // As after a crash between the installation of a snapshot and the log's reset.
-    server.log.cut_behind(GroupId(2), LogIndex(5));
+    server.log.truncate_after(GroupId(2), LogIndex(5));
     cluster.start(NodeId(3));
     assert_eq!(
         cluster.servers[&NodeId(3)].log.kept(GroupId(2)).start,

@@ -16,7 +16,7 @@ type Changed = (Bytes, Option<Bytes>);
 /// A client that writes all the time, and records the order of its writes.
 struct Writer {
     prng: Prng,
-    under_way: Vec<(RequestId, Changed)>,
+    in_flight: Vec<(RequestId, Changed)>,
     /// By group and place in its log.
     happened: BTreeMap<(GroupId, LogIndex), (Changed, Version)>,
 }
@@ -43,14 +43,14 @@ impl Writer {
             };
             let at = NodeId(1 + self.prng.below(3));
             let request = cluster.begin(at, call, Duration::from_secs(20));
-            self.under_way.push((request, (key, value)));
+            self.in_flight.push((request, (key, value)));
         }
         cluster.run_for(Duration::from_millis(self.prng.below(12)));
     }
 
     /// Waits for all writes.
     fn end(&mut self, cluster: &mut Cluster) {
-        for (request, changed) in core::mem::take(&mut self.under_way) {
+        for (request, changed) in core::mem::take(&mut self.in_flight) {
             let version = written(cluster.finish(request));
             // Eight groups of 128 shards.
             let group = GroupId(u32::from(norikv_placement::shard_of(&changed.0).0) / 128);
@@ -134,10 +134,10 @@ fn watch(
 }
 
 /// Checks that the events are the changes after `cursor`, in order, each of them once.
-fn check_told(writer: &Writer, cursor: &Positions, events: &[WatchEvent]) {
+fn check_events(writer: &Writer, cursor: &Positions, events: &[WatchEvent]) {
     for (group, position) in cursor {
-        let told = events.iter().filter(|event| event.group == *group);
-        let told: Vec<_> = told
+        let received = events.iter().filter(|event| event.group == *group);
+        let received: Vec<_> = received
             .map(|event| {
                 let value = match &event.change {
                     Change::Put { value, .. } => Some(value.clone()),
@@ -146,13 +146,13 @@ fn check_told(writer: &Writer, cursor: &Positions, events: &[WatchEvent]) {
                 ((event.key.clone(), value), event.version)
             })
             .collect();
-        let behind = (*group, position.next())..=(*group, LogIndex(u64::MAX));
+        let after_cursor = (*group, position.next())..=(*group, LogIndex(u64::MAX));
         let happened: Vec<_> = writer
             .happened
-            .range(behind)
+            .range(after_cursor)
             .map(|(_, own)| own.clone())
             .collect();
-        assert_eq!(told, happened, "{group} behind {position}");
+        assert_eq!(received, happened, "{group} behind {position}");
     }
 }
 
@@ -168,7 +168,7 @@ fn begin(seed: u64) -> (Cluster, Writer) {
     cluster.until_ready();
     let mut writer = Writer {
         prng: Prng::new(seed ^ 0x5ca4),
-        under_way: Vec::new(),
+        in_flight: Vec::new(),
         happened: BTreeMap::new(),
     };
     for _ in 0..40 {
@@ -178,7 +178,7 @@ fn begin(seed: u64) -> (Cluster, Writer) {
 }
 
 #[test]
-fn one_page_and_the_watch_behind_it_are_all_that_happened_each_thing_once() {
+fn scan_then_watch_sees_every_change_exactly_once() {
     for seed in 0..12 {
         let (mut cluster, mut writer) = begin(seed);
         let consistency = ALL[seed as usize % 4];
@@ -198,12 +198,12 @@ fn one_page_and_the_watch_behind_it_are_all_that_happened_each_thing_once() {
             page.cursor.clone(),
             &ends,
         );
-        check_told(&writer, &page.cursor, &events);
+        check_events(&writer, &page.cursor, &events);
     }
 }
 
 #[test]
-fn pages_that_carry_their_cursor_and_the_watch_behind_them_come_to_what_is_there() {
+fn paged_scan_then_watch_converges_to_the_current_state() {
     for seed in 20..32 {
         let (mut cluster, mut writer) = begin(seed);
         let consistency = ALL[seed as usize % 4];
@@ -228,7 +228,7 @@ fn pages_that_carry_their_cursor_and_the_watch_behind_them_come_to_what_is_there
         writer.end(&mut cluster);
         let ends = writer.ends();
         let events = watch(&mut cluster, &mut Prng::new(seed), cursor.clone(), &ends);
-        check_told(&writer, &cursor, &events);
+        check_events(&writer, &cursor, &events);
         for event in events {
             let known = shown.get(&event.key);
             if known.is_some_and(|(_, version): &(Bytes, Version)| *version >= event.version) {
@@ -244,7 +244,7 @@ fn pages_that_carry_their_cursor_and_the_watch_behind_them_come_to_what_is_there
 }
 
 #[test]
-fn a_page_without_a_key_says_where_it_was_read() {
+fn empty_page_carries_a_cursor() {
     let mut cluster = Cluster::new(3, 1);
     cluster.until_ready();
     let version = cluster.put(NodeId(1), "hello", "v");
@@ -270,7 +270,7 @@ fn a_cursor_of_another_number_of_groups_is_refused() {
         (vec![(GroupId(8), LogIndex(1))], "group 8"),
         (vec![(GroupId(0), LogIndex(1))], "1 of 8 groups"),
     ];
-    for (cursor, words) in cursors {
+    for (cursor, message_part) in cursors {
         let call = Call::Scan {
             prefix: Bytes::new(),
             after: None,
@@ -280,7 +280,11 @@ fn a_cursor_of_another_number_of_groups_is_refused() {
         };
         let failure = cluster.call(NodeId(1), call).unwrap_err();
         assert_eq!(failure.kind, ErrorKind::Invalid);
-        assert!(failure.message.contains(words), "{}", failure.message);
+        assert!(
+            failure.message.contains(message_part),
+            "{}",
+            failure.message
+        );
     }
 }
 

@@ -36,7 +36,7 @@ fn every_node_lists_the_keys_of_a_group_from_a_shard_on() {
 }
 
 #[test]
-fn a_member_that_knows_nothing_of_it_is_not_asked() {
+fn shard_scan_is_not_forwarded_to_an_older_release() {
     let mut cluster = Cluster::with(3, 1, |config| config.version_max = 1);
     cluster.until_ready();
     cluster.put(NodeId(1), "hello", "world");

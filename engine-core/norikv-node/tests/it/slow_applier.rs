@@ -14,7 +14,7 @@ fn waiting(cluster: &Cluster) -> u64 {
 }
 
 #[test]
-fn a_follower_holds_little_for_a_slow_applier_and_reads_the_rest_back() {
+fn follower_bounds_its_apply_queue_and_reads_the_rest_from_the_log() {
     let mut cluster = Cluster::new(3, 1);
     cluster.until_ready();
     let leader = cluster.leader(HELLO).unwrap();
@@ -28,7 +28,7 @@ fn a_follower_holds_little_for_a_slow_applier_and_reads_the_rest_back() {
     assert!(bytes >= 4 << 20, "it has something to do: {bytes}");
     assert!(bytes <= 9 << 20, "{} MiB wait", bytes >> 20);
     cluster.put(leader, "hello", "the last one");
-    cluster.apply_again();
+    cluster.resume_applier();
     cluster.run_until(Duration::from_secs(5), "equal replicas", |cluster| {
         let state = |id| cluster.servers[&id].storage.state(HELLO);
         state(slow).applied == state(leader).applied
@@ -38,7 +38,7 @@ fn a_follower_holds_little_for_a_slow_applier_and_reads_the_rest_back() {
 }
 
 #[test]
-fn a_leader_whose_storage_is_behind_refuses_writes_and_says_what_to_do() {
+fn leader_with_a_stalled_applier_refuses_writes_as_overloaded() {
     let mut cluster = Cluster::with(3, 1, |config| config.raft.uncommitted_bytes_max = 2 << 20);
     cluster.until_ready();
     let leader = cluster.leader(HELLO).unwrap();
@@ -55,10 +55,10 @@ fn a_leader_whose_storage_is_behind_refuses_writes_and_says_what_to_do() {
         let failure = cluster.finish(request).unwrap_err();
         assert_eq!(failure.kind, ErrorKind::Overloaded, "{failure}");
         assert_eq!(failure.applied, Applied::No);
-        let says = "repeat this one in a moment, and write more slowly";
-        assert!(failure.message.ends_with(says), "{failure}");
+        let advice = "repeat this one in a moment, and write more slowly";
+        assert!(failure.message.ends_with(advice), "{failure}");
     }
-    cluster.apply_again();
+    cluster.resume_applier();
     for request in requests {
         written(cluster.finish(request));
     }

@@ -117,7 +117,7 @@ fn lost_chunks_are_sent_again() {
 }
 
 #[test]
-fn what_a_release_left_out_is_still_in_the_storage_after_a_crash() {
+fn writes_of_released_log_entries_survive_a_crash() {
     let mut cluster = small_log(2);
     cluster.until_ready();
     write(&mut cluster, NodeId(1), 100, "v");

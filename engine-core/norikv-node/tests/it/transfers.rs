@@ -9,10 +9,10 @@ use norikv_types::{GroupId, NodeId, Prng};
 
 use crate::cluster::Cluster;
 
-const BACK: NodeId = NodeId(3);
+const RECEIVER: NodeId = NodeId(3);
 
 /// Three nodes; the third one was away for too long and has just restarted.
-fn returning(seed: u64, groups: u32, streams_max: u32) -> Cluster {
+fn with_lagging_node(seed: u64, groups: u32, streams_max: u32) -> Cluster {
     let mut cluster = Cluster::with(3, seed, |config| {
         config.groups = groups;
         config.keep_log_bytes = 0;
@@ -24,7 +24,7 @@ fn returning(seed: u64, groups: u32, streams_max: u32) -> Cluster {
     });
     cluster.until_ready();
     cluster.put(NodeId(1), "first", "1");
-    cluster.kill(BACK);
+    cluster.kill(RECEIVER);
     cluster.run_for(Duration::from_millis(10));
     write(&mut cluster, 60 * u64::from(groups), "value-value-value");
     cluster.flush(NodeId(1));
@@ -32,7 +32,7 @@ fn returning(seed: u64, groups: u32, streams_max: u32) -> Cluster {
     // Long enough for the follower to apply what the leader has released.
     cluster.run_for(Duration::from_millis(400));
     cluster.snapshot_tasks.clear();
-    cluster.start(BACK);
+    cluster.start(RECEIVER);
     cluster
 }
 
@@ -47,7 +47,7 @@ fn staged(cluster: &Cluster) -> BTreeMap<SessionId, Vec<&[u8]>> {
     let mut staged: BTreeMap<_, Vec<&[u8]>> = BTreeMap::new();
     for (node, task) in &cluster.snapshot_tasks {
         if let SnapshotTask::Stage { session, bytes, .. } = task
-            && *node == BACK
+            && *node == RECEIVER
         {
             staged.entry(*session).or_default().push(bytes);
         }
@@ -63,7 +63,7 @@ fn installs(cluster: &Cluster) -> usize {
     let install = |task: &SnapshotTask| matches!(task, SnapshotTask::Install { .. });
     let tasks = cluster.snapshot_tasks.iter();
     tasks
-        .filter(|(node, task)| *node == BACK && install(task))
+        .filter(|(node, task)| *node == RECEIVER && install(task))
         .count()
 }
 
@@ -97,10 +97,10 @@ fn until_installed(cluster: &mut Cluster) {
     cluster.run_until(Duration::from_secs(30), "installed snapshot", |cluster| {
         installs(cluster) > 0
     });
-    until_alike(cluster);
+    until_converged(cluster);
 }
 
-fn until_alike(cluster: &mut Cluster) {
+fn until_converged(cluster: &mut Cluster) {
     cluster.until_ready();
     cluster.run_until(Duration::from_secs(30), "equal replicas", |cluster| {
         let applied = |id| {
@@ -112,7 +112,7 @@ fn until_alike(cluster: &mut Cluster) {
         };
         applied(3) == applied(1) && applied(2) == applied(1)
     });
-    let groups = cluster.status(BACK).groups.len();
+    let groups = cluster.status(RECEIVER).groups.len();
     for group in (0..groups as u32).map(GroupId) {
         let of = |id| cluster.servers[&NodeId(id)].storage.state(group);
         assert_eq!(of(3), of(1), "{group}");
@@ -122,7 +122,7 @@ fn until_alike(cluster: &mut Cluster) {
 
 /// The number of chunks in an undisturbed transfer.
 fn undisturbed(seed: u64) -> usize {
-    let mut cluster = returning(seed, 1, 4);
+    let mut cluster = with_lagging_node(seed, 1, 4);
     until_installed(&mut cluster);
     assert!(resumed(&cluster).is_empty());
     assert_eq!(exports(&cluster).len(), 1);
@@ -132,29 +132,29 @@ fn undisturbed(seed: u64) -> usize {
 /// Breaks all connections of the receiver.
 fn cut_off(cluster: &mut Cluster) {
     for other in [NodeId(1), NodeId(2)] {
-        cluster.disconnect(other, BACK);
+        cluster.disconnect(other, RECEIVER);
     }
 }
 
 /// Restores all connections of the receiver.
 fn reconnect(cluster: &mut Cluster) {
     for other in [NodeId(1), NodeId(2)] {
-        cluster.connect(other, BACK);
+        cluster.connect(other, RECEIVER);
     }
 }
 
 #[test]
-fn a_transfer_that_is_cut_at_any_chunk_goes_on_with_the_next() {
+fn transfer_interrupted_at_any_chunk_resumes_with_the_next() {
     let chunks = undisturbed(1);
     assert!(chunks > 8, "only {chunks} chunks");
     for cut in 1..chunks {
-        let mut cluster = returning(1, 1, 4);
+        let mut cluster = with_lagging_node(1, 1, 4);
         let source = source_after(&mut cluster, cut);
-        cluster.disconnect(source, BACK);
+        cluster.disconnect(source, RECEIVER);
         let away = [20, 300, 700][cut % 3];
         cluster.run_for(Duration::from_millis(away));
         let before = staged_count(&cluster);
-        cluster.connect(source, BACK);
+        cluster.connect(source, RECEIVER);
         until_installed(&mut cluster);
         assert_eq!(exports(&cluster).len(), 1, "cut at {cut} for {away} ms");
         assert_eq!(staged(&cluster).len(), 1, "cut at {cut} for {away} ms");
@@ -166,10 +166,10 @@ fn a_transfer_that_is_cut_at_any_chunk_goes_on_with_the_next() {
 }
 
 #[test]
-fn a_transfer_survives_that_its_receiver_hears_from_nobody_for_a_while() {
+fn transfer_resumes_after_its_receiver_was_isolated() {
     let mut survived = 0;
     for seed in 0..60 {
-        let mut cluster = returning(seed, 1, 4);
+        let mut cluster = with_lagging_node(seed, 1, 4);
         source_after(&mut cluster, 3 + (seed % 8) as usize);
         cut_off(&mut cluster);
         // These writes are in the log that the leader keeps for the transfer.
@@ -186,9 +186,9 @@ fn a_transfer_survives_that_its_receiver_hears_from_nobody_for_a_while() {
 }
 
 #[test]
-fn a_snapshot_whose_log_is_gone_meanwhile_is_fetched_anew() {
+fn transfer_restarts_if_the_log_was_released_meanwhile() {
     for seed in 0..8 {
-        let mut cluster = returning(seed, 1, 4);
+        let mut cluster = with_lagging_node(seed, 1, 4);
         source_after(&mut cluster, 3 + seed as usize);
         cut_off(&mut cluster);
         // The log is held for ten seconds.
@@ -205,23 +205,23 @@ fn a_snapshot_whose_log_is_gone_meanwhile_is_fetched_anew() {
 }
 
 #[test]
-fn a_receiver_that_restarts_in_the_middle_begins_anew() {
+fn transfer_starts_over_when_the_receiver_restarts() {
     for seed in 0..8 {
-        let mut cluster = returning(seed, 1, 4);
+        let mut cluster = with_lagging_node(seed, 1, 4);
         source_after(&mut cluster, 2 + seed as usize);
-        cluster.kill(BACK);
+        cluster.kill(RECEIVER);
         cluster.run_for(Duration::from_millis(100 * seed));
         cluster.snapshot_tasks.clear();
-        cluster.start(BACK);
+        cluster.start(RECEIVER);
         until_installed(&mut cluster);
         assert_eq!(staged(&cluster).len(), 1, "seed {seed}");
     }
 }
 
 #[test]
-fn a_source_that_restarts_in_the_middle_has_nothing_left_of_it() {
+fn transfer_starts_over_when_the_source_restarts() {
     for seed in 0..8 {
-        let mut cluster = returning(seed, 1, 4);
+        let mut cluster = with_lagging_node(seed, 1, 4);
         let source = source_after(&mut cluster, 2 + seed as usize);
         cluster.kill(source);
         cluster.run_for(Duration::from_millis(300 * seed));
@@ -234,22 +234,22 @@ fn a_source_that_restarts_in_the_middle_has_nothing_left_of_it() {
 }
 
 #[test]
-fn the_first_source_is_a_follower_and_the_leader_steps_in_when_it_falls_silent() {
+fn follower_is_the_first_source_and_the_leader_is_the_fallback() {
     for seed in 0..8 {
-        let mut cluster = returning(seed, 1, 4);
+        let mut cluster = with_lagging_node(seed, 1, 4);
         let source = source_after(&mut cluster, 4);
         let leader = cluster.leader(GroupId(0)).unwrap();
         assert_ne!(source, leader, "seed {seed}");
-        cluster.disconnect(source, BACK);
+        cluster.disconnect(source, RECEIVER);
         until_installed(&mut cluster);
         assert_eq!(exports(&cluster), [source, leader], "seed {seed}");
     }
 }
 
 #[test]
-fn a_transfer_outlives_the_reign_in_which_it_began() {
+fn transfer_survives_the_crash_of_the_leader() {
     for seed in 0..8 {
-        let mut cluster = returning(seed, 1, 4);
+        let mut cluster = with_lagging_node(seed, 1, 4);
         let source = source_after(&mut cluster, 4);
         let leader = cluster.leader(GroupId(0)).unwrap();
         cluster.kill(leader);
@@ -257,7 +257,7 @@ fn a_transfer_outlives_the_reign_in_which_it_began() {
         assert_eq!(installs(&cluster), 1, "seed {seed}");
         assert_eq!(exports(&cluster), [source], "seed {seed}");
         cluster.start(leader);
-        until_alike(&mut cluster);
+        until_converged(&mut cluster);
     }
 }
 
@@ -284,14 +284,14 @@ fn most_at_once(
 const LAST: usize = 5;
 
 #[test]
-fn no_more_transfers_than_allowed_go_on_at_once_in_either_direction() {
+fn concurrent_transfers_are_limited_in_both_directions() {
     for streams_max in [1, 2, 3] {
-        let mut cluster = returning(7, 8, streams_max);
+        let mut cluster = with_lagging_node(7, 8, streams_max);
         cluster.run_until(Duration::from_secs(30), "eight snapshots", |cluster| {
             installs(cluster) == 8
         });
-        until_alike(&mut cluster);
-        let incoming = most_at_once(&cluster, BACK, |task| match task {
+        until_converged(&mut cluster);
+        let incoming = most_at_once(&cluster, RECEIVER, |task| match task {
             SnapshotTask::Stage { session, bytes, .. } => Some((*session, bytes[LAST] == 0)),
             _ => None,
         });
@@ -309,26 +309,26 @@ fn no_more_transfers_than_allowed_go_on_at_once_in_either_direction() {
 }
 
 #[test]
-fn one_that_stands_still_lets_the_others_go_first() {
+fn stalled_transfer_yields_its_slot() {
     for seed in 0..4 {
-        let mut cluster = returning(seed, 8, 1);
+        let mut cluster = with_lagging_node(seed, 8, 1);
         let silent = source_after(&mut cluster, 1);
         // No node is told: the frames are just lost.
-        cluster.partition_pair(silent, BACK);
+        cluster.partition_pair(silent, RECEIVER);
         cluster.run_for(Duration::from_secs(15));
         let done = installs(&cluster);
         assert!(done > 0, "seed {seed}: the first one keeps the only place");
         cluster.heal();
         cluster.run_for(Duration::from_secs(15));
-        until_alike(&mut cluster);
+        until_converged(&mut cluster);
         assert_eq!(installs(&cluster), 8, "seed {seed}");
     }
 }
 
 #[test]
-fn a_sender_is_never_ahead_of_what_its_receiver_keeps_by_more_than_the_credit() {
+fn chunks_in_flight_never_exceed_the_window() {
     for window in [1, 2, 5] {
-        let mut cluster = returning(2, 1, 4);
+        let mut cluster = with_lagging_node(2, 1, 4);
         for server in cluster.servers.values_mut() {
             server.config.snapshot.window = window;
         }
@@ -345,7 +345,7 @@ fn a_sender_is_never_ahead_of_what_its_receiver_keeps_by_more_than_the_credit() 
             cluster.step();
             for (node, task) in &cluster.snapshot_tasks[seen..] {
                 if let SnapshotTask::Stage { session, .. } = task
-                    && *node == BACK
+                    && *node == RECEIVER
                 {
                     *staging.entry((*session, cluster.now)).or_insert(0) += 1;
                 }
@@ -356,7 +356,7 @@ fn a_sender_is_never_ahead_of_what_its_receiver_keeps_by_more_than_the_credit() 
             most = most.max(staging.values().sum::<u32>());
         }
         assert!(most >= 1 && most <= window, "{most} of {window}");
-        until_alike(&mut cluster);
+        until_converged(&mut cluster);
     }
 }
 
@@ -371,10 +371,10 @@ fn assert_unmixed(cluster: &Cluster) {
 }
 
 #[test]
-fn whatever_breaks_on_the_way_the_replicas_become_alike_and_no_chunks_are_mixed() {
-    let (mut went_on, mut began_anew) = (0, 0);
+fn replicas_converge_under_random_faults_without_mixing_chunks() {
+    let (mut resumes, mut restarts) = (0, 0);
     for seed in 0..60 {
-        let mut cluster = returning(seed, 4, 1 + (seed % 3) as u32);
+        let mut cluster = with_lagging_node(seed, 4, 1 + (seed % 3) as u32);
         cluster.duplicate_ppm = 50_000;
         let mut prng = Prng::new(seed ^ 0x5a47);
         for _ in 0..12 {
@@ -384,7 +384,7 @@ fn whatever_breaks_on_the_way_the_replicas_become_alike_and_no_chunks_are_mixed(
                 0 if cluster.is_running(id) => {
                     assert_unmixed(&cluster);
                     cluster.kill(id);
-                    if id == BACK {
+                    if id == RECEIVER {
                         cluster.snapshot_tasks.clear();
                     }
                 }
@@ -409,11 +409,11 @@ fn whatever_breaks_on_the_way_the_replicas_become_alike_and_no_chunks_are_mixed(
         for (a, b) in [(1, 2), (2, 3), (3, 1)] {
             cluster.connect(NodeId(a), NodeId(b));
         }
-        until_alike(&mut cluster);
+        until_converged(&mut cluster);
         assert_unmixed(&cluster);
-        went_on += resumed(&cluster).len();
-        began_anew += staged(&cluster).len().saturating_sub(4);
+        resumes += resumed(&cluster).len();
+        restarts += staged(&cluster).len().saturating_sub(4);
     }
-    println!("{went_on} went on, {began_anew} began anew");
-    assert!(went_on > 5 && began_anew > 5);
+    println!("{resumes} went on, {restarts} began anew");
+    assert!(resumes > 5 && restarts > 5);
 }

@@ -27,7 +27,7 @@ fn page(cluster: &mut Cluster, request: RequestId) -> WatchPage {
 }
 
 #[test]
-fn a_write_concerns_only_those_who_may_see_it() {
+fn write_wakes_only_matching_watches() {
     for at in 1..=3 {
         let mut cluster = Cluster::new(3, 1);
         cluster.until_ready();

@@ -50,12 +50,12 @@ impl ExpiryFilter {
 
 impl CompactionFilter for ExpiryFilter {
     fn filter(&self, key: &[u8], value: &[u8]) -> FilterDecision {
-        let gone = || {
+        let is_expired = || {
             let at = expiry_of(value)?;
             let stamp = self.of(self.placement.group_of(shard_in(key)?))?;
             Some(at.0 <= stamp.load(Ordering::Acquire))
         };
-        match gone() {
+        match is_expired() {
             Some(true) => FilterDecision::Remove,
             Some(false) | None => FilterDecision::Keep,
         }

@@ -68,11 +68,11 @@ impl History {
             && Some(oldest.version.index) != newest
         {
             self.floor = oldest.version.index;
-            while let Some(gone) = self
+            while let Some(evicted) = self
                 .events
                 .pop_front_if(|event| event.version.index == self.floor)
             {
-                self.bytes -= cost(&gone);
+                self.bytes -= cost(&evicted);
             }
         }
     }

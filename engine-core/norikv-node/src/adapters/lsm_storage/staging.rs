@@ -67,37 +67,45 @@ impl LsmStaging {
 
     fn take(&mut self, bytes: &Bytes) -> Result<(), PortError> {
         let number = self.spool.as_ref().map_or(0, |spool| spool.chunks.len());
-        let (head, mut items) = chunk::read(bytes).map_err(|error| bad(error.to_string()))?;
+        let (head, mut items) =
+            chunk::read(bytes).map_err(|error| bad_snapshot(error.to_string()))?;
         if self.complete {
-            return Err(bad("a chunk behind the last one"));
+            return Err(bad_snapshot("a chunk behind the last one"));
         }
         if head.group != self.group {
-            return Err(bad(format!(
+            return Err(bad_snapshot(format!(
                 "a chunk of {} in a snapshot of {}",
                 head.group, self.group
             )));
         }
         if u64::from(head.number) != number as u64 {
-            return Err(bad(format!("chunk {} where {number} belongs", head.number)));
+            return Err(bad_snapshot(format!(
+                "chunk {} where {number} belongs",
+                head.number
+            )));
         }
         let at = *self.at.get_or_insert(head.at);
         if head.at != at {
-            return Err(bad(format!(
+            return Err(bad_snapshot(format!(
                 "a chunk that shows {} in a snapshot of {at}",
                 head.at
             )));
         }
         let ranges = self.inner.ranges(self.group);
         let mut last = self.last_key.take();
-        while let Some((key, value)) = items.next().map_err(|error| bad(error.to_string()))? {
+        while let Some((key, value)) = items
+            .next()
+            .map_err(|error| bad_snapshot(error.to_string()))?
+        {
             let belongs = ranges.iter().any(|range| range.contains(&key))
                 && last.as_ref().is_none_or(|last| *last < key);
             if key == group_key(self.group) {
-                let record = decode_group(&key, &value).map_err(|error| bad(error.detail))?;
+                let record =
+                    decode_group(&key, &value).map_err(|error| bad_snapshot(error.detail))?;
                 self.record = Some(record);
             }
             if !belongs {
-                return Err(bad(format!(
+                return Err(bad_snapshot(format!(
                     "chunk {number} holds a key of another group, or keys that do not ascend"
                 )));
             }
@@ -105,12 +113,12 @@ impl LsmStaging {
         }
         // Copy the key: a slice would keep the whole chunk in memory.
         self.last_key = last.map(|key| Bytes::copy_from_slice(&key));
-        self.keep(bytes)?;
+        self.spool_chunk(bytes)?;
         self.complete = head.last;
         Ok(())
     }
 
-    fn keep(&mut self, bytes: &Bytes) -> Result<(), PortError> {
+    fn spool_chunk(&mut self, bytes: &Bytes) -> Result<(), PortError> {
         let spool = match &mut self.spool {
             Some(spool) => spool,
             none => {
@@ -127,7 +135,7 @@ impl LsmStaging {
             }
         };
         let length = u32::try_from(bytes.len())
-            .map_err(|_error| bad(format!("a chunk of {} bytes", bytes.len())))?;
+            .map_err(|_error| bad_snapshot(format!("a chunk of {} bytes", bytes.len())))?;
         spool
             .object
             .append(spool.bytes, &[bytes])
@@ -141,7 +149,7 @@ impl LsmStaging {
 impl Staging for LsmStaging {
     fn chunk(&mut self, bytes: &Bytes) -> Result<(), PortError> {
         if self.failed {
-            return Err(bad("an earlier chunk was refused"));
+            return Err(bad_snapshot("an earlier chunk was refused"));
         }
         let taken = self.take(bytes);
         self.failed = taken.is_err();
@@ -150,16 +158,16 @@ impl Staging for LsmStaging {
 
     fn install(self: Box<Self>, at: Version) -> Result<(), PortError> {
         let (Some(spool), true, false) = (&self.spool, self.complete, self.failed) else {
-            return Err(bad("chunks are missing"));
+            return Err(bad_snapshot("chunks are missing"));
         };
         if self.at != Some(at) {
-            return Err(bad(format!(
+            return Err(bad_snapshot(format!(
                 "asked to install {at}, the chunks show another (term, index)"
             )));
         }
         let record = self.record.unwrap_or_default();
         if record.applied != at {
-            return Err(bad(format!(
+            return Err(bad_snapshot(format!(
                 "chunks that show {at} hold the record of {}",
                 record.applied
             )));
@@ -167,7 +175,7 @@ impl Staging for LsmStaging {
         let replica = self.inner.replica(self.group);
         let applied = replica.positions.lock().last().applied;
         if at.index < applied.index {
-            return Err(bad(format!(
+            return Err(bad_snapshot(format!(
                 "a snapshot of {at}, although {} has applied {applied}",
                 self.group
             )));
@@ -242,7 +250,7 @@ impl Items<'_> {
     }
 }
 
-fn bad(detail: impl Into<alloc::string::String>) -> PortError {
+fn bad_snapshot(detail: impl Into<alloc::string::String>) -> PortError {
     PortError::new(PortErrorKind::BadSnapshot, detail)
 }
 

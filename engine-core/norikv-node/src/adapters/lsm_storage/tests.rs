@@ -218,13 +218,13 @@ fn random_log(seed: u64, len: u64) -> Vec<Entry> {
                     }
                 }
             };
-            let name = prng
+            let idempotency_key = prng
                 .chance_ppm(500_000)
                 .then(|| Bytes::from(format!("name-{}", prng.below(100))));
             let command = Command {
                 // The stamps of leaders whose clocks differ.
                 stamp: WallMs(index * 20 + prng.below(200)),
-                ..Command::new(operation, name)
+                ..Command::new(operation, idempotency_key)
             };
             entry(index, Payload::Command(command.encode()))
         })
@@ -232,7 +232,7 @@ fn random_log(seed: u64, len: u64) -> Vec<Entry> {
 }
 
 #[test]
-fn what_is_applied_is_found_by_key_and_by_scan() {
+fn applied_writes_are_visible_to_get_and_scan() {
     let replica = Replica::new();
     let keys = keys(3);
     assert_eq!(replica.applied(), Version::default());
@@ -274,7 +274,7 @@ fn what_is_applied_is_found_by_key_and_by_scan() {
 }
 
 #[test]
-fn the_maps_group_keeps_its_keys_apart() {
+fn map_group_keys_are_separate_from_client_keys() {
     let mut replica = Replica::new();
     let key = keys(1).remove(0);
     for (group, value) in [(GROUP, b"a client's"), (GroupId::MAP, b"the map's ")] {
@@ -323,7 +323,7 @@ fn an_entry_is_never_executed_twice() {
 
 #[test]
 #[should_panic(expected = "without gaps")]
-fn a_gap_between_entries_is_a_bug_of_the_caller() {
+fn gap_between_entries_panics() {
     let replica = Replica::new();
     let _ = replica.storage.apply(GROUP, &[put(2, &keys(1)[0], b"a")]);
 }
@@ -352,36 +352,36 @@ fn the_flushed_index_follows_the_flushes_and_survives_reopening() {
 }
 
 #[test]
-fn replicas_that_applied_the_same_hold_the_same_bytes() {
+fn replicas_that_apply_the_same_log_export_identical_bytes() {
     for seed in 0..8 {
         let log = random_log(seed, 300);
         let steady = Replica::new();
         let together = steady.storage.apply(GROUP, &log).unwrap();
-        let mut shaken = Replica::new();
+        let mut crashing = Replica::new();
         let mut prng = Prng::new(seed);
         let mut decided = Vec::new();
-        while shaken.applied().index < LogIndex(300) {
-            let from = usize::try_from(shaken.applied().index.0).unwrap();
+        while crashing.applied().index < LogIndex(300) {
+            let from = usize::try_from(crashing.applied().index.0).unwrap();
             let count = usize::try_from(1 + prng.below(9)).unwrap();
             let entries = &log[from..log.len().min(from + count)];
             // Entries that a crash took back are applied again, with the same outcomes.
             decided.truncate(from);
-            decided.extend(shaken.storage.apply(GROUP, entries).unwrap());
-            shaken.storage.maintain(prng.below(8_192)).unwrap();
+            decided.extend(crashing.storage.apply(GROUP, entries).unwrap());
+            crashing.storage.maintain(prng.below(8_192)).unwrap();
             if prng.chance_ppm(50_000) {
-                let survives = shaken.storage.flushed(GROUP);
-                shaken.crash(&mut prng);
-                assert!(shaken.applied().index >= survives, "seed {seed}");
-                assert_eq!(shaken.storage.flushed(GROUP), shaken.applied().index);
+                let survives = crashing.storage.flushed(GROUP);
+                crashing.crash(&mut prng);
+                assert!(crashing.applied().index >= survives, "seed {seed}");
+                assert_eq!(crashing.storage.flushed(GROUP), crashing.applied().index);
             }
         }
         assert_eq!(decided, together, "seed {seed}");
-        assert_eq!(shaken.export(), steady.export(), "seed {seed}");
+        assert_eq!(crashing.export(), steady.export(), "seed {seed}");
     }
 }
 
 #[test]
-fn a_crash_loses_only_what_was_not_flushed_and_the_log_brings_it_back() {
+fn crash_loses_only_unflushed_writes_and_replay_restores_them() {
     let mut replica = Replica::new();
     let keys = keys(2);
     replica

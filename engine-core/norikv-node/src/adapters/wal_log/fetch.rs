@@ -27,13 +27,13 @@ impl WalLog {
         up_to: LogIndex,
         bytes_max: u64,
     ) -> Result<Vec<Entry>, PortError> {
-        let (mut entries, mut next, mut room) = (Vec::new(), from, bytes_max);
-        while next <= up_to && (entries.is_empty() || room > 0) {
+        let (mut entries, mut next, mut bytes_left) = (Vec::new(), from, bytes_max);
+        while next <= up_to && (entries.is_empty() || bytes_left > 0) {
             let Some(place) = self.find(group, next) else {
                 break;
             };
             let before = entries.len();
-            let read = self.fetch_span(group, place, up_to, &mut room, &mut entries);
+            let read = self.fetch_span(group, place, up_to, &mut bytes_left, &mut entries);
             let found = (entries.len() - before) as u64;
             let gone = self.find(group, next).is_none();
             match read {
@@ -42,7 +42,7 @@ impl WalLog {
                     entries.truncate(before);
                     break;
                 }
-                Ok(()) if found == 0 && room == 0 => break,
+                Ok(()) if found == 0 && bytes_left == 0 => break,
                 Ok(()) if found == 0 => {
                     let detail = format!("log: the entry {next} of {group} is not in its place");
                     return Err(PortError::new(PortErrorKind::Corrupt, detail));
@@ -56,13 +56,13 @@ impl WalLog {
         Ok(entries)
     }
 
-    /// Reads the entries of a span from `next` on, until `room` bytes are used.
+    /// Reads the entries of a span from `next` on, until `bytes_left` bytes are used.
     pub(super) fn fetch_span(
         &self,
         group: GroupId,
         (span, mut next, mut term): (Span, LogIndex, Term),
         up_to: LogIndex,
-        room: &mut u64,
+        bytes_left: &mut u64,
         entries: &mut Vec<Entry>,
     ) -> Result<(), PortError> {
         let (last, mut commands) = (up_to.min(span.high), Arena::default());
@@ -79,14 +79,14 @@ impl WalLog {
             if entry.index != next || entry.term != term {
                 continue;
             }
-            if entry.size() > *room && !entries.is_empty() {
-                *room = 0;
+            if entry.size() > *bytes_left && !entries.is_empty() {
+                *bytes_left = 0;
                 break;
             }
-            *room = room.saturating_sub(entry.size());
+            *bytes_left = bytes_left.saturating_sub(entry.size());
             entries.push(entry);
             next = next.next();
-            if next > last || *room == 0 {
+            if next > last || *bytes_left == 0 {
                 break;
             }
             let Some((_, _, next_term)) = self.find(group, next) else {
@@ -100,7 +100,11 @@ impl WalLog {
     /// The span of an entry that the log holds, its index and its term.
     pub(super) fn find(&self, group: GroupId, index: LogIndex) -> Option<(Span, LogIndex, Term)> {
         let state = self.state.lock();
-        let held = state.groups.get(&group)?;
-        Some((held.span_of(index)?, index, held.term_of(index)?))
+        let group_state = state.groups.get(&group)?;
+        Some((
+            group_state.span_of(index)?,
+            index,
+            group_state.term_of(index)?,
+        ))
     }
 }

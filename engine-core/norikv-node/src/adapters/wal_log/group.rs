@@ -110,11 +110,11 @@ impl GroupState {
         }
     }
 
-    /// Adds an entry that was read back. Entries before it may be missing. If `apart` is set,
-    /// damage separates it from the previous entry, so it starts a new span.
-    pub(super) fn found(&mut self, entry: &Entry, place: Place, apart: bool) {
+    /// Adds an entry that was read back. Entries before it may be missing. If `after_damage` is
+    /// set, damage separates it from the previous entry, so it starts a new span.
+    pub(super) fn add_replayed(&mut self, entry: &Entry, place: Place, after_damage: bool) {
         let (at, bytes) = (entry.version(), entry.size());
-        let reached = self.last().next() == at.index && !apart;
+        let reached = self.last().next() == at.index && !after_damage;
         match self.spans.last_mut() {
             Some(last) if reached && last.segment == place.segment && last.is_near(place.lsn) => {
                 last.high = at.index;
@@ -295,7 +295,7 @@ impl GroupState {
             parts.push(old.shrunk(index.next(), old.high));
         }
         self.spans.splice(place..place, parts);
-        self.join_around(place);
+        self.merge_around(place);
     }
 
     /// Adds an entry in place of a damaged one.
@@ -309,7 +309,7 @@ impl GroupState {
             at: place.lsn,
         };
         self.spans.insert(after, span);
-        self.join_around(after);
+        self.merge_around(after);
         let after = self.terms.partition_point(|begin| begin.index <= at.index);
         let below = after.checked_sub(1).and_then(|below| self.terms.get(below));
         if below.is_none_or(|begin| begin.term != at.term) {
@@ -322,12 +322,12 @@ impl GroupState {
 
     /// Merges adjacent spans of the same segment around `place`, so that a rewritten run of entries
     /// becomes one span.
-    fn join_around(&mut self, place: usize) {
+    fn merge_around(&mut self, place: usize) {
         let mut at = place.saturating_sub(1);
         while at + 1 < self.spans.len() && at <= place + 1 {
             let (left, right) = (self.spans[at], self.spans[at + 1]);
-            let touch = left.segment == right.segment && left.high.next() == right.low;
-            if touch && left.is_near(right.at) {
+            let is_adjacent = left.segment == right.segment && left.high.next() == right.low;
+            if is_adjacent && left.is_near(right.at) {
                 self.spans[at] = Span {
                     high: right.high,
                     bytes: left.bytes + right.bytes,

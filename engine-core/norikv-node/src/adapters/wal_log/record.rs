@@ -219,19 +219,19 @@ pub(super) fn take_hard_state(rest: &mut &[u8]) -> Option<HardState> {
 }
 
 pub(super) fn take_u8(rest: &mut &[u8]) -> Option<u8> {
-    let (byte, behind) = rest.split_first()?;
-    *rest = behind;
+    let (byte, tail) = rest.split_first()?;
+    *rest = tail;
     Some(*byte)
 }
 
 pub(super) fn take_u32(rest: &mut &[u8]) -> Option<u32> {
-    let (bytes, behind) = rest.split_first_chunk()?;
-    *rest = behind;
+    let (bytes, tail) = rest.split_first_chunk()?;
+    *rest = tail;
     Some(u32::from_le_bytes(*bytes))
 }
 
 pub(super) fn take_u64(rest: &mut &[u8]) -> Option<u64> {
-    let (bytes, behind) = rest.split_first_chunk()?;
-    *rest = behind;
+    let (bytes, tail) = rest.split_first_chunk()?;
+    *rest = tail;
     Some(u64::from_le_bytes(*bytes))
 }

@@ -16,8 +16,8 @@ use super::record::{Arena, WalRecord, WalRecordRef};
 use super::{WalLog, port_error};
 use crate::{PortError, PortErrorKind};
 
-/// A segment is emptied if at most 1/`WORTH_PART` of it has to be rewritten.
-const WORTH_PART: u64 = 4;
+/// A segment is emptied if at most 1/`RELOCATE_DIVISOR` of it has to be rewritten.
+const RELOCATE_DIVISOR: u64 = 4;
 
 /// Entries that were read back.
 type Found = BTreeMap<(GroupId, LogIndex), Entry>;
@@ -28,20 +28,20 @@ impl WalLog {
     ///
     /// # Errors
     /// `Corrupt` when a live entry is not where it should be; I/O. The segment stays.
-    pub(super) fn empty_oldest(&self) -> Result<Option<Vec<(GroupId, Stretch)>>, PortError> {
+    pub(super) fn relocate_oldest(&self) -> Result<Option<Vec<(GroupId, Stretch)>>, PortError> {
         let segments = self.wal.segments();
         let [oldest, .., _active] = segments.as_slice() else {
             return Ok(None);
         };
         let (wanted, bytes) = self.live_in(oldest.number);
         let is_known_unreadable = self.state.lock().unreadable == Some((oldest.number, wanted));
-        if bytes > self.segment_bytes / WORTH_PART || is_known_unreadable {
+        if bytes > self.segment_bytes / RELOCATE_DIVISOR || is_known_unreadable {
             return Ok(None);
         }
         let mut found = Found::new();
         let mut is_damaged = false;
         if wanted > 0 {
-            match self.read_through(oldest, &mut found) {
+            match self.read_segment(oldest, &mut found) {
                 Err(error) if error.kind == PortErrorKind::Corrupt => {
                     is_damaged = true;
                     self.read_spans(oldest, &mut found)?;
@@ -59,8 +59,8 @@ impl WalLog {
             let mut state = self.state.lock();
             state.unreadable = Some((oldest.number, left));
             let groups = state.groups.iter();
-            let stretches = groups.flat_map(|(&group, held)| {
-                let spans = held.spans_in(oldest.number);
+            let stretches = groups.flat_map(|(&group, group_state)| {
+                let spans = group_state.spans_in(oldest.number);
                 spans.map(move |span| {
                     let (from, up_to) = (span.low, span.high);
                     (group, Stretch { from, up_to })
@@ -77,7 +77,7 @@ impl WalLog {
     ///
     /// # Errors
     /// Those of the log. `found` has the entries before the error.
-    fn read_through(&self, segment: &SegmentInfo, found: &mut Found) -> Result<(), PortError> {
+    fn read_segment(&self, segment: &SegmentInfo, found: &mut Found) -> Result<(), PortError> {
         let mut commands = Arena::default();
         for record in self.wal.iter_from(segment.base).map_err(port_error)? {
             let (lsn, payload) = record.map_err(port_error)?;
@@ -103,17 +103,18 @@ impl WalLog {
         let wanted: Vec<(GroupId, Span)> = {
             let state = self.state.lock();
             let groups = state.groups.iter();
-            let spans = groups.map(|(&group, held)| (group, held.spans_in(segment.number)));
+            let spans =
+                groups.map(|(&group, group_state)| (group, group_state.spans_in(segment.number)));
             spans
                 .flat_map(|(group, spans)| spans.map(move |span| (group, *span)))
                 .collect()
         };
         for (group, span) in wanted {
-            let (mut entries, mut room) = (Vec::new(), u64::MAX);
+            let (mut entries, mut bytes_left) = (Vec::new(), u64::MAX);
             let term = self.find(group, span.low).map(|(_, _, term)| term);
             let Some(term) = term else { continue };
             let from = (span, span.low, term);
-            match self.fetch_span(group, from, span.high, &mut room, &mut entries) {
+            match self.fetch_span(group, from, span.high, &mut bytes_left, &mut entries) {
                 Err(error) if error.kind != PortErrorKind::Corrupt => return Err(error),
                 Ok(()) | Err(_) => {}
             }
@@ -132,7 +133,7 @@ impl WalLog {
         state
             .groups
             .values()
-            .flat_map(|held| held.spans_in(segment))
+            .flat_map(|group_state| group_state.spans_in(segment))
             .fold((0, 0), |(count, bytes), span| {
                 (count + span.high.0 - span.low.0 + 1, bytes + span.bytes)
             })
@@ -150,11 +151,11 @@ impl WalLog {
             while bytes < self.batch_bytes
                 && let Some((&(group, index), entry)) = entries.next()
             {
-                let counts = state
+                let is_live = state
                     .groups
                     .get(&group)
-                    .is_some_and(|held| held.is_live_in(old, index));
-                if counts {
+                    .is_some_and(|group_state| group_state.is_live_in(old, index));
+                if is_live {
                     bytes += entry.size();
                     batch.push(WalRecordRef::Rewrite { group, entry });
                 }
@@ -164,8 +165,8 @@ impl WalLog {
             }
             let place = self.stage(&mut state, &batch)?;
             for record in &batch {
-                if let Some(held) = state.groups.get_mut(&record.group()) {
-                    held.apply(record, place);
+                if let Some(group_state) = state.groups.get_mut(&record.group()) {
+                    group_state.apply(record, place);
                 }
             }
         }

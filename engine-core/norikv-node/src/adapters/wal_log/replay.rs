@@ -73,15 +73,20 @@ impl Replay {
             Replayed::Corrupt(range) => {
                 self.damage.push(range.lsns.end);
                 self.is_partial = true;
-                for held in self.groups.values_mut() {
-                    held.doubt();
+                for replayed_group in self.groups.values_mut() {
+                    replayed_group.mark_suspect();
                 }
             }
             Replayed::End { table } => {
-                self.groups.values_mut().for_each(ReplayedGroup::resolve);
+                self.groups
+                    .values_mut()
+                    .for_each(ReplayedGroup::drop_suspects);
                 // A log that will be refused gets no new table: that would hide the evidence.
                 if self.check().is_ok() {
-                    let rows = self.groups.iter().map(|(&group, held)| held.row(group));
+                    let rows = self
+                        .groups
+                        .iter()
+                        .map(|(&group, replayed_group)| replayed_group.row(group));
                     *table = table::encode(rows, self.is_partial);
                 }
             }
@@ -98,15 +103,15 @@ impl Replay {
     ) -> Result<BTreeMap<GroupId, (GroupState, GroupLog)>, PortError> {
         self.check()?;
         let mut groups = BTreeMap::new();
-        for (group, held) in self.groups {
-            let damaged = held.damaged();
+        for (group, replayed_group) in self.groups {
+            let damaged = replayed_group.damaged();
             let ReplayedGroup {
                 hard_state,
                 start,
                 entries,
                 is_doubtful,
                 ..
-            } = held;
+            } = replayed_group;
             let mut state = GroupState::default();
             let nowhere = Place {
                 segment: 0,
@@ -121,8 +126,8 @@ impl Replay {
                     segment: segment.map_or(0, |segment| segment.number),
                     lsn: *lsn,
                 };
-                let apart = self.damage.iter().any(|end| before < *end && end <= lsn);
-                state.found(entry, place, apart);
+                let after_damage = self.damage.iter().any(|end| before < *end && end <= lsn);
+                state.add_replayed(entry, place, after_damage);
                 before = *lsn;
             }
             let reached = damaged
@@ -154,61 +159,65 @@ impl Replay {
         }
         self.groups
             .iter()
-            .try_for_each(|(group, held)| held.check(*group))
+            .try_for_each(|(group, replayed_group)| replayed_group.check(*group))
     }
 
     /// Applies a table of all groups.
     fn state(&mut self, table: &Table) {
         self.is_partial = table.is_partial;
         for row in &table.rows {
-            let held = self.groups.entry(row.group).or_default();
-            held.hard_state = row.hard_state;
-            held.release(row.start);
-            held.prove(row.last);
-            held.entries.cut(row.last.index.next());
-            held.last = row.last.index;
-            held.is_doubtful = row.is_doubtful;
+            let replayed_group = self.groups.entry(row.group).or_default();
+            replayed_group.hard_state = row.hard_state;
+            replayed_group.release(row.start);
+            replayed_group.validate_suspects(row.last);
+            replayed_group.entries.cut(row.last.index.next());
+            replayed_group.last = row.last.index;
+            replayed_group.is_doubtful = row.is_doubtful;
         }
     }
 
     fn apply(&mut self, lsn: Lsn, record: WalRecord) {
         match record {
             WalRecord::Append { group, entry } => {
-                let held = self.held(group);
-                held.prove(entry.version());
-                held.entries.cut(entry.index);
-                held.last = entry.index;
-                held.reach(entry.term);
-                held.entries.insert(lsn, entry);
+                let replayed_group = self.replayed_group(group);
+                replayed_group.validate_suspects(entry.version());
+                replayed_group.entries.cut(entry.index);
+                replayed_group.last = entry.index;
+                replayed_group.raise_term(entry.term);
+                replayed_group.entries.insert(lsn, entry);
             }
             WalRecord::Rewrite { group, entry } => {
-                let held = self.held(group);
+                let replayed_group = self.replayed_group(group);
                 #[cfg(feature = "mutants")]
-                mutants::truncate_at_rewrite(&mut held.entries, &mut held.last, entry.index);
-                if entry.index > held.start.index {
-                    held.prove(entry.version());
-                    held.reach(entry.term);
-                    held.entries.insert(lsn, entry);
+                mutants::truncate_at_rewrite(
+                    &mut replayed_group.entries,
+                    &mut replayed_group.last,
+                    entry.index,
+                );
+                if entry.index > replayed_group.start.index {
+                    replayed_group.validate_suspects(entry.version());
+                    replayed_group.raise_term(entry.term);
+                    replayed_group.entries.insert(lsn, entry);
                 }
             }
             WalRecord::HardState { group, hard_state } => {
-                let held = self.held(group);
-                held.hard_state = hard_state;
-                if held.is_doubtful {
-                    held.last = held.last.max(hard_state.commit_index);
+                let replayed_group = self.replayed_group(group);
+                replayed_group.hard_state = hard_state;
+                if replayed_group.is_doubtful {
+                    replayed_group.last = replayed_group.last.max(hard_state.commit_index);
                 }
             }
             WalRecord::Reset { group, at } => {
-                let held = self.held(group);
+                let replayed_group = self.replayed_group(group);
                 // A reset to zero forgets everything, so nothing is left to doubt.
-                held.is_doubtful &= at != Version::default();
-                held.entries.clear();
-                held.suspect = None;
-                held.start = at;
-                held.last = at.index;
+                replayed_group.is_doubtful &= at != Version::default();
+                replayed_group.entries.clear();
+                replayed_group.suspect = None;
+                replayed_group.start = at;
+                replayed_group.last = at.index;
             }
             WalRecord::Release { group, up_to } => {
-                self.held(group).release(up_to);
+                self.replayed_group(group).release(up_to);
             }
             WalRecord::State { table } => self.state(&table),
         }
@@ -216,7 +225,7 @@ impl Replay {
 
     /// The state of a group. A group that is new here is doubtful if damage may have destroyed its
     /// records.
-    fn held(&mut self, group: GroupId) -> &mut ReplayedGroup {
+    fn replayed_group(&mut self, group: GroupId) -> &mut ReplayedGroup {
         let is_doubtful = self.is_partial;
         self.groups.entry(group).or_insert_with(|| ReplayedGroup {
             is_doubtful,
@@ -267,7 +276,7 @@ impl ReplayedGroup {
     }
 
     /// Raises the term of a doubtful hard state, since an entry of `term` is stored.
-    fn reach(&mut self, term: Term) {
+    fn raise_term(&mut self, term: Term) {
         if self.is_doubtful && term > self.hard_state.term {
             self.hard_state.term = term;
             self.hard_state.voted_for = None;
@@ -275,8 +284,8 @@ impl ReplayedGroup {
     }
 
     /// Marks the hard state and the uncommitted entries as suspect: corrupt records follow them.
-    fn doubt(&mut self) {
-        self.resolve();
+    fn mark_suspect(&mut self) {
+        self.drop_suspects();
         self.is_doubtful = true;
         let from = self.hard_state.commit_index.max(self.start.index).next();
         let up_to = self.last;
@@ -284,7 +293,7 @@ impl ReplayedGroup {
     }
 
     /// Validates suspect entries by log matching, given that the log holds `at` after the damage.
-    fn prove(&mut self, at: Version) {
+    fn validate_suspects(&mut self, at: Version) {
         let Some(Stretch { from, up_to }) = self.suspect else {
             return;
         };
@@ -316,7 +325,7 @@ impl ReplayedGroup {
     }
 
     /// Drops the entries that were not proven.
-    fn resolve(&mut self) {
+    fn drop_suspects(&mut self) {
         if let Some(suspect) = self.suspect.take() {
             self.entries.remove(suspect);
         }

@@ -25,8 +25,8 @@ impl Runs {
         let index = entry.index;
         if let Some((first, run)) = self.runs.range_mut(..=index).next_back() {
             let at = offset(*first, index);
-            if let Some(held) = run.get_mut(at) {
-                *held = (lsn, entry);
+            if let Some(slot) = run.get_mut(at) {
+                *slot = (lsn, entry);
                 return;
             }
             if at == run.len() && at < RUN_MAX {

@@ -97,7 +97,7 @@ impl Model {
 
 /// What happened in a run.
 #[derive(Debug, Default)]
-struct Ran {
+struct RunStats {
     reopened: u64,
     /// Bytes of log freed.
     freed: u64,
@@ -106,12 +106,12 @@ struct Ran {
 }
 
 /// Appends, cuts, releases and resets drawn from `seed`, with power cuts in between.
-fn run(seed: u64) -> Ran {
+fn run(seed: u64) -> RunStats {
     let mut prng = Prng::new(seed);
     let disk = SimDisk::new(DiskOptions::default());
     let mut log = open(&disk, prng.next_u64());
     let mut models: BTreeMap<GroupId, Model> = BTreeMap::new();
-    let mut ran = Ran::default();
+    let mut stats = RunStats::default();
     for step in 0..600 {
         // Group 0 is idle most of the time, so that its old entries pin the log.
         let group = if prng.chance_ppm(20_000) {
@@ -138,7 +138,7 @@ fn run(seed: u64) -> Ran {
                         }),
                     }
                 }
-                ran.reopened += 1;
+                stats.reopened += 1;
             }
             // Entries can be read back while the log is being written.
             16..18 => {
@@ -162,7 +162,7 @@ fn run(seed: u64) -> Ran {
                     let next = &model.entries[&last_read.index.next()];
                     assert!(bytes + next.size() > bytes_max, "there was room for more");
                 }
-                ran.read += read.len() as u64;
+                stats.read += read.len() as u64;
             }
             1..4 => {
                 let up_to = LogIndex(model.start.index.0 + prng.below(40));
@@ -223,16 +223,16 @@ fn run(seed: u64) -> Ran {
             }
         }
     }
-    ran.freed = log.wal.first_lsn().0;
-    ran
+    stats.freed = log.wal.first_lsn().0;
+    stats
 }
 
 #[test]
-fn what_was_appended_is_read_back_after_any_power_cut() {
-    let mut all = Ran::default();
+fn appended_entries_survive_any_power_cut() {
+    let mut all = RunStats::default();
     for seed in 0..60 {
         std::println!("seed {seed}");
-        let Ran {
+        let RunStats {
             reopened,
             freed,
             read,
@@ -268,7 +268,7 @@ fn an_idle_group_does_not_pin_the_log() {
 }
 
 #[test]
-fn a_run_of_entries_longer_than_a_batch_is_whole() {
+fn append_longer_than_a_batch_is_restored_completely() {
     let disk = SimDisk::new(DiskOptions::default());
     let log = open(&disk, 1);
     let entries: Vec<Entry> = (1..=400).map(|index| entry(1, index, 900)).collect();
@@ -285,7 +285,7 @@ fn a_run_of_entries_longer_than_a_batch_is_whole() {
 
 /// Found by the cluster's simulator: a node halted when it had to rewrite more than a batch holds.
 #[test]
-fn entries_written_again_may_be_longer_than_a_batch() {
+fn rewrite_may_be_longer_than_a_batch() {
     let disk = SimDisk::new(DiskOptions::default());
     let log = open(&disk, 1);
     let entries: Vec<Entry> = (1..=400).map(|index| entry(1, index, 900)).collect();
@@ -304,7 +304,7 @@ fn entries_written_again_may_be_longer_than_a_batch() {
 }
 
 #[test]
-fn a_group_that_was_never_written_is_not_known() {
+fn unwritten_group_restores_as_none_and_restore_after_append_fails() {
     let disk = SimDisk::new(DiskOptions::default());
     let log = open(&disk, 1);
     append(&log, GroupId(0), &[entry(1, 1, 1)]);
@@ -322,7 +322,7 @@ fn decode(bytes: &[u8]) -> Option<record::WalRecord> {
 }
 
 #[test]
-fn records_come_back_as_they_were_and_no_bytes_make_decoding_panic() {
+fn records_round_trip_and_damaged_ones_do_not_panic() {
     let group = GroupId(7);
     let at = Version {
         term: Term(3),
@@ -388,7 +388,7 @@ fn records_come_back_as_they_were_and_no_bytes_make_decoding_panic() {
 }
 
 #[test]
-fn every_kind_of_record_has_a_row_with_its_first_byte() {
+fn every_record_kind_is_documented_with_its_first_byte() {
     /// One record of each listed kind. A variant that is not listed does not compile.
     macro_rules! one_of_each {
         ($($name:literal: $kind:ident { $($field:ident),* },)*) => {{

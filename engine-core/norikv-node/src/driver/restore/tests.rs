@@ -7,7 +7,7 @@ const SINCE: Version = Version {
     index: LogIndex(9),
 };
 
-fn grown(entries: u64) -> raft::Restored {
+fn replica_with_entries(entries: u64) -> raft::Restored {
     let entry = |index| raft::Entry {
         term: norikv_types::Term(1),
         index: LogIndex(index),
@@ -23,18 +23,18 @@ fn grown(entries: u64) -> raft::Restored {
 }
 
 #[test]
-fn an_empty_replica_lacks_what_its_leader_had_and_stands_in_its_term() {
+fn empty_replica_marks_leaders_entries_missing_and_adopts_its_term() {
     let lacks = |from| {
         let (from, up_to) = (LogIndex(from), SINCE.index);
         [raft::Stretch { from, up_to }]
     };
     for (entries, from) in [(0, 1), (3, 4)] {
-        let replica = grown(entries);
+        let replica = replica_with_entries(entries);
         assert_eq!(replica.damaged, lacks(from));
         assert_eq!(replica.hard_state.term, SINCE.term);
         assert_eq!(replica.check(), Ok(()));
     }
-    assert_eq!(grown(9).damaged, []);
+    assert_eq!(replica_with_entries(9).damaged, []);
     let _planted = Mutant::EmptyReplicaVotes.plant();
-    assert_eq!(grown(0).damaged, []);
+    assert_eq!(replica_with_entries(0).damaged, []);
 }

@@ -30,15 +30,15 @@ impl Changes {
         group: GroupId,
     ) -> Option<NewRequest> {
         let replica = replicas.led(group)?;
-        let under_way = &self.groups;
-        if under_way.contains(&group) {
+        let in_progress = &self.groups;
+        if in_progress.contains(&group) {
             return None;
         }
         match self.next_placement(cx, liveness, map, replica) {
             Step::Done => return None,
             // A transfer is cheap. Only moves of replicas count against the limit.
-            Step::HandOver(_) => {}
-            Step::Wait(_) | Step::Propose(_) if under_way.len() >= MOVES_MAX => return None,
+            Step::TransferLeadership(_) => {}
+            Step::Wait(_) | Step::Propose(_) if in_progress.len() >= MOVES_MAX => return None,
             Step::Wait(_) | Step::Propose(_) => {}
         }
         self.groups.insert(group);
@@ -83,7 +83,7 @@ impl Changes {
         if self.is_leaving {
             let mut others = plan.iter().filter(|node| **node != own);
             let next = others.find(|node| can_lead(liveness, replica, **node));
-            return next.map_or(Step::Done, |node| Step::HandOver(*node));
+            return next.map_or(Step::Done, |node| Step::TransferLeadership(*node));
         }
         let members = configuration.members().into_iter();
         let extra = members.filter(|node| !plan.contains(node) && *node != own);
@@ -92,9 +92,9 @@ impl Changes {
             Step::Done => {}
             step => return step,
         }
-        let leads_best = plan.first() == Some(&own);
+        let is_preferred_leader = plan.first() == Some(&own);
         let tried = self.transferred.get(&replica.id);
-        if leads_best || tried.is_some_and(|until| cx.now < *until) {
+        if is_preferred_leader || tried.is_some_and(|until| cx.now < *until) {
             return Step::Done;
         }
         let mut stay = plan.iter();
@@ -104,7 +104,7 @@ impl Changes {
         } else {
             stay.find(|node| can_lead(liveness, replica, **node))
         };
-        next.map_or(Step::Done, |node| Step::HandOver(*node))
+        next.map_or(Step::Done, |node| Step::TransferLeadership(*node))
     }
 }
 

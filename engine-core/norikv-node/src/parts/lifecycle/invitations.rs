@@ -62,8 +62,8 @@ impl Lifecycle {
                 node: from,
                 boot,
             };
-            let mut under_way = self.invitations.by_read.values();
-            if under_way.any(|other| *other == invitation) {
+            let mut in_progress = self.invitations.by_read.values();
+            if in_progress.any(|other| *other == invitation) {
                 return;
             }
             let read = raft::ReadId(INTERNAL | self.invitations.next);
@@ -103,8 +103,8 @@ impl Lifecycle {
             return true;
         };
         let configuration = replica.raft.configuration();
-        let learns = configuration.is_some_and(|members| members.is_learner(node));
-        if learns && replica.is_configuration_applied() {
+        let is_learner = configuration.is_some_and(|members| members.is_learner(node));
+        if is_learner && replica.is_configuration_applied() {
             let status = replica.raft.status();
             let (term, index) = (status.term, status.last.index);
             let has_maps = founding.understands_maps(node) && cx.config.directory.has_map();

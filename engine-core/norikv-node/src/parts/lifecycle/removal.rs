@@ -103,7 +103,7 @@ impl Lifecycle {
 }
 
 /// Tells a node that campaigns in a group if it is no longer a member.
-pub(crate) fn tell_removed_candidate(
+pub(crate) fn notify_removed_candidate(
     cx: &mut Context,
     replicas: &LocalReplicas,
     from: NodeId,

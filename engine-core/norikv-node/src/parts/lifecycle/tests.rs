@@ -5,7 +5,7 @@ use super::*;
 const GROUP: GroupId = GroupId(3);
 
 #[test]
-fn a_vote_for_the_replica_before_does_not_count_for_the_new_one() {
+fn vote_for_removed_replica_does_not_count_for_its_successor() {
     let mut lifecycle = Lifecycle::default();
     let vote = |term| raft::Message {
         term: Term(term),

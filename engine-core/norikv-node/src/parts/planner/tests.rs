@@ -1,15 +1,15 @@
 use super::*;
 
 #[test]
-fn a_map_at_rest_is_planned_again_only_when_other_members_are_away() {
+fn balanced_map_is_replanned_only_when_absent_members_change() {
     let mut cache = PlanCache::default();
     let away = || BTreeSet::from([NodeId(2)]);
-    assert!(cache.holds(BTreeSet::new(), || true));
-    assert!(cache.holds(BTreeSet::new(), || panic!("nothing has changed")));
-    assert!(!cache.holds(away(), || false));
+    assert!(cache.is_balanced(BTreeSet::new(), || true));
+    assert!(cache.is_balanced(BTreeSet::new(), || panic!("nothing has changed")));
+    assert!(!cache.is_balanced(away(), || false));
     assert!(
-        !cache.holds(away(), || false),
+        !cache.is_balanced(away(), || false),
         "moves are asked for until they are made"
     );
-    assert!(cache.holds(away(), || true));
+    assert!(cache.is_balanced(away(), || true));
 }

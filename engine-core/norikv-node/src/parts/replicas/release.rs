@@ -11,7 +11,7 @@ use crate::{Answer, Event, Failure, Output};
 
 impl LocalReplicas {
     pub(crate) fn handle_flushed(&mut self, id: GroupId, index: LogIndex) {
-        self.flush_asked = false;
+        self.flush_requested = false;
         if let Some(replica) = self.get_mut(id) {
             replica.retention.flush(index);
         }
@@ -37,8 +37,8 @@ impl LocalReplicas {
         let Some(replica) = self.get(id) else {
             return;
         };
-        if replica.retention.flushed() < replica.applied.index && !self.flush_asked {
-            self.flush_asked = true;
+        if replica.retention.flushed() < replica.applied.index && !self.flush_requested {
+            self.flush_requested = true;
             cx.outbox.push_back(Output::Flush);
         }
         self.release_keeping(cx, id, 0, 0, hold);
@@ -82,12 +82,12 @@ impl LocalReplicas {
     }
 
     /// Requests a flush if the unflushed log exceeds its limit.
-    pub(super) fn ask_for_flush(&mut self, cx: &mut Context) {
-        if self.flush_asked {
+    pub(super) fn request_flush_if_needed(&mut self, cx: &mut Context) {
+        if self.flush_requested {
             return;
         }
         if self.unflushed_bytes > cx.config.unflushed_bytes_max {
-            self.flush_asked = true;
+            self.flush_requested = true;
             cx.outbox.push_back(Output::Flush);
         }
     }
@@ -102,7 +102,7 @@ impl LocalReplicas {
             let message = format!("{} has no replica of {group}", cx.config.id);
             return Err(Failure::refused(ErrorKind::Invalid, message));
         };
-        // `flush_asked` stays as it is: if nothing is in memory, no completion of the flush is
+        // `flush_requested` stays as it is: if nothing is in memory, no completion of the flush is
         // reported.
         cx.outbox.push_back(Output::Flush);
         Ok(Answer::Replicas(replica.members()))

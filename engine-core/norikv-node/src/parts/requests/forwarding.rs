@@ -21,7 +21,7 @@ use crate::{Answer, Command, Failure, Lane};
 /// The tokens of recent requests, by sender and boot. Used to drop duplicates.
 #[derive(Debug, Default)]
 pub(crate) struct SeenRequests {
-    starts: BTreeMap<(NodeId, u64), Window>,
+    windows: BTreeMap<(NodeId, u64), Window>,
     order: VecDeque<(NodeId, u64)>,
 }
 
@@ -34,16 +34,16 @@ struct Window {
 
 impl SeenRequests {
     /// Records a request. Returns whether it is new.
-    fn first_time(&mut self, from: NodeId, boot: u64, token: u64) -> bool {
-        if !self.starts.contains_key(&(from, boot)) {
+    fn record_if_new(&mut self, from: NodeId, boot: u64, token: u64) -> bool {
+        if !self.windows.contains_key(&(from, boot)) {
             self.order.push_back((from, boot));
-            if self.order.len() > STARTS_MAX
+            if self.order.len() > BOOTS_MAX
                 && let Some(oldest) = self.order.pop_front()
             {
-                self.starts.remove(&oldest);
+                self.windows.remove(&oldest);
             }
         }
-        let window = self.starts.entry((from, boot)).or_default();
+        let window = self.windows.entry((from, boot)).or_default();
         if token <= window.floor || !window.tokens.insert(token) {
             return false;
         }
@@ -57,7 +57,7 @@ impl SeenRequests {
 }
 
 /// How many pairs of peer and boot are remembered.
-const STARTS_MAX: usize = 256;
+const BOOTS_MAX: usize = 256;
 /// How many tokens are remembered for each of them.
 const TOKENS_MAX: usize = 16_384;
 
@@ -113,7 +113,7 @@ impl Requests {
 
     /// Records a peer's request. Returns whether it arrives for the first time.
     pub(crate) fn is_new(&mut self, from: NodeId, request: &Request) -> bool {
-        self.seen.first_time(from, request.boot, request.token)
+        self.seen.record_if_new(from, request.boot, request.token)
     }
 
     /// Registers a peer's request. The caller dispatches it.

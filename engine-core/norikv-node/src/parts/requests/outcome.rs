@@ -27,7 +27,7 @@ impl Action {
                 Self::Finish(answer_of(&decided.outcome))
             }
             Some(_) => Self::Retry,
-            None => Self::OVERTAKEN,
+            None => Self::COVERED_BY_SNAPSHOT,
         }
     }
 }

@@ -85,13 +85,13 @@ impl Requests {
         }
         self.table.set_timer(relay.ask_at, id);
         if asks {
-            self.ask_who_leads(cx, replica, liveness, next.ask_at);
+            self.query_leader(cx, replica, liveness, next.ask_at);
         }
         None
     }
 
     /// Asks the other members for their position in the group, since every answer names the leader.
-    fn ask_who_leads(
+    fn query_leader(
         &mut self,
         cx: &mut Context,
         replica: &LocalReplica,

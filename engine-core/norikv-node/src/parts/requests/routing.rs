@@ -62,27 +62,32 @@ impl Requests {
             work,
             ..
         } = self.table.get(id)?;
-        let any_will_do = work.consistency() == Some(Consistency::Follower);
+        let is_follower_read = work.consistency() == Some(Consistency::Follower);
         let is_up = |node: &NodeId| *node != cx.config.id && !liveness.is_down(*node);
-        let speaks = |node: &NodeId| !liveness.is_silent(*node);
-        let uses_hint = if any_will_do {
+        let is_responsive = |node: &NodeId| !liveness.is_silent(*node);
+        let uses_hint = if is_follower_read {
             *attempts == 1
         } else {
             *attempts < 2
         };
-        if uses_hint && let Some(hint) = replicas.leader_of(*group).filter(is_up).filter(speaks) {
+        if uses_hint
+            && let Some(hint) = replicas
+                .leader_of(*group)
+                .filter(is_up)
+                .filter(is_responsive)
+        {
             return Some(Action::Forward(hint));
         }
         let mut plan = map.plan_of(cx, *group).to_vec();
         let first = cx.config.id.0.checked_rem(plan.len() as u64);
-        if let Some(first) = first.filter(|_| any_will_do) {
+        if let Some(first) = first.filter(|_| is_follower_read) {
             plan.rotate_left(usize::try_from(first).unwrap_or(0));
         }
         let others = map.nodes().iter().filter(|node| !plan.contains(node));
         let reachable = plan.iter().chain(others).copied().filter(is_up);
         let alive = liveness.nodes_in(&[MemberState::Alive]);
         let (mut nodes, silent): (Vec<NodeId>, Vec<NodeId>) =
-            reachable.partition(|node| alive.contains(node) && speaks(node));
+            reachable.partition(|node| alive.contains(node) && is_responsive(node));
         nodes.extend(silent);
         let nth = usize::try_from(*attempts)
             .unwrap_or(0)

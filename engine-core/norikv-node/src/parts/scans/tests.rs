@@ -23,7 +23,7 @@ fn page(keys: &[&'static str], more: bool) -> Page {
 }
 
 #[test]
-fn the_cursor_names_every_group_and_over_several_pages_the_lower_position() {
+fn merged_cursor_covers_every_group_and_keeps_lowest_position_across_pages() {
     let at = |positions: &[(u32, u64)]| -> Vec<(GroupId, LogIndex)> {
         let position = |(group, index): &(u32, u64)| (GroupId(*group), LogIndex(*index));
         positions.iter().map(position).collect()
@@ -42,7 +42,7 @@ fn the_cursor_names_every_group_and_over_several_pages_the_lower_position() {
 }
 
 #[test]
-fn parts_come_together_in_byte_order() {
+fn parts_are_merged_in_byte_order() {
     let merged = merge(
         vec![
             page(&["a", "d"], false),
@@ -57,7 +57,7 @@ fn parts_come_together_in_byte_order() {
 }
 
 #[test]
-fn a_limit_cuts_and_says_so() {
+fn limit_truncates_the_page_and_sets_more() {
     let merged = merge(
         vec![page(&["a", "c"], false), page(&["b"], false)].into_iter(),
         2,
@@ -67,7 +67,7 @@ fn a_limit_cuts_and_says_so() {
 }
 
 #[test]
-fn nothing_behind_the_end_of_a_part_that_goes_on_is_shown() {
+fn merge_stops_at_the_last_key_of_an_incomplete_part() {
     let merged = merge(
         vec![
             page(&["a", "b"], true),

@@ -1,6 +1,6 @@
 //! Receives snapshots.
 //!
-//! **Invariant: the staged chunks are the first `kept` ones of one export**, and no chunk is asked
+//! **Invariant: the storage holds the first `staged` chunks of one export**, and no chunk is asked
 //! for without room for it. A transfer survives a silent source, a change of leader and lost
 //! connections. It ends when Raft has decided on the complete snapshot, or after a time without
 //! progress.
@@ -31,23 +31,23 @@ pub(crate) struct Inbound {
     /// The node that sends the chunks.
     pub(crate) source: NodeId,
     /// Another source that the newest offer names. It is used once the present source stalls.
-    other: Option<NodeId>,
+    next_source: Option<NodeId>,
     /// The export being received, and its position.
     export: Option<(StreamId, Version)>,
     /// The chunk that comes next.
     next: u32,
     /// How many chunks the storage has staged.
-    kept: u32,
+    staged: u32,
     /// The chunks before this one were asked for.
     up_to: u32,
     /// The number of all chunks, known once the last one has arrived.
     count: Option<u32>,
     /// How many times the next chunk was requested again.
     again: u32,
-    asked: Mono,
+    requested_at: Mono,
     /// When a chunk last came or was saved, or the transfer was last admitted from the queue.
-    progressed: Mono,
-    /// The same as `progressed`, or the last time that a stall was tolerated because no other
+    progressed_at: Mono,
+    /// The same as `progressed_at`, or the last time that a stall was tolerated because no other
     /// transfer was waiting.
     stall_checked: Mono,
     pub(crate) phase: Phase,
@@ -64,7 +64,7 @@ pub(crate) enum Phase {
     /// It was offered to Raft.
     Offered,
     /// Raft accepted it. Earlier entries are still being applied.
-    Wanted,
+    Accepted,
     /// The storage is installing it.
     Installing,
 }
@@ -78,26 +78,27 @@ impl Inbound {
             term: offer.term,
             at_least: offer.at_least,
             source: offer.source,
-            other: None,
+            next_source: None,
             export: None,
             next: 0,
-            kept: 0,
+            staged: 0,
             up_to: 0,
             count: None,
             again: 0,
-            asked: now,
-            progressed: now,
+            requested_at: now,
+            progressed_at: now,
             stall_checked: now,
             phase: Phase::Coming,
         }
     }
 
     pub(crate) fn deadline(&self, options: &SnapshotOptions, is_streaming: bool) -> Option<Mono> {
-        let forget = self.progressed + options.keep_for;
+        let forget = self.progressed_at + options.keep_for;
         match self.phase {
             Phase::Coming if is_streaming => {
                 // Back off: frequent requests would make a slow source even slower.
-                let again = self.asked + options.resend_after * (1 << self.again.min(BACK_OFF_MAX));
+                let again =
+                    self.requested_at + options.resend_after * (1 << self.again.min(BACK_OFF_MAX));
                 Some(
                     forget
                         .min(again)
@@ -106,7 +107,7 @@ impl Inbound {
             }
             Phase::Coming if self.next == 0 => None,
             Phase::Coming | Phase::Complete => Some(forget),
-            Phase::Offered | Phase::Wanted | Phase::Installing => None,
+            Phase::Offered | Phase::Accepted | Phase::Installing => None,
         }
     }
 
@@ -145,9 +146,9 @@ impl Snapshots {
                 return self.report_progress(cx, group, SnapshotState::Received);
             }
             inbound.at_least = offer.at_least;
-            inbound.other = (offer.source != inbound.source).then_some(offer.source);
-            let useless = inbound.export.is_some() && inbound.at().index < offer.at_least;
-            if useless || (inbound.other.is_some() && inbound.progressed <= stalled) {
+            inbound.next_source = (offer.source != inbound.source).then_some(offer.source);
+            let is_outdated = inbound.export.is_some() && inbound.at().index < offer.at_least;
+            if is_outdated || (inbound.next_source.is_some() && inbound.progressed_at <= stalled) {
                 self.restart_inbound(cx, group, offer.source);
             }
         } else {
@@ -187,7 +188,7 @@ impl Snapshots {
         let max = cx.config.snapshot.streams_max;
         while let Some(group) = self.queue_in.admit(max) {
             if let Some(inbound) = self.inbound.get_mut(&group) {
-                (inbound.progressed, inbound.stall_checked) = (cx.now, cx.now);
+                (inbound.progressed_at, inbound.stall_checked) = (cx.now, cx.now);
                 let again = inbound.next > 0;
                 self.request_chunks(cx, group, again);
             } else {
@@ -201,9 +202,9 @@ impl Snapshots {
         let Some(inbound) = self.inbound.get_mut(&group) else {
             return;
         };
-        inbound.asked = cx.now;
+        inbound.requested_at = cx.now;
         inbound.again += u32::from(again);
-        inbound.up_to = inbound.kept + cx.config.snapshot.window.max(1);
+        inbound.up_to = inbound.staged + cx.config.snapshot.window.max(1);
         let item = Item::Fetch(SnapshotFetch {
             group,
             stream: StreamId {
@@ -221,7 +222,7 @@ impl Snapshots {
 
     /// Asks a reconnected peer again for the missing chunks.
     pub(super) fn fetch_again(&mut self, cx: &mut Context, peer: NodeId) {
-        let from_it: Vec<GroupId> = (self.inbound.iter())
+        let groups: Vec<GroupId> = (self.inbound.iter())
             .filter(|(group, inbound)| {
                 inbound.source == peer
                     && inbound.phase == Phase::Coming
@@ -229,7 +230,7 @@ impl Snapshots {
             })
             .map(|(group, _)| *group)
             .collect();
-        for group in from_it {
+        for group in groups {
             self.request_chunks(cx, group, true);
         }
     }
@@ -258,7 +259,11 @@ impl Snapshots {
         inbound.export = Some((chunk.export, chunk.at));
         inbound.next += 1;
         inbound.count = chunk.last.then_some(inbound.next);
-        (inbound.asked, inbound.progressed, inbound.stall_checked) = (cx.now, cx.now, cx.now);
+        (
+            inbound.requested_at,
+            inbound.progressed_at,
+            inbound.stall_checked,
+        ) = (cx.now, cx.now, cx.now);
         let resumed = core::mem::take(&mut inbound.again) > 0 && chunk.seq > 0;
         cx.outbox.push_back(Output::Stage {
             session: inbound.session,
@@ -289,9 +294,9 @@ impl Snapshots {
         if result.is_err() {
             return self.fail_inbound(cx, group);
         }
-        inbound.kept += 1;
-        (inbound.progressed, inbound.stall_checked) = (now, now);
-        if inbound.count == Some(inbound.kept) {
+        inbound.staged += 1;
+        (inbound.progressed_at, inbound.stall_checked) = (now, now);
+        if inbound.count == Some(inbound.staged) {
             inbound.phase = Phase::Complete;
         }
         let is_complete = inbound.phase == Phase::Complete;
@@ -325,12 +330,12 @@ impl Snapshots {
         let Some(inbound) = self.inbound.get_mut(&refusal.group) else {
             return;
         };
-        let named = refusal.stream.session == inbound.session && refusal.stream.boot == own;
-        if inbound.source != from || !named || inbound.phase != Phase::Coming {
+        let is_current = refusal.stream.session == inbound.session && refusal.stream.boot == own;
+        if inbound.source != from || !is_current || inbound.phase != Phase::Coming {
             return;
         }
-        match (inbound.other, inbound.export) {
-            (Some(other), _) => self.restart_inbound(cx, refusal.group, other),
+        match (inbound.next_source, inbound.export) {
+            (Some(next_source), _) => self.restart_inbound(cx, refusal.group, next_source),
             // Ask the same source for a new export.
             (None, Some(_)) => self.restart_inbound(cx, refusal.group, from),
             (None, None) => self.fail_inbound(cx, refusal.group),
@@ -351,12 +356,12 @@ impl Snapshots {
             let Some(inbound) = self.inbound.get_mut(&group) else {
                 continue;
             };
-            if cx.now >= inbound.progressed + options.keep_for {
+            if cx.now >= inbound.progressed_at + options.keep_for {
                 self.fail_inbound(cx, group);
             } else if cx.now < inbound.stall_checked + options.stall_after {
                 self.request_chunks(cx, group, true);
-            } else if let Some(other) = inbound.other {
-                self.restart_inbound(cx, group, other);
+            } else if let Some(next_source) = inbound.next_source {
+                self.restart_inbound(cx, group, next_source);
             } else {
                 inbound.stall_checked = cx.now;
                 if self.queue_in.has_waiting() {

@@ -62,7 +62,7 @@ impl Snapshots {
             inbound.phase == Phase::Offered && inbound.meta() == snapshot,
             "Raft installs what it was offered last"
         );
-        inbound.phase = Phase::Wanted;
+        inbound.phase = Phase::Accepted;
         self.install_if_drained(cx, replicas, group);
     }
 
@@ -79,7 +79,7 @@ impl Snapshots {
         let Some(inbound) = self.inbound.get_mut(&group) else {
             return;
         };
-        if inbound.phase == Phase::Wanted && replica.bookkeeping().applying == 0 {
+        if inbound.phase == Phase::Accepted && replica.bookkeeping().applying == 0 {
             inbound.phase = Phase::Installing;
             cx.outbox.push_back(Output::Install {
                 session: inbound.session,

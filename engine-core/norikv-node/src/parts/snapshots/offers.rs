@@ -31,7 +31,7 @@ pub(crate) struct Offer {
     /// The follower has answered.
     answered: bool,
     sent: Mono,
-    heard: Mono,
+    last_contact: Mono,
 }
 
 /// An offer that ended recently.
@@ -42,12 +42,12 @@ pub(crate) struct EndedOffer {
     index: Option<LogIndex>,
     until: Mono,
     /// The source, if the offer failed because of it.
-    blamed: Option<NodeId>,
+    failed_source: Option<NodeId>,
 }
 
 /// How an offer ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Ending {
+enum OfferOutcome {
     /// The follower has all of it.
     Received,
     /// The source failed or was silent.
@@ -58,7 +58,7 @@ enum Ending {
 
 impl Offer {
     pub(crate) fn deadline(&self, options: &SnapshotOptions) -> Mono {
-        let give_up = self.heard + options.stall_after;
+        let give_up = self.last_contact + options.stall_after;
         if self.answered {
             give_up
         } else {
@@ -109,7 +109,7 @@ impl Snapshots {
             received: false,
             answered: false,
             sent: cx.now,
-            heard: cx.now,
+            last_contact: cx.now,
         };
         cx.frames.push(to, Lane::Snapshot, &offer.item(group));
         self.offers.insert((group, to), offer);
@@ -128,16 +128,16 @@ impl Snapshots {
     ) -> NodeId {
         let own = cx.config.id;
         let ended = self.ended_offers.get(&(group, to));
-        let blamed = ended.and_then(|ended| ended.blamed);
+        let failed_source = ended.and_then(|ended| ended.failed_source);
         let Some(replica) = replicas.get(group) else {
             return own;
         };
-        if blamed.is_some_and(|node| node != own) {
+        if failed_source.is_some_and(|node| node != own) {
             return own;
         }
         let status = replica.raft.status();
         let members = status.configuration.as_ref();
-        let able = |peer: &&raft::PeerStatus| {
+        let is_eligible = |peer: &&raft::PeerStatus| {
             let reached = peer.match_index >= status.log_start.index;
             let has_data = members.is_some_and(|members| !members.is_witness(peer.id));
             let streams = peer.state == raft::PeerState::Replicate;
@@ -147,7 +147,7 @@ impl Snapshots {
             let offers = self.offers.values();
             offers.filter(|offer| offer.source == node).count()
         };
-        let others = status.peers.iter().filter(able).map(|peer| peer.id);
+        let others = status.peers.iter().filter(is_eligible).map(|peer| peer.id);
         let best = others.min_by_key(|node| (load(*node), *node));
         best.filter(|node| load(*node) <= load(own)).unwrap_or(own)
     }
@@ -165,7 +165,7 @@ impl Snapshots {
         let Some(offer) = offer.filter(|offer| offer.term == progress.term) else {
             return;
         };
-        offer.heard = cx.now;
+        offer.last_contact = cx.now;
         offer.answered = true;
         if progress.at.is_some() {
             offer.at = progress.at;
@@ -173,7 +173,9 @@ impl Snapshots {
         match progress.state {
             SnapshotState::Coming => {}
             SnapshotState::Received => offer.received = true,
-            SnapshotState::Failed => return self.end_offer(cx, replicas, key, Ending::Failed),
+            SnapshotState::Failed => {
+                return self.end_offer(cx, replicas, key, OfferOutcome::Failed);
+            }
         }
         self.announce_offer(cx, replicas, key);
     }
@@ -222,7 +224,7 @@ impl Snapshots {
             return;
         }
         if received {
-            self.end_offer(cx, replicas, key, Ending::Received);
+            self.end_offer(cx, replicas, key, OfferOutcome::Received);
         }
     }
 
@@ -233,29 +235,32 @@ impl Snapshots {
         cx: &mut Context,
         replicas: &mut LocalReplicas,
         key: (GroupId, NodeId),
-        ending: Ending,
+        outcome: OfferOutcome,
     ) {
         let Some(offer) = self.offers.remove(&key) else {
             return;
         };
         let (group, to) = key;
-        let blamed = match ending {
-            Ending::Received => None,
-            Ending::Failed => Some(offer.source),
-            Ending::Lost => self.ended_offers.get(&key).and_then(|ended| ended.blamed),
+        let failed_source = match outcome {
+            OfferOutcome::Received => None,
+            OfferOutcome::Failed => Some(offer.source),
+            OfferOutcome::Lost => self
+                .ended_offers
+                .get(&key)
+                .and_then(|ended| ended.failed_source),
         };
         self.ended_offers.insert(
             key,
             EndedOffer {
                 index: offer.at.map(|at| at.index),
                 until: cx.now + cx.config.snapshot.keep_for,
-                blamed,
+                failed_source,
             },
         );
         let input = if offer.announced {
             raft::Input::SnapshotSent {
                 to,
-                ok: ending == Ending::Received,
+                ok: outcome == OfferOutcome::Received,
             }
         } else {
             raft::Input::SnapshotExported { to, snapshot: None }
@@ -273,8 +278,8 @@ impl Snapshots {
             let Some(offer) = self.offers.get_mut(&key) else {
                 continue;
             };
-            if cx.now >= offer.heard + options.stall_after {
-                self.end_offer(cx, replicas, key, Ending::Failed);
+            if cx.now >= offer.last_contact + options.stall_after {
+                self.end_offer(cx, replicas, key, OfferOutcome::Failed);
                 continue;
             }
             offer.sent = cx.now;
@@ -295,12 +300,12 @@ impl Snapshots {
             .map(|(key, _)| *key)
             .collect();
         for key in lost {
-            let ending = if key.1 == peer {
-                Ending::Lost
+            let outcome = if key.1 == peer {
+                OfferOutcome::Lost
             } else {
-                Ending::Failed
+                OfferOutcome::Failed
             };
-            self.end_offer(cx, replicas, key, ending);
+            self.end_offer(cx, replicas, key, outcome);
         }
     }
 
@@ -311,12 +316,12 @@ impl Snapshots {
             return;
         }
         let status = replicas.get(group).map(|replica| replica.raft.status());
-        let goes_on = status.is_some_and(|status| {
+        let can_replicate = status.is_some_and(|status| {
             let start = status.log_start.index;
             let mut peers = status.peers.iter();
             peers.any(|of| of.id == peer && of.match_index >= start)
         });
-        if goes_on {
+        if can_replicate {
             self.ended_offers.remove(&(group, peer));
         }
     }

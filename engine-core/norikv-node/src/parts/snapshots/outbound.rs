@@ -23,9 +23,9 @@ pub(crate) struct Outbound {
     stream: StreamId,
     at_least: LogIndex,
     state: State,
-    /// Chunks that were read and not yet confirmed; the first of them is number `kept`.
+    /// Chunks that were read and not yet confirmed; the first of them is number `acked`.
     chunks: VecDeque<Chunk>,
-    kept: u32,
+    acked: u32,
     /// The chunks before this one were sent.
     sent: u32,
     /// The receiver said that it has room for the chunks before this one.
@@ -33,7 +33,7 @@ pub(crate) struct Outbound {
     /// The last chunk was read.
     ended: bool,
     /// When the receiver last asked.
-    heard: Mono,
+    last_contact: Mono,
     /// When it last made progress, or was allowed to stall because no other transfer waited.
     stall_checked: Mono,
 }
@@ -53,7 +53,7 @@ enum State {
 
 impl Outbound {
     pub(crate) fn deadline(&self, options: &SnapshotOptions, is_streaming: bool) -> Mono {
-        let forget = self.heard + options.keep_for;
+        let forget = self.last_contact + options.keep_for;
         if is_streaming {
             forget.min(self.stall_checked + options.stall_after)
         } else {
@@ -62,13 +62,13 @@ impl Outbound {
     }
 
     /// The receiver has room for the chunks before this one.
-    fn room(&self, options: &SnapshotOptions) -> u32 {
-        self.up_to.min(self.kept + options.window.max(1))
+    fn window_end(&self, options: &SnapshotOptions) -> u32 {
+        self.up_to.min(self.acked + options.window.max(1))
     }
 
     /// The number of the next chunk to read.
-    fn read_to(&self) -> u32 {
-        self.kept + u32::try_from(self.chunks.len()).unwrap_or(u32::MAX)
+    fn next_to_read(&self) -> u32 {
+        self.acked + u32::try_from(self.chunks.len()).unwrap_or(u32::MAX)
     }
 
     const fn at(&self) -> Option<Version> {
@@ -133,11 +133,11 @@ impl Snapshots {
                 at_least: fetch.at_least,
                 state: State::New,
                 chunks: VecDeque::new(),
-                kept: 0,
+                acked: 0,
                 sent: 0,
                 up_to: 0,
                 ended: false,
-                heard: cx.now,
+                last_contact: cx.now,
                 stall_checked: cx.now,
             },
         );
@@ -150,26 +150,26 @@ impl Snapshots {
         let Some(outbound) = self.outbound.get_mut(&session) else {
             return;
         };
-        if fetch.next < outbound.kept {
+        if fetch.next < outbound.acked {
             // A delayed request.
             return;
         }
-        outbound.heard = cx.now;
-        if fetch.next > outbound.kept {
+        outbound.last_contact = cx.now;
+        if fetch.next > outbound.acked {
             outbound.stall_checked = cx.now;
         }
         outbound.at_least = outbound.at_least.max(fetch.at_least);
-        let useless = (outbound.at()).is_some_and(|at| at.index < outbound.at_least);
-        if useless || fetch.next > outbound.read_to() {
+        let is_outdated = (outbound.at()).is_some_and(|at| at.index < outbound.at_least);
+        if is_outdated || fetch.next > outbound.next_to_read() {
             return self.fail_export(cx, session);
         }
-        while outbound.kept < fetch.next && outbound.chunks.pop_front().is_some() {
-            outbound.kept += 1;
+        while outbound.acked < fetch.next && outbound.chunks.pop_front().is_some() {
+            outbound.acked += 1;
         }
         outbound.sent = if fetch.again {
-            outbound.kept
+            outbound.acked
         } else {
-            outbound.sent.max(outbound.kept)
+            outbound.sent.max(outbound.acked)
         };
         outbound.up_to = outbound.up_to.max(fetch.up_to);
         if outbound.ended && outbound.chunks.is_empty() {
@@ -188,7 +188,7 @@ impl Snapshots {
                 self.queue_out.leave(session);
                 continue;
             };
-            if cx.now >= outbound.heard + cx.config.snapshot.stall_after {
+            if cx.now >= outbound.last_contact + cx.config.snapshot.stall_after {
                 // The receiver is gone, or busy with others. It will ask again.
                 self.queue_out.leave(session);
                 continue;
@@ -236,10 +236,10 @@ impl Snapshots {
         let Some(at) = outbound.at() else {
             return;
         };
-        let room = outbound.room(options);
-        let skip = usize::try_from(outbound.sent - outbound.kept).unwrap_or(usize::MAX);
+        let window_end = outbound.window_end(options);
+        let skip = usize::try_from(outbound.sent - outbound.acked).unwrap_or(usize::MAX);
         for chunk in outbound.chunks.iter().skip(skip) {
-            if outbound.sent >= room {
+            if outbound.sent >= window_end {
                 break;
             }
             let item = Item::Chunk(SnapshotChunk {
@@ -251,7 +251,7 @@ impl Snapshots {
                 },
                 at,
                 seq: outbound.sent,
-                last: outbound.ended && outbound.sent + 1 == outbound.read_to(),
+                last: outbound.ended && outbound.sent + 1 == outbound.next_to_read(),
                 bytes: chunk.bytes.clone(),
             });
             outbound.sent += 1;
@@ -274,7 +274,7 @@ impl Snapshots {
             let State::Open(at) = outbound.state else {
                 continue;
             };
-            if outbound.ended || outbound.read_to() >= outbound.room(options) {
+            if outbound.ended || outbound.next_to_read() >= outbound.window_end(options) {
                 continue;
             }
             outbound.state = State::Reading(at);
@@ -311,7 +311,7 @@ impl Snapshots {
             let Some(outbound) = self.outbound.get_mut(&session) else {
                 continue;
             };
-            if cx.now >= outbound.heard + options.keep_for {
+            if cx.now >= outbound.last_contact + options.keep_for {
                 self.end_export(cx, session, false);
             } else if is_streaming && cx.now >= outbound.stall_checked + options.stall_after {
                 outbound.stall_checked = cx.now;

@@ -1,6 +1,6 @@
 //! Limits the total rate at which a node reads and sends snapshots.
 //!
-//! **Invariant: within any time t at most rate × (t + [`AHEAD`]) bytes plus one chunk are read.**
+//! **Invariant: within any time t at most rate × (t + [`BURST`]) bytes plus one chunk are read.**
 //! Transfers take turns, chunk by chunk, so none of them starves.
 
 use alloc::collections::VecDeque;
@@ -38,7 +38,7 @@ impl RateLimiter {
     pub(crate) fn count(&mut self, now: Mono, bytes: u32, bytes_per_second: u64) {
         let nanos = (u64::from(bytes) * 1_000_000_000).checked_div(bytes_per_second);
         let nanos = nanos.unwrap_or(0);
-        self.next = self.next.max(now - AHEAD) + Duration::from_nanos(nanos);
+        self.next = self.next.max(now - BURST) + Duration::from_nanos(nanos);
     }
 
     /// When the next transfer has its turn.
@@ -48,7 +48,7 @@ impl RateLimiter {
 }
 
 /// The burst size: up to this much time of unused budget may be spent at once.
-const AHEAD: Duration = Duration::from_millis(100);
+const BURST: Duration = Duration::from_millis(100);
 
 #[cfg(test)]
 mod tests;

@@ -19,12 +19,12 @@ pub(crate) struct TimeHistory {
     /// The stamp that was committed [`SLEEP_SAMPLE_AGE`] before the newest sample.
     floor: WallMs,
     /// The samples between `floor` and `newest`; `None` while the group sleeps.
-    earlier: Option<Box<Earlier>>,
+    earlier: Option<Box<Samples>>,
 }
 
 /// Samples in ascending order. Older ones are further apart.
 #[derive(Debug, Default)]
-struct Earlier(Vec<Sample>);
+struct Samples(Vec<Sample>);
 
 #[derive(Debug, Clone, Copy)]
 struct Sample {
@@ -51,7 +51,7 @@ impl TimeHistory {
         let floor = self.floor();
         let earlier = self
             .earlier
-            .get_or_insert_with(|| Earlier([floor].into()).into());
+            .get_or_insert_with(|| Samples([floor].into()).into());
         earlier.push(self.newest, now);
         self.newest = Sample { at: now, stamp };
     }
@@ -61,7 +61,9 @@ impl TimeHistory {
         let floor = [self.floor()];
         let earlier = self.earlier.as_ref().map_or(&floor[..], |own| &own.0);
         let samples = earlier.iter().chain([&self.newest]);
-        let known = samples.rev().find(|own| own.at + STAMPS_APART <= moment);
+        let known = samples
+            .rev()
+            .find(|own| own.at + STAMP_RESOLUTION <= moment);
         let stamp = known.map_or(0, |own| own.stamp.0);
         WallMs(stamp.saturating_add(1))
     }
@@ -95,14 +97,14 @@ impl TimeHistory {
     }
 }
 
-impl Earlier {
+impl Samples {
     /// Adds the sample that was the newest until `now`, and thins out older ones.
     fn push(&mut self, sample: Sample, now: Mono) {
         let last = self.0.last();
         if last.is_some_and(|last| now.since(last.at) < STEP) {
             return;
         }
-        let is_old = |own: &&Sample| now.since(own.at) > KEPT;
+        let is_old = |own: &&Sample| now.since(own.at) > RETENTION;
         let old = self.0.iter().take_while(is_old).count();
         self.0.drain(..old.saturating_sub(1));
         self.0.push(sample);
@@ -126,10 +128,10 @@ const SLEEP_SAMPLE_AGE: Duration = Duration::from_secs(60);
 /// Of three successive samples the outer two are at least this far apart.
 const STEP: Duration = Duration::from_millis(10);
 /// How long samples are kept: as long as a group remembers an idempotency key.
-const KEPT: Duration = Duration::from_millis(crate::state_machine::SESSION_AGE_MS);
+const RETENTION: Duration = Duration::from_millis(crate::state_machine::SESSION_AGE_MS);
 /// The interval after which a leader's stamp is certain to be higher, given that stamps are whole
 /// milliseconds.
-const STAMPS_APART: Duration = Duration::from_millis(2);
+const STAMP_RESOLUTION: Duration = Duration::from_millis(2);
 
 #[cfg(test)]
 mod tests;

@@ -9,7 +9,7 @@ fn at(millis: u64) -> Mono {
 }
 
 #[test]
-fn it_goes_on_from_the_highest_stamp_by_the_time_that_has_passed() {
+fn group_time_is_highest_stamp_plus_elapsed_time() {
     let mut time = GroupTime::unknown();
     time.note(WallMs(0), at(50));
     assert_eq!(time.at(at(100)), WallMs(0));
@@ -23,7 +23,7 @@ fn it_goes_on_from_the_highest_stamp_by_the_time_that_has_passed() {
 }
 
 #[test]
-fn many_stamps_within_a_millisecond_do_not_hold_it_up() {
+fn many_stamps_per_millisecond_do_not_slow_group_time() {
     let mut time = GroupTime::unknown();
     time.note(WallMs(HOUR), Mono::ZERO);
     for nth in 1..=10_000 {
@@ -34,7 +34,7 @@ fn many_stamps_within_a_millisecond_do_not_hold_it_up() {
 }
 
 #[test]
-fn it_bears_any_stamp_and_any_clock() {
+fn group_time_does_not_overflow_on_extreme_stamps_or_clocks() {
     let mut time = GroupTime::unknown();
     time.note(WallMs(5), at(HOUR));
     assert_eq!(time.at(at(HOUR)), WallMs(5));

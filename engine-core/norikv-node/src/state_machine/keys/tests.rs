@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use super::*;
 
 #[test]
-fn the_ranges_of_groups_lie_apart_and_hold_all_of_each() {
+fn metadata_ranges_are_disjoint_and_cover_their_groups_keys() {
     let groups = [GroupId(0), GroupId(1), GroupId(255), GroupId(u32::MAX)];
     let mut keys = BTreeSet::new();
     for group in groups {
@@ -25,7 +25,7 @@ fn the_ranges_of_groups_lie_apart_and_hold_all_of_each() {
 }
 
 #[test]
-fn a_shard_holds_every_key_and_no_other_shard() {
+fn data_key_lies_only_in_the_range_of_its_shard() {
     for key in [b"".as_slice(), b"\0", b"\xff\xff\xff\xff", b"hello"] {
         let stored = data_key(ShardId(1023), key);
         assert_eq!(user_key(&stored), key);
@@ -36,7 +36,7 @@ fn a_shard_holds_every_key_and_no_other_shard() {
 }
 
 #[test]
-fn metadata_stands_in_no_shard() {
+fn metadata_keys_belong_to_no_shard() {
     for stored in [group_key(GroupId(2)), slot_key(GroupId(0), 9)] {
         assert_eq!(shard_in(&stored), None);
     }

@@ -55,8 +55,8 @@ fn sessions() -> Vec<Session> {
 fn the_layout_is_as_written() {
     let value = encode_value(VERSION, None, b"hello");
     assert_eq!(value, b"\x01\x03\xac\x02hello".as_slice());
-    let ending = encode_value(VERSION, Some(WallMs(300)), b"hello");
-    assert_eq!(ending, b"\x02\x03\xac\x02\xac\x02hello".as_slice());
+    let expiring = encode_value(VERSION, Some(WallMs(300)), b"hello");
+    assert_eq!(expiring, b"\x02\x03\xac\x02\xac\x02hello".as_slice());
     assert_eq!(encode_group(RECORD), b"\x03\x03\xac\x02\xac\x02".as_slice());
     let session = Session {
         number: 7,
@@ -72,7 +72,7 @@ fn the_layout_is_as_written() {
 }
 
 #[test]
-fn records_survive_their_bytes() {
+fn records_round_trip() {
     for value in [b"".as_slice(), b"hello", &[0xff; 1_000]] {
         for expires_at in [None, Some(WallMs(u64::MAX))] {
             let stored = encode_value(VERSION, expires_at, value);
@@ -95,28 +95,31 @@ fn records_survive_their_bytes() {
 #[test]
 fn a_truncated_or_longer_record_is_refused_with_its_key() {
     for session in sessions() {
-        let whole = encode_session(&session);
-        for len in 0..whole.len() {
-            assert!(decode_session(b"k", &whole.slice(..len)).is_err(), "{len}");
+        let encoded = encode_session(&session);
+        for len in 0..encoded.len() {
+            assert!(
+                decode_session(b"k", &encoded.slice(..len)).is_err(),
+                "{len}"
+            );
         }
-        let mut longer = whole.to_vec();
+        let mut longer = encoded.to_vec();
         longer.push(0);
         let error = decode_session(b"\x01k", &longer.into()).unwrap_err();
         assert_eq!(error.kind, PortErrorKind::Corrupt);
         assert!(error.detail.contains("under key 016b"), "{error}");
     }
     let group = encode_group(RECORD);
-    let ending = encode_value(VERSION, Some(WallMs(300)), b"");
+    let expiring = encode_value(VERSION, Some(WallMs(300)), b"");
     for len in 0..group.len() {
         assert!(decode_group(b"k", &group.slice(..len)).is_err());
         assert!(decode_value(b"k", &group.slice(..len)).is_err());
-        assert!(decode_value(b"k", &ending.slice(..len)).is_err());
-        assert_eq!(expiry_of(&ending.slice(..len)), None);
+        assert!(decode_value(b"k", &expiring.slice(..len)).is_err());
+        assert_eq!(expiry_of(&expiring.slice(..len)), None);
     }
 }
 
 #[test]
-fn no_flipped_bit_panics_and_none_makes_another_kind_of_record() {
+fn flipped_bit_neither_panics_nor_changes_the_record_kind() {
     let mut records = vec![
         (0, encode_value(VERSION, None, b"hello")),
         (0, encode_value(VERSION, Some(WallMs(9)), b"hello")),

@@ -55,7 +55,7 @@ fn page(view: &MapView, prefix: &[u8], after: Option<&[u8]>, limit: u32, bytes_m
 }
 
 #[test]
-fn pages_put_together_are_the_sorted_keys_of_the_prefix() {
+fn concatenated_pages_are_the_sorted_keys_of_the_prefix() {
     for seed in 0..10 {
         let (view, model) = group(seed);
         let mut prng = Prng::new(seed);
@@ -106,7 +106,7 @@ fn pages_put_together_are_the_sorted_keys_of_the_prefix() {
 }
 
 #[test]
-fn pages_by_shard_put_together_are_the_keys_of_the_prefix_by_shard_and_key() {
+fn concatenated_shard_pages_are_ordered_by_shard_then_key() {
     for seed in 0..10 {
         let (view, mut model) = group(seed);
         model.sort_by_key(|(key, _)| (shard_of(key), key.clone()));
@@ -142,7 +142,7 @@ fn pages_by_shard_put_together_are_the_keys_of_the_prefix_by_shard_and_key() {
 }
 
 #[test]
-fn a_scan_may_start_behind_any_key_whether_it_is_there_or_not() {
+fn scan_may_start_after_any_key_present_or_absent() {
     let (view, model) = group(77);
     let afters: [&[u8]; 8] = [
         b"",
@@ -170,7 +170,7 @@ fn a_scan_may_start_behind_any_key_whether_it_is_there_or_not() {
 }
 
 #[test]
-fn no_item_is_too_long_for_the_first_place_of_a_page() {
+fn first_item_is_returned_even_if_it_exceeds_the_limits() {
     let (view, model) = group(5);
     let first = page(&view, b"", None, 10, 0);
     assert_eq!(first.items.len(), 1);
@@ -182,7 +182,7 @@ fn no_item_is_too_long_for_the_first_place_of_a_page() {
 }
 
 #[test]
-fn shards_without_keys_are_passed_over_and_those_behind_them_are_not() {
+fn scan_continues_past_empty_shards() {
     // Few keys, so that most shards have none, and some have only keys outside the prefix.
     for seed in 0..50 {
         let mut prng = Prng::new(seed);
@@ -214,7 +214,7 @@ fn shards_without_keys_are_passed_over_and_those_behind_them_are_not() {
 }
 
 #[test]
-fn a_page_without_a_key_says_all_the_same_where_the_group_stands() {
+fn empty_page_carries_the_applied_index() {
     let (view, _) = group(5);
     let query = ScanQuery {
         group: super::super::tests::GROUP,

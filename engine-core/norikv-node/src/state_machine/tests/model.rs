@@ -23,19 +23,22 @@ impl Model {
     fn decide(&mut self, command: &Command, since: Option<u64>, version: Version) -> Outcome {
         self.now = self.now.max(command.stamp.0);
         let now = self.now;
-        self.data
-            .retain(|_, (_, ends, _)| ends.is_none_or(|ends| ends > now));
+        self.data.retain(|_, (_, expires_at_ms, _)| {
+            expires_at_ms.is_none_or(|expires_at_ms| expires_at_ms > now)
+        });
         while let Some((_, _, at, _)) = self.sessions.front()
             && at + SESSION_AGE_MS <= now
         {
             self.forgotten = Some(*at);
             self.sessions.pop_front();
         }
-        let Some(name) = &command.idempotency else {
+        let Some(idempotency_key) = &command.idempotency else {
             return self.operate(&command.operation, version);
         };
-        if let Some((_, request, at, outcome)) = self.sessions.iter().find(|kept| kept.0 == *name) {
-            return if *request == command.operation || ends_alike(command, request, *at) {
+        if let Some((_, request, at, outcome)) =
+            self.sessions.iter().find(|kept| kept.0 == *idempotency_key)
+        {
+            return if *request == command.operation || has_same_expiry(command, request, *at) {
                 outcome.clone()
             } else {
                 Outcome::IdempotencyMismatch
@@ -44,21 +47,21 @@ impl Model {
         if since.is_some_and(|since| self.forgotten >= Some(since)) {
             return Outcome::IdempotencyExpired;
         }
-        let is_first = self.executed.insert(name.clone());
+        let is_first = self.executed.insert(idempotency_key.clone());
         assert!(
             is_first || since.is_none(),
-            "{name:?} would be executed twice"
+            "{idempotency_key:?} would be executed twice"
         );
         let outcome = self.operate(&command.operation, version);
         let request = command.operation.clone();
         self.sessions
-            .push_back((name.clone(), request, now, outcome.clone()));
-        if self.sessions.len() > REMEMBERED as usize {
+            .push_back((idempotency_key.clone(), request, now, outcome.clone()));
+        if self.sessions.len() > SESSIONS_MAX as usize {
             self.sessions.pop_front();
             self.forgotten = Some(0);
         }
         // The newest forgotten name has lost its slot, so the oldest remaining one bounds its age.
-        if self.sessions.len() == REMEMBERED as usize && self.forgotten.is_some() {
+        if self.sessions.len() == SESSIONS_MAX as usize && self.forgotten.is_some() {
             self.forgotten = self.sessions.front().map(|(_, _, at, _)| *at);
         }
         outcome
@@ -117,9 +120,9 @@ impl Model {
     }
 
     fn put(&mut self, key: &Bytes, value: &Bytes, ttl_ms: Option<u64>, version: Version) {
-        let ends = ttl_ms.map(|ttl| self.now + ttl);
+        let expires_at_ms = ttl_ms.map(|ttl| self.now + ttl);
         self.data
-            .insert(key.clone(), (version, ends, value.clone()));
+            .insert(key.clone(), (version, expires_at_ms, value.clone()));
     }
 
     fn step(&mut self, step: &Step, version: Version) -> StepAnswer {
@@ -133,10 +136,10 @@ impl Model {
                 StepAnswer::Done
             }
             Step::Get { key } => match self.data.get(key).cloned() {
-                Some((version, ends, value)) => StepAnswer::Value {
+                Some((version, expires_at_ms, value)) => StepAnswer::Value {
                     value,
                     version,
-                    expires_at: ends.map(WallMs),
+                    expires_at: expires_at_ms.map(WallMs),
                 },
                 None => StepAnswer::Absent,
             },
@@ -144,11 +147,11 @@ impl Model {
     }
 
     fn increment(&mut self, key: &Bytes, by: i64, version: Version) -> Outcome {
-        let (actual, ends, before) = match self.data.get(key).cloned() {
-            Some((actual, ends, value)) => {
+        let (actual, expires_at_ms, before) = match self.data.get(key).cloned() {
+            Some((actual, expires_at_ms, value)) => {
                 let text = core::str::from_utf8(&value).unwrap_or_default();
                 match text.parse::<i64>() {
-                    Ok(number) => (actual, ends, number),
+                    Ok(number) => (actual, expires_at_ms, number),
                     Err(_) => return Outcome::NotANumber { actual },
                 }
             }
@@ -156,7 +159,7 @@ impl Model {
         };
         match before.checked_add(by) {
             Some(value) => {
-                let stored = (version, ends, Bytes::from(format!("{value}")));
+                let stored = (version, expires_at_ms, Bytes::from(format!("{value}")));
                 self.data.insert(key.clone(), stored);
                 Outcome::Counted { version, value }
             }
@@ -166,15 +169,15 @@ impl Model {
 }
 
 /// Whether `command` repeats a put that was applied at `then`: it ends at the same time.
-fn ends_alike(command: &Command, request: &Operation, then: u64) -> bool {
+fn has_same_expiry(command: &Command, request: &Operation, then: u64) -> bool {
     let mut again = command.operation.clone();
     let (Operation::Put { ttl_ms: now, .. }, Operation::Put { ttl_ms: before, .. }) =
         (&mut again, request)
     else {
         return false;
     };
-    let ends = now.map(|ttl| command.stamp.0 + ttl);
-    if ends.is_none() || ends != before.map(|ttl| then + ttl) {
+    let expires_at_ms = now.map(|ttl| command.stamp.0 + ttl);
+    if expires_at_ms.is_none() || expires_at_ms != before.map(|ttl| then + ttl) {
         return false;
     }
     *now = *before;
@@ -246,11 +249,11 @@ fn outcomes_and_content_agree_with_a_model() {
     for seed in 0..6 {
         let mut prng = Prng::new(seed);
         let keys = keys(20);
-        let names = if seed == 0 { 900 } else { 60 };
+        let key_count = if seed == 0 { 900 } else { 60 };
         let mut model = Model::default();
         let (mut view, mut steady) = (MapView::default(), MapView::default());
         // One replica keeps its sessions in memory, the other reads them from the store each time.
-        let mut sessions = Sessions::new(REMEMBERED);
+        let mut sessions = Sessions::new(SESSIONS_MAX);
         let mut index = 0;
         let mut before: Vec<Entry> = Vec::new();
         // The time at which each name was made.
@@ -263,9 +266,9 @@ fn outcomes_and_content_agree_with_a_model() {
             for _ in 0..prng.below(40) {
                 index += 1;
                 let operation = draw(&mut prng, &keys, &model, index);
-                let name = prng
+                let idempotency_key = prng
                     .chance_ppm(600_000)
-                    .then(|| format!("n{}", prng.below(names)));
+                    .then(|| format!("n{}", prng.below(key_count)));
                 // Leaders' clocks differ. Sometimes all names are forgotten.
                 let leap = if prng.chance_ppm(2_000) {
                     SESSION_AGE_MS
@@ -273,11 +276,11 @@ fn outcomes_and_content_agree_with_a_model() {
                     0
                 };
                 let now = (model.now + leap + prng.below(60)).saturating_sub(20);
-                let since = name.as_ref().and_then(|name| {
-                    let made = made.entry(name.clone()).or_insert(model.now);
+                let since = idempotency_key.as_ref().and_then(|idempotency_key| {
+                    let made = made.entry(idempotency_key.clone()).or_insert(model.now);
                     prng.chance_ppm(600_000).then_some(*made)
                 });
-                let command = stamped(named(operation, name.as_deref()), now);
+                let command = stamped(new_command(operation, idempotency_key.as_deref()), now);
                 expected.push(model.decide(&command, since, version(index)));
                 entries.push(entry(index, Payload::Command(command.encode_since(since))));
             }
@@ -309,13 +312,13 @@ fn outcomes_and_content_agree_with_a_model() {
             .items
             .into_iter()
             .map(|item| {
-                let ends = item.expires_at.map(|at| at.0);
-                (item.key, (item.version, ends, item.value))
+                let expires_at_ms = item.expires_at.map(|at| at.0);
+                (item.key, (item.version, expires_at_ms, item.value))
             })
             .collect();
         assert_eq!(found, model.data, "seed {seed}");
         // The group's record and one for each slot: nothing is left over.
         let metadata = view.0.range(metadata_range(GROUP)).count();
-        assert!(metadata <= 1 + REMEMBERED as usize, "seed {seed}");
+        assert!(metadata <= 1 + SESSIONS_MAX as usize, "seed {seed}");
     }
 }

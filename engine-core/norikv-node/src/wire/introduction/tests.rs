@@ -43,7 +43,7 @@ fn an_introduction_is_written_as_the_documented_bytes() {
 }
 
 #[test]
-fn a_node_without_a_map_says_nothing_of_one() {
+fn introduction_without_a_map_omits_the_map_fields() {
     let mut older = introduction();
     older.version_max = 1;
     older.directory.map_founders.clear();
@@ -52,7 +52,7 @@ fn a_node_without_a_map_says_nothing_of_one() {
 }
 
 #[test]
-fn the_beginning_of_a_restored_cluster_stands_behind_the_rest() {
+fn beginning_of_a_restored_cluster_is_encoded_last() {
     let mut restored = introduction();
     restored.beginning = Some(BEGINNING);
     let end = [0x01, 0x07, 0xac, 0x02, 0xe8, 0x07];
@@ -71,7 +71,7 @@ fn fields_that_a_later_release_appends_are_ignored() {
 }
 
 #[test]
-fn no_truncation_passes_and_another_format_is_not_read() {
+fn truncated_introduction_and_unknown_format_are_refused() {
     let bytes = introduction().encode();
     for len in (0..bytes.len()).filter(|len| *len != FOUNDING.len()) {
         assert_eq!(Introduction::decode(&bytes[..len]), None, "{len} bytes");

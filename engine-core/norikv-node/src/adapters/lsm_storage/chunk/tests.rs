@@ -24,7 +24,7 @@ fn sample() -> Bytes {
 }
 
 #[test]
-fn the_layout_of_format_1_is_as_written() {
+fn format_1_matches_golden_bytes() {
     let expected = [
         b"NKVS".as_slice(),
         &[1, 1, 0, 0],
@@ -46,7 +46,7 @@ fn the_layout_of_format_1_is_as_written() {
 }
 
 #[test]
-fn a_chunk_survives_its_bytes() {
+fn chunk_round_trips() {
     let (head, mut items) = read(&sample()).unwrap();
     assert_eq!(head, HEAD);
     let mut found = vec![];

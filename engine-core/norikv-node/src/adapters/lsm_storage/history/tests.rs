@@ -24,7 +24,7 @@ fn indexes(seen: &EventPage) -> Vec<u64> {
 }
 
 #[test]
-fn events_come_once_and_in_order_whatever_the_page() {
+fn events_come_once_and_in_order_for_any_page_size() {
     let mut history = History::new(LogIndex(4), 1 << 20);
     for index in 5..105 {
         // Every third entry changes three keys at once.
@@ -49,7 +49,7 @@ fn events_come_once_and_in_order_whatever_the_page() {
 }
 
 #[test]
-fn a_watch_of_a_prefix_passes_over_the_rest() {
+fn prefix_watch_skips_other_keys() {
     let mut history = History::new(LogIndex(0), 1 << 20);
     history.add(
         vec![event(1, "a"), event(2, "b"), event(3, "ab")],
@@ -70,7 +70,7 @@ fn a_watch_of_a_prefix_passes_over_the_rest() {
 }
 
 #[test]
-fn what_is_kept_is_bounded_and_the_past_is_refused_with_the_oldest_position() {
+fn history_is_bounded_and_compacted_cursor_gets_oldest_position() {
     let mut history = History::new(LogIndex(0), 10 * (EVENT_BYTES + 1));
     for index in 1..=100 {
         history.add(vec![event(index, "k")], LogIndex(index));
@@ -102,7 +102,7 @@ fn what_is_kept_is_bounded_and_the_past_is_refused_with_the_oldest_position() {
 }
 
 #[test]
-fn a_replica_that_is_behind_the_position_has_nothing_and_does_not_go_back() {
+fn cursor_ahead_of_replica_gets_no_events_and_is_unchanged() {
     let history = History::new(LogIndex(5), 1_000);
     let seen = history.events_after(LogIndex(8), b"", 1, u64::MAX).unwrap();
     assert_eq!((indexes(&seen), seen.up_to), (vec![], LogIndex(8)));

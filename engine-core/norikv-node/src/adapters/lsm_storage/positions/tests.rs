@@ -13,7 +13,7 @@ fn at(index: u64) -> GroupRecord {
 }
 
 #[test]
-fn a_position_is_flushed_when_the_seqno_of_its_batch_is() {
+fn position_is_flushed_once_its_seqno_is_flushed() {
     let mut positions = Positions::opened(at(10));
     assert_eq!(positions.flushed(SeqNo(0)), at(10));
     positions.applied(SeqNo(105), at(12));
@@ -26,7 +26,7 @@ fn a_position_is_flushed_when_the_seqno_of_its_batch_is() {
 }
 
 #[test]
-fn an_installed_snapshot_is_flushed_and_what_waited_is_void() {
+fn installed_snapshot_counts_as_flushed_and_drops_unflushed_positions() {
     let mut positions = Positions::opened(at(10));
     positions.applied(SeqNo(105), at(12));
     positions.installed(at(40));
@@ -36,7 +36,7 @@ fn an_installed_snapshot_is_flushed_and_what_waited_is_void() {
 }
 
 #[test]
-fn what_is_remembered_is_bounded_and_always_ends_with_the_last() {
+fn unflushed_positions_are_bounded_and_include_the_latest() {
     let mut positions = Positions::opened(at(0));
     for index in 1..=100_000 {
         positions.applied(SeqNo(index), at(index));

@@ -7,7 +7,7 @@ use super::*;
 use crate::PortErrorKind;
 
 #[test]
-fn a_damaged_table_is_corruption_with_its_name_and_place() {
+fn damaged_table_is_reported_with_file_name_and_offset() {
     let mut replica = Replica::new();
     let keys = keys(40);
     let log: Vec<_> = (1..)
@@ -59,7 +59,7 @@ fn a_second_process_is_fenced() {
 }
 
 #[test]
-fn a_flush_without_space_is_reported_and_done_once_there_is_some() {
+fn flush_on_full_disk_is_reported_and_retried() {
     let replica = Replica::new();
     let log = random_log(1, 50);
     replica.storage.apply(GROUP, &log).unwrap();
@@ -89,7 +89,7 @@ fn a_flush_without_space_is_reported_and_done_once_there_is_some() {
 }
 
 #[test]
-fn pressure_rises_while_nobody_does_the_work_and_falls_again() {
+fn pressure_rises_without_maintenance_and_falls_after_it() {
     let replica = Replica::new();
     assert_eq!(replica.storage.pressure(), Pressure::None);
     let key = &keys(1)[0];
@@ -117,7 +117,7 @@ fn pressure_rises_while_nobody_does_the_work_and_falls_again() {
 }
 
 #[test]
-fn a_run_of_entries_larger_than_a_batch_is_applied_all_the_same() {
+fn entries_larger_than_one_batch_are_all_applied() {
     let replica = Replica::new();
     let key = &keys(1)[0];
     let log: Vec<_> = (1..=12)

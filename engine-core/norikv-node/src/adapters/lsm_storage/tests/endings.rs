@@ -25,7 +25,7 @@ fn stored(replica: &Replica) -> usize {
 }
 
 #[test]
-fn a_value_ends_by_the_stamps_of_the_log_and_by_no_clock() {
+fn value_expires_by_log_timestamps_not_by_local_clock() {
     let replica = Replica::new();
     let keys = keys(2);
     let put = put_until(1, 1_000, &keys[0], b"v", Some(500));
@@ -59,7 +59,7 @@ fn a_value_ends_by_the_stamps_of_the_log_and_by_no_clock() {
 }
 
 #[test]
-fn replicas_with_other_clocks_hold_the_same() {
+fn replicas_with_different_clocks_hold_the_same_state() {
     let log = random_log(9, 300);
     let (one, other) = (Replica::new(), Replica::new());
     other.clock.jump_wall(3_600_000);
@@ -74,7 +74,7 @@ fn replicas_with_other_clocks_hold_the_same() {
 }
 
 #[test]
-fn compactions_take_what_has_ended_by_the_flushed_time_only() {
+fn compaction_drops_only_values_expired_at_the_flushed_time() {
     let mut replica = Replica::new();
     let keys = keys(40);
     for (index, key) in (1..).zip(&keys) {
@@ -106,7 +106,7 @@ fn compactions_take_what_has_ended_by_the_flushed_time_only() {
 }
 
 #[test]
-fn a_snapshot_carries_the_time_and_the_ends() {
+fn snapshot_carries_group_time_and_expiry_times() {
     let source = Replica::new();
     let keys = keys(3);
     let entries = [
@@ -135,9 +135,9 @@ fn a_snapshot_carries_the_time_and_the_ends() {
     assert_eq!(source.export(), target.export());
 }
 
-/// `replicas_with_other_clocks_hold_the_same` must detect this mutant.
+/// `replicas_with_different_clocks_hold_the_same_state` must detect this mutant.
 #[test]
-fn the_mutant_lets_replicas_with_other_clocks_differ() {
+fn the_mutant_makes_replicas_with_different_clocks_diverge() {
     let log = random_log(9, 300);
     let _planted = Mutant::ExpiryByLocalClock.plant();
     let (one, other) = (Replica::new(), Replica::new());

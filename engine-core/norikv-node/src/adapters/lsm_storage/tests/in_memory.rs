@@ -2,14 +2,14 @@
 
 use super::*;
 
-fn command(index: u64, operation: Operation, name: Option<&'static str>) -> Entry {
-    let command = Command::new(operation, name.map(Bytes::from));
+fn command(index: u64, operation: Operation, idempotency_key: Option<&'static str>) -> Entry {
+    let command = Command::new(operation, idempotency_key.map(Bytes::from));
     entry(index, Payload::Command(command.encode()))
 }
 
-fn increment(index: u64, key: &Bytes, name: Option<&'static str>) -> Entry {
+fn increment(index: u64, key: &Bytes, idempotency_key: Option<&'static str>) -> Entry {
     let key = key.clone();
-    command(index, Operation::Increment { key, by: 1 }, name)
+    command(index, Operation::Increment { key, by: 1 }, idempotency_key)
 }
 
 /// A replica that has `key` on its disk and nothing in its cache.
@@ -50,7 +50,7 @@ fn a_write_needs_the_disk_only_if_it_reads_a_cold_key() {
 }
 
 #[test]
-fn a_named_write_needs_the_disk_until_the_sessions_are_read_and_when_it_is_repeated() {
+fn idempotent_write_needs_the_disk_to_load_sessions_and_on_retry() {
     let key = keys(1).remove(0);
     let storage = Replica::new().storage;
     let first = [increment(1, &key, Some("a"))];
@@ -61,7 +61,7 @@ fn a_named_write_needs_the_disk_until_the_sessions_are_read_and_when_it_is_repea
 }
 
 #[test]
-fn maintenance_is_wanted_once_a_memtable_is_full_and_a_storage_that_is_behind_may_wait() {
+fn full_memtable_requests_maintenance_and_pressure_prevents_in_memory_apply() {
     let (replica, key) = (Replica::new(), keys(1).remove(0));
     let mut entries = (1..).map(|index| [put(index, &key, &[7; 1_000])]);
     let mut apply = || replica.storage.apply(GROUP, &entries.next().unwrap());

@@ -12,12 +12,12 @@ fn source() -> (Version, Vec<Bytes>) {
     source.export()
 }
 
-fn bad(result: Result<(), PortError>) {
+fn assert_bad_snapshot(result: Result<(), PortError>) {
     assert_eq!(result.unwrap_err().kind, PortErrorKind::BadSnapshot);
 }
 
 #[test]
-fn an_installed_snapshot_is_the_whole_group_durably() {
+fn installed_snapshot_replaces_the_group_durably() {
     let source = Replica::new();
     source.storage.apply(GROUP, &random_log(1, 250)).unwrap();
     let (at, chunks) = source.export();
@@ -73,7 +73,7 @@ fn an_export_shows_one_point_in_time() {
 }
 
 #[test]
-fn a_group_without_anything_can_travel_too() {
+fn empty_group_can_be_exported_and_installed() {
     let empty = Replica::new();
     let (at, chunks) = empty.export();
     assert_eq!((at, chunks.len()), (Version::default(), 1));
@@ -85,41 +85,41 @@ fn a_group_without_anything_can_travel_too() {
 }
 
 #[test]
-fn a_snapshot_with_a_chunk_missing_doubled_or_of_elsewhere_is_refused() {
+fn snapshot_with_missing_duplicate_or_foreign_chunk_is_refused() {
     let (at, chunks) = source();
     let target = Replica::new();
     target.storage.apply(GROUP, &random_log(2, 30)).unwrap();
     let before = target.export();
 
-    bad(target.install(at, &[]));
-    bad(target.install(at, &chunks[..chunks.len() - 1]));
-    bad(target.install(at, &chunks[1..]));
+    assert_bad_snapshot(target.install(at, &[]));
+    assert_bad_snapshot(target.install(at, &chunks[..chunks.len() - 1]));
+    assert_bad_snapshot(target.install(at, &chunks[1..]));
     let mut doubled = chunks.clone();
     doubled.insert(1, chunks[0].clone());
-    bad(target.install(at, &doubled));
+    assert_bad_snapshot(target.install(at, &doubled));
     let mut swapped = chunks.clone();
     swapped.swap(1, 2);
-    bad(target.install(at, &swapped));
+    assert_bad_snapshot(target.install(at, &swapped));
     let mut longer = chunks.clone();
     longer.extend(chunks.last().cloned());
-    bad(target.install(at, &longer));
-    bad(target.install(Version::default(), &chunks));
+    assert_bad_snapshot(target.install(at, &longer));
+    assert_bad_snapshot(target.install(Version::default(), &chunks));
     let mut damaged = chunks[0].to_vec();
     damaged[50] ^= 1;
-    bad(target.install(at, &[damaged.into()]));
-    bad(target.install(at, &[Bytes::from_static(b"not a chunk")]));
+    assert_bad_snapshot(target.install(at, &[damaged.into()]));
+    assert_bad_snapshot(target.install(at, &[Bytes::from_static(b"not a chunk")]));
 
     let other = Replica::new();
     other.storage.apply(GROUP, &random_log(1, 251)).unwrap();
     let (_, newer) = other.export();
-    bad(target.install(at, &[&chunks[..1], &newer[1..]].concat()));
+    assert_bad_snapshot(target.install(at, &[&chunks[..1], &newer[1..]].concat()));
     let mut staging = target.storage.stage(GroupId(4)).unwrap();
-    bad(staging.chunk(&chunks[0]));
+    assert_bad_snapshot(staging.chunk(&chunks[0]));
     // A staging that refused a chunk refuses all later ones.
     let mut staging = target.storage.stage(GROUP).unwrap();
-    bad(staging.chunk(&chunks[1]));
-    bad(staging.chunk(&chunks[0]));
-    bad(staging.install(at));
+    assert_bad_snapshot(staging.chunk(&chunks[1]));
+    assert_bad_snapshot(staging.chunk(&chunks[0]));
+    assert_bad_snapshot(staging.install(at));
 
     assert_eq!(target.export(), before);
     assert_eq!(target.incoming(), 0);
@@ -144,27 +144,27 @@ fn a_snapshot_with_keys_of_another_group_is_refused() {
     let taken = |keys: &[Bytes]| target.storage.stage(GROUP).unwrap().chunk(&forge(keys));
     let own = Bytes::from([&metadata.start[..], &[9]].concat());
     assert_eq!(taken(&[own.clone(), data.start.clone()]), Ok(()));
-    bad(taken(&[data.start.clone(), own]));
-    bad(taken(&[data.start.clone(), data.start.clone()]));
-    bad(taken(&[data.end]));
-    bad(taken(&[metadata.end]));
-    bad(taken(&[group_key(GROUP)]));
-    bad(taken(&[group_key(GroupId(0))]));
-    bad(taken(&[Bytes::new()]));
+    assert_bad_snapshot(taken(&[data.start.clone(), own]));
+    assert_bad_snapshot(taken(&[data.start.clone(), data.start.clone()]));
+    assert_bad_snapshot(taken(&[data.end]));
+    assert_bad_snapshot(taken(&[metadata.end]));
+    assert_bad_snapshot(taken(&[group_key(GROUP)]));
+    assert_bad_snapshot(taken(&[group_key(GroupId(0))]));
+    assert_bad_snapshot(taken(&[Bytes::new()]));
 }
 
 #[test]
-fn the_applied_index_never_goes_back_to_an_older_snapshot() {
+fn snapshot_older_than_applied_index_is_refused() {
     let (at, chunks) = source();
     let target = Replica::new();
     target.storage.apply(GROUP, &random_log(1, 260)).unwrap();
     let before = target.export();
-    bad(target.install(at, &chunks));
+    assert_bad_snapshot(target.install(at, &chunks));
     assert_eq!(target.export(), before);
 }
 
 #[test]
-fn what_was_not_installed_is_gone_when_it_is_dropped_and_at_the_next_start() {
+fn staged_snapshot_is_deleted_on_drop_and_on_restart() {
     let (_, chunks) = source();
     let mut target = Replica::new();
     let mut staging = target.storage.stage(GROUP).unwrap();
@@ -182,7 +182,7 @@ fn what_was_not_installed_is_gone_when_it_is_dropped_and_at_the_next_start() {
 }
 
 #[test]
-fn an_install_cut_off_anywhere_leaves_the_old_group_or_the_new_one() {
+fn install_is_atomic_at_every_crash_point() {
     let (at, chunks) = source();
     let mut outcomes = [0, 0];
     for mutations in 0.. {
@@ -217,7 +217,7 @@ fn an_install_cut_off_anywhere_leaves_the_old_group_or_the_new_one() {
 }
 
 #[test]
-fn a_disk_that_fills_up_during_a_transfer_ends_only_the_transfer() {
+fn full_disk_during_transfer_fails_only_the_transfer() {
     let (at, chunks) = source();
     let target = Replica::new();
     target.storage.apply(GROUP, &random_log(2, 30)).unwrap();
@@ -242,7 +242,7 @@ fn a_disk_that_fills_up_during_a_transfer_ends_only_the_transfer() {
 }
 
 #[test]
-fn a_spooled_chunk_that_rots_is_corruption_and_not_installed() {
+fn corrupt_staged_chunk_is_reported_and_not_installed() {
     let (at, chunks) = source();
     let target = Replica::new();
     let mut staging = target.storage.stage(GROUP).unwrap();

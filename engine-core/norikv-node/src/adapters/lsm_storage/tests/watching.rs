@@ -50,7 +50,7 @@ fn content(events: &[WatchEvent]) -> Vec<(Bytes, Bytes, Version)> {
 }
 
 /// A log in which no value expires.
-fn endless_log(seed: u64, len: u64) -> Vec<Entry> {
+fn log_without_expiry(seed: u64, len: u64) -> Vec<Entry> {
     let mut log = random_log(seed, len);
     for entry in &mut log {
         if let Payload::Command(bytes) = &entry.payload {
@@ -62,8 +62,8 @@ fn endless_log(seed: u64, len: u64) -> Vec<Entry> {
 }
 
 #[test]
-fn the_events_of_a_log_come_to_its_content_on_every_replica() {
-    let log = endless_log(3, 300);
+fn watch_events_reproduce_the_state_on_every_replica() {
+    let log = log_without_expiry(3, 300);
     let (one, other) = (Replica::new(), Replica::new());
     one.storage.apply(GROUP, &log).unwrap();
     for entries in log.chunks(7) {
@@ -82,8 +82,8 @@ fn the_events_of_a_log_come_to_its_content_on_every_replica() {
 }
 
 #[test]
-fn a_snapshot_and_a_restart_take_the_past_away_and_say_so() {
-    let log = endless_log(4, 200);
+fn watch_from_before_snapshot_or_restart_is_answered_as_compacted() {
+    let log = log_without_expiry(4, 200);
     let source = Replica::new();
     source.storage.apply(GROUP, &log[..150]).unwrap();
     let (at, chunks) = source.export();
@@ -105,8 +105,8 @@ fn a_snapshot_and_a_restart_take_the_past_away_and_say_so() {
 }
 
 #[test]
-fn what_a_crash_took_back_is_told_again_when_it_is_replayed() {
-    let log = endless_log(5, 100);
+fn events_lost_in_a_crash_are_emitted_again_on_replay() {
+    let log = log_without_expiry(5, 100);
     let mut replica = Replica::new();
     replica.storage.apply(GROUP, &log[..50]).unwrap();
     replica.flush();

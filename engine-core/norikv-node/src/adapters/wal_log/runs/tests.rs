@@ -12,12 +12,12 @@ fn entry(index: u64, term: u64) -> Entry {
 }
 
 /// Indexes and terms.
-fn told<'a>(entries: impl Iterator<Item = &'a Entry>) -> Vec<(u64, u64)> {
+fn indexes_and_terms<'a>(entries: impl Iterator<Item = &'a Entry>) -> Vec<(u64, u64)> {
     entries.map(|entry| (entry.index.0, entry.term.0)).collect()
 }
 
 #[test]
-fn runs_say_what_a_map_of_entries_says() {
+fn runs_agree_with_a_btree_map_model() {
     for seed in 0..200 {
         let mut prng = Prng::new(seed);
         let (mut runs, mut map) = (Runs::default(), BTreeMap::new());
@@ -57,7 +57,7 @@ fn runs_say_what_a_map_of_entries_says() {
                     };
                     let part = map.range(index..=up_to);
                     let part: Vec<_> = part.map(|(index, term)| (*index, *term)).collect();
-                    assert_eq!(told(runs.range(stretch)), part, "seed {seed}");
+                    assert_eq!(indexes_and_terms(runs.range(stretch)), part, "seed {seed}");
                     if prng.below(3) == 0 {
                         runs.remove(stretch);
                         map.retain(|held, _| !(index..=up_to).contains(held));
@@ -69,10 +69,14 @@ fn runs_say_what_a_map_of_entries_says() {
             assert_eq!(runs.len(), map.len(), "seed {seed}");
             let all: Vec<_> = map.iter().map(|(index, term)| (*index, *term)).collect();
             assert!(runs.iter().all(|(lsn, entry)| lsn.0 == entry.term.0));
-            let found = told(runs.iter().map(|(_, entry)| entry));
+            let found = indexes_and_terms(runs.iter().map(|(_, entry)| entry));
             assert_eq!(found, all, "seed {seed}");
         }
         let all: Vec<_> = map.into_iter().collect();
-        assert_eq!(told(runs.into_entries().iter()), all, "seed {seed}");
+        assert_eq!(
+            indexes_and_terms(runs.into_entries().iter()),
+            all,
+            "seed {seed}"
+        );
     }
 }

@@ -83,7 +83,7 @@ fn check(read: &GroupLog, model: &Model) -> u64 {
 }
 
 #[test]
-fn whatever_bit_flips_entries_are_right_or_named_and_promises_are_known_or_in_doubt() {
+fn bit_flip_leaves_entries_intact_or_reported_and_hard_state_intact_or_in_doubt() {
     let (mut lost, mut doubted, mut found) = (0, 0, 0);
     for seed in 0..300 {
         let mut prng = Prng::new(seed);
@@ -126,7 +126,7 @@ fn whatever_bit_flips_entries_are_right_or_named_and_promises_are_known_or_in_do
 }
 
 #[test]
-fn what_is_written_again_in_its_place_is_there_after_the_next_start() {
+fn rewritten_entries_survive_a_restart() {
     let disk = SimDisk::new(DiskOptions::default());
     let log = open(&disk, 1);
     let group = GroupId(1);
@@ -186,7 +186,7 @@ fn what_is_written_again_in_its_place_is_there_after_the_next_start() {
 }
 
 #[test]
-fn a_group_of_which_damage_may_have_taken_everything_stays_in_doubt() {
+fn group_that_damage_may_have_erased_stays_in_doubt() {
     let disk = SimDisk::new(DiskOptions::default());
     let log = open(&disk, 1);
     for index in 1..=20 {
@@ -226,7 +226,7 @@ fn damage_to_a_log_that_was_closed_leaves_no_group_in_doubt() {
 fn doubtful(after: impl Fn(&WalLog, GroupId, HardState)) -> GroupLog {
     let (disk, group) = (SimDisk::new(DiskOptions::default()), GroupId(1));
     let log = open(&disk, 1);
-    let said = |term, commit| HardState {
+    let hard_state_at = |term, commit| HardState {
         term: Term(term),
         voted_for: Some(NodeId(1)),
         commit_index: LogIndex(commit),
@@ -241,11 +241,11 @@ fn doubtful(after: impl Fn(&WalLog, GroupId, HardState)) -> GroupLog {
         }])
         .unwrap();
     };
-    (1..=4).for_each(|index| write(said(1, 0), index));
+    (1..=4).for_each(|index| write(hard_state_at(1, 0), index));
     let from = log.wal.end_lsn();
-    write(said(2, 3), 5);
+    write(hard_state_at(2, 3), 5);
     let active = log.wal.segments().last().copied().unwrap();
-    after(&log, group, said(2, 6));
+    after(&log, group, hard_state_at(2, 6));
     log.wal.seal().unwrap();
     drop(log);
     let mut at = 0;
@@ -265,7 +265,7 @@ fn doubtful(after: impl Fn(&WalLog, GroupId, HardState)) -> GroupLog {
 }
 
 #[test]
-fn a_group_in_doubt_is_in_no_earlier_term_than_its_entries() {
+fn term_of_group_in_doubt_is_at_least_that_of_its_entries() {
     let read = doubtful(|log, group, _| append(log, group, &[entry(2, 6, 400)]));
     assert_eq!(
         (read.hard_state.term, read.hard_state.voted_for),
@@ -278,7 +278,7 @@ fn a_group_in_doubt_is_in_no_earlier_term_than_its_entries() {
 }
 
 #[test]
-fn a_group_in_doubt_reached_as_far_as_it_knew_to_be_committed() {
+fn damaged_range_of_group_in_doubt_extends_to_its_commit_index() {
     let read = doubtful(|log, group, hard_state| {
         log.append(&[PersistRef {
             group,
@@ -295,7 +295,7 @@ fn a_group_in_doubt_reached_as_far_as_it_knew_to_be_committed() {
 }
 
 #[test]
-fn whoever_forgets_everything_has_nothing_to_doubt() {
+fn erasing_a_group_clears_its_doubt() {
     let disk = SimDisk::new(DiskOptions::default());
     let log = open(&disk, 1);
     let group = GroupId(1);
@@ -326,7 +326,7 @@ fn whoever_forgets_everything_has_nothing_to_doubt() {
 }
 
 #[test]
-fn a_segment_of_which_something_is_damaged_is_emptied_of_the_rest_and_says_what() {
+fn relocation_moves_intact_entries_and_reports_damaged_ones() {
     let disk = SimDisk::new(DiskOptions::default());
     let log = open(&disk, 1);
     let (idle, busy) = (GroupId(1), GroupId(2));
@@ -336,14 +336,14 @@ fn a_segment_of_which_something_is_damaged_is_emptied_of_the_rest_and_says_what(
     }
     let segment = ObjectId::log(log.segments().last().unwrap().number);
     let mut write = 5..;
-    let mut until = |told: bool| {
+    let mut until = |expects_report: bool| {
         loop {
             let index = write.next().unwrap();
             assert!(index < 1_000, "nothing happens");
             append(&log, busy, &[entry(1, index, 8_000)]);
             let damaged = log.release(busy, LogIndex(index)).unwrap();
             let gone = !disk.list().unwrap().contains(&segment);
-            match told {
+            match expects_report {
                 true if !damaged.is_empty() => return damaged,
                 false if gone => return damaged,
                 _ => assert!(damaged.is_empty(), "told again"),

@@ -87,24 +87,24 @@ impl LocalReplica {
     pub(crate) fn apply_configurations(&mut self, id: NodeId) -> (bool, bool) {
         let applied = self.applied.index;
         let in_force = self.raft.configuration();
-        let is_back = in_force.is_some_and(|configuration| configuration.contains(id));
+        let is_added_again = in_force.is_some_and(|configuration| configuration.contains(id));
         #[cfg(feature = "mutants")]
-        let is_back = is_back && !mutants::old_removal_counts();
+        let is_added_again = is_added_again && !mutants::old_removal_counts();
         let Some(own) = &mut self.bookkeeping else {
             return (false, false);
         };
         let noted = own.configurations.iter();
-        let another = noted.take_while(|(index, _)| *index <= applied).count();
+        let applied_count = noted.take_while(|(index, _)| *index <= applied).count();
         let mut removed = false;
-        let is_back = is_back && own.in_force_index > applied;
-        for (index, member) in own.configurations.drain(..another) {
+        let is_added_again = is_added_again && own.in_force_index > applied;
+        for (index, member) in own.configurations.drain(..applied_count) {
             let was_member = own.member || own.member_since > LogIndex(0);
             // Removals from before this replica began refer to an earlier replica.
             removed = index > own.member_since && was_member && !member;
             own.member = member;
             own.configuration_index = index;
         }
-        (another > 0, removed && !is_back)
+        (applied_count > 0, removed && !is_added_again)
     }
 
     /// A snapshot replaced the state. `member`: whether its configuration contains this replica.

@@ -52,7 +52,7 @@ fn the_last_flushed_bytes_are_kept_for_followers() {
 }
 
 #[test]
-fn a_cut_takes_the_bytes_of_what_it_cuts() {
+fn truncation_subtracts_the_bytes_of_dropped_entries() {
     let mut retention = Retention::new(LogIndex(0), LogIndex(0), &entries(1..=10));
     retention.append(&entries(4..=5));
     assert_eq!(retention.unflushed_bytes(), 500);
@@ -64,7 +64,7 @@ fn a_cut_takes_the_bytes_of_what_it_cuts() {
 }
 
 #[test]
-fn a_reset_begins_anew() {
+fn reset_restarts_accounting_at_the_snapshot_index() {
     let mut retention = Retention::new(LogIndex(0), LogIndex(0), &entries(1..=10));
     retention.reset(Version {
         term: Term(2),

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn those_who_wait_go_on_in_order_as_places_become_free() {
+fn waiting_transfers_are_admitted_in_order_as_slots_free_up() {
     let mut queue = TransferQueue::default();
     for key in [5, 3, 9, 1] {
         queue.enter(key);
@@ -19,7 +19,7 @@ fn those_who_wait_go_on_in_order_as_places_become_free() {
 }
 
 #[test]
-fn one_that_gives_its_place_away_goes_to_the_end() {
+fn transfer_that_yields_its_slot_goes_to_the_back() {
     let mut queue = TransferQueue::default();
     for key in [1, 2, 3] {
         queue.enter(key);
@@ -35,7 +35,7 @@ fn one_that_gives_its_place_away_goes_to_the_end() {
 }
 
 #[test]
-fn there_is_always_one_place() {
+fn limit_of_zero_still_admits_one_transfer() {
     let mut queue = TransferQueue::default();
     queue.enter(7);
     assert_eq!(queue.admit(0), Some(7));

@@ -3,7 +3,7 @@ use core::time::Duration;
 
 use norikv_types::Mono;
 
-use super::{AHEAD, RateLimiter};
+use super::{BURST, RateLimiter};
 use crate::SessionId;
 
 const CHUNK: u32 = 1_000;
@@ -29,8 +29,8 @@ fn transfers_take_turns_and_keep_to_the_rate() {
         }
     }
     let bytes = turns.len() as u64 * u64::from(CHUNK);
-    let ahead = u64::from(AHEAD.subsec_millis()) * RATE / 1_000;
-    let most = seconds * RATE + ahead + u64::from(CHUNK);
+    let burst = u64::from(BURST.subsec_millis()) * RATE / 1_000;
+    let most = seconds * RATE + burst + u64::from(CHUNK);
     assert!((seconds * RATE..=most).contains(&bytes), "{bytes}");
     let in_turn = transfers.into_iter().cycle();
     assert!(

@@ -7,7 +7,7 @@ fn at(millis: u64) -> Mono {
 }
 
 #[test]
-fn a_moment_has_the_newest_time_that_was_committed_before_it() {
+fn lookup_returns_the_newest_time_committed_before_the_instant() {
     let mut time_history = TimeHistory::new(at(1_000));
     for (stamp, now) in [(500, 1_000), (700, 101_000), (600, 101_100), (900, 111_000)] {
         time_history.note(WallMs(stamp), at(now));
@@ -42,7 +42,7 @@ fn a_moment_has_the_newest_time_that_was_committed_before_it() {
 }
 
 #[test]
-fn what_is_kept_of_a_busy_hour_is_little_and_near_enough() {
+fn history_of_a_busy_hour_is_small_and_has_bounded_error() {
     let mut prng = Prng::new(1);
     let mut time_history = TimeHistory::new(at(0));
     let mut now = 0;

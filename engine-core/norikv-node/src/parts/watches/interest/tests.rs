@@ -12,7 +12,7 @@ fn draw(prng: &mut Prng) -> Bytes {
 }
 
 #[test]
-fn a_key_concerns_whoever_watches_a_prefix_of_it_and_nobody_else() {
+fn key_matches_exactly_the_watches_of_its_prefixes() {
     let mut prng = Prng::new(7);
     for _ in 0..500 {
         let watched: Vec<Bytes> = (0..prng.below(12)).map(|_| draw(&mut prng)).collect();
@@ -35,7 +35,7 @@ fn a_key_concerns_whoever_watches_a_prefix_of_it_and_nobody_else() {
 }
 
 #[test]
-fn nothing_is_left_of_watches_that_ended() {
+fn removed_watches_leave_no_state() {
     let mut interest = Interest::default();
     let prefix = Bytes::from_static(b"a");
     for group in [None, Some(GroupId(1))] {

@@ -9,7 +9,7 @@ const OWN: NodeId = NodeId(1);
 
 /// Whether a replica gives up when it applies its removal. If it `comes_back`, a later entry in its
 /// log makes it a member again.
-fn gives_up(comes_back: bool) -> bool {
+fn is_removed(comes_back: bool) -> bool {
     let config = NodeConfig::new(OWN, [1, 2, 3].map(NodeId).to_vec(), 7);
     let members = [&[1, 2, 3][..], &[2, 3], &[1, 2, 3]];
     let entries = (1..).zip(members).map(|(index, members)| {
@@ -43,9 +43,9 @@ fn gives_up(comes_back: bool) -> bool {
 }
 
 #[test]
-fn a_replica_stays_that_belongs_to_the_group_again_by_its_log() {
-    assert!(gives_up(false));
-    assert!(!gives_up(true));
+fn replica_ignores_removal_if_a_later_entry_adds_it_back() {
+    assert!(is_removed(false));
+    assert!(!is_removed(true));
     let _planted = Mutant::OldRemovalCounts.plant();
-    assert!(gives_up(true));
+    assert!(is_removed(true));
 }
