@@ -19,10 +19,10 @@ use parking_lot::Mutex;
 use crate::inbox::{Inbox, Message};
 use crate::shared::Shared;
 use crate::traces::StepKind;
-use crate::workers::{JobAlarm, give};
+use crate::workers::{JobWaker, submit};
 
 /// Decides whether a task runs on the event loop or on the apply thread.
-pub(crate) struct Applies {
+pub(crate) struct ApplyScheduler {
     applier: Arc<Applier>,
     thread: Sender<ApplyTask>,
     /// Number of tasks sent to the apply thread whose results the event loop has not yet received.
@@ -39,10 +39,10 @@ pub(crate) struct Applier {
     storage: Arc<dyn Storage>,
     clock: Arc<dyn Clock>,
     shared: Arc<Shared>,
-    jobs: JobAlarm,
+    jobs: JobWaker,
 }
 
-impl Applies {
+impl ApplyScheduler {
     pub(crate) const fn new(applier: Arc<Applier>, thread: Sender<ApplyTask>) -> Self {
         Self {
             applier,
@@ -64,7 +64,7 @@ impl Applies {
             return self.applier.run(&task);
         }
         self.outstanding += 1;
-        give(&self.thread, task);
+        submit(&self.thread, task);
         Vec::new()
     }
 
@@ -84,7 +84,7 @@ impl Applier {
         storage: Arc<dyn Storage>,
         clock: Arc<dyn Clock>,
         shared: Arc<Shared>,
-        jobs: JobAlarm,
+        jobs: JobWaker,
     ) -> Self {
         Self {
             worker: Mutex::new((ApplyWorker::new(Arc::clone(&storage)), Mono::ZERO)),
@@ -113,7 +113,7 @@ impl Applier {
         inputs.extend(worker.pressure());
         if start >= *jobs_due || self.storage.wants_maintenance() {
             *jobs_due = start + JOBS_INTERVAL;
-            self.jobs.ring();
+            self.jobs.wake();
         }
         inputs
     }

@@ -23,9 +23,9 @@ use tokio::time::{Instant, Sleep, sleep};
 use crate::inbox::{Message, Reply};
 use crate::peers::Peers;
 use crate::shared::Shared;
-use crate::stores::{Keep, Settle};
+use crate::stores::{Settle, StoreMap};
 use crate::traces::Proposals;
-use crate::workers::{Lines, Watch};
+use crate::workers::{PanicGuard, WorkerQueues};
 use crate::{Notice, events};
 
 /// The node and all state that only its task accesses.
@@ -34,9 +34,9 @@ pub(crate) struct EventLoop {
     pub(crate) storage: Arc<dyn Storage>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) inbox: UnboundedReceiver<Message>,
-    pub(crate) lines: Lines,
+    pub(crate) queues: WorkerQueues,
     pub(crate) settle: Settle,
-    pub(crate) keep: Keep,
+    pub(crate) store_map: StoreMap,
     /// The peers' addresses from the configuration file.
     pub(crate) peers: Peers,
     pub(crate) transport: Arc<Transport>,
@@ -49,12 +49,12 @@ pub(crate) struct EventLoop {
     /// When to pass the time of day to the node again.
     pub(crate) wall_due: Mono,
     /// Outputs of the current turn, collected so that they are sent together at its end.
-    pub(crate) out: Out,
+    pub(crate) out: TurnOutputs,
 }
 
 /// Collected outputs of a turn.
 #[derive(Default)]
-pub(crate) struct Out {
+pub(crate) struct TurnOutputs {
     log: Vec<PersistTask>,
     frames: Vec<(NodeId, Lane, Bytes)>,
     /// Results of the work that the loop did itself.
@@ -70,20 +70,20 @@ struct Alarm<'a> {
 /// Whether the loop continues.
 #[derive(PartialEq, Eq)]
 enum Turn {
-    On,
+    Continue,
     Stop,
 }
 
 impl EventLoop {
     /// Runs until a stop message, or until the inbox is closed.
-    pub(crate) async fn run(mut self, _watch: Watch) {
+    pub(crate) async fn run(mut self, _guard: PanicGuard) {
         let mut alarm = Alarm {
             timer: pin!(sleep(Duration::ZERO)),
             set_to: None,
         };
         // The node has outputs before its first input.
         self.drain().await;
-        while self.turn(&mut alarm).await == Turn::On {}
+        while self.turn(&mut alarm).await == Turn::Continue {}
     }
 
     /// Waits for an input, feeds it and those queued behind it to the node, then sends the outputs.
@@ -103,7 +103,7 @@ impl EventLoop {
         }
         self.shared.metrics.loop_inputs.record(inputs);
         self.drain().await;
-        Turn::On
+        Turn::Continue
     }
 
     /// Lets the sockets' tasks run: they send the outputs of the last turn, and add inputs to this
@@ -155,12 +155,12 @@ impl EventLoop {
                     deadline,
                 });
             }
-            Message::Inputs(inputs) => self.take_results(inputs),
+            Message::Inputs(inputs) => self.handle_results(inputs),
             Message::Applied(inputs) => {
-                self.lines.applies.received();
-                self.take_results(inputs);
+                self.queues.applies.received();
+                self.handle_results(inputs);
             }
-            Message::Peer(inbound) => self.take_from_peer(inbound),
+            Message::Peer(inbound) => self.handle_inbound(inbound),
             Message::Status(reply) => {
                 let mut status = self.node.status();
                 status.stored_bytes = self.storage.stored_bytes();
@@ -168,10 +168,10 @@ impl EventLoop {
             }
             Message::Stop => return Turn::Stop,
         }
-        Turn::On
+        Turn::Continue
     }
 
-    fn take_results(&mut self, inputs: Vec<Input>) {
+    fn handle_results(&mut self, inputs: Vec<Input>) {
         for input in inputs {
             match &input {
                 Input::LogFailed(error) => tracing::error!(%error, "the log failed"),
@@ -187,7 +187,7 @@ impl EventLoop {
         }
     }
 
-    fn take_from_peer(&mut self, inbound: Inbound) {
+    fn handle_inbound(&mut self, inbound: Inbound) {
         match inbound {
             Inbound::Frame {
                 from,
@@ -240,10 +240,10 @@ impl EventLoop {
     /// Handles all outputs of the node, in order, including any further outputs that their
     /// immediate results cause.
     async fn drain(&mut self) {
-        self.lines.applies.begin_turn();
+        self.queues.applies.begin_turn();
         loop {
             while let Some(output) = self.node.poll_output() {
-                self.carry(output).await;
+                self.handle_output(output).await;
             }
             if self.out.results.is_empty() {
                 // Until there is a map, the rules also depend on the peers' introductions.
@@ -253,11 +253,11 @@ impl EventLoop {
                 return self.flush();
             }
             let results = core::mem::take(&mut self.out.results);
-            self.take_results(results);
+            self.handle_results(results);
         }
     }
 
-    async fn carry(&mut self, output: Output) {
+    async fn handle_output(&mut self, output: Output) {
         match route(output) {
             Task::Log(task) => {
                 if let Some(traces) = &mut self.traces {
@@ -270,14 +270,14 @@ impl EventLoop {
                 if let Some(traces) = &self.traces {
                     traces.committed(task.group, &task.entries, self.clock.now());
                 }
-                self.out.results.extend(self.lines.applies.run(task));
+                self.out.results.extend(self.queues.applies.run(task));
             }
             Task::Read(task) => {
                 let deadline = |read| self.node.read_deadline(read);
-                self.out.results.extend(self.lines.read(task, deadline));
+                self.out.results.extend(self.queues.read(task, deadline));
             }
-            Task::Snapshot(task) => self.lines.snapshot(task),
-            Task::Job(task) => self.lines.job(task),
+            Task::Snapshot(task) => self.queues.snapshot(task),
+            Task::Job(task) => self.queues.job(task),
             Task::Settle(directory) => self.settle(directory).await,
             Task::Map(map) => self.adopt(map.into()).await,
             Task::Datagram { to, packet } => {
@@ -291,7 +291,7 @@ impl EventLoop {
                     let _gone = reply.send(result);
                 }
             }
-            Task::Event(event) => self.tell(event),
+            Task::Event(event) => self.emit_event(event),
         }
     }
 
@@ -301,8 +301,8 @@ impl EventLoop {
         reason = "the node is not `Sync`, so a shared reference cannot cross the await"
     )]
     async fn adopt(&mut self, map: Arc<ClusterMap>) {
-        let (keep, kept) = (Arc::clone(&self.keep), Arc::clone(&map));
-        on_disk(move || keep(&kept)).await;
+        let (store_map, stored) = (Arc::clone(&self.store_map), Arc::clone(&map));
+        run_blocking(move || store_map(&stored)).await;
         let own = self.node.config().id;
         self.peers.connect(&self.transport, own, Some(&map));
         self.shared.set_access(self.node.access());
@@ -312,7 +312,7 @@ impl EventLoop {
     /// which is acceptable: it happens rarely, while the node has nothing else to do.
     async fn settle(&mut self, directory: Directory) {
         let settle = Arc::clone(&self.settle);
-        let input = match on_disk(move || settle(&directory)).await {
+        let input = match run_blocking(move || settle(&directory)).await {
             Ok(()) => Input::Settled,
             Err(error) => Input::StorageFailed(error),
         };
@@ -326,7 +326,7 @@ impl EventLoop {
     /// slower.
     fn flush(&mut self) {
         if !self.out.log.is_empty() {
-            self.lines.log(core::mem::take(&mut self.out.log));
+            self.queues.log(core::mem::take(&mut self.out.log));
         }
         for (to, lane, frame) in self.out.frames.drain(..) {
             match self.transport.send(to, lane, frame) {
@@ -336,11 +336,11 @@ impl EventLoop {
             }
         }
         if let Some(traces) = &mut self.traces {
-            traces.told(|| self.clock.now());
+            traces.answered(|| self.clock.now());
         }
     }
 
-    fn tell(&mut self, event: Event) {
+    fn emit_event(&mut self, event: Event) {
         if let Some(traces) = &mut self.traces {
             traces.observe(&event);
         }
@@ -353,7 +353,7 @@ impl EventLoop {
 }
 
 /// Runs `work` on a thread that may block, while the sockets keep being served.
-async fn on_disk<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     match spawn_blocking(work).await {
         Ok(done) => done,
         Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),

@@ -28,16 +28,16 @@ impl Executor {
     /// When the system cannot create a thread or an event queue.
     pub(crate) fn start() -> io::Result<Self> {
         let (running, ended) = oneshot::channel();
-        let (tell, started) = mpsc::channel();
+        let (started_tx, started) = mpsc::channel();
         let run = move || {
             let mut builder = Builder::new_current_thread();
             match builder.thread_name("norikv-files").enable_all().build() {
                 Ok(runtime) => {
-                    let _gone = tell.send(Ok(runtime.handle().clone()));
+                    let _gone = started_tx.send(Ok(runtime.handle().clone()));
                     let _dropped = runtime.block_on(ended);
-                    runtime.shutdown_timeout(FILES_PATIENCE);
+                    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
                 }
-                Err(error) => drop(tell.send(Err(error))),
+                Err(error) => drop(started_tx.send(Err(error))),
             }
         };
         let thread = thread::Builder::new().name(NAME.to_owned()).spawn(run)?;
@@ -63,4 +63,4 @@ impl Executor {
 /// The name of the thread.
 pub(crate) const NAME: &str = "norikv-node";
 /// How long shutdown waits for a file that is still being written.
-const FILES_PATIENCE: Duration = Duration::from_secs(1);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);

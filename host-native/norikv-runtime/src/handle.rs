@@ -38,7 +38,7 @@ struct Inner {
 }
 
 /// A guard that counts a call as in flight while its caller waits.
-struct Counted<'a>(&'a AtomicU32);
+struct CallGuard<'a>(&'a AtomicU32);
 
 impl RuntimeHandle {
     pub(crate) fn new(
@@ -69,9 +69,9 @@ impl RuntimeHandle {
     ///
     /// # Errors
     /// The [`Failure`] reports whether the write was applied. If there is no answer within
-    /// `patience`, the call fails with `TimedOut`. In that case, `applied` is `Unknown` for a write
+    /// `timeout`, the call fails with `TimedOut`. In that case, `applied` is `Unknown` for a write
     /// that was already proposed.
-    pub async fn call(&self, call: Call, patience: Duration) -> Result<Answer, Failure> {
+    pub async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
         let inner = &*self.0;
         let write = call.is_write();
         let stopped = |applied| {
@@ -86,13 +86,13 @@ impl RuntimeHandle {
             return Err(stopped(Applied::No));
         }
         let before = inner.calls.fetch_add(1, Ordering::AcqRel);
-        let _counted = Counted(&inner.calls);
+        let _guard = CallGuard(&inner.calls);
         if before >= inner.calls_max {
             let message = format!("{before} calls are under way at {}", inner.id);
             return Err(Failure::refused(ErrorKind::Overloaded, message));
         }
         let (reply, answer) = oneshot::channel();
-        let deadline = inner.clock.now() + patience;
+        let deadline = inner.clock.now() + timeout;
         inner.inbox.put(Message::Call {
             call,
             deadline,
@@ -112,7 +112,7 @@ impl RuntimeHandle {
         self.0.inbox.put(Message::Status(reply));
         let bounded = {
             let _entered = self.0.executor.enter();
-            tokio::time::timeout(STATUS_PATIENCE, status)
+            tokio::time::timeout(STATUS_TIMEOUT, status)
         };
         bounded.await.ok()?.ok()
     }
@@ -138,8 +138,8 @@ impl RuntimeHandle {
     }
 
     /// Transfers leadership of all groups to other nodes. Returns whether this was done within
-    /// `patience`. The node continues to serve until it is shut down.
-    pub async fn hand_over(&self, patience: Duration) -> bool {
+    /// `timeout`. The node continues to serve until it is shut down.
+    pub async fn hand_over(&self, timeout: Duration) -> bool {
         self.0.inbox.put(Message::Inputs(vec![Input::Leave]));
         let leads = |status: NodeStatus| {
             let mut leaders = status.groups.iter().map(|group| group.leader);
@@ -150,10 +150,10 @@ impl RuntimeHandle {
         };
         let handed_over = async {
             while self.status().await.is_some_and(leads) {
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(HAND_OVER_POLL_INTERVAL).await;
             }
         };
-        tokio::time::timeout(patience, handed_over).await.is_ok()
+        tokio::time::timeout(timeout, handed_over).await.is_ok()
     }
 
     /// The single-threaded runtime on which the node runs. A [`call`](Self::call) from a task that
@@ -222,13 +222,13 @@ impl RuntimeHandle {
     }
 }
 
-impl Drop for Counted<'_> {
+impl Drop for CallGuard<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::AcqRel);
     }
 }
 
 /// How often [`hand_over`](RuntimeHandle::hand_over) checks whether the node still leads.
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const HAND_OVER_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// If the event loop takes longer than this to answer, the node counts as not serving.
-const STATUS_PATIENCE: Duration = Duration::from_secs(1);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);

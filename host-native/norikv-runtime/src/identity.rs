@@ -42,7 +42,7 @@ impl Identity {
     }
 
     /// Claims `path`, which exists and is locked, for the node of `config`, and returns its record
-    /// of the founding. An empty directory gets the id `drawn`.
+    /// of the founding. An empty directory gets the id `new_id`.
     ///
     /// An undecided directory holds no data yet, so it adopts changed settings.
     ///
@@ -52,7 +52,7 @@ impl Identity {
     pub(crate) fn claim(
         path: &Path,
         config: &NodeConfig,
-        drawn: DirectoryId,
+        new_id: DirectoryId,
     ) -> Result<Directory, Error> {
         let io = |source| Error::Io {
             path: path.to_path_buf(),
@@ -77,7 +77,7 @@ impl Identity {
                     path: path.to_path_buf(),
                 });
             }
-            None => own.directory = Directory::new(drawn),
+            None => own.directory = Directory::new(new_id),
         }
         if stored.as_ref() != Some(&own) {
             own.write(path).map_err(io)?;
@@ -158,11 +158,11 @@ impl Identity {
 
     /// Replaces the file atomically: writes a new file, syncs it, then renames it.
     fn write(&self, directory: &Path) -> io::Result<()> {
-        let draft = directory.join("identity.new");
-        let mut file = File::create(&draft)?;
+        let temp_path = directory.join("identity.new");
+        let mut file = File::create(&temp_path)?;
         file.write_all(&self.encode())?;
         file.sync_all()?;
-        fs::rename(&draft, directory.join(FILE))?;
+        fs::rename(&temp_path, directory.join(FILE))?;
         File::open(directory)?.sync_all()
     }
 
@@ -174,7 +174,7 @@ impl Identity {
             map_founders,
         } = &self.directory;
         let version = if map_founders.is_empty() {
-            WITHOUT_MAP
+            VERSION_WITHOUT_MAP
         } else {
             VERSION
         };
@@ -213,9 +213,9 @@ impl Identity {
         let mut fields = Fields(body.strip_prefix(&MAGIC)?);
         let version = fields.u16()?;
         let standing = match (version, fields.u16()?) {
-            (FIRST..=VERSION, 0) => FoundingRole::Founder,
-            (FIRST..=VERSION, 1) => FoundingRole::Joined,
-            (WITHOUT_MAP, 2) => FoundingRole::Undecided,
+            (FIRST_VERSION..=VERSION, 0) => FoundingRole::Founder,
+            (FIRST_VERSION..=VERSION, 1) => FoundingRole::Joined,
+            (VERSION_WITHOUT_MAP, 2) => FoundingRole::Undecided,
             _ => return None,
         };
         let cluster = fields.u64()?;
@@ -227,7 +227,7 @@ impl Identity {
             standing,
             ..Directory::default()
         };
-        if version > FIRST {
+        if version > FIRST_VERSION {
             directory.id = DirectoryId(fields.u64()?);
             directory.founders = fields.founders()?;
         }
@@ -327,9 +327,9 @@ const MAGIC: [u8; 4] = *b"NKVI";
 /// The version of directories in clusters that have a map.
 const VERSION: u16 = 3;
 /// The version before that, without the map's founders.
-const WITHOUT_MAP: u16 = 2;
+const VERSION_WITHOUT_MAP: u16 = 2;
 /// The version of the first release, without directory id and founders.
-const FIRST: u16 = 1;
+const FIRST_VERSION: u16 = 1;
 
 #[cfg(test)]
 mod tests;

@@ -47,7 +47,7 @@ impl Inbox {
     }
 
     /// Sends a worker's results to the loop.
-    pub(crate) fn tell(&self, inputs: Vec<Input>) {
+    pub(crate) fn put_inputs(&self, inputs: Vec<Input>) {
         if !inputs.is_empty() {
             self.put(Message::Inputs(inputs));
         }

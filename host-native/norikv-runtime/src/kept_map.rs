@@ -36,9 +36,9 @@ pub(crate) fn read(directory: &Path) -> io::Result<Option<ClusterMap>> {
 /// # Errors
 /// When an I/O operation fails. The old file is then unchanged.
 pub(crate) fn write(directory: &Path, map: &ClusterMap) -> io::Result<()> {
-    let draft = directory.join("map.new");
-    fs::write(&draft, encode(map))?;
-    fs::rename(&draft, directory.join(FILE))
+    let temp_path = directory.join("map.new");
+    fs::write(&temp_path, encode(map))?;
+    fs::rename(&temp_path, directory.join(FILE))
 }
 
 fn encode(map: &ClusterMap) -> Vec<u8> {
@@ -50,8 +50,8 @@ fn encode(map: &ClusterMap) -> Vec<u8> {
 fn decode(bytes: &[u8]) -> Option<ClusterMap> {
     let rest = bytes.strip_prefix(&MAGIC)?;
     let (checksum, map) = rest.split_first_chunk::<4>()?;
-    let whole = crc32fast::hash(map) == u32::from_le_bytes(*checksum);
-    ClusterMap::decode(map).filter(|_| whole)
+    let is_intact = crc32fast::hash(map) == u32::from_le_bytes(*checksum);
+    ClusterMap::decode(map).filter(|_| is_intact)
 }
 
 const FILE: &str = "map";

@@ -17,9 +17,9 @@ impl Peers {
     /// member has to dial this node.
     pub(crate) fn connect(&self, transport: &Transport, own: NodeId, map: Option<&ClusterMap>) {
         transport.admit_guests_below(map.map_or(NodeId(u64::MAX), |map| map.next_node));
-        let belongs = !map.is_some_and(|map| map.was_removed(own));
-        transport.set_peers(if belongs {
-            self.by(map)
+        let is_member = !map.is_some_and(|map| map.was_removed(own));
+        transport.set_peers(if is_member {
+            self.addresses(map)
         } else {
             BTreeMap::new()
         });
@@ -28,7 +28,7 @@ impl Peers {
     /// Returns the members of `map` with their addresses. If the map has no address for a member,
     /// the address from the configuration file is used. Without a map, returns the nodes in that
     /// file.
-    fn by(&self, map: Option<&ClusterMap>) -> BTreeMap<NodeId, String> {
+    fn addresses(&self, map: Option<&ClusterMap>) -> BTreeMap<NodeId, String> {
         let Some(map) = map else {
             return self.0.clone();
         };
@@ -47,14 +47,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_map_says_who_the_peers_are_and_the_file_where_the_map_does_not_know_it() {
+    fn peers_come_from_the_map_with_configured_addresses_as_fallback() {
         let address = |node: u64| (NodeId(node), format!("file-{node}:1"));
         let peers = Peers([1, 2, 3].map(address).into());
-        assert_eq!(peers.by(None).len(), 3);
+        assert_eq!(peers.addresses(None).len(), 3);
         let mut map = ClusterMap::founding(&[2, 3, 4].map(NodeId), 1, 3).expect("a map");
         map.members[0].peer_address = "map-2:1".to_owned();
         let expected = [(2, "map-2:1"), (3, "file-3:1"), (4, "")];
         let expected = expected.map(|(node, address)| (NodeId(node), address.to_owned()));
-        assert_eq!(peers.by(Some(&map)), expected.into());
+        assert_eq!(peers.addresses(Some(&map)), expected.into());
     }
 }

@@ -13,14 +13,14 @@ use norikv_transport_quic::{Config as TransportConfig, Transport};
 use norikv_types::Mono;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::event_loop::{EventLoop, Out};
+use crate::event_loop::{EventLoop, TurnOutputs};
 use crate::executor::{self, Executor};
 use crate::inbox::{Inbox, Message};
 use crate::peers::Peers;
 use crate::shared::Shared;
 use crate::stores::Stores;
 use crate::traces::{Proposals, Traces};
-use crate::workers::{self, Watch};
+use crate::workers::{self, PanicGuard};
 use crate::{Error, RuntimeConfig, RuntimeHandle};
 
 /// A running node. Dropping it stops the node without waiting. Use [`shutdown`](Self::shutdown) for
@@ -49,11 +49,15 @@ impl Runtime {
     pub fn start_traced(config: RuntimeConfig, traces: Option<Traces>) -> Result<Self, Error> {
         config.check()?;
         let stores = Stores::open(&config)?;
-        Self::over(stores, config, traces)
+        Self::with_stores(stores, config, traces)
     }
 
     /// Starts a node on stores that are already open.
-    fn over(stores: Stores, config: RuntimeConfig, traces: Option<Traces>) -> Result<Self, Error> {
+    fn with_stores(
+        stores: Stores,
+        config: RuntimeConfig,
+        traces: Option<Traces>,
+    ) -> Result<Self, Error> {
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
         let entropy = OsEntropy;
         let RuntimeConfig {
@@ -98,12 +102,12 @@ impl Runtime {
         peers.connect(&transport, node.id, node.map.as_ref());
 
         let (id, calls_max) = (node.id, node.limits.calls_max);
-        let (settle, keep) = (stores.settle(&node), stores.keep());
+        let (settle, store_map) = (stores.settle(&node), stores.store_map());
         let machine = Node::new(node, restored, &shared.meter, clock.now())
             .map_err(|error| Error::Config(error.to_string()))?;
         shared.set_access(machine.access());
         let readers = usize::try_from(storage.readers).unwrap_or(1);
-        let (lines, threads) =
+        let (queues, threads) =
             workers::start(&stores, readers, &clock, &inbox, &shared).map_err(Error::Thread)?;
         let handle = RuntimeHandle::new(
             id,
@@ -119,9 +123,9 @@ impl Runtime {
             storage: Arc::clone(&stores.storage),
             clock,
             inbox: receiver,
-            lines,
+            queues,
             settle,
-            keep,
+            store_map,
             peers,
             transport,
             traces: shared.traces.clone().map(Proposals::new),
@@ -129,10 +133,10 @@ impl Runtime {
             waiting: BTreeMap::new(),
             next_request: 1,
             wall_due: Mono::ZERO,
-            out: Out::default(),
+            out: TurnOutputs::default(),
         };
-        let watch = Watch::new(executor::NAME, &inbox, &shared);
-        executor.handle().spawn(event_loop.run(watch));
+        let guard = PanicGuard::new(executor::NAME, &inbox, &shared);
+        executor.handle().spawn(event_loop.run(guard));
         tracing::info!(node = id.0, address = %handle.address(), "node started");
         Ok(Self {
             handle,
@@ -171,7 +175,7 @@ impl Runtime {
                 }
                 if let (Some(executor), Some(transport)) = (executor, transport) {
                     executor.handle().block_on(async {
-                        let _late = tokio::time::timeout(GOODBYE_PATIENCE, transport.close()).await;
+                        let _late = tokio::time::timeout(CLOSE_TIMEOUT, transport.close()).await;
                     });
                     drop(transport);
                     executor.join();
@@ -191,7 +195,7 @@ fn finish(stores: Stores, clean: bool) -> Result<(), Error> {
         return Ok(());
     }
     let clock = SystemClock;
-    let deadline = clock.now() + FLUSH_PATIENCE;
+    let deadline = clock.now() + FLUSH_TIMEOUT;
     flush(stores.storage.as_ref(), || clock.now() < deadline)
         .map_err(|source| stores.failed(source))?;
     stores.close()
@@ -218,10 +222,10 @@ impl fmt::Debug for Runtime {
 }
 
 /// How long to wait for peers when closing their connections.
-const GOODBYE_PATIENCE: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum time for the flush at shutdown. If the flush is incomplete, the next start reads more of
 /// the log.
-const FLUSH_PATIENCE: Duration = Duration::from_secs(10);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
 /// Bytes written in one step of the flush at shutdown.
 const FLUSH_STEP_BYTES: u64 = 16 << 20;
 

@@ -33,7 +33,7 @@ use crate::{Error, RuntimeConfig};
 pub(crate) type Settle = Arc<dyn Fn(&Directory) -> Result<(), PortError> + Send + Sync>;
 
 /// Stores a newer map of the cluster in the data directory.
-pub(crate) type Keep = Arc<dyn Fn(&ClusterMap) + Send + Sync>;
+pub(crate) type StoreMap = Arc<dyn Fn(&ClusterMap) + Send + Sync>;
 
 /// The open stores of a running node. Dropping this value releases the directory.
 #[derive(Debug)]
@@ -74,8 +74,8 @@ impl Stores {
         let owner = Owner(OsEntropy.draw());
         let root = open_store(directory)?;
         lock(&root, directory, owner)?;
-        let drawn = DirectoryId(OsEntropy.draw());
-        let identity = Identity::claim(directory, &config.node, drawn)?;
+        let new_id = DirectoryId(OsEntropy.draw());
+        let identity = Identity::claim(directory, &config.node, new_id)?;
         let map = kept_map::read(directory).map_err(|source| Error::Io {
             path: directory.to_path_buf(),
             source,
@@ -217,7 +217,7 @@ impl Stores {
     }
 
     /// Returns a function that stores a newer map for the next start.
-    pub(crate) fn keep(&self) -> Keep {
+    pub(crate) fn store_map(&self) -> StoreMap {
         if self._root.is_none() {
             return Arc::new(|_| {});
         }

@@ -91,7 +91,7 @@ impl Traces {
     }
 
     /// The versions of the traced writes among `entries`.
-    fn among<'a>(&'a self, entries: &'a [Entry]) -> impl Iterator<Item = Version> + 'a {
+    fn traced_versions<'a>(&'a self, entries: &'a [Entry]) -> impl Iterator<Item = Version> + 'a {
         let version = |entry: &Entry| Version {
             term: entry.term,
             index: entry.index,
@@ -108,7 +108,7 @@ impl Traces {
         (group, entries): (GroupId, &[Entry]),
         (start, end): (Mono, Mono),
     ) {
-        for version in self.among(entries) {
+        for version in self.traced_versions(entries) {
             self.put(kind, (group, version), (start, end));
         }
     }
@@ -166,7 +166,7 @@ impl Proposals {
 
     /// Records that `entries` were sent to the log at `now`.
     pub(crate) fn appended(&mut self, group: GroupId, entries: &[Entry], now: Mono) {
-        for version in self.traces.among(entries) {
+        for version in self.traces.traced_versions(entries) {
             if self.traces.leads(group) {
                 self.proposed.insert((group, version), now);
             }
@@ -175,7 +175,7 @@ impl Proposals {
 
     /// Records that `entries` are committed, and that applying them starts at `now`.
     pub(crate) fn committed(&self, group: GroupId, entries: &[Entry], now: Mono) {
-        for version in self.traces.among(entries) {
+        for version in self.traces.traced_versions(entries) {
             let write = (group, version);
             if let Some(start) = self.proposed.get(&write) {
                 self.traces.put(StepKind::Replicate, write, (*start, now));
@@ -194,7 +194,7 @@ impl Proposals {
     }
 
     /// Records that all answers of this turn of the event loop have been sent.
-    pub(crate) fn told(&mut self, now: impl Fn() -> Mono) {
+    pub(crate) fn answered(&mut self, now: impl Fn() -> Mono) {
         for (write, start) in self.applied.drain(..) {
             self.traces.put(StepKind::Answer, write, (start, now()));
         }

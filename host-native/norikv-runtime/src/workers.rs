@@ -18,7 +18,7 @@ use norikv_node::driver::{
 use norikv_node::{Input, Maintenance, ReadToken};
 use norikv_types::Mono;
 
-use crate::applier::{Applier, Applies};
+use crate::applier::{Applier, ApplyScheduler};
 use crate::inbox::{Inbox, Message};
 use crate::metrics::HostMetrics;
 use crate::queued_read::QueuedRead;
@@ -27,11 +27,11 @@ use crate::stores::Stores;
 use crate::traces::StepKind;
 
 /// The channels to the workers. Dropping them ends the workers after their queued tasks.
-pub(crate) struct Lines {
+pub(crate) struct WorkerQueues {
     /// A standard channel, whose receiver sleeps immediately. Crossbeam's receiver yields first,
     /// which would add a cost to every write.
     log: mpsc::Sender<Vec<PersistTask>>,
-    pub(crate) applies: Applies,
+    pub(crate) applies: ApplyScheduler,
     reader: ReadWorker,
     read: Sender<QueuedRead>,
     snapshot: Sender<SnapshotTask>,
@@ -43,9 +43,9 @@ type Work = Box<dyn FnOnce(&Inbox, &Shared) + Send>;
 
 /// Wakes the thread for background work.
 #[derive(Clone)]
-pub(crate) struct JobAlarm(Sender<()>);
+pub(crate) struct JobWaker(Sender<()>);
 
-impl Lines {
+impl WorkerQueues {
     pub(crate) fn log(&self, tasks: Vec<PersistTask>) {
         let _ended = self.log.send(tasks);
     }
@@ -58,30 +58,30 @@ impl Lines {
     ) -> Option<Input> {
         let answer = self.reader.run_in_memory(&task);
         if answer.is_none() {
-            give(&self.read, QueuedRead::new(task, deadline));
+            submit(&self.read, QueuedRead::new(task, deadline));
         }
         answer
     }
 
     pub(crate) fn snapshot(&self, task: SnapshotTask) {
-        give(&self.snapshot, task);
+        submit(&self.snapshot, task);
     }
 
     pub(crate) fn job(&self, task: JobTask) {
-        give(&self.job, task);
+        submit(&self.job, task);
     }
 }
 
-impl JobAlarm {
-    pub(crate) fn ring(&self) {
+impl JobWaker {
+    pub(crate) fn wake(&self) {
         // One slot is enough: a pending wake-up covers later ones.
         let _already = self.0.try_send(());
     }
 }
 
 /// Sends `task`. Fails only if the worker has panicked, which was reported and ends the node.
-pub(crate) fn give<T>(line: &Sender<T>, task: T) {
-    let _ended = line.send(task);
+pub(crate) fn submit<T>(queue: &Sender<T>, task: T) {
+    let _ended = queue.send(task);
 }
 
 /// Starts every worker.
@@ -94,25 +94,25 @@ pub(crate) fn start(
     clock: &Arc<dyn Clock>,
     inbox: &Inbox,
     shared: &Arc<Shared>,
-) -> io::Result<(Lines, Vec<JoinHandle<()>>)> {
+) -> io::Result<(WorkerQueues, Vec<JoinHandle<()>>)> {
     let Stores { log, storage, .. } = stores;
-    let (alarm, woken) = bounded(1);
-    let alarm = JobAlarm(alarm);
+    let (waker, woken) = bounded(1);
+    let waker = JobWaker(waker);
     let mut threads = Vec::new();
     let mut spawn = |name: &str, work: Work| {
-        let watch = Watch::new(name, inbox, shared);
+        let guard = PanicGuard::new(name, inbox, shared);
         let run = move || {
-            // Moves the whole watch, not only the two fields.
-            let watch = watch;
-            work(&watch.inbox, &watch.shared);
+            // Moves the whole guard, not only the two fields.
+            let guard = guard;
+            work(&guard.inbox, &guard.shared);
         };
         threads.push(thread::Builder::new().name(name.to_owned()).spawn(run)?);
         io::Result::Ok(())
     };
 
-    let (log_line, tasks) = mpsc::channel();
+    let (log_queue, tasks) = mpsc::channel();
     let worker = LogWorker::new(Arc::clone(log));
-    let (wal, time, jobs) = (stores.wal.clone(), Arc::clone(clock), alarm.clone());
+    let (wal, time, jobs) = (stores.wal.clone(), Arc::clone(clock), waker.clone());
     let run = move |inbox: &_, shared: &_| {
         run_log(worker, &tasks, wal.as_deref(), &jobs, &*time, inbox, shared);
     };
@@ -120,14 +120,14 @@ pub(crate) fn start(
 
     let (apply, tasks) = unbounded();
     let (time, host) = (Arc::clone(clock), Arc::clone(shared));
-    let applier = Arc::new(Applier::new(Arc::clone(storage), time, host, alarm.clone()));
-    let applies = Applies::new(Arc::clone(&applier), apply);
+    let applier = Arc::new(Applier::new(Arc::clone(storage), time, host, waker.clone()));
+    let applies = ApplyScheduler::new(Arc::clone(&applier), apply);
     let run = move |inbox: &_, _: &_| applier.serve(&tasks, inbox);
     spawn("norikv-apply", Box::new(run))?;
 
     let (snapshot, tasks) = unbounded();
     let worker = SnapshotWorker::new(Arc::clone(storage));
-    let run = move |inbox: &_, _: &_| run_snapshots(worker, &tasks, inbox, &alarm);
+    let run = move |inbox: &_, _: &_| run_snapshots(worker, &tasks, inbox, &waker);
     spawn("norikv-snapshot", Box::new(run))?;
 
     let (job, tasks) = unbounded();
@@ -146,20 +146,20 @@ pub(crate) fn start(
         let (worker, tasks, time) = (reader.clone(), tasks.clone(), Arc::clone(clock));
         let run = move |inbox: &Inbox, _: &_| {
             for task in tasks {
-                inbox.tell(task.run(time.now(), |task| worker.run(task)));
+                inbox.put_inputs(task.run(time.now(), |task| worker.run(task)));
             }
         };
         spawn(&format!("norikv-read-{number}"), Box::new(run))?;
     }
-    let lines = Lines {
-        log: log_line,
+    let queues = WorkerQueues {
+        log: log_queue,
         applies,
         reader,
         read,
         snapshot,
         job,
     };
-    Ok((lines, threads))
+    Ok((queues, threads))
 }
 
 /// Writes all waiting batches with one group commit. Seals the end of an idle `wal`, so that
@@ -168,7 +168,7 @@ fn run_log(
     mut worker: LogWorker,
     tasks: &mpsc::Receiver<Vec<PersistTask>>,
     wal: Option<&WalLog>,
-    jobs: &JobAlarm,
+    jobs: &JobWaker,
     clock: &dyn Clock,
     inbox: &Inbox,
     shared: &Shared,
@@ -185,7 +185,7 @@ fn run_log(
             Err(RecvTimeoutError::Timeout) => {
                 sealed = true;
                 match wal.map(WalLog::seal) {
-                    Some(Err(error)) => inbox.tell(vec![Input::LogFailed(error)]),
+                    Some(Err(error)) => inbox.put_inputs(vec![Input::LogFailed(error)]),
                     Some(Ok(())) => metrics.log_seals.add(1),
                     None => {}
                 }
@@ -210,9 +210,9 @@ fn run_log(
             .log_sync
             .record(u64::try_from(took.as_nanos()).unwrap_or(u64::MAX));
         metrics.log_batch.record(batch.len() as u64);
-        inbox.tell(inputs);
+        inbox.put_inputs(inputs);
         if wal.is_some_and(WalLog::wants_segment) {
-            jobs.ring();
+            jobs.wake();
         }
     }
 }
@@ -221,12 +221,12 @@ fn run_snapshots(
     mut worker: SnapshotWorker,
     tasks: &Receiver<SnapshotTask>,
     inbox: &Inbox,
-    jobs: &JobAlarm,
+    jobs: &JobWaker,
 ) {
     for task in tasks {
-        inbox.tell(worker.run(&task).into_iter().collect());
+        inbox.put_inputs(worker.run(&task).into_iter().collect());
         if matches!(task, SnapshotTask::Install { .. }) {
-            jobs.ring();
+            jobs.wake();
         }
     }
 }
@@ -248,7 +248,7 @@ fn run_jobs(
         }
         loop {
             match tasks.try_recv() {
-                Ok(task) => inbox.tell(worker.run(&task)),
+                Ok(task) => inbox.put_inputs(worker.run(&task)),
                 Err(TryRecvError::Empty) => break,
                 Err(TryRecvError::Disconnected) => return,
             }
@@ -260,13 +260,13 @@ fn run_jobs(
         {
             metrics.flushes.add(1);
         }
-        inbox.tell(inputs);
+        inbox.put_inputs(inputs);
         if state == Maintenance::More {
             continue;
         }
         select! {
             recv(tasks) -> task => match task {
-                Ok(task) => inbox.tell(worker.run(&task)),
+                Ok(task) => inbox.put_inputs(worker.run(&task)),
                 Err(_ended) => return,
             },
             recv(woken) -> _woken => {}
@@ -275,14 +275,14 @@ fn run_jobs(
 }
 
 /// Stops the node if it is dropped by a panic, since a worker's state may then be inconsistent.
-pub(crate) struct Watch {
+pub(crate) struct PanicGuard {
     name: String,
     inbox: Inbox,
     shared: Arc<Shared>,
 }
 
-impl Watch {
-    /// A watch for the thread `name`.
+impl PanicGuard {
+    /// A guard for the thread `name`.
     pub(crate) fn new(name: &str, inbox: &Inbox, shared: &Arc<Shared>) -> Self {
         Self {
             name: name.to_owned(),
@@ -292,7 +292,7 @@ impl Watch {
     }
 }
 
-impl Drop for Watch {
+impl Drop for PanicGuard {
     fn drop(&mut self) {
         if thread::panicking() {
             self.shared

@@ -69,7 +69,7 @@ fn an_identity_is_written_as_the_documented_bytes() {
 }
 
 #[test]
-fn the_founders_of_the_map_stand_behind_those_of_the_cluster() {
+fn map_founders_are_encoded_after_cluster_founders() {
     let encoded = identity(map_founder()).encode();
     let founders = &GOLDEN[68..104];
     assert_eq!(encoded[..4], GOLDEN[..4]);
@@ -80,7 +80,7 @@ fn the_founders_of_the_map_stand_behind_those_of_the_cluster() {
 }
 
 #[test]
-fn an_identity_of_the_first_release_opens_and_stays_as_it_is() {
+fn identity_of_the_first_release_opens_and_is_not_rewritten() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join(FILE);
     fs::write(&path, FIRST_GOLDEN).expect("written");
@@ -158,7 +158,7 @@ fn an_undecided_directory_keeps_its_id_and_follows_a_corrected_configuration() {
 }
 
 #[test]
-fn a_directory_that_was_there_from_the_start_is_no_replacement() {
+fn founder_directory_is_refused_as_a_replacement() {
     let folder = tempfile::tempdir().expect("a folder");
     claim(folder.path(), &config()).expect("empty");
     let mut replacement = config();
@@ -186,7 +186,7 @@ fn data_without_an_identity_is_not_claimed() {
 }
 
 #[test]
-fn a_damaged_identity_is_named() {
+fn damaged_identity_error_names_the_file() {
     let folder = tempfile::tempdir().expect("a folder");
     claim(folder.path(), &config()).expect("empty");
     fs::write(folder.path().join(FILE), b"garbage").expect("written");

@@ -23,7 +23,7 @@ fn the_documented_example_is_what_is_written_and_read() {
 }
 
 #[test]
-fn a_newer_map_takes_the_place_of_the_one_before() {
+fn newer_map_replaces_the_stored_one() {
     let folder = tempfile::tempdir().expect("a folder");
     assert_eq!(read(folder.path()).expect("no file"), None);
     for revision in [1, 2] {
@@ -34,14 +34,14 @@ fn a_newer_map_takes_the_place_of_the_one_before() {
 }
 
 #[test]
-fn a_spoilt_copy_counts_as_missing() {
+fn damaged_copy_counts_as_missing() {
     let bytes = encode(&map());
     for end in 0..bytes.len() {
         assert_eq!(decode(&bytes[..end]), None, "{end} bytes");
     }
-    for place in 0..bytes.len() {
-        let mut spoilt = bytes.clone();
-        spoilt[place] ^= 1;
-        assert_eq!(decode(&spoilt), None, "byte {place}");
+    for offset in 0..bytes.len() {
+        let mut damaged = bytes.clone();
+        damaged[offset] ^= 1;
+        assert_eq!(decode(&damaged), None, "byte {offset}");
     }
 }

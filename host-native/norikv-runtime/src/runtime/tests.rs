@@ -8,7 +8,7 @@ use norikv_types::{Applied, ErrorKind, NodeId};
 
 use super::*;
 use crate::StorageOptions;
-use ports::{Forgetful, stores};
+use ports::{FakePorts, stores};
 
 fn config() -> RuntimeConfig {
     let id = NodeId(1);
@@ -29,10 +29,10 @@ fn config() -> RuntimeConfig {
     }
 }
 
-async fn started() -> (Runtime, Arc<Forgetful>) {
-    let ports = Arc::new(Forgetful::default());
+async fn started() -> (Runtime, Arc<FakePorts>) {
+    let ports = Arc::new(FakePorts::default());
     let config = config();
-    let runtime = Runtime::over(stores(&ports, &config), config, None).expect("started");
+    let runtime = Runtime::with_stores(stores(&ports, &config), config, None).expect("started");
     let mut notices = runtime.handle().subscribe();
     while !runtime.handle().ready().await {
         let _either = tokio::time::timeout(Duration::from_millis(50), notices.recv()).await;
@@ -50,11 +50,11 @@ async fn put(handle: &RuntimeHandle, key: &str) -> Result<Answer, Failure> {
         idempotency: None,
         ttl_ms: None,
     };
-    handle.call(call, PATIENCE).await
+    handle.call(call, TIMEOUT).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn calls_go_all_the_way_and_back() {
+async fn put_then_get_returns_a_value() {
     let (runtime, _ports) = started().await;
     put(runtime.handle(), "key").await.expect("written");
     let key = Bytes::from_static(b"key");
@@ -62,13 +62,13 @@ async fn calls_go_all_the_way_and_back() {
         key,
         consistency: Consistency::Linearizable,
     };
-    let answer = runtime.handle().call(call, PATIENCE).await.expect("read");
+    let answer = runtime.handle().call(call, TIMEOUT).await.expect("read");
     assert!(matches!(answer, Answer::Value { .. }), "{answer:?}");
     runtime.shutdown().await.expect("clean");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_full_disk_stops_the_node_and_is_named_everywhere() {
+async fn full_disk_halts_the_node_and_every_error_reports_it() {
     let (runtime, ports) = started().await;
     let handle = runtime.handle();
     put(handle, "before").await.expect("written");
@@ -82,7 +82,7 @@ async fn a_full_disk_stops_the_node_and_is_named_everywhere() {
         Applied::Unknown,
         "it was proposed: {failure}"
     );
-    let why = tokio::time::timeout(PATIENCE, handle.failed())
+    let why = tokio::time::timeout(TIMEOUT, handle.failed())
         .await
         .expect("in time");
     assert!(
@@ -107,7 +107,7 @@ async fn a_storage_that_fails_stops_the_node() {
     ports.apply.fail_with_no_space();
     let failure = put(handle, "key").await.expect_err("cannot be applied");
     assert_ne!(failure.applied, Applied::No, "it is in the log: {failure}");
-    tokio::time::timeout(PATIENCE, handle.failed())
+    tokio::time::timeout(TIMEOUT, handle.failed())
         .await
         .expect("in time");
     assert!(!handle.ready().await);
@@ -143,4 +143,4 @@ async fn a_dropped_node_ends_and_fails_its_calls() {
 }
 
 /// Longer than anything here takes on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);

@@ -10,7 +10,7 @@ fn version(index: u64) -> Version {
 }
 
 #[test]
-fn the_share_that_was_asked_for_is_traced() {
+fn traced_share_matches_the_sample_rate() {
     for (share, least, most) in [(0.0, 0, 0), (0.01, 900, 1_100), (1.0, 100_000, 100_000)] {
         let traces = Traces::new(share);
         let traced = (1..=100_000).filter(|index| traces.has(version(*index)));
@@ -20,7 +20,7 @@ fn the_share_that_was_asked_for_is_traced() {
 }
 
 #[test]
-fn only_writes_of_led_groups_are_followed_to_their_answer() {
+fn only_the_leader_traces_a_write_to_its_answer() {
     let traces = Traces::new(1.0);
     let mut proposals = Proposals::new(traces.clone());
     let entry = Entry {
@@ -38,7 +38,7 @@ fn only_writes_of_led_groups_are_followed_to_their_answer() {
             outcome: norikv_node::Outcome::Malformed,
         };
         proposals.applied(group, &[decided], at(3));
-        proposals.told(|| at(4));
+        proposals.answered(|| at(4));
         let drained = traces.drain().events.into_iter();
         drained
             .map(|(end, step)| (step.kind, step.start, end))

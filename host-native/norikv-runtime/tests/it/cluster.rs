@@ -16,7 +16,7 @@ use tempfile::TempDir;
 pub(crate) const CLUSTER: u64 = 0x0123_4567_89ab_cdef;
 
 /// Longer than anything here takes on a busy machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A cluster whose nodes can be started and stopped one by one.
 pub(crate) struct Cluster {
@@ -95,7 +95,7 @@ pub(crate) async fn until(
             let _either = tokio::time::timeout(Duration::from_millis(50), notices.recv()).await;
         }
     };
-    if tokio::time::timeout(PATIENCE, wait).await.is_err() {
+    if tokio::time::timeout(TIMEOUT, wait).await.is_err() {
         panic!("not {what} in time: {:#?}", node.status().await);
     }
 }
@@ -108,7 +108,7 @@ pub(crate) async fn put(node: &RuntimeHandle, key: &str, value: &str) -> Result<
         idempotency: None,
         ttl_ms: None,
     };
-    node.call(call, PATIENCE).await
+    node.call(call, TIMEOUT).await
 }
 
 pub(crate) async fn get(node: &RuntimeHandle, key: &str) -> Option<String> {
@@ -116,7 +116,7 @@ pub(crate) async fn get(node: &RuntimeHandle, key: &str) -> Option<String> {
         key: Bytes::copy_from_slice(key.as_bytes()),
         consistency: Consistency::Linearizable,
     };
-    match node.call(call, PATIENCE).await {
+    match node.call(call, TIMEOUT).await {
         Ok(Answer::Value { value, .. }) => Some(String::from_utf8(value.to_vec()).expect("text")),
         Ok(Answer::Absent) => None,
         other => panic!("get {key}: {other:?}"),
@@ -126,9 +126,9 @@ pub(crate) async fn get(node: &RuntimeHandle, key: &str) -> Option<String> {
 /// An unused port below the range of ephemeral ports, so that no other socket takes it while its
 /// node is down. No two tests of this process get the same port.
 fn free_address() -> SocketAddr {
-    static DRAWN: AtomicU32 = AtomicU32::new(0);
+    static NEXT_PORT: AtomicU32 = AtomicU32::new(0);
     loop {
-        let next = DRAWN.fetch_add(1, Ordering::Relaxed);
+        let next = NEXT_PORT.fetch_add(1, Ordering::Relaxed);
         let port = 10_240 + (std::process::id().wrapping_mul(64).wrapping_add(next)) % 22_000;
         let port = u16::try_from(port).expect("below 32768");
         if let Ok(socket) = UdpSocket::bind(("127.0.0.1", port)) {

@@ -9,7 +9,7 @@ use norikv_node::{Answer, Call, Consistency};
 use norikv_runtime::{Error, Runtime, RuntimeHandle};
 use norikv_types::{ErrorKind, NodeId};
 
-use crate::cluster::{Cluster, PATIENCE, put, until, until_ready};
+use crate::cluster::{Cluster, TIMEOUT, put, until, until_ready};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_second_node_on_the_same_directory_is_refused() {
@@ -67,7 +67,7 @@ async fn a_directory_of_another_cluster_or_node_is_refused_and_kept() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_damaged_identity_is_refused_by_name() {
+async fn damaged_identity_is_refused_with_its_path() {
     let cluster = Cluster::of(1);
     cluster.start(1).shutdown().await.expect("clean");
     let path = cluster.data_dir(1).join("identity");
@@ -82,7 +82,7 @@ async fn a_damaged_identity_is_refused_by_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_flipped_byte_in_the_manifest_is_refused_by_name() {
+async fn damaged_manifest_is_refused_with_its_file_name() {
     let cluster = filled().await;
     let manifest = files(&cluster.data_dir(1).join("data"), "manifest")
         .pop()
@@ -93,7 +93,7 @@ async fn a_flipped_byte_in_the_manifest_is_refused_by_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_flipped_byte_in_the_log_is_refused_by_name() {
+async fn damaged_log_is_refused_with_its_file_name() {
     let cluster = filled().await;
     let logs = files(&cluster.data_dir(1).join("log"), "log");
     // Damage the middle of the records in the segment that has the most of them.
@@ -112,7 +112,7 @@ async fn a_flipped_byte_in_the_log_is_refused_by_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_write_before_a_pause_is_proven_and_never_taken_for_a_torn_tail() {
+async fn damage_to_a_sealed_write_is_not_mistaken_for_a_torn_tail() {
     let cluster = Cluster::of(1);
     let node = cluster.start(1);
     until_ready(node.handle()).await;
@@ -175,7 +175,7 @@ async fn a_flipped_byte_in_a_table_is_never_a_wrong_value() {
             key: Bytes::from(format!("key-{number}")),
             consistency: Consistency::Linearizable,
         };
-        match node.handle().call(call, PATIENCE).await {
+        match node.handle().call(call, TIMEOUT).await {
             Ok(Answer::Value { value, .. }) => assert_eq!(value, "x".repeat(100)),
             Err(failure) => {
                 assert_eq!(failure.kind, ErrorKind::Corrupt, "{failure}");
@@ -217,7 +217,7 @@ fn name(path: &Path) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_port_that_is_taken_is_named_and_the_directory_released() {
+async fn port_in_use_is_reported_and_the_directory_is_released() {
     let cluster = Cluster::of(1);
     let config = cluster.config(1);
     let held = std::net::UdpSocket::bind(config.listen).expect("free");

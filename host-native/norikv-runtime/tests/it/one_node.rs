@@ -5,10 +5,10 @@ use nori_observe::Value;
 use norikv_node::{Answer, Call, Consistency, Expect};
 use norikv_types::{Applied, ErrorKind};
 
-use crate::cluster::{Cluster, PATIENCE, get, put, until_ready};
+use crate::cluster::{Cluster, TIMEOUT, get, put, until_ready};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_acknowledged_is_there_after_a_restart() {
+async fn acknowledged_writes_survive_a_restart() {
     let cluster = Cluster::of(1);
     let node = cluster.start(1);
     until_ready(node.handle()).await;
@@ -38,7 +38,7 @@ async fn what_was_acknowledged_is_there_after_a_restart() {
         key,
         consistency: Consistency::Linearizable,
     };
-    let Ok(Answer::Value { version, .. }) = node.handle().call(call, PATIENCE).await else {
+    let Ok(Answer::Value { version, .. }) = node.handle().call(call, TIMEOUT).await else {
         panic!("not found");
     };
     assert_eq!(Some(version), last, "versions do not change at a restart");
@@ -46,7 +46,7 @@ async fn what_was_acknowledged_is_there_after_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_acknowledged_is_there_after_a_node_was_dropped() {
+async fn acknowledged_writes_survive_an_unclean_stop() {
     let cluster = Cluster::of(1);
     for round in 0..3 {
         let node = restarted(&cluster).await;
@@ -67,7 +67,7 @@ async fn what_was_acknowledged_is_there_after_a_node_was_dropped() {
 
 /// Starts node 1 as soon as the threads of its previous run have released the directory.
 async fn restarted(cluster: &Cluster) -> norikv_runtime::Runtime {
-    let deadline = std::time::Instant::now() + PATIENCE;
+    let deadline = std::time::Instant::now() + TIMEOUT;
     loop {
         match norikv_runtime::Runtime::start(cluster.config(1)) {
             Ok(node) => {
@@ -83,7 +83,7 @@ async fn restarted(cluster: &Cluster) -> norikv_runtime::Runtime {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn of_sixteen_writers_that_expect_nothing_there_exactly_one_wins() {
+async fn exactly_one_of_sixteen_put_if_absent_writers_wins() {
     let cluster = Cluster::of(1);
     let node = cluster.start(1);
     until_ready(node.handle()).await;
@@ -97,7 +97,7 @@ async fn of_sixteen_writers_that_expect_nothing_there_exactly_one_wins() {
                 idempotency: None,
                 ttl_ms: None,
             };
-            tokio::spawn(async move { handle.call(call, PATIENCE).await })
+            tokio::spawn(async move { handle.call(call, TIMEOUT).await })
         })
         .collect();
     let mut won = 0;
@@ -116,7 +116,7 @@ async fn of_sixteen_writers_that_expect_nothing_there_exactly_one_wins() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn calls_after_the_end_are_refused_and_say_that_nothing_was_applied() {
+async fn calls_after_shutdown_fail_as_not_applied() {
     let cluster = Cluster::of(1);
     let node = cluster.start(1);
     until_ready(node.handle()).await;
@@ -136,7 +136,7 @@ async fn calls_after_the_end_are_refused_and_say_that_nothing_was_applied() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_meters_count_what_happens() {
+async fn metrics_count_requests_syncs_and_commits() {
     let cluster = Cluster::of(1);
     let node = cluster.start(1);
     until_ready(node.handle()).await;

@@ -8,7 +8,7 @@ use norikv_node::{Answer, Call, Consistency, Event, Expect, GroupStatus};
 use norikv_runtime::{Notice, Runtime, RuntimeHandle};
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex};
 
-use crate::cluster::{Cluster, PATIENCE, get, put, until, until_ready};
+use crate::cluster::{Cluster, TIMEOUT, get, put, until, until_ready};
 
 fn start(cluster: &Cluster) -> Vec<Runtime> {
     (1..=3).map(|id| cluster.start(id)).collect()
@@ -58,7 +58,7 @@ async fn two_of_three_go_on_and_the_third_catches_up() {
         .await;
     }
     for number in 0..40 {
-        written(
+        put_with_retry(
             nodes[0].handle(),
             &format!("key-{number}"),
             &number.to_string(),
@@ -79,7 +79,7 @@ async fn two_of_three_go_on_and_the_third_catches_up() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn everything_is_there_after_all_three_restart() {
+async fn writes_survive_a_restart_of_all_nodes() {
     let cluster = Cluster::of(3);
     let nodes = start(&cluster);
     all_ready(&nodes).await;
@@ -163,7 +163,7 @@ async fn a_node_that_was_away_too_long_returns_by_snapshot() {
     let mut number = 0;
     loop {
         for _ in 0..40 {
-            written(nodes[0].handle(), &format!("key-{number}"), &value).await;
+            put_with_retry(nodes[0].handle(), &format!("key-{number}"), &value).await;
             number += 1;
         }
         let mut behind = true;
@@ -200,7 +200,7 @@ async fn a_node_that_was_away_too_long_returns_by_snapshot() {
             key: Bytes::from(format!("key-{key}")),
             consistency: Consistency::StaleOk,
         };
-        let answer = back.handle().call(stale, PATIENCE).await.expect("read");
+        let answer = back.handle().call(stale, TIMEOUT).await.expect("read");
         assert!(
             matches!(&answer, Answer::Value { value: v, .. } if v == &value),
             "{answer:?}"
@@ -213,13 +213,13 @@ async fn a_node_that_was_away_too_long_returns_by_snapshot() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_of_another_cluster_is_refused_and_said_to_be() {
+async fn node_of_another_cluster_is_refused_and_reported() {
     let cluster = Cluster::of(2);
     let node = cluster.start(1);
     let mut notices = node.handle().subscribe();
     let mut config = cluster.config(2);
     config.node.cluster = 7;
-    let stranger = Runtime::start(config).expect("its directory is its own");
+    let foreign = Runtime::start(config).expect("its directory is its own");
     let refused = async {
         loop {
             if let Notice::PeerRefused { reason, .. } = notices.recv().await.expect("it runs") {
@@ -227,13 +227,13 @@ async fn a_node_of_another_cluster_is_refused_and_said_to_be() {
             }
         }
     };
-    let reason = tokio::time::timeout(PATIENCE, refused)
+    let reason = tokio::time::timeout(TIMEOUT, refused)
         .await
         .expect("in time");
     assert!(reason.contains("0x0123456789abcdef"), "{reason}");
     assert!(reason.contains("0x0000000000000007"), "{reason}");
     assert!(node.handle().peers().iter().all(|peer| !peer.up));
-    stranger.shutdown().await.expect("clean");
+    foreign.shutdown().await.expect("clean");
     node.shutdown().await.expect("clean");
 }
 
@@ -250,7 +250,7 @@ async fn released_indexes(node: &RuntimeHandle) -> BTreeMap<GroupId, LogIndex> {
 }
 
 /// Repeats a write that a change of leader interrupted.
-async fn written(node: &RuntimeHandle, key: &str, value: &str) {
+async fn put_with_retry(node: &RuntimeHandle, key: &str, value: &str) {
     loop {
         match put(node, key, value).await {
             Ok(_) => return,

@@ -29,7 +29,7 @@ impl Fault {
         self.0.store(2, Ordering::SeqCst);
     }
 
-    fn meet(&self) -> Result<(), PortError> {
+    fn trigger(&self) -> Result<(), PortError> {
         match self.0.load(Ordering::SeqCst) {
             0 => Ok(()),
             1 => Err(PortError::new(
@@ -43,7 +43,7 @@ impl Fault {
 
 /// Keeps nothing: every start is the first.
 #[derive(Debug, Default)]
-pub(super) struct Forgetful {
+pub(super) struct FakePorts {
     pub(super) append: Fault,
     pub(super) apply: Fault,
     /// Held to make applies of cold keys wait, as for a slow disk.
@@ -55,7 +55,7 @@ pub(super) struct Forgetful {
     groups: Mutex<BTreeMap<GroupId, Group>>,
 }
 
-impl Forgetful {
+impl FakePorts {
     fn note_thread(&self) {
         let name = thread::current().name().map(str::to_owned);
         self.threads.lock().extend(name);
@@ -80,15 +80,15 @@ struct Group {
     data: BTreeMap<Bytes, (Bytes, Version)>,
 }
 
-pub(super) fn stores(ports: &Arc<Forgetful>, config: &RuntimeConfig) -> Stores {
+pub(super) fn stores(ports: &Arc<FakePorts>, config: &RuntimeConfig) -> Stores {
     let groups = Node::groups_of(&config.node).expect("a plan");
-    let (log, storage): (Arc<Forgetful>, Arc<Forgetful>) = (Arc::clone(ports), Arc::clone(ports));
+    let (log, storage): (Arc<FakePorts>, Arc<FakePorts>) = (Arc::clone(ports), Arc::clone(ports));
     Stores::of(log, storage, groups, config.data_dir.clone())
 }
 
-impl ReplicatedLog for Forgetful {
+impl ReplicatedLog for FakePorts {
     fn append(&self, _batch: &[PersistRef<'_>]) -> Result<(), PortError> {
-        self.append.meet()
+        self.append.trigger()
     }
 
     fn restore(&self, _group: GroupId) -> Result<Option<GroupLog>, PortError> {
@@ -122,7 +122,7 @@ impl ReplicatedLog for Forgetful {
     }
 }
 
-impl Storage for Forgetful {
+impl Storage for FakePorts {
     fn applied(&self, group: GroupId) -> Result<Version, PortError> {
         Ok(self.groups.lock().entry(group).or_default().applied)
     }
@@ -161,7 +161,7 @@ impl Storage for Forgetful {
                 Payload::Noop | Payload::Configuration(_) | Payload::Elided => Outcome::Noop,
                 Payload::Command(bytes) => {
                     if is_of_test {
-                        self.apply.meet()?;
+                        self.apply.trigger()?;
                         self.note_thread();
                     }
                     let command = Command::decode(bytes).expect("well-formed");

@@ -9,11 +9,11 @@ use super::*;
 
 async fn get(handle: &RuntimeHandle, key: &'static str) -> Result<Answer, Failure> {
     let (key, consistency) = (Bytes::from(key), Consistency::Linearizable);
-    handle.call(Call::Get { key, consistency }, PATIENCE).await
+    handle.call(Call::Get { key, consistency }, TIMEOUT).await
 }
 
 /// Writes and reads `key`; returns the threads on which the storage was used.
-async fn threads_of(handle: &RuntimeHandle, ports: &Forgetful, key: &'static str) -> Vec<String> {
+async fn threads_of(handle: &RuntimeHandle, ports: &FakePorts, key: &'static str) -> Vec<String> {
     ports.threads.lock().clear();
     put(handle, key).await.expect("written");
     let answer = get(handle, key).await;
@@ -24,12 +24,12 @@ async fn threads_of(handle: &RuntimeHandle, ports: &Forgetful, key: &'static str
 }
 
 /// A node that has applied what it writes at its start.
-async fn settled() -> (Runtime, Arc<Forgetful>) {
+async fn settled() -> (Runtime, Arc<FakePorts>) {
     let (runtime, ports) = started().await;
     let begun = Instant::now();
     while threads_of(runtime.handle(), &ports, "warm").await != ["norikv-node"] {
         assert!(
-            begun.elapsed() < PATIENCE,
+            begun.elapsed() < TIMEOUT,
             "warm keys leave the node's thread"
         );
     }
@@ -37,7 +37,7 @@ async fn settled() -> (Runtime, Arc<Forgetful>) {
 }
 
 #[tokio::test]
-async fn keys_in_memory_stay_on_the_thread_of_the_node_and_cold_ones_never_use_it() {
+async fn cached_keys_run_on_the_node_thread_and_cold_keys_on_workers() {
     let (runtime, ports) = settled().await;
     let cold = threads_of(runtime.handle(), &ports, "cold").await;
     assert_eq!(cold, ["norikv-apply", "norikv-read"]);
@@ -55,14 +55,14 @@ async fn a_slow_disk_delays_later_writes_but_not_the_node() {
         replicas.map(|replica| replica.commit_index.0).sum::<u64>()
     };
     let (release, released) = std::sync::mpsc::channel::<()>();
-    let (tell, held) = oneshot::channel();
+    let (locked_tx, locked_rx) = oneshot::channel();
     let disk = Arc::clone(&ports);
     thread::spawn(move || {
         let _busy = disk.disk.lock();
-        tell.send(()).expect("the test waits");
+        locked_tx.send(()).expect("the test waits");
         let _dropped = released.recv();
     });
-    held.await.expect("the disk is busy");
+    locked_rx.await.expect("the disk is busy");
     let mut writes = Vec::new();
     // The tag puts both keys into one group; the storage asserts the order of its entries.
     for key in ["cold{tag}", "warm{tag}"] {
@@ -81,7 +81,7 @@ async fn a_slow_disk_delays_later_writes_but_not_the_node() {
 }
 
 #[tokio::test]
-async fn writes_wake_the_jobs_twice_a_second_while_nothing_waits_for_them() {
+async fn writes_wake_idle_maintenance_at_most_twice_a_second() {
     let (runtime, ports) = settled().await;
     let (before, begun) = (ports.maintained.load(Ordering::SeqCst), Instant::now());
     for _ in 0..300 {
