@@ -38,7 +38,7 @@ impl Authority {
         let mut params = CertificateParams::new(Vec::new())?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        params.distinguished_name = named(format!("norikv cluster {cluster:016x}"));
+        params.distinguished_name = common_name(format!("norikv cluster {cluster:016x}"));
         valid_for(&mut params, 20);
         let key = KeyPair::generate()?;
         let certificate = params.self_signed(&key)?.pem();
@@ -109,7 +109,7 @@ impl Authority {
         let mut names = vec![name_of(node)];
         names.extend_from_slice(addresses);
         let mut params = CertificateParams::new(names)?;
-        params.distinguished_name = named(name_of(node));
+        params.distinguished_name = common_name(name_of(node));
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![
             ExtendedKeyUsagePurpose::ServerAuth,
@@ -163,7 +163,7 @@ fn read(path: &Path) -> Result<String, Error> {
     })
 }
 
-fn named(name: String) -> DistinguishedName {
+fn common_name(name: String) -> DistinguishedName {
     let mut distinguished = DistinguishedName::new();
     distinguished.push(DnType::CommonName, name);
     distinguished
@@ -176,13 +176,13 @@ fn valid_for(params: &mut CertificateParams, years: i32) {
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default()
         .as_secs();
-    let year = i32::try_from(1970 + seconds / SECONDS_A_YEAR).unwrap_or(2026);
+    let year = i32::try_from(1970 + seconds / SECONDS_PER_YEAR).unwrap_or(2026);
     params.not_before = rcgen::date_time_ymd(year - 1, 1, 1);
     params.not_after = rcgen::date_time_ymd(year + years, 1, 1);
 }
 
 /// Average length of a Gregorian year.
-const SECONDS_A_YEAR: u64 = 31_556_952;
+const SECONDS_PER_YEAR: u64 = 31_556_952;
 
 #[cfg(test)]
 mod tests;

@@ -14,7 +14,7 @@ use quinn::{Connection, ConnectionError, ReadExactError, RecvStream, SendStream}
 use rustls_pki_types::CertificateDer;
 use tokio::sync::{Semaphore, watch};
 
-use crate::credentials::{INTRODUCED, certificate_is_for};
+use crate::credentials::{ALPN_WITH_INTRODUCTION, certificate_is_for};
 use crate::lane;
 use crate::peer::{ConnectionState, LINGER, Peer, close};
 use crate::queue::LENGTH_SIZE;
@@ -22,7 +22,7 @@ use crate::transport::Shared;
 use crate::{Credit, DownReason, Hello, Inbound, Lane, Refusal};
 
 /// Why a connection was not established.
-pub(crate) enum Failed {
+pub(crate) enum ConnectError {
     /// One of the two nodes refused it.
     Refused(Refusal),
     /// The two nodes already have another connection.
@@ -37,20 +37,23 @@ pub(crate) async fn accept(shared: &Arc<Shared>, incoming: quinn::Incoming) {
     let address = incoming.remote_address();
     let attempt = async {
         let connection = incoming.await.map_err(|error| failed(&error))?;
-        let opened = welcome(shared, &connection).await;
-        if let Err(Failed::Refused(reason)) = &opened {
+        let opened = accept_handshake(shared, &connection).await;
+        if let Err(ConnectError::Refused(reason)) = &opened {
             let text = reason_for_peer(reason, shared);
             connection.close(close::REFUSED.into(), text.as_bytes());
         }
         opened
     };
     let outcome = tokio::time::timeout(shared.limits.dial_timeout, attempt).await;
-    if let Ok(Err(Failed::Refused(reason))) = outcome {
+    if let Ok(Err(ConnectError::Refused(reason))) = outcome {
         shared.refused(address, reason);
     }
 }
 
-async fn welcome(shared: &Arc<Shared>, connection: &Connection) -> Result<(), Failed> {
+async fn accept_handshake(
+    shared: &Arc<Shared>,
+    connection: &Connection,
+) -> Result<(), ConnectError> {
     let mut control = connection
         .accept_uni()
         .await
@@ -58,7 +61,7 @@ async fn welcome(shared: &Arc<Shared>, connection: &Connection) -> Result<(), Fa
     let hello = read_hello(&mut control, connection).await?;
     check(shared, connection, &hello, None)?;
     let Some(peer) = shared.admit(hello.node) else {
-        return Err(Failed::Refused(Refusal::UnknownNode(hello.node)));
+        return Err(ConnectError::Refused(Refusal::UnknownNode(hello.node)));
     };
     let introduction = read_introduction(&mut control, connection).await?;
     let (boot, dialled_by) = (hello.boot, hello.node);
@@ -72,7 +75,7 @@ async fn welcome(shared: &Arc<Shared>, connection: &Connection) -> Result<(), Fa
             &shared.sink,
         )
         .inspect_err(|failed| {
-            if let Failed::Duplicate = failed {
+            if let ConnectError::Duplicate = failed {
                 connection.close(close::DUPLICATE.into(), b"duplicate");
             }
         })?;
@@ -93,29 +96,29 @@ pub(crate) async fn dial(
     shared: &Arc<Shared>,
     peer: &Arc<Peer>,
     address: SocketAddr,
-) -> Result<(), Failed> {
+) -> Result<(), ConnectError> {
     let config = shared.client.lock().clone();
     let connecting = shared
         .endpoint
         .connect_with(config, address, &crate::credentials::name_of(peer.id))
-        .map_err(|_unusable| Failed::Lost)?;
+        .map_err(|_unusable| ConnectError::Lost)?;
     let connection = connecting.await.map_err(|error| failed(&error))?;
-    let outcome = greet(shared, peer, &connection).await;
+    let outcome = dial_handshake(shared, peer, &connection).await;
     match &outcome {
-        Err(Failed::Refused(reason)) => {
+        Err(ConnectError::Refused(reason)) => {
             let text = reason_for_peer(reason, shared);
             connection.close(close::REFUSED.into(), text.as_bytes());
         }
-        Err(Failed::Duplicate | Failed::Lost) | Ok(()) => {}
+        Err(ConnectError::Duplicate | ConnectError::Lost) | Ok(()) => {}
     }
     outcome
 }
 
-async fn greet(
+async fn dial_handshake(
     shared: &Arc<Shared>,
     peer: &Arc<Peer>,
     connection: &Connection,
-) -> Result<(), Failed> {
+) -> Result<(), ConnectError> {
     let stream = open_lane(shared, connection, Lane::Control).await?;
     let mut control = connection
         .accept_uni()
@@ -144,7 +147,7 @@ async fn greet(
             );
             Ok(())
         }
-        Err(Failed::Duplicate) => {
+        Err(ConnectError::Duplicate) => {
             // The peer accepted this connection before it learnt of the winning connection. Frames
             // that it has already written here are still read, but none are sent.
             read(shared, connection, hello, control);
@@ -153,9 +156,9 @@ async fn greet(
                 let _closed = tokio::time::timeout(LINGER, connection.closed()).await;
                 connection.close(close::DUPLICATE.into(), b"duplicate");
             });
-            Err(Failed::Duplicate)
+            Err(ConnectError::Duplicate)
         }
-        Err(failed @ (Failed::Refused(_) | Failed::Lost)) => Err(failed),
+        Err(failed @ (ConnectError::Refused(_) | ConnectError::Lost)) => Err(failed),
     }
 }
 
@@ -164,7 +167,7 @@ async fn open_lane(
     shared: &Shared,
     connection: &Connection,
     lane: Lane,
-) -> Result<SendStream, Failed> {
+) -> Result<SendStream, ConnectError> {
     let mut stream = connection
         .open_uni()
         .await
@@ -192,16 +195,19 @@ async fn open_lane(
     Ok(stream)
 }
 
-async fn read_hello(stream: &mut RecvStream, connection: &Connection) -> Result<Hello, Failed> {
-    let body = read_short(stream, connection, HELLO_LENGTH_MAX).await?;
-    Hello::decode(&body).map_err(Failed::Refused)
+async fn read_hello(
+    stream: &mut RecvStream,
+    connection: &Connection,
+) -> Result<Hello, ConnectError> {
+    let body = read_length_prefixed(stream, connection, HELLO_LENGTH_MAX).await?;
+    Hello::decode(&body).map_err(ConnectError::Refused)
 }
 
 /// Whether both sides of a connection introduce themselves.
 fn introduces(connection: &Connection) -> bool {
     let data = connection.handshake_data();
     let data = data.and_then(|data| data.downcast::<HandshakeData>().ok());
-    data.is_some_and(|data| data.protocol.as_deref() == Some(INTRODUCED))
+    data.is_some_and(|data| data.protocol.as_deref() == Some(ALPN_WITH_INTRODUCTION))
 }
 
 /// The introduction that follows the peer's first hello; `None` if the peer does not support
@@ -209,29 +215,29 @@ fn introduces(connection: &Connection) -> bool {
 async fn read_introduction(
     stream: &mut RecvStream,
     connection: &Connection,
-) -> Result<Option<Bytes>, Failed> {
+) -> Result<Option<Bytes>, ConnectError> {
     if !introduces(connection) {
         return Ok(None);
     }
-    let body = read_short(stream, connection, INTRODUCTION_LENGTH_MAX).await?;
+    let body = read_length_prefixed(stream, connection, INTRODUCTION_LENGTH_MAX).await?;
     Ok(Some(body.into()))
 }
 
 /// Reads a length and that many bytes, at most `limit`.
-async fn read_short(
+async fn read_length_prefixed(
     stream: &mut RecvStream,
     connection: &Connection,
     limit: u32,
-) -> Result<Vec<u8>, Failed> {
+) -> Result<Vec<u8>, ConnectError> {
     let gone = |error: ReadExactError| match error {
-        ReadExactError::FinishedEarly(_) => Failed::Refused(Refusal::NotAPeer),
+        ReadExactError::FinishedEarly(_) => ConnectError::Refused(Refusal::NotAPeer),
         ReadExactError::ReadError(_) => lost(connection),
     };
     let mut length = [0; LENGTH_SIZE];
     stream.read_exact(&mut length).await.map_err(gone)?;
     let length = u32::from_le_bytes(length);
     if length > limit {
-        return Err(Failed::Refused(Refusal::NotAPeer));
+        return Err(ConnectError::Refused(Refusal::NotAPeer));
     }
     let mut body = vec![0; usize::try_from(length).unwrap_or(0)];
     stream.read_exact(&mut body).await.map_err(gone)?;
@@ -243,8 +249,8 @@ fn check(
     connection: &Connection,
     hello: &Hello,
     dialled: Option<NodeId>,
-) -> Result<(), Failed> {
-    let refuse = |reason| Err(Failed::Refused(reason));
+) -> Result<(), ConnectError> {
+    let refuse = |reason| Err(ConnectError::Refused(reason));
     if hello.cluster != shared.cluster {
         return refuse(Refusal::Cluster {
             ours: shared.cluster,
@@ -351,17 +357,17 @@ async fn accept_lanes(shared: Arc<Shared>, connection: Connection, first: Hello)
     while let Ok(mut stream) = connection.accept_uni().await {
         let hello = match read_hello(&mut stream, &connection).await {
             Ok(hello) => hello,
-            Err(Failed::Refused(reason)) => {
+            Err(ConnectError::Refused(reason)) => {
                 let text = reason_for_peer(&reason, &shared);
                 connection.close(close::REFUSED.into(), text.as_bytes());
                 return;
             }
-            Err(Failed::Duplicate | Failed::Lost) => return,
+            Err(ConnectError::Duplicate | ConnectError::Lost) => return,
         };
-        let again = open
+        let is_duplicate = open
             .get_mut(lane::index(hello.lane))
             .is_none_or(|open| core::mem::replace(open, true));
-        if again
+        if is_duplicate
             || hello
                 != (Hello {
                     lane: hello.lane,
@@ -420,7 +426,7 @@ async fn read_lane(
     connection: Connection,
 ) {
     let window = shared.limits.inbound_bytes_max;
-    let room = Arc::new(Semaphore::new(
+    let credits = Arc::new(Semaphore::new(
         usize::try_from(window).unwrap_or(usize::MAX),
     ));
     loop {
@@ -436,7 +442,7 @@ async fn read_lane(
             connection.close(close::PROTOCOL.into(), text.as_bytes());
             return;
         }
-        let Ok(permit) = Arc::clone(&room)
+        let Ok(permit) = Arc::clone(&credits)
             .acquire_many_owned(length.min(window))
             .await
         else {
@@ -461,38 +467,38 @@ async fn read_datagrams(shared: Arc<Shared>, from: NodeId, connection: Connectio
     }
 }
 
-fn lost(connection: &Connection) -> Failed {
+fn lost(connection: &Connection) -> ConnectError {
     connection
         .close_reason()
-        .map_or(Failed::Lost, |reason| failed(&reason))
+        .map_or(ConnectError::Lost, |reason| failed(&reason))
 }
 
 /// Derives from a connection's error why it was not established.
-pub(crate) fn failed(error: &ConnectionError) -> Failed {
+pub(crate) fn failed(error: &ConnectionError) -> ConnectError {
     match error {
         ConnectionError::TransportError(error) if is_tls(u64::from(error.code)) => {
-            Failed::Refused(Refusal::Certificate(error.reason.clone()))
+            ConnectError::Refused(Refusal::Certificate(error.reason.clone()))
         }
         ConnectionError::ConnectionClosed(frame) if is_tls(u64::from(frame.error_code)) => {
             let alert = u64::from(frame.error_code) - TLS_ALERTS.start;
-            let words = String::from_utf8_lossy(&frame.reason);
-            Failed::Refused(Refusal::OurCertificate(format!(
-                "tls alert {alert}: {words}"
+            let message = String::from_utf8_lossy(&frame.reason);
+            ConnectError::Refused(Refusal::OurCertificate(format!(
+                "tls alert {alert}: {message}"
             )))
         }
         ConnectionError::ApplicationClosed(frame)
             if frame.error_code == close::REFUSED.into()
                 || frame.error_code == close::REMOVED.into() =>
         {
-            let words = String::from_utf8_lossy(&frame.reason).into_owned();
-            Failed::Refused(Refusal::ByPeer(words))
+            let message = String::from_utf8_lossy(&frame.reason).into_owned();
+            ConnectError::Refused(Refusal::ByPeer(message))
         }
         ConnectionError::ApplicationClosed(frame)
             if frame.error_code == close::DUPLICATE.into() =>
         {
-            Failed::Duplicate
+            ConnectError::Duplicate
         }
-        _ => Failed::Lost,
+        _ => ConnectError::Lost,
     }
 }
 
@@ -501,7 +507,7 @@ fn down_reason(error: &ConnectionError) -> DownReason {
         ConnectionError::TimedOut => DownReason::Silent,
         ConnectionError::LocallyClosed => DownReason::Ours,
         ConnectionError::ApplicationClosed(frame) => {
-            let words = || String::from_utf8_lossy(&frame.reason).into_owned();
+            let message = || String::from_utf8_lossy(&frame.reason).into_owned();
             if frame.error_code == close::SHUTDOWN.into() {
                 DownReason::Closed
             } else if frame.error_code == close::DUPLICATE.into() {
@@ -509,7 +515,7 @@ fn down_reason(error: &ConnectionError) -> DownReason {
             } else if frame.error_code == close::REMOVED.into() {
                 DownReason::RemovedByPeer
             } else {
-                DownReason::Protocol(words())
+                DownReason::Protocol(message())
             }
         }
         ConnectionError::Reset => DownReason::Lost("the peer forgot the connection".to_owned()),

@@ -62,40 +62,43 @@ impl Credentials {
     /// `Text`, which names the invalid text. A key that does not match the certificate is invalid,
     /// too.
     pub fn from_pem(authorities: &str, certificate: &str, key: &str) -> Result<Self, Error> {
-        let wrong = |text, detail| Error::Text { text, detail };
+        let invalid = |text, detail| Error::Text { text, detail };
         let all_of = |name, text: &str| {
-            let no_pem = |detail| wrong(name, format!("no certificate in PEM: {detail}"));
+            let no_pem = |detail| invalid(name, format!("no certificate in PEM: {detail}"));
             certificates(text.as_bytes()).map_err(no_pem)
         };
-        let taken = Self {
+        let credentials = Self {
             authorities: all_of("authorities", authorities)?,
             chain: all_of("certificate", certificate)?,
             key: PrivateKeyDer::from_pem_slice(key.as_bytes())
                 .map(Arc::new)
-                .map_err(|error| wrong("key", format!("no private key in PEM: {error}")))?,
+                .map_err(|error| invalid("key", format!("no private key in PEM: {error}")))?,
             texts: Some(Arc::new(CredentialTexts {
                 authorities: authorities.to_owned(),
                 certificate: certificate.to_owned(),
                 key: key.to_owned(),
             })),
         };
-        taken
+        credentials
             .roots()
-            .map_err(|error| wrong("authorities", error.to_string()))?;
-        for certificate in &taken.chain {
+            .map_err(|error| invalid("authorities", error.to_string()))?;
+        for certificate in &credentials.chain {
             ParsedCertificate::try_from(certificate)
-                .map_err(|error| wrong("certificate", error.to_string()))?;
+                .map_err(|error| invalid("certificate", error.to_string()))?;
         }
         let provider = rustls::crypto::ring::default_provider();
-        CertifiedKey::from_der(taken.chain.clone(), taken.key.clone_key(), &provider).map_err(
-            |error| match error {
-                rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
-                    wrong("key", "it belongs to another certificate".to_owned())
-                }
-                error => wrong("key", error.to_string()),
-            },
-        )?;
-        Ok(taken)
+        CertifiedKey::from_der(
+            credentials.chain.clone(),
+            credentials.key.clone_key(),
+            &provider,
+        )
+        .map_err(|error| match error {
+            rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
+                invalid("key", "it belongs to another certificate".to_owned())
+            }
+            error => invalid("key", error.to_string()),
+        })?;
+        Ok(credentials)
     }
 
     /// Returns these credentials as PEM texts, to be sent to another machine. Returns `None` if
@@ -292,11 +295,11 @@ fn no_pem(path: &Path, expected: &'static str, detail: &dyn fmt::Display) -> Err
 }
 
 /// Supported ALPN protocol names, in order of preference.
-const ALPN: [&[u8]; 2] = [INTRODUCED, b"norikv-peer"];
+const ALPN: [&[u8]; 2] = [ALPN_WITH_INTRODUCTION, b"norikv-peer"];
 
 /// With this protocol, each node sends an introduction after its first hello. The first release
 /// supports only `norikv-peer`, in which frames follow the hello directly.
-pub(crate) const INTRODUCED: &[u8] = b"norikv-peer/2";
+pub(crate) const ALPN_WITH_INTRODUCTION: &[u8] = b"norikv-peer/2";
 
 #[cfg(test)]
 mod tests;

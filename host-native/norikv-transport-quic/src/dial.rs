@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use tokio::sync::watch;
 
-use crate::connection::{self, Failed};
+use crate::connection::{self, ConnectError};
 use crate::peer::{ConnectionState, Peer};
 use crate::transport::Shared;
 use lookup::Lookup;
@@ -41,12 +41,12 @@ pub(crate) async fn dial_forever(shared: Arc<Shared>, peer: Arc<Peer>) {
                 backoff = shared.limits.backoff_min;
                 wait = Duration::ZERO;
             }
-            Err(Failed::Duplicate) => {
+            Err(ConnectError::Duplicate) => {
                 // The winning connection is about to be registered here, or was lost before it
                 // could be.
                 wait = HEAD_START;
             }
-            Err(Failed::Refused(_) | Failed::Lost) => {
+            Err(ConnectError::Refused(_) | ConnectError::Lost) => {
                 wait = jittered(backoff);
                 backoff = (backoff * 2).min(shared.limits.backoff_max);
             }
@@ -56,27 +56,31 @@ pub(crate) async fn dial_forever(shared: Arc<Shared>, peer: Arc<Peer>) {
 
 /// Dials every address of the peer in turn, until one connects. Reports the first refusal if none
 /// does.
-async fn dial(shared: &Arc<Shared>, peer: &Arc<Peer>, lookup: &mut Lookup) -> Result<(), Failed> {
+async fn dial(
+    shared: &Arc<Shared>,
+    peer: &Arc<Peer>,
+    lookup: &mut Lookup,
+) -> Result<(), ConnectError> {
     let mut refused = None;
     for address in lookup.addresses(peer).await {
         // The peer may have connected during the lookup or an earlier attempt.
         if peer.connection_state() != ConnectionState::Down {
-            return Err(Failed::Duplicate);
+            return Err(ConnectError::Duplicate);
         }
         let attempt = connection::dial(shared, peer, address);
         match tokio::time::timeout(shared.limits.dial_timeout, attempt).await {
             Ok(Ok(())) => return Ok(()),
-            Ok(Err(Failed::Duplicate)) => return Err(Failed::Duplicate),
-            Ok(Err(Failed::Refused(reason))) => {
+            Ok(Err(ConnectError::Duplicate)) => return Err(ConnectError::Duplicate),
+            Ok(Err(ConnectError::Refused(reason))) => {
                 refused.get_or_insert((address, reason));
             }
-            Ok(Err(Failed::Lost)) | Err(_) => {}
+            Ok(Err(ConnectError::Lost)) | Err(_) => {}
         }
     }
     if let Some((address, reason)) = refused {
         peer.refused(address, true, reason, &shared.sink);
     }
-    Err(Failed::Lost)
+    Err(ConnectError::Lost)
 }
 
 /// Waits until the peer's connection state differs from `left`, and returns it.

@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use quinn::Connection;
 use tokio::sync::{Notify, watch};
 
-use crate::connection::Failed;
+use crate::connection::ConnectError;
 use crate::lane;
 use crate::queue::LaneQueue;
 use crate::{DownReason, Inbound, Lane, Limits, Refusal, SendError};
@@ -109,7 +109,7 @@ impl Peer {
     }
 
     /// Dials the peer at `address` from now on. An existing connection is not affected.
-    pub(crate) fn move_to(&self, address: String) {
+    pub(crate) fn set_address(&self, address: String) {
         let before = core::mem::replace(&mut *self.address.lock(), address.clone());
         if before != address && !self.is_up() {
             self.wanted.notify_one();
@@ -178,17 +178,17 @@ impl Peer {
         own: NodeId,
         introduction: Option<Bytes>,
         sink: &Sink,
-    ) -> Result<Joined, Failed> {
+    ) -> Result<Joined, ConnectError> {
         let mut state = self.state.lock();
         if self.connection_state() == ConnectionState::Removed {
-            return Err(Failed::Refused(Refusal::UnknownNode(self.id)));
+            return Err(ConnectError::Refused(Refusal::UnknownNode(self.id)));
         }
         let lower = own.min(self.id);
         if let Some(link) = &state.link {
             let alive = link.connection.close_reason().is_none();
             let keeps = link.dialled_by == lower && dialled_by != lower;
             if alive && link.boot == boot && keeps {
-                return Err(Failed::Duplicate);
+                return Err(ConnectError::Duplicate);
             }
         }
         let (stop, stopped) = watch::channel(false);
@@ -245,7 +245,7 @@ impl Peer {
             return;
         }
         state.link = None;
-        self.tell_down(reason, sink);
+        self.report_down(reason, sink);
         self.connection_state.send_replace(ConnectionState::Down);
     }
 
@@ -256,15 +256,15 @@ impl Peer {
         self.connection_state.send_replace(ConnectionState::Removed);
         state.datagram = None;
         if let Some(link) = state.link.take() {
-            let words = format!("{} is not among the peers of {own} any more", self.id);
+            let message = format!("{} is not among the peers of {own} any more", self.id);
             link.connection
-                .close(close::REMOVED.into(), words.as_bytes());
-            self.tell_down(DownReason::Removed, sink);
+                .close(close::REMOVED.into(), message.as_bytes());
+            self.report_down(DownReason::Removed, sink);
         }
     }
 
     /// Clears the queues and reports that the connection was lost.
-    fn tell_down(&self, reason: DownReason, sink: &Sink) {
+    fn report_down(&self, reason: DownReason, sink: &Sink) {
         self.connected.store(false, Ordering::Release);
         for lane in lane::ALL {
             self.queue(lane).clear();

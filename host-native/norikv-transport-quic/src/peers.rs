@@ -20,8 +20,8 @@ pub(crate) struct Peers(RwLock<BTreeMap<NodeId, Arc<Peer>>>);
 /// Difference between the old and the new set.
 #[derive(Default)]
 pub(crate) struct Change {
-    pub(crate) came: Vec<Arc<Peer>>,
-    pub(crate) gone: Vec<Arc<Peer>>,
+    pub(crate) added: Vec<Arc<Peer>>,
+    pub(crate) removed: Vec<Arc<Peer>>,
 }
 
 impl Peers {
@@ -30,33 +30,33 @@ impl Peers {
     /// Other guests are removed.
     pub(crate) fn replace(&self, wanted: BTreeMap<NodeId, String>, limits: &Limits) -> Change {
         let mut change = Change::default();
-        if self.are(&wanted) {
+        if self.is_unchanged(&wanted) {
             return change;
         }
         let mut peers = self.0.write();
         peers.retain(|id, peer| {
             let stays = wanted.contains_key(id);
             if !stays {
-                change.gone.push(Arc::clone(peer));
+                change.removed.push(Arc::clone(peer));
             }
             stays
         });
         for (id, address) in wanted {
             if let Some(peer) = peers.get(&id) {
-                peer.move_to(address);
+                peer.set_address(address);
                 if peer.is_guest.swap(false, Ordering::Relaxed) {
-                    change.came.push(Arc::clone(peer));
+                    change.added.push(Arc::clone(peer));
                 }
             } else {
                 let peer = Arc::new(Peer::new(id, address, limits));
-                change.came.push(Arc::clone(&peer));
+                change.added.push(Arc::clone(&peer));
                 peers.insert(id, peer);
             }
         }
         change
     }
 
-    fn are(&self, wanted: &BTreeMap<NodeId, String>) -> bool {
+    fn is_unchanged(&self, wanted: &BTreeMap<NodeId, String>) -> bool {
         let peers = self.0.read();
         let is_at = |(id, address): (_, &String)| {
             let peer = peers.get(id);
@@ -70,7 +70,7 @@ impl Peers {
     }
 
     /// Like [`get`](Self::get), but adds an unknown node as a guest.
-    pub(crate) fn get_or_invite(&self, id: NodeId, limits: &Limits) -> Arc<Peer> {
+    pub(crate) fn get_or_add_guest(&self, id: NodeId, limits: &Limits) -> Arc<Peer> {
         let mut peers = self.0.write();
         let guest = || {
             let peer = Peer::new(id, String::new(), limits);

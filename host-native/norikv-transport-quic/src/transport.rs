@@ -59,7 +59,7 @@ impl Shared {
     pub(crate) fn admit(&self, node: NodeId) -> Option<Arc<Peer>> {
         let may_be_guest = node != self.id && node.0 < self.guests_below.load(Ordering::Relaxed);
         match self.peers.get(node) {
-            None if may_be_guest => Some(self.peers.get_or_invite(node, &self.limits)),
+            None if may_be_guest => Some(self.peers.get_or_add_guest(node, &self.limits)),
             peer => peer,
         }
     }
@@ -188,16 +188,16 @@ impl Transport {
         let Some(tasks) = tasks.as_mut() else {
             return;
         };
-        let Change { came, gone } = shared.peers.replace(peers, &shared.limits);
-        for peer in &gone {
+        let Change { added, removed } = shared.peers.replace(peers, &shared.limits);
+        for peer in &removed {
             peer.remove(shared.id, &shared.sink);
         }
-        if !gone.is_empty() {
+        if !removed.is_empty() {
             // Report refusals again, since a removed peer may dial.
             shared.refusals.lock().clear();
             tasks.retain(|task| !task.is_finished());
         }
-        for peer in came {
+        for peer in added {
             let dialler = dial_forever(Arc::clone(shared), peer);
             tasks.push(self.runtime.spawn(dialler).abort_handle());
         }
@@ -318,24 +318,24 @@ impl fmt::Debug for Transport {
 }
 
 /// Accepts connections. The work for unauthenticated clients is bounded. Once
-/// [`HANDSHAKES_UNPROVEN`] handshakes are in progress, a client must pass address validation (a
-/// QUIC retry). Once [`HANDSHAKES_MAX`] are in progress, new connections are ignored.
+/// [`HANDSHAKES_UNVALIDATED_MAX`] handshakes are in progress, a client must pass address
+/// validation (a QUIC retry). Once [`HANDSHAKES_MAX`] are in progress, new connections are ignored.
 async fn accept_forever(shared: Arc<Shared>) {
-    let places = Arc::new(Semaphore::new(HANDSHAKES_MAX));
+    let permits = Arc::new(Semaphore::new(HANDSHAKES_MAX));
     while let Some(incoming) = shared.endpoint.accept().await {
-        let under_way = HANDSHAKES_MAX - places.available_permits();
-        if under_way >= HANDSHAKES_UNPROVEN && !incoming.remote_address_validated() {
-            let _proven_already = incoming.retry();
+        let in_progress = HANDSHAKES_MAX - permits.available_permits();
+        if in_progress >= HANDSHAKES_UNVALIDATED_MAX && !incoming.remote_address_validated() {
+            let _already_validated = incoming.retry();
             continue;
         }
-        let Ok(place) = Arc::clone(&places).try_acquire_owned() else {
+        let Ok(permit) = Arc::clone(&permits).try_acquire_owned() else {
             incoming.ignore();
             continue;
         };
         let shared = Arc::clone(&shared);
         tokio::spawn(async move {
             connection::accept(&shared, incoming).await;
-            drop(place);
+            drop(permit);
         });
     }
 }
@@ -408,7 +408,7 @@ const STREAM_WINDOW: u32 = 4 << 20;
 /// Maximum number of concurrent handshakes.
 const HANDSHAKES_MAX: usize = 1024;
 /// Clients must pass address validation once this many handshakes are in progress.
-const HANDSHAKES_UNPROVEN: usize = 32;
+const HANDSHAKES_UNVALIDATED_MAX: usize = 32;
 
 /// Maximum number of addresses whose last refusal is remembered.
 const REFUSALS_MAX: usize = 256;

@@ -7,7 +7,7 @@ fn addresses() -> Vec<String> {
 }
 
 #[test]
-fn a_saved_authority_issues_certificates_that_the_first_one_accepts() {
+fn reloaded_authority_issues_usable_certificates() {
     let folder = tempfile::tempdir().expect("a folder");
     Authority::create(7)
         .expect("created")
@@ -27,7 +27,7 @@ fn a_saved_authority_issues_certificates_that_the_first_one_accepts() {
 }
 
 #[test]
-fn a_certificate_is_not_another_nodes() {
+fn certificate_is_refused_for_another_node() {
     let authority = Authority::create(7).expect("created");
     let credentials = authority.issue(NodeId(2), &addresses()).expect("issued");
     let error = credentials
@@ -74,7 +74,7 @@ fn an_authority_is_never_overwritten() {
 }
 
 #[test]
-fn a_file_without_a_certificate_is_named() {
+fn missing_certificate_error_names_the_file() {
     let folder = tempfile::tempdir().expect("a folder");
     let authority = Authority::create(7).expect("created");
     authority

@@ -15,7 +15,7 @@ fn from(texts: &CredentialTexts) -> Result<Credentials, Error> {
 }
 
 #[test]
-fn credentials_arrive_whole_as_texts_and_as_files() {
+fn credentials_round_trip_through_pem_text_and_files() {
     let sent = texts(2);
     let arrived = from(&sent).expect("as it was sent");
     arrived.check_node(NodeId(2)).expect("it is node 2's");
@@ -33,7 +33,7 @@ fn credentials_arrive_whole_as_texts_and_as_files() {
 }
 
 #[test]
-fn the_text_that_is_wrong_is_named() {
+fn invalid_pem_error_names_the_field() {
     let good = texts(2);
     // A certificate in form only.
     let hollow = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
@@ -43,14 +43,14 @@ fn the_text_that_is_wrong_is_named() {
         from(&texts).expect_err("wrong").to_string()
     };
     for text in ["", "nothing", hollow, &good.key] {
-        let said = with(|texts, text| texts.authorities = text.to_owned(), text);
-        assert!(said.starts_with("authorities "), "{said}");
-        let said = with(|texts, text| texts.certificate = text.to_owned(), text);
-        assert!(said.starts_with("certificate "), "{said}");
+        let message = with(|texts, text| texts.authorities = text.to_owned(), text);
+        assert!(message.starts_with("authorities "), "{message}");
+        let message = with(|texts, text| texts.certificate = text.to_owned(), text);
+        assert!(message.starts_with("certificate "), "{message}");
     }
     for text in ["", "nothing", &good.certificate, &texts(2).key] {
-        let said = with(|texts, text| texts.key = text.to_owned(), text);
-        assert!(said.starts_with("key "), "{said}");
+        let message = with(|texts, text| texts.key = text.to_owned(), text);
+        assert!(message.starts_with("key "), "{message}");
     }
 }
 

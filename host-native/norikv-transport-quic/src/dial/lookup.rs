@@ -25,16 +25,16 @@ impl Lookup {
             return Vec::new();
         }
         let found = lookup_host(address.as_str()).await;
-        let news = self.is_news(&address, found.is_err());
+        let changed = self.record_outcome(&address, found.is_err());
         match found {
             Ok(found) => {
-                if news {
+                if changed {
                     tracing::info!(peer = peer.id.0, address, "address of a peer resolved");
                 }
                 found.collect()
             }
             Err(error) => {
-                if news {
+                if changed {
                     tracing::warn!(peer = peer.id.0, address, %error, "address of a peer cannot be resolved");
                 }
                 Vec::new()
@@ -44,11 +44,11 @@ impl Lookup {
 
     /// Records the outcome of a lookup and returns whether to log it. Only changes are logged. A
     /// first lookup that succeeds does not count as a change.
-    fn is_news(&mut self, address: &str, failed: bool) -> bool {
+    fn record_outcome(&mut self, address: &str, failed: bool) -> bool {
         let failed = failed.then(|| address.to_owned());
-        let news = failed != self.failed;
+        let changed = failed != self.failed;
         self.failed = failed;
-        news
+        changed
     }
 }
 

@@ -21,7 +21,7 @@ fn a_hello_is_written_as_the_documented_bytes() {
 }
 
 #[test]
-fn every_lane_survives_the_trip() {
+fn hello_round_trips_for_every_lane() {
     for lane in lane::ALL {
         let hello = Hello { lane, ..hello() };
         assert_eq!(Hello::decode(&hello.encode()), Ok(hello));
@@ -48,7 +48,7 @@ fn every_flipped_bit_is_refused_or_changes_the_meaning() {
 }
 
 #[test]
-fn another_version_is_named_even_when_its_hello_is_longer() {
+fn version_mismatch_is_reported_even_for_a_longer_hello() {
     let mut bytes = GOLDEN.to_vec();
     bytes[4] = 2;
     bytes.extend_from_slice(&[1; 40]);

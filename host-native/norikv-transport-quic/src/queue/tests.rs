@@ -12,7 +12,7 @@ fn flat(chunks: &[Bytes]) -> Vec<u8> {
 }
 
 #[test]
-fn small_frames_leave_in_one_chunk_each_after_its_length() {
+fn small_frames_are_length_prefixed_and_coalesced_into_one_chunk() {
     let queue = LaneQueue::new(8, 1 << 20, true);
     queue.push(frame(1, 2)).expect("room");
     queue.push(frame(2, 0)).expect("room");
@@ -25,7 +25,7 @@ fn small_frames_leave_in_one_chunk_each_after_its_length() {
 }
 
 #[test]
-fn large_frames_are_not_copied_and_keep_their_place() {
+fn large_frames_are_not_copied_and_stay_in_order() {
     let queue = LaneQueue::new(8, 1 << 20, true);
     let large = frame(7, COPY_MAX + 1);
     queue.push(frame(1, 1)).expect("room");
@@ -39,7 +39,7 @@ fn large_frames_are_not_copied_and_keep_their_place() {
 }
 
 #[test]
-fn the_oldest_gives_way_where_loss_is_tolerated() {
+fn full_lossy_queue_drops_the_oldest_frame() {
     let queue = LaneQueue::new(2, 1 << 20, true);
     for byte in 1..=4 {
         queue.push(frame(byte, 1)).expect("never refuses");
@@ -52,7 +52,7 @@ fn the_oldest_gives_way_where_loss_is_tolerated() {
 }
 
 #[test]
-fn the_newest_is_refused_where_loss_is_not_tolerated() {
+fn full_lossless_queue_refuses_the_new_frame() {
     let queue = LaneQueue::new(8, 10, false);
     queue.push(frame(1, 8)).expect("room");
     assert_eq!(queue.push(frame(2, 3)), Err(Full));
@@ -62,14 +62,14 @@ fn the_newest_is_refused_where_loss_is_not_tolerated() {
 }
 
 #[test]
-fn a_frame_over_the_byte_bound_goes_when_it_is_alone() {
+fn empty_queue_accepts_a_frame_over_the_byte_limit() {
     let queue = LaneQueue::new(8, 10, false);
     queue.push(frame(1, 100)).expect("one frame always fits");
     assert_eq!(queue.push(frame(2, 1)), Err(Full));
 }
 
 #[test]
-fn a_batch_ends_near_its_bound() {
+fn batch_ends_with_the_frame_that_reaches_the_limit() {
     let queue = LaneQueue::new(100, 1 << 20, true);
     for _ in 0..10 {
         queue.push(frame(1, 96)).expect("room");

@@ -18,14 +18,14 @@ const CLUSTER: u64 = 7;
 
 struct TestNode {
     transport: Transport,
-    told: Receiver<Inbound>,
+    events: Receiver<Inbound>,
 }
 
 impl TestNode {
     /// The first thing told that `pick` picks; everything before is dropped.
     fn until<T>(&self, mut pick: impl FnMut(Inbound) -> Option<T>) -> T {
         loop {
-            let inbound = self.told.recv_timeout(PATIENCE).expect("told in time");
+            let inbound = self.events.recv_timeout(TIMEOUT).expect("told in time");
             if let Some(picked) = pick(inbound) {
                 return picked;
             }
@@ -63,12 +63,12 @@ impl TestNode {
     }
 }
 
-struct Bench {
+struct Fixture {
     runtime: Runtime,
     authority: Authority,
 }
 
-impl Bench {
+impl Fixture {
     fn new() -> Self {
         let runtime = Runtime::new().expect("a runtime");
         let authority = Authority::create(CLUSTER).expect("an authority");
@@ -100,10 +100,10 @@ impl Bench {
     }
 
     fn start_on(runtime: &Runtime, config: Config) -> TestNode {
-        let (tell, told) = channel();
-        let sink = move |inbound| drop(tell.send(inbound));
+        let (sender, events) = channel();
+        let sink = move |inbound| drop(sender.send(inbound));
         let transport = Transport::bind(config, runtime.handle(), sink).expect("a free port");
-        TestNode { transport, told }
+        TestNode { transport, events }
     }
 
     /// Two nodes that are connected.
@@ -117,7 +117,7 @@ impl Bench {
 
     /// Connects to `node` as the first release does, with the certificate of node `id`, and says
     /// `first` on a first stream.
-    fn say(&self, id: u64, node: &TestNode, first: &[u8]) -> Stranger {
+    fn connect_raw(&self, id: u64, node: &TestNode, first: &[u8]) -> RawPeer {
         let runtime = Runtime::new().expect("a runtime");
         let mut crypto = self.credentials(id).client().expect("fits");
         crypto.alpn_protocols = vec![b"norikv-peer".to_vec()];
@@ -139,7 +139,7 @@ impl Bench {
             (endpoint, connection, stream)
         });
         let (endpoint, connection, stream) = connected;
-        Stranger {
+        RawPeer {
             runtime,
             connection,
             _held: (endpoint, stream),
@@ -148,13 +148,13 @@ impl Bench {
 }
 
 /// A peer that the tests speak for themselves.
-struct Stranger {
+struct RawPeer {
     runtime: Runtime,
     connection: Connection,
     _held: (Endpoint, quinn::SendStream),
 }
 
-impl Stranger {
+impl RawPeer {
     fn until_closed(&self) -> String {
         self.runtime.block_on(self.connection.closed()).to_string()
     }
@@ -199,9 +199,9 @@ fn numbered(number: u32, size: usize) -> Bytes {
 }
 
 #[test]
-fn frames_of_every_lane_arrive_whole_and_in_order_both_ways() {
-    let bench = Bench::new();
-    let (one, two) = bench.pair();
+fn frames_of_every_lane_arrive_intact_and_in_order_both_ways() {
+    let fixture = Fixture::new();
+    let (one, two) = fixture.pair();
     for (from, to) in [(&one, &two), (&two, &one)] {
         let (from_id, to_id) = (from.transport.shared.id, to.transport.shared.id);
         for number in 0..200 {
@@ -241,31 +241,31 @@ fn introduction(inbound: Inbound) -> Option<Option<Bytes>> {
 }
 
 #[test]
-fn both_nodes_introduce_themselves_as_they_are_when_they_connect() {
-    let bench = Bench::new();
-    let two = bench.start(bench.config(2, &[(1, nowhere())]));
+fn both_nodes_send_their_latest_introduction_on_connect() {
+    let fixture = Fixture::new();
+    let two = fixture.start(fixture.config(2, &[(1, nowhere())]));
     two.transport.introduce(Bytes::from_static(b"by now"));
-    let one = bench.start(bench.config(1, &[(2, two.transport.address())]));
-    let told = one.until(introduction);
-    assert_eq!(told.as_deref(), Some(&b"by now"[..]));
-    let told = two.until(introduction);
-    assert_eq!(told.as_deref(), Some(&b"node 1"[..]));
+    let one = fixture.start(fixture.config(1, &[(2, two.transport.address())]));
+    let received = one.until(introduction);
+    assert_eq!(received.as_deref(), Some(&b"by now"[..]));
+    let received = two.until(introduction);
+    assert_eq!(received.as_deref(), Some(&b"node 1"[..]));
 }
 
 #[test]
-fn a_peer_of_the_first_release_is_heard_without_an_introduction() {
-    let bench = Bench::new();
-    let one = bench.start(bench.config(1, &[(2, nowhere())]));
+fn peer_of_the_first_release_connects_without_an_introduction() {
+    let fixture = Fixture::new();
+    let one = fixture.start(fixture.config(1, &[(2, nowhere())]));
     let first = [hello(2), framed(b"a frame")].concat();
-    let _stranger = bench.say(2, &one, &first);
+    let _raw_peer = fixture.connect_raw(2, &one, &first);
     assert_eq!(one.until(introduction), None);
     assert_eq!(one.until_frame().2, &b"a frame"[..]);
 }
 
 #[test]
-fn empty_frames_are_frames() {
-    let bench = Bench::new();
-    let (one, two) = bench.pair();
+fn empty_frame_is_delivered() {
+    let fixture = Fixture::new();
+    let (one, two) = fixture.pair();
     one.transport
         .send(NodeId(2), Lane::Append, Bytes::new())
         .expect("queued");
@@ -274,8 +274,8 @@ fn empty_frames_are_frames() {
 
 #[test]
 fn packets_pass_both_ways_and_long_ones_are_refused() {
-    let bench = Bench::new();
-    let (one, two) = bench.pair();
+    let fixture = Fixture::new();
+    let (one, two) = fixture.pair();
     for (from, to, id) in [(&one, &two, 2), (&two, &one, 1)] {
         let packet = Bytes::from(vec![3; 1_100]);
         from.transport
@@ -295,10 +295,10 @@ fn packets_pass_both_ways_and_long_ones_are_refused() {
 }
 
 #[test]
-fn of_the_packets_for_an_unreachable_peer_the_latest_is_kept() {
-    let bench = Bench::new();
+fn only_the_latest_datagram_is_kept_for_an_unreachable_peer() {
+    let fixture = Fixture::new();
     let (socket, address) = reserved();
-    let one = bench.start(bench.config(1, &[(2, address)]));
+    let one = fixture.start(fixture.config(1, &[(2, address)]));
     for byte in 1..=3 {
         one.transport
             .send_datagram(NodeId(2), Bytes::from(vec![byte]))
@@ -307,9 +307,9 @@ fn of_the_packets_for_an_unreachable_peer_the_latest_is_kept() {
     drop(socket);
     let config = Config {
         listen: address,
-        ..bench.config(2, &[(1, one.transport.address())])
+        ..fixture.config(2, &[(1, one.transport.address())])
     };
-    let two = bench.start(config);
+    let two = fixture.start(config);
     let first = two.until(|inbound| match inbound {
         Inbound::Datagram { bytes, .. } => Some(bytes),
         _ => None,
@@ -319,22 +319,22 @@ fn of_the_packets_for_an_unreachable_peer_the_latest_is_kept() {
 
 #[test]
 fn nodes_that_dial_each_other_at_once_end_with_one_connection() {
-    let bench = Bench::new();
+    let fixture = Fixture::new();
     for round in 0..10 {
         let ((hold_one, at_one), (hold_two, at_two)) = (reserved(), reserved());
         drop((hold_one, hold_two));
-        let one = bench.start(Config {
+        let one = fixture.start(Config {
             listen: at_one,
-            ..bench.config(1, &[(2, at_two)])
+            ..fixture.config(1, &[(2, at_two)])
         });
-        let two = bench.start(Config {
+        let two = fixture.start(Config {
             listen: at_two,
-            ..bench.config(2, &[(1, at_one)])
+            ..fixture.config(2, &[(1, at_one)])
         });
         // The higher id gives the lower a start; take it away to make them collide.
         let peer = two.transport.shared.peers.get(NodeId(1)).expect("a peer");
         let shared = Arc::clone(&two.transport.shared);
-        bench
+        fixture
             .runtime
             .spawn(async move { drop(connection::dial(&shared, &peer, at_one).await) });
         one.until_up(2);
@@ -353,7 +353,7 @@ fn nodes_that_dial_each_other_at_once_end_with_one_connection() {
                 seen.insert(node.until_frame().2);
             }
         }
-        let deadline = std::time::Instant::now() + PATIENCE;
+        let deadline = std::time::Instant::now() + TIMEOUT;
         for node in [&one, &two] {
             let endpoint = &node.transport.shared.endpoint;
             while endpoint.open_connections() != 1 {
@@ -368,14 +368,14 @@ fn nodes_that_dial_each_other_at_once_end_with_one_connection() {
 }
 
 #[test]
-fn a_port_that_is_taken_is_named_with_the_node() {
-    let bench = Bench::new();
+fn bind_error_names_the_node_and_the_address() {
+    let fixture = Fixture::new();
     let (_held, address) = reserved();
     let config = Config {
         listen: address,
-        ..bench.config(3, &[])
+        ..fixture.config(3, &[])
     };
-    let error = Transport::bind(config, bench.runtime.handle(), |_| {}).expect_err("taken");
+    let error = Transport::bind(config, fixture.runtime.handle(), |_| {}).expect_err("taken");
     let text = error.to_string();
     assert!(
         text.contains("node 3") && text.contains(&address.to_string()),
@@ -385,12 +385,12 @@ fn a_port_that_is_taken_is_named_with_the_node() {
 
 #[test]
 fn credentials_of_another_node_are_refused_before_listening() {
-    let bench = Bench::new();
+    let fixture = Fixture::new();
     let config = Config {
-        tls: bench.credentials(2),
-        ..bench.config(1, &[])
+        tls: fixture.credentials(2),
+        ..fixture.config(1, &[])
     };
-    let error = Transport::bind(config, bench.runtime.handle(), |_| {}).expect_err("node 2's");
+    let error = Transport::bind(config, fixture.runtime.handle(), |_| {}).expect_err("node 2's");
     assert!(
         matches!(
             error,
@@ -404,17 +404,17 @@ fn credentials_of_another_node_are_refused_before_listening() {
 }
 
 #[test]
-fn limits_that_cannot_be_are_refused() {
-    let bench = Bench::new();
+fn invalid_limits_are_refused() {
+    let fixture = Fixture::new();
     let limits = Limits {
         idle_timeout: Duration::from_secs(60),
         ..Limits::default()
     };
     let config = Config {
         limits,
-        ..bench.config(1, &[])
+        ..fixture.config(1, &[])
     };
-    let error = Transport::bind(config, bench.runtime.handle(), |_| {}).expect_err("too long");
+    let error = Transport::bind(config, fixture.runtime.handle(), |_| {}).expect_err("too long");
     assert!(
         error
             .to_string()
@@ -425,47 +425,47 @@ fn limits_that_cannot_be_are_refused() {
 
 /// An authority is replaced by having every node trust both for a while.
 #[test]
-fn new_credentials_count_from_the_next_connection_on() {
-    let bench = Bench::new();
+fn renewed_credentials_apply_to_the_next_connection() {
+    let fixture = Fixture::new();
     let later = Authority::create(CLUSTER).expect("an authority");
     let issued = |by: &Authority, id| by.issue(NodeId(id), &[]).expect("issued").texts();
     let issued = |by, id| issued(by, id).expect("issued here");
-    let both = issued(&bench.authority, 9).authorities + &issued(&later, 9).authorities;
+    let both = issued(&fixture.authority, 9).authorities + &issued(&later, 9).authorities;
     let trusting_both = |texts: crate::CredentialTexts| {
         Credentials::from_pem(&both, &texts.certificate, &texts.key).expect("whole")
     };
-    let one = bench.start(bench.config(1, &[(2, nowhere())]));
+    let one = fixture.start(fixture.config(1, &[(2, nowhere())]));
     let config = Config {
         tls: trusting_both(issued(&later, 2)),
-        ..bench.config(2, &[(1, one.transport.address())])
+        ..fixture.config(2, &[(1, one.transport.address())])
     };
-    let two = bench.start(config);
+    let two = fixture.start(config);
     two.until_refused();
     let foreign = trusting_both(issued(&later, 3));
     one.transport.renew(&foreign).expect_err("node 3's");
-    let renewed = trusting_both(issued(&bench.authority, 1));
+    let renewed = trusting_both(issued(&fixture.authority, 1));
     one.transport.renew(&renewed).expect("node 1's");
     one.until_up(2);
 }
 
 #[test]
-fn many_handshakes_at_once_prove_their_addresses() {
+fn too_many_pending_handshakes_trigger_address_validation() {
     const LONG_HEADER_TYPE: u8 = 0b0011_0000;
-    let bench = Bench::new();
-    let node = bench.start(bench.config(1, &[]));
-    let _entered = bench.runtime.enter();
+    let fixture = Fixture::new();
+    let node = fixture.start(fixture.config(1, &[]));
+    let _entered = fixture.runtime.enter();
     let mut answers = Vec::new();
-    for _ in 0..=HANDSHAKES_UNPROVEN {
+    for _ in 0..=HANDSHAKES_UNVALIDATED_MAX {
         // The first packet of a client that never sends a second one.
         let (silent, address) = reserved();
         let client = Endpoint::client(any_port()).expect("a free port");
-        let crypto = QuicClientConfig::try_from(bench.credentials(2).client().expect("fits"));
+        let crypto = QuicClientConfig::try_from(fixture.credentials(2).client().expect("fits"));
         let config = ClientConfig::new(Arc::new(crypto.expect("fits")));
         let _connecting = client
             .connect_with(config, address, &name_of(NodeId(1)))
             .expect("an address");
         let mut packet = [0; 2048];
-        silent.set_read_timeout(Some(PATIENCE)).expect("set");
+        silent.set_read_timeout(Some(TIMEOUT)).expect("set");
         let length = silent.recv(&mut packet).expect("a packet");
         silent
             .send_to(&packet[..length], node.transport.address())
@@ -485,4 +485,4 @@ fn many_handshakes_at_once_prove_their_addresses() {
 }
 
 /// Longer than anything here takes on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);

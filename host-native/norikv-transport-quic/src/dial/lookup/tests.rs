@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn only_a_change_of_the_outcome_is_news() {
+fn lookup_is_reported_only_when_its_outcome_changes() {
     let mut lookup = Lookup::default();
     let outcomes = [
         ("db2:7001", false, false),
@@ -11,7 +11,11 @@ fn only_a_change_of_the_outcome_is_news() {
         ("db3:7001", false, true),
         ("db3:7001", false, false),
     ];
-    for (step, (address, failed, news)) in outcomes.into_iter().enumerate() {
-        assert_eq!(lookup.is_news(address, failed), news, "step {step}");
+    for (step, (address, failed, changed)) in outcomes.into_iter().enumerate() {
+        assert_eq!(
+            lookup.record_outcome(address, failed),
+            changed,
+            "step {step}"
+        );
     }
 }

@@ -3,12 +3,12 @@
 use super::*;
 
 #[test]
-fn a_peer_that_shuts_down_says_so_and_one_that_returns_has_another_boot() {
-    let bench = Bench::new();
-    let one = bench.start(bench.config(1, &[(2, nowhere())]));
-    let config = bench.config(2, &[(1, one.transport.address())]);
+fn peer_shutdown_is_reported_and_a_restart_has_a_new_boot_id() {
+    let fixture = Fixture::new();
+    let one = fixture.start(fixture.config(1, &[(2, nowhere())]));
+    let config = fixture.config(2, &[(1, one.transport.address())]);
     let runtime = Runtime::new().expect("a runtime");
-    let two = Bench::start_on(&runtime, config.clone());
+    let two = Fixture::start_on(&runtime, config.clone());
     assert_eq!(one.until_up(2), 200);
     let listen = two.transport.address();
     runtime.block_on(two.transport.close());
@@ -16,7 +16,7 @@ fn a_peer_that_shuts_down_says_so_and_one_that_returns_has_another_boot() {
     // The port is free when the tasks are gone, and they are when their runtime is.
     drop(two);
     drop(runtime);
-    let two = bench.start(Config {
+    let two = fixture.start(Config {
         listen,
         boot: 201,
         ..config
@@ -27,9 +27,9 @@ fn a_peer_that_shuts_down_says_so_and_one_that_returns_has_another_boot() {
 
 #[test]
 fn a_peer_that_restarts_unnoticed_is_down_and_up_again() {
-    let bench = Bench::new();
-    let one = bench.start(bench.config(1, &[(2, nowhere())]));
-    let first = bench.say(2, &one, &hello(2));
+    let fixture = Fixture::new();
+    let one = fixture.start(fixture.config(1, &[(2, nowhere())]));
+    let first = fixture.connect_raw(2, &one, &hello(2));
     assert_eq!(one.until_up(2), 5);
     let again = Hello {
         cluster: CLUSTER,
@@ -37,7 +37,7 @@ fn a_peer_that_restarts_unnoticed_is_down_and_up_again() {
         boot: 6,
         lane: Lane::Control,
     };
-    let _second = bench.say(2, &one, &framed(&again.encode()));
+    let _second = fixture.connect_raw(2, &one, &framed(&again.encode()));
     assert_eq!(one.until_down(), DownReason::Restarted);
     assert_eq!(one.until_up(2), 6);
     first.until_closed();
@@ -45,26 +45,26 @@ fn a_peer_that_restarts_unnoticed_is_down_and_up_again() {
 
 #[test]
 fn a_peer_that_falls_silent_is_down_after_the_idle_timeout() {
-    let bench = Bench::new();
+    let fixture = Fixture::new();
     let limits = Limits {
         idle_timeout: Duration::from_secs(3),
         ..Limits::default()
     };
-    let one = bench.start(Config {
+    let one = fixture.start(Config {
         limits,
-        ..bench.config(1, &[(2, nowhere())])
+        ..fixture.config(1, &[(2, nowhere())])
     });
-    let stranger = bench.say(2, &one, &hello(2));
+    let raw_peer = fixture.connect_raw(2, &one, &hello(2));
     one.until_up(2);
     // Its threads are gone, so nobody says goodbye.
-    stranger.runtime.shutdown_background();
+    raw_peer.runtime.shutdown_background();
     assert_eq!(one.until_down(), DownReason::Silent);
 }
 
 #[test]
-fn without_a_connection_calls_fail_at_once_and_votes_wait() {
-    let bench = Bench::new();
-    let one = bench.start(bench.config(1, &[(2, nowhere())]));
+fn without_a_connection_only_control_frames_are_queued() {
+    let fixture = Fixture::new();
+    let one = fixture.start(fixture.config(1, &[(2, nowhere())]));
     let send = |lane| {
         one.transport
             .send(NodeId(2), lane, Bytes::from_static(b"x"))
@@ -88,16 +88,16 @@ fn without_a_connection_calls_fail_at_once_and_votes_wait() {
 }
 
 #[test]
-fn a_peer_that_does_not_read_costs_nobody_else() {
-    let bench = Bench::new();
-    let three = bench.start(bench.config(3, &[(1, nowhere())]));
+fn stalled_reader_blocks_neither_other_peers_nor_the_control_lane() {
+    let fixture = Fixture::new();
+    let three = fixture.start(fixture.config(3, &[(1, nowhere())]));
     let limits = Limits {
         frame_bytes_max: 1 << 20,
         queue_bytes_max: 1 << 20,
         inbound_bytes_max: 64 << 10,
         ..Limits::default()
     };
-    let two = bench.config(2, &[(1, nowhere())]);
+    let two = fixture.config(2, &[(1, nowhere())]);
     let (hold, held) = channel();
     // Node 2 keeps the credit of every frame, so its reader stands still after the window.
     let sink = move |inbound| drop(hold.send(inbound));
@@ -106,19 +106,19 @@ fn a_peer_that_does_not_read_costs_nobody_else() {
             limits: limits.clone(),
             ..two
         },
-        bench.runtime.handle(),
+        fixture.runtime.handle(),
         sink,
     )
     .expect("a free port");
     let peers = [(2, two.address()), (3, three.transport.address())];
-    let one = bench.start(Config {
+    let one = fixture.start(Config {
         limits,
-        ..bench.config(1, &peers)
+        ..fixture.config(1, &peers)
     });
     three.until_up(1);
     let mut kept = Vec::new();
     loop {
-        let inbound = held.recv_timeout(PATIENCE).expect("up in time");
+        let inbound = held.recv_timeout(TIMEOUT).expect("up in time");
         let up = matches!(inbound, Inbound::Up { .. });
         kept.push(inbound);
         if up {
@@ -161,7 +161,7 @@ fn a_peer_that_does_not_read_costs_nobody_else() {
         .send(NodeId(2), Lane::Control, Bytes::from_static(b"beat"))
         .expect("queued");
     loop {
-        let inbound = held.recv_timeout(PATIENCE).expect("control passes");
+        let inbound = held.recv_timeout(TIMEOUT).expect("control passes");
         let beat = matches!(
             inbound,
             Inbound::Frame {

@@ -18,9 +18,9 @@ fn change(inbound: Inbound) -> Option<Result<u64, DownReason>> {
 
 #[test]
 fn a_peer_that_is_added_later_connects() {
-    let bench = Bench::new();
-    let two = bench.start(bench.config(2, &[(1, nowhere())]));
-    let one = bench.start(bench.config(1, &[]));
+    let fixture = Fixture::new();
+    let two = fixture.start(fixture.config(2, &[(1, nowhere())]));
+    let one = fixture.start(fixture.config(1, &[]));
     let send = || {
         let frame = Bytes::from_static(b"hello");
         one.transport.send(NodeId(2), Lane::Control, frame)
@@ -43,8 +43,8 @@ fn a_peer_that_is_added_later_connects() {
 
 #[test]
 fn a_removed_peer_is_disconnected_refused_and_not_dialled_again() {
-    let bench = Bench::new();
-    let (one, two) = bench.pair();
+    let fixture = Fixture::new();
+    let (one, two) = fixture.pair();
     let peers = &one.transport.shared.peers;
     let removed = Arc::downgrade(&peers.get(NodeId(2)).expect("a peer"));
     one.transport.set_peers(BTreeMap::new());
@@ -66,7 +66,7 @@ fn a_removed_peer_is_disconnected_refused_and_not_dialled_again() {
     assert_eq!(one.until_refused(), (None, Refusal::UnknownNode(NodeId(2))));
 
     // A dialler holds its peer: nobody dials one that nobody holds.
-    let deadline = std::time::Instant::now() + PATIENCE;
+    let deadline = std::time::Instant::now() + TIMEOUT;
     while removed.strong_count() > 0 {
         assert!(std::time::Instant::now() < deadline, "still dialled");
         std::thread::yield_now();
@@ -75,8 +75,8 @@ fn a_removed_peer_is_disconnected_refused_and_not_dialled_again() {
 
 #[test]
 fn a_peer_that_is_removed_and_returns_at_once_is_down_before_it_is_up() {
-    let bench = Bench::new();
-    let (one, two) = bench.pair();
+    let fixture = Fixture::new();
+    let (one, two) = fixture.pair();
     let address = two.transport.address().to_string();
     for round in 0..20 {
         one.transport.set_peers(BTreeMap::new());
@@ -87,12 +87,12 @@ fn a_peer_that_is_removed_and_returns_at_once_is_down_before_it_is_up() {
 }
 
 #[test]
-fn a_changed_address_counts_once_the_connection_to_the_old_one_is_gone() {
-    let bench = Bench::new();
-    let (one, old) = bench.pair();
-    let new = bench.start(Config {
+fn new_address_is_dialled_once_the_old_connection_closes() {
+    let fixture = Fixture::new();
+    let (one, old) = fixture.pair();
+    let new = fixture.start(Config {
         boot: 201,
-        ..bench.config(2, &[(1, nowhere())])
+        ..fixture.config(2, &[(1, nowhere())])
     });
     let address = new.transport.address().to_string();
     one.transport.set_peers(at(&[(2, &address)]));
@@ -100,17 +100,17 @@ fn a_changed_address_counts_once_the_connection_to_the_old_one_is_gone() {
         .send(NodeId(2), Lane::Append, Bytes::from_static(b"x"))
         .expect("still connected");
     assert_eq!(old.until_frame().2, &b"x"[..]);
-    bench.runtime.block_on(old.transport.close());
+    fixture.runtime.block_on(old.transport.close());
     assert_eq!(one.until(change), Err(DownReason::Closed));
     assert_eq!(one.until(change), Ok(201));
     new.until_up(1);
 }
 
 #[test]
-fn a_name_is_an_address_once_it_can_be_resolved() {
-    let bench = Bench::new();
-    let two = bench.start(bench.config(2, &[(1, nowhere())]));
-    let one = bench.start(bench.config(1, &[]));
+fn host_name_is_dialled_once_it_resolves() {
+    let fixture = Fixture::new();
+    let two = fixture.start(fixture.config(2, &[(1, nowhere())]));
+    let one = fixture.start(fixture.config(1, &[]));
     // Without a port no resolver is asked.
     one.transport.set_peers(at(&[(2, "localhost")]));
     one.transport
@@ -125,13 +125,13 @@ fn a_name_is_an_address_once_it_can_be_resolved() {
 
 #[test]
 fn a_guest_may_connect_and_is_dialled_once_it_is_a_peer() {
-    let bench = Bench::new();
-    let one = bench.start(bench.config(1, &[]));
+    let fixture = Fixture::new();
+    let one = fixture.start(fixture.config(1, &[]));
     one.transport.admit_guests_below(NodeId(3));
     let address = one.transport.address();
-    let two = bench.start(bench.config(2, &[(1, address)]));
+    let two = fixture.start(fixture.config(2, &[(1, address)]));
     one.until_up(2);
-    let three = bench.start(bench.config(3, &[(1, address)]));
+    let three = fixture.start(fixture.config(3, &[(1, address)]));
     assert_eq!(one.until_refused(), (None, Refusal::UnknownNode(NodeId(3))));
     drop(three);
 

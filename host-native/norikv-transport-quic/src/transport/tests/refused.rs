@@ -3,14 +3,14 @@
 use super::*;
 
 #[test]
-fn a_node_of_another_cluster_is_refused_by_name() {
-    let bench = Bench::new();
-    let two = bench.start(bench.config(2, &[(1, nowhere())]));
+fn node_of_another_cluster_is_refused_with_both_cluster_ids() {
+    let fixture = Fixture::new();
+    let two = fixture.start(fixture.config(2, &[(1, nowhere())]));
     let foreign = Config {
         cluster: 8,
-        ..bench.config(1, &[(2, two.transport.address())])
+        ..fixture.config(1, &[(2, two.transport.address())])
     };
-    let one = bench.start(foreign);
+    let one = fixture.start(foreign);
     let (peer, reason) = two.until_refused();
     assert_eq!(
         (peer, reason),
@@ -27,13 +27,13 @@ fn a_node_of_another_cluster_is_refused_by_name() {
 
 #[test]
 fn a_certificate_of_another_authority_is_refused() {
-    let bench = Bench::new();
-    let two = bench.start(bench.config(2, &[(1, nowhere())]));
+    let fixture = Fixture::new();
+    let two = fixture.start(fixture.config(2, &[(1, nowhere())]));
     let other = Authority::create(CLUSTER).expect("an authority");
     let tls = other.issue(NodeId(1), &[]).expect("issued");
-    let one = bench.start(Config {
+    let one = fixture.start(Config {
         tls,
-        ..bench.config(1, &[(2, two.transport.address())])
+        ..fixture.config(1, &[(2, two.transport.address())])
     });
     let (peer, reason) = one.until_refused();
     assert_eq!(peer, Some(2));
@@ -44,12 +44,12 @@ fn a_certificate_of_another_authority_is_refused() {
 
 #[test]
 fn a_caller_with_a_certificate_of_another_authority_is_refused() {
-    let bench = Bench::new();
-    let two = bench.start(bench.config(2, &[(1, nowhere())]));
+    let fixture = Fixture::new();
+    let two = fixture.start(fixture.config(2, &[(1, nowhere())]));
     // The caller trusts node 2's authority, but its own certificate is another authority's.
     let folder = tempfile::tempdir().expect("a folder");
     let (ours, theirs) = (folder.path().join("ours"), folder.path().join("theirs"));
-    bench.credentials(1).save(&ours).expect("saved");
+    fixture.credentials(1).save(&ours).expect("saved");
     let other = Authority::create(CLUSTER).expect("an authority");
     other
         .issue(NodeId(1), &[])
@@ -62,9 +62,9 @@ fn a_caller_with_a_certificate_of_another_authority_is_refused() {
         &theirs.join(Credentials::KEY_FILE),
     )
     .expect("loaded");
-    let one = bench.start(Config {
+    let one = fixture.start(Config {
         tls,
-        ..bench.config(1, &[(2, two.transport.address())])
+        ..fixture.config(1, &[(2, two.transport.address())])
     });
     let (_, reason) = two.until_refused();
     assert!(matches!(reason, Refusal::Certificate(_)), "{reason}");
@@ -75,7 +75,7 @@ fn a_caller_with_a_certificate_of_another_authority_is_refused() {
 
 #[test]
 fn nodes_of_two_authorities_connect_where_both_trust_both() {
-    let bench = Bench::new();
+    let fixture = Fixture::new();
     // As while one replaces the other: they go by the same name.
     let other = Authority::create(CLUSTER).expect("an authority");
     let folder = tempfile::tempdir().expect("a folder");
@@ -84,7 +84,7 @@ fn nodes_of_two_authorities_connect_where_both_trust_both() {
         let issued = issuer.issue(NodeId(id), &[]).expect("issued");
         issued.save(&tls).expect("saved");
         let mut both = String::new();
-        for (name, authority) in [("ours", &bench.authority), ("other", &other)] {
+        for (name, authority) in [("ours", &fixture.authority), ("other", &other)] {
             let folder = tls.join(name);
             authority.save(&folder).expect("saved");
             let path = folder.join(Authority::CERTIFICATE_FILE);
@@ -93,13 +93,13 @@ fn nodes_of_two_authorities_connect_where_both_trust_both() {
         std::fs::write(tls.join(Credentials::AUTHORITY_FILE), both).expect("written");
         Credentials::load_from(&tls).expect("loaded")
     };
-    let two = bench.start(Config {
+    let two = fixture.start(Config {
         tls: trusting_both(2, &other),
-        ..bench.config(2, &[(1, nowhere())])
+        ..fixture.config(2, &[(1, nowhere())])
     });
-    let one = bench.start(Config {
-        tls: trusting_both(1, &bench.authority),
-        ..bench.config(1, &[(2, two.transport.address())])
+    let one = fixture.start(Config {
+        tls: trusting_both(1, &fixture.authority),
+        ..fixture.config(1, &[(2, two.transport.address())])
     });
     one.until_up(2);
     two.until_up(1);
@@ -107,9 +107,9 @@ fn nodes_of_two_authorities_connect_where_both_trust_both() {
 
 #[test]
 fn a_node_at_another_nodes_address_is_refused() {
-    let bench = Bench::new();
-    let three = bench.start(bench.config(3, &[]));
-    let one = bench.start(bench.config(1, &[(2, three.transport.address())]));
+    let fixture = Fixture::new();
+    let three = fixture.start(fixture.config(3, &[]));
+    let one = fixture.start(fixture.config(1, &[(2, three.transport.address())]));
     let (peer, reason) = one.until_refused();
     assert_eq!(peer, Some(2));
     let text = reason.to_string();
@@ -120,23 +120,23 @@ fn a_node_at_another_nodes_address_is_refused() {
 }
 
 #[test]
-fn a_hello_in_another_nodes_name_is_refused() {
-    let bench = Bench::new();
-    let one = bench.start(bench.config(1, &[(2, nowhere()), (3, nowhere())]));
-    let stranger = bench.say(3, &one, &hello(2));
+fn hello_that_claims_another_node_id_is_refused() {
+    let fixture = Fixture::new();
+    let one = fixture.start(fixture.config(1, &[(2, nowhere()), (3, nowhere())]));
+    let raw_peer = fixture.connect_raw(3, &one, &hello(2));
     let (_, reason) = one.until_refused();
     assert_eq!(reason, Refusal::Identity { claimed: NodeId(2) });
-    let text = stranger.until_closed();
+    let text = raw_peer.until_closed();
     assert!(text.contains("node 2"), "{text}");
 }
 
 #[test]
-fn a_node_that_nobody_configured_is_refused() {
-    let bench = Bench::new();
-    let one = bench.start(bench.config(1, &[(2, nowhere())]));
-    let stranger = bench.say(4, &one, &hello(4));
+fn unknown_node_is_refused() {
+    let fixture = Fixture::new();
+    let one = fixture.start(fixture.config(1, &[(2, nowhere())]));
+    let raw_peer = fixture.connect_raw(4, &one, &hello(4));
     assert_eq!(one.until_refused().1, Refusal::UnknownNode(NodeId(4)));
-    let text = stranger.until_closed();
+    let text = raw_peer.until_closed();
     assert!(
         text.contains("node 4 is not among the peers of node 1"),
         "{text}"
@@ -145,58 +145,58 @@ fn a_node_that_nobody_configured_is_refused() {
 
 #[test]
 fn another_protocol_version_is_refused_with_both_numbers() {
-    let bench = Bench::new();
-    let one = bench.start(bench.config(1, &[(2, nowhere())]));
+    let fixture = Fixture::new();
+    let one = fixture.start(fixture.config(1, &[(2, nowhere())]));
     let mut first = hello(2);
     first[8] = 9;
-    let stranger = bench.say(2, &one, &first);
+    let raw_peer = fixture.connect_raw(2, &one, &first);
     assert_eq!(
         one.until_refused().1,
         Refusal::Version { ours: 1, theirs: 9 }
     );
-    let text = stranger.until_closed();
+    let text = raw_peer.until_closed();
     assert!(text.contains("version 1") && text.contains('9'), "{text}");
 }
 
 #[test]
-fn what_is_no_hello_is_refused() {
-    let bench = Bench::new();
-    let one = bench.start(bench.config(1, &[(2, nowhere())]));
+fn invalid_hello_is_refused() {
+    let fixture = Fixture::new();
+    let one = fixture.start(fixture.config(1, &[(2, nowhere())]));
     let garbage = [
         &framed(b"GET / HTTP/1.1")[..],
         &u32::MAX.to_le_bytes(),
         &framed(&[]),
     ];
     for first in garbage {
-        let stranger = bench.say(2, &one, first);
+        let raw_peer = fixture.connect_raw(2, &one, first);
         assert_eq!(one.until_refused().1, Refusal::NotAPeer);
-        stranger.until_closed();
+        raw_peer.until_closed();
     }
 }
 
 #[test]
-fn a_frame_over_the_limit_ends_the_connection_with_its_length() {
-    let bench = Bench::new();
-    let one = bench.start(bench.config(1, &[(2, nowhere())]));
+fn oversized_frame_closes_the_connection_and_reports_its_length() {
+    let fixture = Fixture::new();
+    let one = fixture.start(fixture.config(1, &[(2, nowhere())]));
     let mut first = hello(2);
     first.extend_from_slice(&(17_u32 << 20).to_le_bytes());
-    let stranger = bench.say(2, &one, &first);
+    let raw_peer = fixture.connect_raw(2, &one, &first);
     one.until_up(2);
-    let text = stranger.until_closed();
+    let text = raw_peer.until_closed();
     assert!(text.contains("17825792"), "{text}");
     assert_eq!(one.until_down(), DownReason::Ours);
 }
 
 #[test]
 fn a_second_stream_for_an_open_lane_ends_the_connection() {
-    let bench = Bench::new();
-    let one = bench.start(bench.config(1, &[(2, nowhere())]));
-    let stranger = bench.say(2, &one, &hello(2));
+    let fixture = Fixture::new();
+    let one = fixture.start(fixture.config(1, &[(2, nowhere())]));
+    let raw_peer = fixture.connect_raw(2, &one, &hello(2));
     one.until_up(2);
-    stranger.runtime.block_on(async {
-        let mut stream = stranger.connection.open_uni().await.expect("open");
+    raw_peer.runtime.block_on(async {
+        let mut stream = raw_peer.connection.open_uni().await.expect("open");
         stream.write_all(&hello(2)).await.expect("written");
     });
-    let text = stranger.until_closed();
+    let text = raw_peer.until_closed();
     assert!(text.contains("lane that is open"), "{text}");
 }
