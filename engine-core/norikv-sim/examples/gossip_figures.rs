@@ -91,7 +91,7 @@ fn coverage(members: u32) {
         1_000 => (2, 50),
         _ => (1, 10),
     };
-    let [whole, lossy] =
+    let [lossless, lossy] =
         [0, 250_000].map(|loss| benchmark::broadcasts(members, clusters, each, Pace::Busy, loss));
     let reached = |of: &norikv_sim::gossip::Figures| {
         let without = |count: u64| 100.0 * (1.0 - count as f64 / of.listeners as f64);
@@ -99,10 +99,10 @@ fn coverage(members: u32) {
         [without(of.unaware), without(of.missed), 100.0 * complete]
     };
     let (datagrams, bytes) = benchmark::at_rest(members, 60);
-    let ([know, told, all], [know_lossy, told_lossy, all_lossy]) =
-        (reached(&whole), reached(&lossy));
+    let ([know, gossiped, all], [know_lossy, gossiped_lossy, all_lossy]) =
+        (reached(&lossless), reached(&lossy));
     println!(
-        "| {members} | {know:.4} / {know_lossy:.4} % | {told:.4} / {told_lossy:.4} % | {all:.2} / {all_lossy:.2} % | {}.{:03} datagrams, {} bytes |",
+        "| {members} | {know:.4} / {know_lossy:.4} % | {gossiped:.4} / {gossiped_lossy:.4} % | {all:.2} / {all_lossy:.2} % | {}.{:03} datagrams, {} bytes |",
         datagrams / 1_000,
         datagrams % 1_000,
         bytes / 1_000

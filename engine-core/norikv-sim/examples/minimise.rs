@@ -22,7 +22,7 @@ use norikv_types::Mutant;
 struct Arguments {
     mutants: Vec<Mutant>,
     events_min: u64,
-    patience: Duration,
+    timeout: Duration,
     jobs: usize,
     out: Option<String>,
 }
@@ -60,7 +60,7 @@ fn show(mutant: Mutant, arguments: &Arguments) -> bool {
     drop(planted);
     let smaller = minimise(&config, &mut |candidates| {
         first(mutant, candidates, arguments.jobs, |candidate| {
-            began.elapsed() < arguments.patience && goal.is_met_by(candidate)
+            began.elapsed() < arguments.timeout && goal.is_met_by(candidate)
         })
     });
     let took = began.elapsed();
@@ -159,7 +159,7 @@ impl Arguments {
         let mut arguments = Self {
             mutants: Vec::new(),
             events_min: 100_000,
-            patience: Duration::from_secs(120),
+            timeout: Duration::from_secs(120),
             jobs: thread::available_parallelism().map_or(1, usize::from),
             out: None,
         };
@@ -168,7 +168,7 @@ impl Arguments {
                 "--events" => arguments.events_min = words.next()?.parse().ok()?,
                 "--minutes" => {
                     let minutes: f64 = words.next()?.parse().ok()?;
-                    arguments.patience = Duration::try_from_secs_f64(minutes * 60.0).ok()?;
+                    arguments.timeout = Duration::try_from_secs_f64(minutes * 60.0).ok()?;
                 }
                 "--jobs" => arguments.jobs = words.next()?.parse().ok()?,
                 "--out" => arguments.out = Some(words.next()?),

@@ -171,7 +171,7 @@ impl Scenario {
                     no_unknown_field(nth, raw, entry)?;
                 }
             }
-            possible(config)?;
+            validate(config)?;
         }
         Ok(Self {
             note: document.note,
@@ -257,7 +257,7 @@ fn changed<Config: Default + Serialize>(config: &Config) -> Table {
 
 /// Refuses a configuration with which a [`Simulation`](crate::Simulation) would panic or run out of
 /// memory.
-fn possible(config: &SimConfig) -> Result<(), ScenarioError> {
+fn validate(config: &SimConfig) -> Result<(), ScenarioError> {
     let impossible = |why: String| Err(ScenarioError::Impossible(why));
     let (nodes, replication) = (config.nodes, config.replication);
     if nodes > NODES_MAX {

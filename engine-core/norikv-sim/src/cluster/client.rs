@@ -19,12 +19,12 @@ use norikv_testkit::{OperationId, ValueId};
 use norikv_types::{GroupId, Mono, Prng, Version, WallMs};
 
 use crate::cluster::draw::draw_operation;
-use crate::cluster::host::{WALL_AT_START, has_few_names};
+use crate::cluster::host::{WALL_AT_START, forgets_idempotency_keys_early};
 use crate::cluster::operator;
 use crate::cluster::plan::{Action, Wanted};
-use crate::cluster::simulation::Happening;
+use crate::cluster::simulation::SimEvent;
 use crate::cluster::watcher::Watcher;
-use crate::cluster::workload::{Histories, Op, Sees, TAGS};
+use crate::cluster::workload::{Freshness, Histories, Op, TAGS};
 use crate::cluster::{SimConfig, Simulation};
 
 /// The state of all clients and of their calls in flight.
@@ -40,8 +40,8 @@ pub(crate) struct ClientSide {
     /// Whether leases are safe. If they are not, lease reads are sent as linearizable reads.
     pub(crate) leases: bool,
     /// Whether wall clocks are roughly correct, so that a client may send an absolute expiry time.
-    true_walls: bool,
-    asked: BTreeMap<RequestId, Asked>,
+    accurate_wall_clocks: bool,
+    pending: BTreeMap<RequestId, PendingCall>,
     next_request: u64,
     next_value: u64,
     /// The last version of each key that any client saw.
@@ -51,7 +51,7 @@ pub(crate) struct ClientSide {
     /// The value last seen under the first key of each tag. A tag is a set of transaction keys.
     first_seen: BTreeMap<u32, ValueId>,
     /// Set once every value with a TTL must have expired.
-    pub(crate) all_ended: bool,
+    pub(crate) all_expired: bool,
     pub(crate) counters: ClientCounters,
     /// The groups that have answered the current probe.
     probed: BTreeSet<GroupId>,
@@ -120,18 +120,18 @@ struct Client {
 struct Active {
     op: Op,
     operations: Vec<OperationId>,
-    name: Bytes,
+    idempotency_key: Bytes,
     /// When the operation started and its idempotency key was created.
-    begun: Mono,
+    started_at: Mono,
     attempts: u32,
     attempts_max: u32,
     /// The versions of the operation's keys that were acknowledged before it started. The operation
     /// must not see an older version.
     floor: BTreeMap<u32, Version>,
     /// The attempt in flight.
-    waits_for: Option<RequestId>,
+    in_flight: Option<RequestId>,
     /// Whether some attempt may have taken effect, or may still do so.
-    doubtful: bool,
+    maybe_applied: bool,
 }
 
 /// The sender of a call.
@@ -149,7 +149,7 @@ pub(crate) enum Caller {
 
 /// A call in flight.
 #[derive(Debug, Clone)]
-struct Asked {
+struct PendingCall {
     caller: Caller,
     host: usize,
     /// The group that the call writes to, if it is a write.
@@ -158,7 +158,7 @@ struct Asked {
 
 /// A scheduled client event.
 #[derive(Debug)]
-pub(crate) enum ClientHappening {
+pub(crate) enum ClientEvent {
     /// The client continues its operation or starts a new one.
     Wake { client: usize },
     /// A watcher requests its next page.
@@ -168,20 +168,23 @@ pub(crate) enum ClientHappening {
         host: usize,
         request: RequestId,
         call: Call,
-        patience: Duration,
+        timeout: Duration,
     },
     /// The client gets the result of its call.
-    Hear { request: RequestId, heard: Heard },
+    Receive {
+        request: RequestId,
+        call_result: CallResult,
+    },
 }
 
 /// The result of a call, as its client sees it.
 #[derive(Debug)]
-pub(crate) enum Heard {
+pub(crate) enum CallResult {
     Answered(Result<Answer, Failure>),
     /// No process is running on the node.
     NotConnected,
     /// The connection broke, or the client's timeout passed.
-    Nothing,
+    NoResponse,
 }
 
 impl ClientSide {
@@ -197,14 +200,14 @@ impl ClientSide {
                 .collect(),
             free: config.clients.free,
             leases: config.has_leases(),
-            true_walls: config.has_true_walls(),
-            asked: BTreeMap::new(),
+            accurate_wall_clocks: config.has_accurate_wall_clocks(),
+            pending: BTreeMap::new(),
             next_request: 1,
             next_value: 1,
             versions: BTreeMap::new(),
             acknowledged: BTreeMap::new(),
             first_seen: BTreeMap::new(),
-            all_ended: false,
+            all_expired: false,
             counters: ClientCounters::default(),
             probed: BTreeSet::new(),
         }
@@ -218,8 +221,8 @@ impl ClientSide {
     }
 
     /// Whether any client wrote a value that expires.
-    pub(crate) fn has_lent(&self) -> bool {
-        !self.histories.mortals.operations().is_empty()
+    pub(crate) fn has_written_ttl_values(&self) -> bool {
+        !self.histories.expiring.operations().is_empty()
     }
 
     /// Converts a plan action to a client operation. Returns `None` for a fault.
@@ -255,10 +258,10 @@ impl ClientSide {
                 key, consistency, ..
             } => Op::Get {
                 key: *key,
-                consistency: self.trusted(*consistency),
+                consistency: self.effective_consistency(*consistency),
             },
             Action::Scan { consistency, .. } => Op::Scan {
-                consistency: self.trusted(*consistency),
+                consistency: self.effective_consistency(*consistency),
             },
             Action::Lend {
                 key,
@@ -269,7 +272,7 @@ impl ClientSide {
                 key: *key,
                 value: self.new_value(),
                 ttl_ms: *ttl_ms,
-                until: (self.true_walls && ttl_ms % 2 == 0)
+                until: (self.accurate_wall_clocks && ttl_ms % 2 == 0)
                     .then(|| WallMs(WALL_AT_START + now.as_nanos() / 1_000_000 + ttl_ms)),
                 expect: match want {
                     Wanted::Absent => Expect::Absent,
@@ -281,14 +284,14 @@ impl ClientSide {
                 key, consistency, ..
             } => Op::Look {
                 key: *key,
-                consistency: self.trusted(*consistency),
+                consistency: self.effective_consistency(*consistency),
             },
             Action::Add { key, by, .. } => Op::Add { key: *key, by: *by },
             Action::Count {
                 key, consistency, ..
             } => Op::Count {
                 key: *key,
-                consistency: self.trusted(*consistency),
+                consistency: self.effective_consistency(*consistency),
             },
             Action::Transact { tag, deal, .. } => Op::Transact {
                 tag: *tag % TAGS,
@@ -306,18 +309,18 @@ impl ClientSide {
         value
     }
 
-    const fn trusted(&self, wanted: Consistency) -> Consistency {
+    const fn effective_consistency(&self, wanted: Consistency) -> Consistency {
         match wanted {
             Consistency::Lease if !self.leases => Consistency::Linearizable,
             wanted => wanted,
         }
     }
 
-    fn request(&mut self, asked: Asked) -> RequestId {
+    fn request(&mut self, pending: PendingCall) -> RequestId {
         let request = RequestId(self.next_request);
         self.next_request += 1;
         self.counters.calls += 1;
-        self.asked.insert(request, asked);
+        self.pending.insert(request, pending);
         request
     }
 }
@@ -326,8 +329,8 @@ impl Simulation {
     pub(crate) fn begin_clients(&mut self) {
         for watcher in 0..self.clients.watchers.len() {
             let at = self.now + Duration::from_millis(self.clients.prng.below(500));
-            let wake = ClientHappening::Watch { watcher };
-            self.schedule.push(at, Happening::Client(wake));
+            let wake = ClientEvent::Watch { watcher };
+            self.schedule.push(at, SimEvent::Client(wake));
         }
         for client in 0..self.clients.clients.len() {
             if !self.clients.free {
@@ -339,7 +342,7 @@ impl Simulation {
     }
 
     /// Queues a linearizable read of every key. The keys are divided among the clients.
-    pub(crate) fn read_everything(&mut self) {
+    pub(crate) fn read_all_keys(&mut self) {
         let count = self.clients.clients.len();
         for key in 0..self.config.clients.keys {
             let Some(client) = (key as usize).checked_rem(count) else {
@@ -357,7 +360,7 @@ impl Simulation {
     }
 
     /// Queues reads that check that every value with a TTL has expired.
-    pub(crate) fn look_everywhere(&mut self) {
+    pub(crate) fn read_all_ttl_keys(&mut self) {
         let count = self.clients.clients.len();
         for key in 0..self.config.clients.keys {
             let Some(client) = (key as usize).checked_rem(count) else {
@@ -373,7 +376,7 @@ impl Simulation {
     }
 
     /// Queues an action for a client. A client whose queue is full skips it.
-    pub(crate) fn instruct(&mut self, client: u32, action: Action) {
+    pub(crate) fn enqueue_action(&mut self, client: u32, action: Action) {
         let nth = client as usize;
         match self.clients.clients.get_mut(nth) {
             Some(client) if client.script.len() < SCRIPT_MAX => {
@@ -385,7 +388,7 @@ impl Simulation {
     }
 
     /// Stops random operations. From now on, clients only follow the plan.
-    pub(crate) fn end_free_will(&mut self) {
+    pub(crate) fn stop_random_operations(&mut self) {
         self.clients.free = false;
     }
 
@@ -400,29 +403,31 @@ impl Simulation {
         };
         let writes = Some(self.group_of(key));
         let host = self.pick_host();
-        self.ask(Caller::Visitor, host, call, writes)
+        self.send_call(Caller::Visitor, host, call, writes)
     }
 
-    pub(crate) fn client(&mut self, happening: ClientHappening) {
-        match happening {
-            ClientHappening::Wake { client } => self.client_goes_on(client),
-            ClientHappening::Watch { watcher } => self.watch_on(watcher),
-            ClientHappening::Arrive {
+    pub(crate) fn client(&mut self, event: ClientEvent) {
+        match event {
+            ClientEvent::Wake { client } => self.step_client(client),
+            ClientEvent::Watch { watcher } => self.poll_watcher(watcher),
+            ClientEvent::Arrive {
                 host,
                 request,
                 call,
-                patience,
+                timeout,
             } => {
                 let machine = &mut self.hosts[host];
-                let deadline = machine.local(self.now + patience);
+                let deadline = machine.local(self.now + timeout);
                 // A node without the cluster map strips the age from a call, because it cannot know
                 // that every member can decode the field.
-                let drops_age = |node: &Node| node.map().is_none() && has_few_names(&self.config);
-                let is_aged = matches!(call, Call::Aged { .. });
+                let drops_age = |node: &Node| {
+                    node.map().is_none() && forgets_idempotency_keys_early(&self.config)
+                };
+                let has_age = matches!(call, Call::Aged { .. });
                 let process = machine.process.as_mut();
-                let process = process.filter(|own| !is_aged || !drops_age(&own.node));
+                let process = process.filter(|own| !has_age || !drops_age(&own.node));
                 let Some(process) = process else {
-                    self.hear_later(request, Heard::NotConnected);
+                    self.schedule_result(request, CallResult::NotConnected);
                     return;
                 };
                 process.calls.insert(request);
@@ -435,9 +440,12 @@ impl Simulation {
                     },
                 );
             }
-            ClientHappening::Hear { request, heard } => {
-                if let Some(asked) = self.clients.asked.remove(&request) {
-                    self.hears(request, &asked, heard);
+            ClientEvent::Receive {
+                request,
+                call_result,
+            } => {
+                if let Some(pending) = self.clients.pending.remove(&request) {
+                    self.on_call_result(request, &pending, call_result);
                 }
             }
         }
@@ -455,9 +463,9 @@ impl Simulation {
         }
         let writes = self
             .clients
-            .asked
+            .pending
             .get(&request)
-            .and_then(|asked| asked.writes);
+            .and_then(|pending| pending.writes);
         if let (
             Some(group),
             Ok(
@@ -474,17 +482,17 @@ impl Simulation {
         if self.now < self.faults_end && self.clients.prng.chance_ppm(lost) {
             return;
         }
-        self.hear_later(request, Heard::Answered(result));
+        self.schedule_result(request, CallResult::Answered(result));
     }
 
     /// Fails the calls that were waiting for a process when it stopped.
-    pub(crate) fn hang_up(&mut self, calls: BTreeSet<RequestId>) {
+    pub(crate) fn fail_calls(&mut self, calls: BTreeSet<RequestId>) {
         for request in calls {
-            self.hear_later(request, Heard::Nothing);
+            self.schedule_result(request, CallResult::NoResponse);
         }
     }
 
-    fn client_goes_on(&mut self, client: usize) {
+    fn step_client(&mut self, client: usize) {
         if self.clients.clients[client].active.is_none() {
             let side = &mut self.clients;
             let action = match side.clients[client].script.pop_front() {
@@ -503,18 +511,22 @@ impl Simulation {
         let Some(active) = &mut self.clients.clients[client].active else {
             return;
         };
-        if active.waits_for.is_some() {
+        if active.in_flight.is_some() {
             return;
         }
         active.attempts += 1;
         let call = active
             .op
-            .call(active.name.clone(), value_bytes_max, &self.tags);
+            .call(active.idempotency_key.clone(), value_bytes_max, &self.tags);
         // An upper bound on the age of the call when it reaches a node.
-        let age =
-            self.now.since(active.begun) + Duration::from_millis(self.config.clients.patience_ms);
-        let age = if active.doubtful { age } else { Duration::ZERO };
-        let is_named = active.op.is_write() && !active.op.is_once();
+        let age = self.now.since(active.started_at)
+            + Duration::from_millis(self.config.clients.patience_ms);
+        let age = if active.maybe_applied {
+            age
+        } else {
+            Duration::ZERO
+        };
+        let has_idempotency_key = active.op.is_write() && !active.op.is_once();
         let writes = match &call {
             Call::Put { key, .. }
             | Call::PutUntil { key, .. }
@@ -532,7 +544,7 @@ impl Simulation {
             | Call::ChangeMap(_)
             | Call::Aged { .. } => None,
         };
-        let call = if is_named {
+        let call = if has_idempotency_key {
             Call::Aged {
                 write: Box::new(call),
                 age_ms: u64::try_from(age.as_millis()).unwrap_or(u64::MAX),
@@ -541,9 +553,9 @@ impl Simulation {
             call
         };
         let host = self.pick_host();
-        let request = self.ask(Caller::Client(client), host, call, writes);
+        let request = self.send_call(Caller::Client(client), host, call, writes);
         if let Some(active) = &mut self.clients.clients[client].active {
-            active.waits_for = Some(request);
+            active.in_flight = Some(request);
         }
     }
 
@@ -556,70 +568,73 @@ impl Simulation {
         } else {
             Vec::new()
         };
-        let patient = !op.is_once() && (side.prng.below(10) != 0 || !op.is_write());
+        let may_retry = !op.is_once() && (side.prng.below(10) != 0 || !op.is_write());
         let mut floor = BTreeMap::new();
-        match op.sees() {
-            Sees::Key(key) => floor.extend(side.acknowledged.get_key_value(&key)),
-            Sees::Everything => floor.clone_from(&side.acknowledged),
-            Sees::MaybeOld => {}
+        match op.freshness() {
+            Freshness::Key(key) => floor.extend(side.acknowledged.get_key_value(&key)),
+            Freshness::Everything => floor.clone_from(&side.acknowledged),
+            Freshness::MaybeStale => {}
         }
         side.clients[client].active = Some(Active {
             op,
             operations,
-            name: Bytes::from(format!("client-{client}/{}", side.counters.invoked)),
-            begun: self.now,
+            idempotency_key: Bytes::from(format!("client-{client}/{}", side.counters.invoked)),
+            started_at: self.now,
             attempts: 0,
-            attempts_max: if patient { ATTEMPTS_MAX } else { 1 },
+            attempts_max: if may_retry { ATTEMPTS_MAX } else { 1 },
             floor,
-            waits_for: None,
-            doubtful: false,
+            in_flight: None,
+            maybe_applied: false,
         });
     }
 
-    pub(crate) fn ask(
+    pub(crate) fn send_call(
         &mut self,
         caller: Caller,
         host: usize,
         call: Call,
         writes: Option<GroupId>,
     ) -> RequestId {
-        let patience = Duration::from_millis(match &call {
-            Call::Admin(_) | Call::ChangeMap(_) => operator::PATIENCE_MS,
+        let timeout = Duration::from_millis(match &call {
+            Call::Admin(_) | Call::ChangeMap(_) => operator::CALL_TIMEOUT_MS,
             _ if call.is_write() => self.config.clients.patience_ms,
             _ => self.config.clients.read_patience_ms,
         });
-        let request = self.clients.request(Asked {
+        let request = self.clients.request(PendingCall {
             caller,
             host,
             writes,
         });
         let arrives = self.now + self.config.links.delay.draw(&mut self.clients.prng);
-        let arrive = ClientHappening::Arrive {
+        let arrive = ClientEvent::Arrive {
             host,
             request,
             call,
-            patience,
+            timeout,
         };
-        self.schedule.push(arrives, Happening::Client(arrive));
+        self.schedule.push(arrives, SimEvent::Client(arrive));
         // The client times out after the node's own deadline, so that the node can answer first.
-        let nothing = ClientHappening::Hear {
+        let nothing = ClientEvent::Receive {
             request,
-            heard: Heard::Nothing,
+            call_result: CallResult::NoResponse,
         };
-        let at = arrives + patience + PATIENCE_MORE;
-        self.schedule.push(at, Happening::Client(nothing));
+        let at = arrives + timeout + TIMEOUT_MARGIN;
+        self.schedule.push(at, SimEvent::Client(nothing));
         request
     }
 
-    fn hear_later(&mut self, request: RequestId, heard: Heard) {
+    fn schedule_result(&mut self, request: RequestId, call_result: CallResult) {
         let at = self.now + self.config.links.delay.draw(&mut self.clients.prng);
-        let hear = ClientHappening::Hear { request, heard };
-        self.schedule.push(at, Happening::Client(hear));
+        let hear = ClientEvent::Receive {
+            request,
+            call_result,
+        };
+        self.schedule.push(at, SimEvent::Client(hear));
     }
 
     fn wake(&mut self, client: usize, at: Mono) {
-        let wake = ClientHappening::Wake { client };
-        self.schedule.push(at, Happening::Client(wake));
+        let wake = ClientEvent::Wake { client };
+        self.schedule.push(at, SimEvent::Client(wake));
     }
 
     pub(crate) fn pick_host(&mut self) -> usize {
@@ -628,12 +643,12 @@ impl Simulation {
     }
 }
 
-impl ClientHappening {
+impl ClientEvent {
     /// The host whose pause delays this event, if any.
     pub(crate) const fn host(&self) -> Option<usize> {
         match self {
             Self::Arrive { host, .. } => Some(*host),
-            Self::Wake { .. } | Self::Watch { .. } | Self::Hear { .. } => None,
+            Self::Wake { .. } | Self::Watch { .. } | Self::Receive { .. } => None,
         }
     }
 }
@@ -641,4 +656,4 @@ impl ClientHappening {
 /// The maximum number of queued actions per client.
 const SCRIPT_MAX: usize = 4;
 const ATTEMPTS_MAX: u32 = 40;
-const PATIENCE_MORE: Duration = Duration::from_millis(200);
+const TIMEOUT_MARGIN: Duration = Duration::from_millis(200);

@@ -154,7 +154,7 @@ impl SimConfig {
     }
 
     /// Whether wall clocks stay roughly correct, which requires that no clock jumps.
-    pub(crate) fn has_true_walls(&self) -> bool {
+    pub(crate) fn has_accurate_wall_clocks(&self) -> bool {
         let mut actions = self.plan.iter().map(|entry| &entry.action);
         self.has_leases() && !actions.any(|action| matches!(action, Action::JumpWall { .. }))
     }

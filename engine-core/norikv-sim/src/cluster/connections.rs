@@ -13,7 +13,7 @@ use norikv_node::Input;
 use norikv_types::NodeId;
 
 use crate::cluster::Simulation;
-use crate::cluster::simulation::Happening;
+use crate::cluster::simulation::SimEvent;
 use crate::cluster::view::Happened;
 
 impl Simulation {
@@ -55,7 +55,7 @@ impl Simulation {
                 }
                 let cut = self.network.is_cut(id, peer) || self.network.is_cut(peer, id);
                 let connection = self.hosts[host].connected.get(&peer).copied();
-                let connected = connection == Some(self.hosts[other].life);
+                let connected = connection == Some(self.hosts[other].generation);
                 if cut && connection.is_some() {
                     self.connection_later(host, peer, false, IDLE_TIMEOUT);
                 } else if !cut && !connected {
@@ -80,19 +80,19 @@ impl Simulation {
         let cut = self.network.is_cut(id, peer) || self.network.is_cut(peer, id);
         let possible = !cut && self.hosts[other].process.is_some();
         if up && possible {
-            let life = self.hosts[other].life;
-            if connected == Some(life) {
+            let generation = self.hosts[other].generation;
+            if connected == Some(generation) {
                 return;
             }
             if connected.is_some() {
                 self.feed(host, Input::PeerDown(peer));
             }
-            self.hosts[host].connected.insert(peer, life);
+            self.hosts[host].connected.insert(peer, generation);
             let process = self.hosts[other].process.as_ref();
             let introduction = process.map(|process| process.node.config().introduction());
             self.feed(host, Input::PeerUp { peer, introduction });
         } else if !up && connected.is_some() {
-            let stale = connected != Some(self.hosts[other].life);
+            let stale = connected != Some(self.hosts[other].generation);
             if stale || !possible {
                 self.hosts[host].connected.remove(&peer);
                 self.feed(host, Input::PeerDown(peer));
@@ -121,7 +121,7 @@ impl Simulation {
 
     fn connection_later(&mut self, host: usize, peer: NodeId, up: bool, delay: Duration) {
         self.schedule
-            .push(self.now + delay, Happening::Connection { host, peer, up });
+            .push(self.now + delay, SimEvent::Connection { host, peer, up });
     }
 }
 

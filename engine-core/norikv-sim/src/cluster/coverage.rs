@@ -63,7 +63,7 @@ impl Coverage {
         }
     }
 
-    pub(crate) fn struck(&mut self, kind: FaultKind, phases: Vec<Phase>) {
+    pub(crate) fn record_fault(&mut self, kind: FaultKind, phases: Vec<Phase>) {
         self.faults.count(kind);
         for phase in phases {
             self.pairs.count((kind, phase));
@@ -154,14 +154,14 @@ impl Simulation {
                 if own && replica.asleep {
                     holds(Phase::Asleep);
                 }
-                let behind =
+                let lags =
                     |peer: &nori_raft::PeerStatus| peer.match_index.0 + LAG < replica.last_index.0;
                 let installs =
                     |peer: &nori_raft::PeerStatus| peer.state == nori_raft::PeerState::Snapshot;
                 if replica.peers.iter().any(installs) {
                     holds(Phase::Snapshot);
                 }
-                if replica.peers.iter().any(behind) {
+                if replica.peers.iter().any(lags) {
                     holds(Phase::Lagging);
                 }
             }

@@ -291,7 +291,7 @@ impl Deck {
                     None => {
                         let action = self.fault(prng, *kind, until_ms - at_ms);
                         if let Action::Pause { for_ms, .. } = action {
-                            self.ask_across(prng, at_ms, for_ms, &mut plan);
+                            self.add_operations_around_pause(prng, at_ms, for_ms, &mut plan);
                         }
                         plan.push(Entry { at_ms, action });
                         break;
@@ -304,22 +304,28 @@ impl Deck {
     }
 
     /// Adds writes during the pause of a process, and lease reads just before the process resumes.
-    fn ask_across(&self, prng: &mut Prng, at_ms: u64, for_ms: u64, plan: &mut Vec<Entry>) {
+    fn add_operations_around_pause(
+        &self,
+        prng: &mut Prng,
+        at_ms: u64,
+        for_ms: u64,
+        plan: &mut Vec<Entry>,
+    ) {
         for key in 0..draw(prng, 4).min(self.clients.keys) {
-            let mut ask = |at_ms, action| plan.push(Entry { at_ms, action });
+            let mut add_entry = |at_ms, action| plan.push(Entry { at_ms, action });
             let action = Action::Put {
                 client: draw(prng, self.clients.count),
                 key,
                 once: false,
                 expect: Wanted::Any,
             };
-            ask(at_ms + for_ms * 3 / 4, action);
+            add_entry(at_ms + for_ms * 3 / 4, action);
             let action = Action::Get {
                 client: draw(prng, self.clients.count),
                 key,
                 consistency: Consistency::Lease,
             };
-            ask(at_ms + for_ms - 1 - prng.below(20), action);
+            add_entry(at_ms + for_ms - 1 - prng.below(20), action);
         }
     }
 

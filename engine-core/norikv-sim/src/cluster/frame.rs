@@ -13,7 +13,7 @@ use norikv_types::{GroupId, NodeId, Term, Version};
 
 /// The kind and group of the first item in a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Gist {
+pub(crate) struct FrameSummary {
     pub(crate) kind: &'static str,
     pub(crate) group: Option<GroupId>,
 }
@@ -21,14 +21,14 @@ pub(crate) struct Gist {
 type Envelope = (u16, u64, NodeId, NodeId);
 
 /// Describes the first item of a frame or packet.
-pub(crate) fn gist(lane: Option<Lane>, bytes: &[u8]) -> Gist {
+pub(crate) fn summary(lane: Option<Lane>, bytes: &[u8]) -> FrameSummary {
     if lane.is_none() {
-        return Gist {
+        return FrameSummary {
             kind: "packet",
             group: None,
         };
     }
-    read_gist(bytes).unwrap_or(Gist {
+    read_summary(bytes).unwrap_or(FrameSummary {
         kind: "unreadable",
         group: None,
     })
@@ -49,7 +49,7 @@ pub(crate) fn raft_messages(bytes: &[u8]) -> Vec<(GroupId, Message)> {
     messages
 }
 
-fn read_gist(bytes: &[u8]) -> Option<Gist> {
+fn read_summary(bytes: &[u8]) -> Option<FrameSummary> {
     let (_, rest) = postcard::take_from_bytes::<Envelope>(bytes).ok()?;
     let (item, rest) = postcard::take_from_bytes::<u32>(rest).ok()?;
     let kind = match item {
@@ -68,7 +68,7 @@ fn read_gist(bytes: &[u8]) -> Option<Gist> {
                 5 => "append reply",
                 _ => "raft",
             };
-            return Some(Gist {
+            return Some(FrameSummary {
                 kind,
                 group: Some(group),
             });
@@ -82,7 +82,7 @@ fn read_gist(bytes: &[u8]) -> Option<Gist> {
         11 => "snapshot progress",
         _ => "other",
     };
-    Some(Gist { kind, group: None })
+    Some(FrameSummary { kind, group: None })
 }
 
 const RAFT: u32 = 0;

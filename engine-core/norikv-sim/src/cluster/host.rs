@@ -44,7 +44,7 @@ pub(crate) struct Host {
     /// Segments of the log that the last process had closed.
     pub(crate) closed: Vec<u64>,
     /// Counts the processes so far.
-    pub(crate) life: u64,
+    pub(crate) generation: u64,
     /// The process is paused until then.
     pub(crate) paused_until: Mono,
     /// How many times slower than usual its disks are, and until when.
@@ -66,7 +66,7 @@ pub(crate) struct Host {
     /// How often it came back under another address.
     pub(crate) renamed: u32,
     /// Its earlier disks were damaged: reports about them may still be in flight.
-    pub(crate) had_harm: bool,
+    pub(crate) had_damage: bool,
     /// What its disks store about the cluster's founding.
     pub(crate) directory: Directory,
     /// The newest map that its disks keep.
@@ -96,7 +96,7 @@ pub(crate) struct Process {
     jobs: JobWorker,
     pub(crate) queues: Queues,
     /// When the node was last told the time of day.
-    wall_told: Option<Mono>,
+    wall_updated_at: Option<Mono>,
     /// Calls that are not answered yet.
     pub(crate) calls: BTreeSet<RequestId>,
 }
@@ -132,14 +132,14 @@ pub enum Worker {
 }
 
 /// The result of one run of a worker.
-pub(crate) struct Worked {
+pub(crate) struct WorkerOutput {
     pub(crate) inputs: Vec<Input>,
     /// The entries that were applied.
     pub(crate) applied: Option<ApplyTask>,
 }
 
 /// What a start found of a group.
-pub(crate) struct Found {
+pub(crate) struct RecoveredGroup {
     pub(crate) group: GroupId,
     /// What the log held before the node changed it.
     pub(crate) log: Option<GroupLog>,
@@ -171,7 +171,7 @@ impl Host {
             ahead: Duration::ZERO,
             process: None,
             closed: Vec::new(),
-            life: 0,
+            generation: 0,
             paused_until: Mono::ZERO,
             disk_slowness: 1,
             disk_slow_until: Mono::ZERO,
@@ -183,7 +183,7 @@ impl Host {
             retired: false,
             gone: false,
             renamed: 0,
-            had_harm: false,
+            had_damage: false,
             directory: Directory::new(DirectoryId(id.0)),
             map: None,
             misconfigured: false,
@@ -201,7 +201,7 @@ impl Host {
         config: &SimConfig,
         router: &PlacementRouter,
         boot: u64,
-    ) -> Result<Vec<Found>, PortError> {
+    ) -> Result<Vec<RecoveredGroup>, PortError> {
         let local = self.read_clock(now);
         let count = u64::from(config.nodes) + u64::from(self.misconfigured);
         let nodes: Vec<NodeId> = (1..=count).map(NodeId).collect();
@@ -216,7 +216,7 @@ impl Host {
         if joins {
             node_config.initial_cluster = InitialCluster::Existing;
         }
-        if config.upgraded && self.life == 0 && !joins {
+        if config.upgraded && self.generation == 0 && !joins {
             node_config.version_max = 1;
         }
         node_config.entry = self.entry(config);
@@ -268,8 +268,8 @@ impl Host {
             },
             placement,
         )?;
-        let storage: Arc<dyn Storage> = Arc::new(if has_few_names(config) {
-            storage.remembering(NAMES_FEW)
+        let storage: Arc<dyn Storage> = Arc::new(if forgets_idempotency_keys_early(config) {
+            storage.remembering(REMEMBERED_KEYS_MAX)
         } else {
             storage
         });
@@ -278,12 +278,12 @@ impl Host {
             found.push((*group, log.restore(*group)?));
         }
         let restored = restore(&*log, &*storage, groups.iter().copied())?;
-        let mut found: Vec<Found> = found
+        let mut found: Vec<RecoveredGroup> = found
             .into_iter()
             .map(|(group, log)| {
                 let stored = &restored[&group];
                 let founders = stored.founders(&node_config, group, router.replicas(group));
-                Found {
+                RecoveredGroup {
                     group,
                     log,
                     exists: false,
@@ -307,10 +307,10 @@ impl Host {
             jobs: JobWorker::new(Arc::clone(&storage), log, groups),
             storage,
             queues: Queues::default(),
-            wall_told: None,
+            wall_updated_at: None,
             calls: BTreeSet::new(),
         });
-        self.life += 1;
+        self.generation += 1;
         Ok(found)
     }
 
@@ -329,7 +329,7 @@ impl Host {
     /// Gives it empty disks with a new directory id.
     pub(crate) fn replace_disks(&mut self) {
         let disks = [&self.log_disk, &self.data_disk];
-        self.had_harm |= disks.iter().any(|disk| !disk.damage().is_empty());
+        self.had_damage |= disks.iter().any(|disk| !disk.damage().is_empty());
         self.log_disk.wipe();
         self.data_disk.wipe();
         let DirectoryId(id) = self.directory.id;
@@ -378,8 +378,8 @@ impl Host {
 
     /// When the node's clock first shows `local`.
     pub(crate) fn world(&self, local: Mono) -> Mono {
-        let behind = local.since(Mono::ZERO + self.ahead).as_nanos();
-        let nanos = i128::try_from(behind).unwrap_or(i128::MAX) * 1_000_000;
+        let elapsed = local.since(Mono::ZERO + self.ahead).as_nanos();
+        let nanos = i128::try_from(elapsed).unwrap_or(i128::MAX) * 1_000_000;
         let guess = nanos / i128::from(1_000_000 + self.drift_ppm);
         let mut now = Mono::from_nanos(u64::try_from(guess).unwrap_or(u64::MAX));
         while self.local(now) < local && now < Mono::MAX {
@@ -401,7 +401,7 @@ impl Host {
             if let Some(mut process) = process {
                 self.log_disk.power_off_after(prng.below(4));
                 self.data_disk.power_off_after(prng.below(12));
-                process.write_on();
+                process.run_pending_writes();
                 self.log_disk.power_off();
                 self.data_disk.power_off();
             }
@@ -423,19 +423,19 @@ impl Host {
 
 impl Process {
     /// Whether the node is due to be told the time of day. If so, the caller has to tell it now.
-    pub(crate) fn is_due_the_time(&mut self, local: Mono) -> bool {
+    pub(crate) fn is_wall_update_due(&mut self, local: Mono) -> bool {
         let due = self
-            .wall_told
-            .is_none_or(|told| local.since(told) >= Duration::from_secs(1));
+            .wall_updated_at
+            .is_none_or(|last| local.since(last) >= Duration::from_secs(1));
         if due {
-            self.wall_told = Some(local);
+            self.wall_updated_at = Some(local);
         }
         due
     }
 
     /// Runs a worker once over its waiting tasks.
-    pub(crate) fn work(&mut self, worker: Worker) -> Worked {
-        let mut worked = Worked {
+    pub(crate) fn work(&mut self, worker: Worker) -> WorkerOutput {
+        let mut worked = WorkerOutput {
             inputs: Vec::new(),
             applied: None,
         };
@@ -496,7 +496,7 @@ impl Process {
     }
 
     /// What the process was still writing when the power failed. No other node learns of it.
-    fn write_on(&mut self) {
+    fn run_pending_writes(&mut self) {
         for worker in [Worker::Log, Worker::Apply, Worker::Snapshot, Worker::Job] {
             if self.queues.waits(worker) {
                 self.work(worker);
@@ -544,7 +544,7 @@ fn other(error: norikv_node::Error) -> PortError {
 /// Whether groups forget idempotency keys within seconds. Then only the age in a call keeps a
 /// repeated write from taking effect twice: older releases do not know ages, and a paused node does
 /// not count how long a request waits for it.
-pub(crate) fn has_few_names(config: &SimConfig) -> bool {
+pub(crate) fn forgets_idempotency_keys_early(config: &SimConfig) -> bool {
     let mut actions = config.plan.iter().map(|entry| &entry.action);
     let waits = actions.any(|action| matches!(action, Action::Pause { .. }));
     config.seed % 2 == 1 && !config.upgraded && !waits
@@ -561,6 +561,6 @@ pub(crate) const WALL_AT_START: u64 = 1_767_225_600_000;
 const REPLACE_AFTER: Duration = Duration::from_secs(4);
 const JOB_BYTES: u64 = 64 << 10;
 /// Idempotency keys that a group remembers in every other run.
-const NAMES_FEW: u32 = 8;
+const REMEMBERED_KEYS_MAX: u32 = 8;
 /// Short, so that a run sees several rounds.
 const SCRUB_INTERVAL: Duration = Duration::from_millis(100);

@@ -44,25 +44,25 @@ pub(crate) use self::convergence::Convergence;
 use self::election::Leaders;
 pub(crate) use self::lease::Lease;
 use self::log_matching::Entries;
-use self::once::Names;
+use self::once::IdempotencyKeys;
 use self::recovered::Replica;
-use self::removed::Settled;
+use self::removed::CommittedConfigurations;
 pub(crate) use self::scanned::Scanned;
 use self::time::Time;
 use self::voted::Votes;
 use self::watched::Changes;
 use crate::cluster::Violation;
-use crate::cluster::host::Found;
+use crate::cluster::host::RecoveredGroup;
 
 /// The state of all invariant checks.
 #[derive(Debug, Default)]
 pub(crate) struct Invariants {
-    groups: BTreeMap<GroupId, GroupMemory>,
+    groups: BTreeMap<GroupId, GroupState>,
     replicas: BTreeMap<(NodeId, GroupId), Replica>,
     /// Snapshots that are being installed.
     installing: BTreeMap<(NodeId, SessionId), (GroupId, Version)>,
     /// Stale leaders: another node already leads their group in a later term.
-    outdated: BTreeSet<(NodeId, GroupId)>,
+    stale_leaders: BTreeSet<(NodeId, GroupId)>,
     /// The replication factor.
     replication: usize,
     now: Mono,
@@ -71,15 +71,15 @@ pub(crate) struct Invariants {
 }
 
 #[derive(Debug, Default)]
-struct GroupMemory {
+struct GroupState {
     leaders: Leaders,
     entries: Entries,
     applied: AppliedHistory,
-    names: Names,
+    idempotency_keys: IdempotencyKeys,
     votes: Votes,
     contents: Contents,
     changes: Changes,
-    settled: Settled,
+    committed_config: CommittedConfigurations,
     time: Time,
 }
 
@@ -93,7 +93,7 @@ impl Invariants {
     }
 
     /// Sets the current time for the following checks.
-    pub(crate) const fn go_on(&mut self, now: Mono) {
+    pub(crate) const fn set_time(&mut self, now: Mono) {
         self.now = now;
     }
 
@@ -110,25 +110,25 @@ impl Invariants {
         persist: &raft::Persist,
     ) -> Result<(), Violation> {
         self.check_moves(node, group, persist)?;
-        let memory = self.groups.entry(group).or_default();
+        let state = self.groups.entry(group).or_default();
         let replica = self.replicas.entry((node, group)).or_default();
-        let erases = !replica.is_present() && removed::is_nothing(persist);
+        let erases = !replica.is_present() && removed::is_erase(persist);
         if let Some(hard_state) = persist.hard_state.as_ref().filter(|_| !erases) {
             hard_state::check(node, group, replica.issued_hard_state(), hard_state)?;
         }
         leader::only_appends(node, group, replica, persist)?;
-        leader::changes_one_thing(node, group, replica, persist)?;
+        leader::check_membership_change(node, group, replica, persist)?;
         replica.issue(persist);
         let configurations = &mut replica.configurations;
-        configurations.came_back(&persist.rewrites);
+        configurations.add_repaired(&persist.rewrites);
         configurations.append(node, group, &persist.entries)?;
         for entry in persist.rewrites.iter().chain(&persist.entries) {
             let before = replica.issued.term_at(entry.index.prev());
-            memory.entries.check(node, group, entry, before)?;
+            state.entries.check(node, group, entry, before)?;
         }
         for entry in &persist.entries {
             if replica.leads == Some(entry.term) {
-                memory.time.proposed(entry.version(), self.now);
+                state.time.proposed(entry.version(), self.now);
             }
         }
         Ok(())
@@ -154,8 +154,8 @@ impl Invariants {
             Some(replica) => said::check(node, to, group, replica, message)?,
             None => return Err(said::without_a_replica(node, group)),
         }
-        let memory = self.groups.entry(group).or_default();
-        memory.votes.check(node, to, group, message)
+        let state = self.groups.entry(group).or_default();
+        state.votes.check(node, to, group, message)
     }
 
     /// Checks and records a node's role change.
@@ -169,25 +169,25 @@ impl Invariants {
         let replica = self.replicas.entry((node, group)).or_default();
         replica.leads = (role == raft::Role::Leader).then_some(term);
         replica.commits = false;
-        self.outdated.remove(&(node, group));
+        self.stale_leaders.remove(&(node, group));
         if role != raft::Role::Leader {
             return Ok(());
         }
-        let memory = self.groups.entry(group).or_default();
-        memory.leaders.check(node, group, term)?;
+        let state = self.groups.entry(group).or_default();
+        state.leaders.check(node, group, term)?;
         if let Some(configuration) = replica.configurations.current() {
-            let votes = |voter| voter == node || memory.votes.of(voter, term) == Some(node);
-            if !configuration::decides(configuration, votes) {
+            let votes = |voter| voter == node || state.votes.of(voter, term) == Some(node);
+            if !configuration::is_quorum(configuration, votes) {
                 return Err(Violation::ElectedByFew { node, group, term });
             }
         }
-        memory
+        state
             .applied
             .check_leader(node, group, term, &replica.issued)?;
         let older = self.replicas.iter().filter(|((_, own), replica)| {
             *own == group && replica.leads.is_some_and(|leads| leads < term)
         });
-        self.outdated.extend(older.map(|(own, _)| *own));
+        self.stale_leaders.extend(older.map(|(own, _)| *own));
         Ok(())
     }
 
@@ -216,9 +216,9 @@ impl Invariants {
         };
         // The quorum may have included a voter that has since been removed. In that case other
         // nodes have already applied the entry.
-        let memory = self.groups.get(&group);
-        let known = memory.is_some_and(|memory| memory.applied.is_applied(committed));
-        if known || configuration::decides(&configuration, holds) {
+        let state = self.groups.get(&group);
+        let known = state.is_some_and(|state| state.applied.is_applied(committed));
+        if known || configuration::is_quorum(&configuration, holds) {
             return Ok(());
         }
         Err(Violation::CommittedByFew {
@@ -244,10 +244,10 @@ impl Invariants {
     }
 
     /// The groups in which `node` is a stale leader: another node leads them in a later term.
-    pub(crate) fn lost_without_knowing(&self, node: NodeId) -> impl Iterator<Item = GroupId> {
+    pub(crate) fn stale_leader_groups(&self, node: NodeId) -> impl Iterator<Item = GroupId> {
         let from = (node, GroupId(0));
         let to = (node, GroupId(u32::MAX));
-        self.outdated.range(from..=to).map(|(_, group)| *group)
+        self.stale_leaders.range(from..=to).map(|(_, group)| *group)
     }
 
     /// Checks a watch page that was requested for `prefix` from `cursor`.
@@ -259,9 +259,11 @@ impl Invariants {
     ) -> Result<(), Violation> {
         for (group, to) in &page.cursor {
             let before = cursor.iter().find(|(own, _)| own == group);
-            if let (Some((_, from)), Some(memory)) = (before, self.groups.get(group)) {
-                let told = watched::of_group(page, *group);
-                memory.changes.check(*group, prefix, (*from, *to), told)?;
+            if let (Some((_, from)), Some(state)) = (before, self.groups.get(group)) {
+                let reported = watched::of_group(page, *group);
+                state
+                    .changes
+                    .check(*group, prefix, (*from, *to), reported)?;
             }
         }
         Ok(())
@@ -275,8 +277,8 @@ impl Invariants {
     ) -> Result<(), Violation> {
         for (group, at) in &scanned.page.cursor {
             let items = (scanned.page.items.iter()).filter(|item| group_of(&item.key) == *group);
-            if let Some(memory) = self.groups.get(group) {
-                scanned.check(*group, *at, &memory.changes, items)?;
+            if let Some(state) = self.groups.get(group) {
+                scanned.check(*group, *at, &state.changes, items)?;
             }
         }
         Ok(())
@@ -290,8 +292,8 @@ impl Invariants {
         at: Version,
         digest: u64,
     ) -> Result<(), Violation> {
-        let memory = self.groups.entry(group).or_default();
-        memory.contents.check(node, group, at, digest)
+        let state = self.groups.entry(group).or_default();
+        state.contents.check(node, group, at, digest)
     }
 
     /// Checks the entries that a node passes to its apply worker.
@@ -301,9 +303,9 @@ impl Invariants {
         group: GroupId,
         entries: &[raft::Entry],
     ) -> Result<(), Violation> {
-        let memory = self.groups.entry(group).or_default();
-        memory.applied.check(node, group, entries)?;
-        memory.settled.apply(entries);
+        let state = self.groups.entry(group).or_default();
+        state.applied.check(node, group, entries)?;
+        state.committed_config.apply(entries);
         Ok(())
     }
 
@@ -315,13 +317,13 @@ impl Invariants {
         entries: &[raft::Entry],
         results: &[Decided],
     ) -> Result<(), Violation> {
-        let memory = self.groups.entry(group).or_default();
-        let fresh = memory.applied.check_outcomes(node, group, results)?;
+        let state = self.groups.entry(group).or_default();
+        let fresh = state.applied.check_outcomes(node, group, results)?;
         for (entry, decided) in entries.iter().zip(results) {
             if decided.version.index >= fresh {
-                memory.names.check(group, entry, decided)?;
-                memory.changes.add(entry, decided);
-                memory.time.check(group, entry, self.jumped_ms)?;
+                state.idempotency_keys.check(group, entry, decided)?;
+                state.changes.add(entry, decided);
+                state.time.check(group, entry, self.jumped_ms)?;
             }
         }
         Ok(())
@@ -329,12 +331,12 @@ impl Invariants {
 
     /// Checks a write that is acknowledged to a client.
     pub(crate) fn acknowledged(&self, group: GroupId, version: Version) -> Result<(), Violation> {
-        let (at, settled) = self.settled(group).unzip();
+        let (at, committed_config) = self.committed_config(group).unzip();
         let of_group = self.replicas.iter().filter(|((_, own), replica)| {
             *own == group && replica.is_present() && Some(replica.configurations.index()) > at
         });
         let later = of_group.filter_map(|(_, replica)| replica.configurations.current());
-        let in_force = later.chain(settled);
+        let in_force = later.chain(committed_config);
         let holds = |node| {
             let replica = self.replicas.get(&(node, group));
             replica.is_some_and(|replica| replica.holds(version))
@@ -376,11 +378,15 @@ impl Invariants {
     }
 
     /// Checks the state that a restarted node recovered from its disk.
-    pub(crate) fn restarted(&mut self, node: NodeId, found: &Found) -> Result<(), Violation> {
+    pub(crate) fn restarted(
+        &mut self,
+        node: NodeId,
+        found: &RecoveredGroup,
+    ) -> Result<(), Violation> {
         let group = found.group;
-        self.outdated.remove(&(node, group));
-        let memory = self.groups.entry(group).or_default();
-        memory.settled.founded(&found.founders);
+        self.stale_leaders.remove(&(node, group));
+        let state = self.groups.entry(group).or_default();
+        state.committed_config.founded(&found.founders);
         self.replicas
             .entry((node, group))
             .or_default()

@@ -8,8 +8,8 @@ use core::time::Duration;
 
 use norikv_node::{PortError, PortErrorKind, ReplicatedLog as _};
 
-use crate::cluster::nemesis::NemesisHappening;
-use crate::cluster::simulation::Happening;
+use crate::cluster::nemesis::NemesisEvent;
+use crate::cluster::simulation::SimEvent;
 use crate::cluster::view::Happened;
 use crate::cluster::{Simulation, Violation};
 
@@ -37,17 +37,17 @@ impl Simulation {
                 let wait = machine.full_until.since(self.now);
                 self.schedule.push(
                     self.now + wait + Duration::from_millis(1),
-                    Happening::Nemesis(NemesisHappening::Restart { host }),
+                    SimEvent::Nemesis(NemesisEvent::Restart { host }),
                 );
             }
             Err(PortError {
                 kind: PortErrorKind::Corrupt,
                 ..
-            }) if self.is_harmed(host) => {
+            }) if self.has_disk_damage(host) => {
                 self.nemesis.detected += 1;
                 self.hosts[host].retired = true;
             }
-            Err(error) => self.break_off(Violation::CannotOpen {
+            Err(error) => self.record_violation(Violation::CannotOpen {
                 node: id,
                 error: error.to_string(),
             }),
@@ -89,7 +89,7 @@ impl Simulation {
                 node: id,
                 power_cut,
             });
-            self.hang_up(calls.unwrap_or_default());
+            self.fail_calls(calls.unwrap_or_default());
             self.disconnect(id);
         }
     }

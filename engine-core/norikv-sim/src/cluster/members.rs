@@ -10,8 +10,8 @@ use norikv_types::{Mono, NodeId, WallMs};
 
 use crate::cluster::Simulation;
 use crate::cluster::host::Host;
-use crate::cluster::nemesis::NemesisHappening;
-use crate::cluster::operator::{OVER_MS, PATIENCE_MS};
+use crate::cluster::nemesis::NemesisEvent;
+use crate::cluster::operator::{CALL_TIMEOUT_MS, GRACE_MS};
 
 impl Simulation {
     /// The newest map that a running node knows.
@@ -30,14 +30,14 @@ impl Simulation {
         let until = WallMs(u64::MAX);
         self.change_map(MapChange::Invite { until });
         let count = self.hosts.len() + 1;
-        self.nemesis_after(PATIENCE_MS + OVER_MS, NemesisHappening::Invited { count });
+        self.nemesis_after(CALL_TIMEOUT_MS + GRACE_MS, NemesisEvent::Invited { count });
         true
     }
 
     /// Invites again if the invitation had no effect.
     pub(super) fn invite_again(&mut self, count: usize) {
         if self.hosts.len() < count && !self.invite() {
-            self.nemesis_after(PATIENCE_MS, NemesisHappening::Invited { count });
+            self.nemesis_after(CALL_TIMEOUT_MS, NemesisEvent::Invited { count });
         }
     }
 
@@ -83,7 +83,7 @@ impl Simulation {
         self.hosts[host].retired = true;
         self.hosts[host].gone = true;
         if removed {
-            self.nemesis_after(PATIENCE_MS, NemesisHappening::Remove { host });
+            self.nemesis_after(CALL_TIMEOUT_MS, NemesisEvent::Remove { host });
         }
         true
     }
@@ -98,7 +98,7 @@ impl Simulation {
         });
         if !leaves {
             self.change_map(MapChange::Remove(node));
-            self.nemesis_after(PATIENCE_MS + OVER_MS, NemesisHappening::Remove { host });
+            self.nemesis_after(CALL_TIMEOUT_MS + GRACE_MS, NemesisEvent::Remove { host });
         }
     }
 }

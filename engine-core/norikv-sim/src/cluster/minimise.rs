@@ -69,9 +69,9 @@ pub fn minimise(
         search.cut_off();
         search.drop_whole_kinds();
         search.drop_entries();
-        search.calm_down();
+        search.disable_background_faults();
         search.shrink();
-        search.hurry();
+        search.shorten_waits();
         if search.best == before {
             return Minimised {
                 config: search.best,
@@ -194,7 +194,7 @@ impl Search<'_> {
             let mut at = 0;
             while at < self.best.plan.len() {
                 // Submit several candidates at once so that `first_met` can run them in parallel.
-                let starts = (at..self.best.plan.len()).step_by(size).take(AT_ONCE);
+                let starts = (at..self.best.plan.len()).step_by(size).take(BATCH_SIZE);
                 let candidates: Vec<SimConfig> = starts
                     .map(|start| {
                         let end = (start + size).min(self.best.plan.len());
@@ -213,7 +213,7 @@ impl Search<'_> {
     }
 
     /// Tries disabling message loss, clock drift and other background faults.
-    fn calm_down(&mut self) {
+    fn disable_background_faults(&mut self) {
         type Calm = fn(&mut SimConfig);
         let calm: [Calm; 11] = [
             |config| config.links = LinkFaults::none(config.links.delay),
@@ -262,7 +262,7 @@ impl Search<'_> {
     }
 
     /// Tries shorter waits.
-    fn hurry(&mut self) {
+    fn shorten_waits(&mut self) {
         self.take(|config| config.until_ms = 0);
         for (from, to) in [(2, 1), (4, 3), (8, 7)] {
             let mut candidate = self.best.clone();
@@ -281,4 +281,4 @@ const BEGIN_MS: u64 = 1_500;
 /// The distance between the seeds with which a candidate is tried.
 const SEED_STEP: u64 = 1_000_003;
 /// The number of candidates that `drop_entries` submits at once.
-const AT_ONCE: usize = 8;
+const BATCH_SIZE: usize = 8;

@@ -21,7 +21,7 @@ use norikv_types::{GroupId, Mono, NodeId, Prng};
 use crate::cluster::Simulation;
 use crate::cluster::coverage::Coverage;
 use crate::cluster::plan::{Action, FaultKind};
-use crate::cluster::simulation::Happening;
+use crate::cluster::simulation::SimEvent;
 use crate::cluster::view::Happened;
 
 /// The fault injector's state: the active faults and the counts of past faults.
@@ -36,9 +36,9 @@ pub(crate) struct Nemesis {
     /// Network-wide faults and their end times. Only the last active one applies.
     storms: Vec<(Mono, LinkFaults)>,
     /// Nodes whose disks lost data that a restart cannot recover.
-    pub(crate) harmed: BTreeSet<NodeId>,
+    pub(crate) damaged_disks: BTreeSet<NodeId>,
     /// Nodes whose logs lost entries that their peers can restore.
-    pub(crate) rotten: BTreeSet<NodeId>,
+    pub(crate) damaged_logs: BTreeSet<NodeId>,
     /// Replicas that have reported damaged log entries and are not repaired yet.
     pub(crate) in_repair: BTreeSet<(NodeId, GroupId)>,
     /// Counts of detected and repaired log damage.
@@ -53,19 +53,19 @@ pub(crate) struct Nemesis {
 
 /// A scheduled follow-up to a fault, usually its end.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum NemesisHappening {
+pub(crate) enum NemesisEvent {
     /// A link fault may have ended.
     Links,
-    DiskQuick {
+    SlowDiskEnds {
         host: usize,
     },
-    CpuQuick {
+    SlowCpuEnds {
         host: usize,
     },
-    ReceiverQuick {
+    SlowReceiverEnds {
         host: usize,
     },
-    Room {
+    DiskFullEnds {
         host: usize,
     },
     Restart {
@@ -102,8 +102,8 @@ impl Nemesis {
             cuts: Vec::new(),
             flaps: Vec::new(),
             storms: Vec::new(),
-            harmed: BTreeSet::new(),
-            rotten: BTreeSet::new(),
+            damaged_disks: BTreeSet::new(),
+            damaged_logs: BTreeSet::new(),
             in_repair: BTreeSet::new(),
             salvaged: Salvaged::default(),
             left_broken: BTreeSet::new(),
@@ -118,49 +118,49 @@ impl Simulation {
     pub(crate) fn begin_plan(&mut self) {
         for (nth, entry) in self.config.plan.iter().enumerate() {
             let at = Mono::ZERO + Duration::from_millis(entry.at_ms);
-            self.schedule.push(at, Happening::Entry(nth));
+            self.schedule.push(at, SimEvent::Entry(nth));
         }
         let end = self.config.faults_end_ms();
         if end > 0 {
-            self.nemesis_at(Duration::from_millis(end), NemesisHappening::End);
+            self.nemesis_at(Duration::from_millis(end), NemesisEvent::End);
         }
-        if self.operator.works {
-            self.nemesis_after(0, NemesisHappening::Operator);
+        if self.operator.enabled {
+            self.nemesis_after(0, NemesisEvent::Operator);
         }
     }
 
-    pub(crate) fn nemesis(&mut self, happening: NemesisHappening) {
-        match happening {
-            NemesisHappening::Links => self.links_expire(),
-            NemesisHappening::DiskQuick { host } => {
+    pub(crate) fn nemesis(&mut self, event: NemesisEvent) {
+        match event {
+            NemesisEvent::Links => self.links_expire(),
+            NemesisEvent::SlowDiskEnds { host } => {
                 if self.now >= self.hosts[host].disk_slow_until {
                     self.hosts[host].disk_slowness = 1;
                 }
             }
-            NemesisHappening::CpuQuick { host } => {
+            NemesisEvent::SlowCpuEnds { host } => {
                 if self.now >= self.hosts[host].cpu_slow_until {
                     self.hosts[host].input_cost = Duration::ZERO;
                 }
             }
-            NemesisHappening::ReceiverQuick { host } => {
+            NemesisEvent::SlowReceiverEnds { host } => {
                 if self.now >= self.hosts[host].receiver_slow_until {
                     self.network
                         .slow_receiver(self.hosts[host].id, Duration::ZERO);
                 }
             }
-            NemesisHappening::Room { host } => self.room_again(host),
-            NemesisHappening::Restart { host } => self.start_again(host),
-            NemesisHappening::Correct { host } => self.correct(host),
-            NemesisHappening::Restore { host } => self.restore(host),
-            NemesisHappening::Invited { count } => self.invite_again(count),
-            NemesisHappening::Remove { host } => self.remove(host),
-            NemesisHappening::Operator => self.operator_looks(),
-            NemesisHappening::End => self.end_faults(),
+            NemesisEvent::DiskFullEnds { host } => self.end_disk_full(host),
+            NemesisEvent::Restart { host } => self.restart_host(host),
+            NemesisEvent::Correct { host } => self.correct(host),
+            NemesisEvent::Restore { host } => self.restore(host),
+            NemesisEvent::Invited { count } => self.invite_again(count),
+            NemesisEvent::Remove { host } => self.remove(host),
+            NemesisEvent::Operator => self.operator_tick(),
+            NemesisEvent::End => self.end_faults(),
         }
     }
 
     /// Injects the fault of a plan entry.
-    pub(crate) fn strike(&mut self, action: &Action) {
+    pub(crate) fn inject(&mut self, action: &Action) {
         let Some(kind) = action.fault() else {
             return;
         };
@@ -175,19 +175,19 @@ impl Simulation {
         if action.node().is_some() && self.hosts[host].gone {
             return;
         }
-        if kind.is_lasting() && !self.may_harm(self.hosts[host].id) {
+        if kind.is_permanent() && !self.may_damage(self.hosts[host].id) {
             self.nemesis.held_back += 1;
             return;
         }
         let phases = self.phases(action.node().map(|_| host));
-        if self.take_hold(host, action) {
-            self.nemesis.coverage.struck(kind, phases);
+        if self.apply_fault(host, action) {
+            self.nemesis.coverage.record_fault(kind, phases);
             self.events.push(self.now, || Happened::Fault { kind });
         }
     }
 
     /// Applies a fault. Returns `false` if it had no effect.
-    fn take_hold(&mut self, host: usize, action: &Action) -> bool {
+    fn apply_fault(&mut self, host: usize, action: &Action) -> bool {
         let runs = self.hosts[host].process.is_some();
         match action {
             Action::Kill { for_ms, .. } => {
@@ -230,7 +230,7 @@ impl Simulation {
                 let machine = &mut self.hosts[host];
                 machine.input_cost = Duration::from_micros(u64::from(*input_us));
                 machine.cpu_slow_until = until;
-                self.nemesis_after(*for_ms, NemesisHappening::CpuQuick { host });
+                self.nemesis_after(*for_ms, NemesisEvent::SlowCpuEnds { host });
             }
             Action::JumpWall { by_ms, .. } => {
                 self.hosts[host].jump_wall(*by_ms);
@@ -246,7 +246,7 @@ impl Simulation {
                 let machine = &mut self.hosts[host];
                 machine.disk_slowness = (*times).max(1);
                 machine.disk_slow_until = until;
-                self.nemesis_after(*for_ms, NemesisHappening::DiskQuick { host });
+                self.nemesis_after(*for_ms, NemesisEvent::SlowDiskEnds { host });
             }
             Action::SyncFailure {
                 disk,
@@ -269,7 +269,7 @@ impl Simulation {
                 machine.full_until = machine.full_until.max(self.now + ms(*for_ms));
                 let full = machine.disk(*disk).used();
                 machine.disk(*disk).set_capacity(Some(full));
-                self.nemesis_after(*for_ms, NemesisHappening::Room { host });
+                self.nemesis_after(*for_ms, NemesisEvent::DiskFullEnds { host });
             }
             Action::BitRot { .. } | Action::LatentSector { .. } | Action::Misdirect { .. } => {
                 return self.damage(host, action);
@@ -279,7 +279,7 @@ impl Simulation {
             Action::Misconfigure { for_ms, .. } => {
                 self.replace(host, 0);
                 self.hosts[host].misconfigured = true;
-                self.nemesis_after(*for_ms, NemesisHappening::Correct { host });
+                self.nemesis_after(*for_ms, NemesisEvent::Correct { host });
             }
             Action::Transfer { .. } | Action::ChangeReplicas { .. } | Action::Drain { .. } => {
                 return self.operate(action);
@@ -290,13 +290,13 @@ impl Simulation {
                 self.hosts[host].renamed += 1;
                 self.take_down(host, false, *for_ms);
             }
-            _ => return self.strike_links(action),
+            _ => return self.inject_link_fault(action),
         }
         true
     }
 
     /// Ends a disk-full fault. A running node simply continues, and a halted node is restarted.
-    fn room_again(&mut self, host: usize) {
+    fn end_disk_full(&mut self, host: usize) {
         let machine = &mut self.hosts[host];
         if self.now < machine.full_until {
             return;
@@ -304,20 +304,20 @@ impl Simulation {
         machine.log_disk.set_capacity(None);
         machine.data_disk.set_capacity(None);
         if machine.halted || machine.process.is_none() {
-            self.start_again(host);
+            self.restart_host(host);
         }
     }
 
     /// Schedules the restart of a node after `for_ms`.
     pub(crate) fn restart_after(&mut self, host: usize, for_ms: u64) {
-        self.nemesis_after(for_ms, NemesisHappening::Restart { host });
+        self.nemesis_after(for_ms, NemesisEvent::Restart { host });
     }
 
     /// Restarts a misconfigured node with the correct configuration.
     fn correct(&mut self, host: usize) {
         if core::mem::take(&mut self.hosts[host].misconfigured) {
             self.stop(host, false);
-            self.start_again(host);
+            self.restart_host(host);
         }
     }
 
@@ -331,20 +331,20 @@ impl Simulation {
         ids.filter(|id| *id != node).collect()
     }
 
-    pub(crate) fn nemesis_after(&mut self, for_ms: u64, happening: NemesisHappening) {
+    pub(crate) fn nemesis_after(&mut self, for_ms: u64, event: NemesisEvent) {
         let at = self.now + ms(for_ms);
-        self.schedule.push(at, Happening::Nemesis(happening));
+        self.schedule.push(at, SimEvent::Nemesis(event));
     }
 
-    fn nemesis_at(&mut self, at: Duration, happening: NemesisHappening) {
+    fn nemesis_at(&mut self, at: Duration, event: NemesisEvent) {
         self.schedule
-            .push(Mono::ZERO + at, Happening::Nemesis(happening));
+            .push(Mono::ZERO + at, SimEvent::Nemesis(event));
     }
 }
 
 impl FaultKind {
     /// Whether the fault causes damage that a restart cannot repair.
-    const fn is_lasting(self) -> bool {
+    const fn is_permanent(self) -> bool {
         matches!(
             self,
             Self::BitRot

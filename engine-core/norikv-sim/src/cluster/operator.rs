@@ -18,8 +18,8 @@ use norikv_node::{Admin, Answer, Call};
 use norikv_placement::{ClusterMap, MapChange, NodeRole};
 use norikv_types::{GroupId, Mono, NodeId, Prng};
 
-use crate::cluster::client::{Caller, Heard};
-use crate::cluster::nemesis::NemesisHappening;
+use crate::cluster::client::{CallResult, Caller};
+use crate::cluster::nemesis::NemesisEvent;
 use crate::cluster::plan::{Action, FaultKind};
 use crate::cluster::{SimConfig, Simulation};
 
@@ -27,7 +27,7 @@ use crate::cluster::{SimConfig, Simulation};
 #[derive(Debug)]
 pub(crate) struct Operator {
     /// Whether the operator is active, which requires an operator action in the plan.
-    pub(crate) works: bool,
+    pub(crate) enabled: bool,
     prng: Prng,
     /// Groups in which a change may be in progress, and the time by which it must have finished.
     busy: BTreeMap<GroupId, Mono>,
@@ -75,7 +75,7 @@ impl Operator {
     pub(crate) fn new(config: &SimConfig) -> Self {
         let mut faults = config.plan.iter().filter_map(|entry| entry.action.fault());
         Self {
-            works: faults.any(FaultKind::is_operators),
+            enabled: faults.any(FaultKind::is_operators),
             prng: Prng::new(config.seed ^ OPERATOR),
             busy: BTreeMap::new(),
             incomplete: BTreeSet::new(),
@@ -99,7 +99,7 @@ impl Simulation {
                 let to = NodeId(u64::from(*to));
                 let host = self.pick_host();
                 let call = Call::Admin(Admin::Transfer { group, to });
-                self.ask(Caller::Operator(group, false), host, call, None);
+                self.send_call(Caller::Operator(group, false), host, call, None);
                 true
             }
             Action::ChangeReplicas { group, add, remove } => {
@@ -113,7 +113,7 @@ impl Simulation {
                 };
                 self.operator.drained.insert(node);
                 self.change_map(MapChange::Drain(node));
-                self.nemesis_after(*for_ms, NemesisHappening::Restore { host });
+                self.nemesis_after(*for_ms, NemesisEvent::Restore { host });
                 true
             }
             _ => false,
@@ -133,31 +133,38 @@ impl Simulation {
         }
         self.operator.drained.remove(&node);
         self.change_map(MapChange::Restore(node));
-        self.nemesis_after(PATIENCE_MS + OVER_MS, NemesisHappening::Restore { host });
+        self.nemesis_after(CALL_TIMEOUT_MS + GRACE_MS, NemesisEvent::Restore { host });
     }
 
     pub(super) fn change_map(&mut self, change: MapChange) {
         let host = self.pick_host();
         let call = Call::ChangeMap(change);
-        self.ask(Caller::Operator(GroupId::MAP, false), host, call, None);
+        self.send_call(Caller::Operator(GroupId::MAP, false), host, call, None);
     }
 
     /// Requests a replica change. Returns `false` if the change is skipped.
     fn change(&mut self, group: GroupId, add: Vec<NodeId>, remove: Vec<NodeId>) -> bool {
-        if self.operator.busy.contains_key(&group) || !self.stays_whole(group, &add, &remove) {
+        if self.operator.busy.contains_key(&group)
+            || !self.keeps_enough_voters(group, &add, &remove)
+        {
             return false;
         }
-        let over = Duration::from_millis(PATIENCE_MS + OVER_MS);
+        let over = Duration::from_millis(CALL_TIMEOUT_MS + GRACE_MS);
         self.operator.busy.insert(group, self.now + over);
         let host = self.pick_host();
         let call = Call::Admin(Admin::ChangeReplicas { group, add, remove });
-        self.ask(Caller::Operator(group, true), host, call, None);
+        self.send_call(Caller::Operator(group, true), host, call, None);
         true
     }
 
     /// Handles the result of an operator call.
-    pub(crate) fn operator_hears(&mut self, group: GroupId, moves: bool, heard: &Heard) {
-        if let Heard::Answered(Ok(Answer::Replicas(_))) = heard {
+    pub(crate) fn on_operator_result(
+        &mut self,
+        group: GroupId,
+        moves: bool,
+        call_result: &CallResult,
+    ) {
+        if let CallResult::Answered(Ok(Answer::Replicas(_))) = call_result {
             if moves {
                 self.operator.busy.remove(&group);
                 self.operator.counters.changed += 1;
@@ -181,26 +188,29 @@ impl Simulation {
     pub(super) fn lose_disks(&mut self, host: usize) {
         self.stop(host, true);
         let id = self.hosts[host].id;
-        self.nemesis.harmed.remove(&id);
-        self.nemesis.rotten.remove(&id);
+        self.nemesis.damaged_disks.remove(&id);
+        self.nemesis.damaged_logs.remove(&id);
         self.nemesis.in_repair.retain(|(node, _)| *node != id);
         self.operator.incomplete.insert(id);
         self.invariants.lost(id);
     }
 
     /// Runs the operator's periodic check of the nodes.
-    pub(super) fn operator_looks(&mut self) {
+    pub(super) fn operator_tick(&mut self) {
         let now = self.now;
         self.operator.busy.retain(|_, until| *until > now);
         self.start_invited();
         self.replace_retired();
-        self.look_for_rejoined();
-        self.nemesis_after(LOOK_MS, NemesisHappening::Operator);
+        self.count_rejoined();
+        self.nemesis_after(CHECK_INTERVAL_MS, NemesisEvent::Operator);
     }
 
     /// Once every group is fully replicated, counts the nodes in `incomplete` as recovered.
-    pub(super) fn look_for_rejoined(&mut self) {
-        if self.all_groups().all(|group| self.unwhole(group).is_none()) {
+    pub(super) fn count_rejoined(&mut self) {
+        if self
+            .all_groups()
+            .all(|group| self.under_replicated(group).is_none())
+        {
             for node in core::mem::take(&mut self.operator.incomplete) {
                 let gone = self.is_gone(node);
                 let counters = &mut self.operator.counters;
@@ -220,14 +230,14 @@ impl Simulation {
             let machine = &self.hosts[host];
             let left = machine.gone || self.nemesis.left_broken.contains(&machine.id);
             if !left && machine.retired && self.operator.prng.below(8) == 0 {
-                self.replace(host, LOOK_MS);
+                self.replace(host, CHECK_INTERVAL_MS);
             }
         }
     }
 
     /// Returns the reason why a group is not fully replicated, or `None` if it is.
-    pub(crate) fn unwhole(&self, group: GroupId) -> Option<String> {
-        let (at, own) = self.invariants.settled(group)?;
+    pub(crate) fn under_replicated(&self, group: GroupId) -> Option<String> {
+        let (at, own) = self.invariants.committed_config(group)?;
         let few = own.voters().len() < self.config.replication as usize;
         if own.is_joint() || !own.learners().is_empty() || few {
             return Some(format!("{group} is left with {own:?}"));
@@ -250,17 +260,18 @@ impl Simulation {
     }
 
     /// Describes a node that still has a replica of `group` but is no longer a member, if any.
-    pub(crate) fn lingers(&self, group: GroupId) -> Option<String> {
+    pub(crate) fn stray_replica(&self, group: GroupId) -> Option<String> {
         let own = self.invariants.configuration(group)?;
         let ids = self.hosts.iter().map(|host| host.id);
         let mut up = ids.filter(|id| !self.is_retired(*id));
-        let lingers = |id: &NodeId| !own.contains(*id) && self.invariants.is_present(*id, group);
-        let node = up.find(lingers)?;
+        let stray_replica =
+            |id: &NodeId| !own.contains(*id) && self.invariants.is_present(*id, group);
+        let node = up.find(stray_replica)?;
         Some(format!("{node} still has a replica of {group}"))
     }
 
     /// Whether the group has enough voters after the change.
-    fn stays_whole(&self, group: GroupId, add: &[NodeId], remove: &[NodeId]) -> bool {
+    fn keeps_enough_voters(&self, group: GroupId, add: &[NodeId], remove: &[NodeId]) -> bool {
         let Some(configuration) = self.invariants.configuration(group) else {
             return false;
         };
@@ -295,9 +306,9 @@ impl Simulation {
 }
 
 /// How long the operator waits for an answer.
-pub(crate) const PATIENCE_MS: u64 = 4_000;
+pub(crate) const CALL_TIMEOUT_MS: u64 = 4_000;
 /// How long a change may still be in progress after the operator's timeout.
-pub(crate) const OVER_MS: u64 = 1_000;
+pub(crate) const GRACE_MS: u64 = 1_000;
 /// The interval between the operator's checks of the nodes.
-const LOOK_MS: u64 = 500;
+const CHECK_INTERVAL_MS: u64 = 500;
 const OPERATOR: u64 = 0x4f50_4552_4154_4f52;

@@ -10,9 +10,9 @@ use norikv_node::driver::{Task, route};
 use norikv_node::{Directory, Event, FoundingRole, Input, Lane, Output, Router as _};
 use norikv_types::{GroupId, NodeId, Prng};
 
-use crate::cluster::host::{Found, Queues, Worker};
+use crate::cluster::host::{Queues, RecoveredGroup, Worker};
 use crate::cluster::invariant::{Lease, bounded, lease};
-use crate::cluster::simulation::Happening;
+use crate::cluster::simulation::SimEvent;
 use crate::cluster::view::Happened;
 use crate::cluster::{Simulation, Violation, frame};
 
@@ -27,7 +27,7 @@ impl Simulation {
             self.trace.output(self.now, id, &output);
             let checked = self.observe(id, &output);
             self.check(checked);
-            self.carry_out(host, output);
+            self.execute(host, output);
         }
         self.check_lost_leases(id);
         let machine = &mut self.hosts[host];
@@ -142,7 +142,7 @@ impl Simulation {
         for group in groups {
             let founders = self.router.replicas(group);
             if founders.contains(&node) {
-                let found = Found {
+                let found = RecoveredGroup {
                     group,
                     log: None,
                     exists: true,
@@ -160,7 +160,7 @@ impl Simulation {
         host.is_some_and(|host| self.hosts[host].misconfigured)
     }
 
-    fn carry_out(&mut self, host: usize, output: Output) {
+    fn execute(&mut self, host: usize, output: Output) {
         let id = self.hosts[host].id;
         let task = route(output);
         match task {
@@ -192,18 +192,18 @@ impl Simulation {
     fn settle_later(&mut self, host: usize, directory: Directory) {
         let machine = &self.hosts[host];
         let at = self.now + Worker::Log.latency(machine.disk_slowness, &mut self.prng);
-        let life = machine.life;
-        let happening = Happening::Settle {
+        let generation = machine.generation;
+        let event = SimEvent::Settle {
             host,
-            life,
+            generation,
             directory,
         };
-        self.schedule.push(at, happening);
+        self.schedule.push(at, event);
     }
 
-    pub(crate) fn settle(&mut self, host: usize, life: u64, directory: Directory) {
+    pub(crate) fn settle(&mut self, host: usize, generation: u64, directory: Directory) {
         let machine = &mut self.hosts[host];
-        if machine.life == life && machine.process.is_some() {
+        if machine.generation == generation && machine.process.is_some() {
             machine.directory = directory;
             self.feed(host, Input::Settled);
         }
@@ -217,7 +217,7 @@ impl Simulation {
 
     pub(crate) fn schedule_work(&mut self, host: usize) {
         let machine = &mut self.hosts[host];
-        let (life, slowness) = (machine.life, machine.disk_slowness);
+        let (generation, slowness) = (machine.generation, machine.disk_slowness);
         let Some(process) = &mut machine.process else {
             return;
         };
@@ -226,15 +226,21 @@ impl Simulation {
             if queues.busy & worker.bit() == 0 && queues.waits(worker) {
                 queues.busy |= worker.bit();
                 let at = self.now + worker.latency(slowness, &mut self.prng);
-                self.schedule
-                    .push(at, Happening::Work { host, life, worker });
+                self.schedule.push(
+                    at,
+                    SimEvent::Work {
+                        host,
+                        generation,
+                        worker,
+                    },
+                );
             }
         }
     }
 
     /// A leader that was replaced without knowing it must not renew its lease by late answers.
     fn check_lost_leases(&mut self, node: NodeId) {
-        let groups: Vec<GroupId> = self.invariants.lost_without_knowing(node).collect();
+        let groups: Vec<GroupId> = self.invariants.stale_leader_groups(node).collect();
         for group in groups {
             let own = self.leases(group).filter(|lease| lease.holder == node);
             let checked = lease::check(group, own);

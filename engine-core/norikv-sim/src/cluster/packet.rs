@@ -9,7 +9,7 @@ use norikv_testkit::{Channel, Message, Payload};
 use norikv_types::{Mono, NodeId, Prng};
 
 use crate::cluster::invariant::{apart, bounded};
-use crate::cluster::simulation::{Happening, StepKind};
+use crate::cluster::simulation::{SimEvent, StepKind};
 use crate::cluster::{Simulation, Violation};
 
 /// A frame or datagram that a node sent.
@@ -19,9 +19,9 @@ pub(crate) struct Packet {
     pub(crate) lane: Option<Lane>,
     pub(crate) bytes: Bytes,
     /// The receiver's process (its start count) to which the connection was made.
-    pub(crate) to_life: u64,
+    pub(crate) to_generation: u64,
     /// The sender's process (its start count).
-    pub(crate) from_life: u64,
+    pub(crate) from_generation: u64,
 }
 
 impl Payload for Packet {
@@ -44,8 +44,7 @@ impl Simulation {
             .host_of(to)
             .map_or(Mono::ZERO, |host| self.hosts[host].paused_until);
         if paused_until > self.now {
-            self.schedule
-                .push(paused_until, Happening::Deliver(message));
+            self.schedule.push(paused_until, SimEvent::Deliver(message));
         } else {
             self.deliver(message);
         }
@@ -59,12 +58,12 @@ impl Simulation {
         let Packet {
             lane,
             mut bytes,
-            to_life,
-            from_life,
+            to_generation,
+            from_generation,
         } = message.payload;
         // A frame is never delivered to a restarted receiver, but a datagram may be.
         let machine = &self.hosts[host];
-        if machine.process.is_none() || (lane.is_some() && machine.life != to_life) {
+        if machine.process.is_none() || (lane.is_some() && machine.generation != to_generation) {
             return;
         }
         let from = message.from;
@@ -81,10 +80,11 @@ impl Simulation {
         }
         if let (Some(lane), Some(sender)) = (lane, self.host_of(from)) {
             let (ours, theirs) = (&self.hosts[host], &self.hosts[sender]);
-            let strangers = theirs.life == from_life && apart::are_strangers(ours, theirs);
-            if strangers && apart::carries_entries(lane, &bytes) {
+            let foreign =
+                theirs.generation == from_generation && apart::in_different_clusters(ours, theirs);
+            if foreign && apart::carries_entries(lane, &bytes) {
                 let node = ours.id;
-                self.break_off(Violation::PassedToStranger { node, from });
+                self.record_violation(Violation::PassedToStranger { node, from });
             }
         }
         self.delivered += 1;
@@ -114,8 +114,8 @@ impl Simulation {
         let packet = Packet {
             lane,
             bytes,
-            to_life: connection.unwrap_or_default(),
-            from_life: machine.life,
+            to_generation: connection.unwrap_or_default(),
+            from_generation: machine.generation,
         };
         // Raft tolerates faults that real streams do not have, so the Raft lanes are less reliable
         // here than in production.

@@ -13,10 +13,10 @@ use norikv_node::{Directory, Input, PortErrorKind, Router};
 use norikv_testkit::{Message, Network, Schedule};
 use norikv_types::{GroupId, Mono, NodeId, Prng};
 
-use crate::cluster::client::{ClientHappening, ClientSide};
+use crate::cluster::client::{ClientEvent, ClientSide};
 use crate::cluster::host::{Host, Worker};
 use crate::cluster::invariant::{Convergence, Invariants, content};
-use crate::cluster::nemesis::{Nemesis, NemesisHappening};
+use crate::cluster::nemesis::{Nemesis, NemesisEvent};
 use crate::cluster::operator::Operator;
 use crate::cluster::packet::Packet;
 use crate::cluster::view::EventLog;
@@ -46,7 +46,7 @@ pub struct Simulation {
     pub(crate) steps: u64,
     pub(crate) hosts: Vec<Host>,
     pub(crate) network: Network<Packet>,
-    pub(crate) schedule: Schedule<Happening>,
+    pub(crate) schedule: Schedule<SimEvent>,
     pub(crate) prng: Prng,
     pub(crate) router: PlacementRouter,
     pub(crate) tags: Tags,
@@ -104,16 +104,16 @@ pub enum StepKind {
 
 /// A scheduled event.
 #[derive(Debug)]
-pub(crate) enum Happening {
+pub(crate) enum SimEvent {
     Work {
         host: usize,
-        life: u64,
+        generation: u64,
         worker: Worker,
     },
     /// A node's decision about bootstrapping the cluster becomes durable.
     Settle {
         host: usize,
-        life: u64,
+        generation: u64,
         directory: Directory,
     },
     /// A message that arrived while the receiver was paused.
@@ -124,10 +124,10 @@ pub(crate) enum Happening {
         peer: NodeId,
         up: bool,
     },
-    Client(ClientHappening),
+    Client(ClientEvent),
     /// The plan entry with this index.
     Entry(usize),
-    Nemesis(NemesisHappening),
+    Nemesis(NemesisEvent),
 }
 
 impl Simulation {
@@ -203,11 +203,11 @@ impl Simulation {
             self.feed(host, Input::Timeout);
             (Some(self.hosts[host].id), StepKind::Timeout)
         };
-        if self.steps.is_multiple_of(DIGEST_EVERY) {
+        if self.steps.is_multiple_of(DIGEST_INTERVAL_STEPS) {
             self.digest();
         }
         if self.convergence.waits() {
-            self.look_for_leaders();
+            self.check_leaders();
         }
         Some(Step {
             number: self.steps,
@@ -321,7 +321,7 @@ impl Simulation {
             return;
         };
         self.trace.input(self.now, id, &input);
-        self.invariants.go_on(self.now);
+        self.invariants.set_time(self.now);
         match &input {
             Input::Durable { group, write } => self.invariants.durable(id, *group, *write),
             Input::Cleared {
@@ -339,7 +339,7 @@ impl Simulation {
             let configuration = configuration.clone();
             self.invariants.installed(id, *session, configuration);
         }
-        if process.is_due_the_time(local) {
+        if process.is_wall_update_due(local) {
             let wall = Input::Wall(wall);
             self.trace.input(self.now, id, &wall);
             process.node.handle_input(local, wall);
@@ -353,13 +353,13 @@ impl Simulation {
     }
 
     /// Stops the run with `violation`, unless an earlier violation was recorded.
-    pub(crate) fn break_off(&mut self, violation: Violation) {
+    pub(crate) fn record_violation(&mut self, violation: Violation) {
         self.violation.get_or_insert(violation);
     }
 
     pub(crate) fn check(&mut self, checked: Result<(), Violation>) {
         if let Err(violation) = checked {
-            self.break_off(violation);
+            self.record_violation(violation);
         }
     }
 
@@ -378,39 +378,43 @@ impl Simulation {
     }
 
     fn next_scheduled(&mut self) -> (Option<NodeId>, StepKind) {
-        let Some((_, happening)) = self.schedule.pop() else {
+        let Some((_, event)) = self.schedule.pop() else {
             return (None, StepKind::Fault);
         };
-        let paused_until = happening
+        let paused_until = event
             .host()
             .map_or(Mono::ZERO, |host| self.hosts[host].paused_until);
         if paused_until > self.now {
-            let kind = happening.kind();
-            self.schedule.push(paused_until, happening);
+            let kind = event.kind();
+            self.schedule.push(paused_until, event);
             return (None, kind);
         }
-        let node = happening.host().map(|host| self.hosts[host].id);
-        let kind = happening.kind();
-        match happening {
-            Happening::Work { host, life, worker } => self.work(host, life, worker),
-            Happening::Settle {
+        let node = event.host().map(|host| self.hosts[host].id);
+        let kind = event.kind();
+        match event {
+            SimEvent::Work {
                 host,
-                life,
+                generation,
+                worker,
+            } => self.work(host, generation, worker),
+            SimEvent::Settle {
+                host,
+                generation,
                 directory,
-            } => self.settle(host, life, directory),
-            Happening::Deliver(message) => self.deliver(message),
-            Happening::Connection { host, peer, up } => self.connection_changes(host, peer, up),
-            Happening::Client(happening) => self.client(happening),
-            Happening::Entry(nth) => self.carry_out_entry(nth),
-            Happening::Nemesis(happening) => self.nemesis(happening),
+            } => self.settle(host, generation, directory),
+            SimEvent::Deliver(message) => self.deliver(message),
+            SimEvent::Connection { host, peer, up } => self.connection_changes(host, peer, up),
+            SimEvent::Client(event) => self.client(event),
+            SimEvent::Entry(nth) => self.execute_entry(nth),
+            SimEvent::Nemesis(event) => self.nemesis(event),
         }
         (node, kind)
     }
 
-    fn work(&mut self, host: usize, life: u64, worker: Worker) {
+    fn work(&mut self, host: usize, generation: u64, worker: Worker) {
         let machine = &mut self.hosts[host];
         let id = machine.id;
-        if machine.life != life {
+        if machine.generation != generation {
             return;
         }
         machine.read_clock(self.now);
@@ -425,7 +429,7 @@ impl Simulation {
                 self.check(checked);
                 let last = task.entries.last();
                 if last.is_some_and(|entry| content::is_due(entry.index)) {
-                    self.look_at_content(host, *group);
+                    self.check_content(host, *group);
                 }
             }
             self.feed(host, input);
@@ -434,7 +438,7 @@ impl Simulation {
     }
 
     /// Checks the content of a replica. A read error is allowed if the disk is damaged.
-    pub(crate) fn look_at_content(&mut self, host: usize, group: GroupId) {
+    pub(crate) fn check_content(&mut self, host: usize, group: GroupId) {
         let machine = &self.hosts[host];
         let (id, Some(process)) = (machine.id, &machine.process) else {
             return;
@@ -443,7 +447,9 @@ impl Simulation {
             Ok((at, digest)) => self.invariants.content(id, group, at, digest),
             // The disk may have lost power, or be about to.
             Err(_) if machine.disk_failing || machine.data_disk.is_off() => Ok(()),
-            Err(error) if error.kind == PortErrorKind::Corrupt && self.is_harmed(host) => Ok(()),
+            Err(error) if error.kind == PortErrorKind::Corrupt && self.has_disk_damage(host) => {
+                Ok(())
+            }
             Err(error) => Err(Violation::CannotOpen {
                 node: id,
                 error: error.to_string(),
@@ -452,21 +458,21 @@ impl Simulation {
         self.check(checked);
     }
 
-    fn look_for_leaders(&mut self) {
+    fn check_leaders(&mut self) {
         let is_led = |group| {
             let up = self.hosts.iter().filter(|host| host.process.is_some());
-            let heard = up.filter(|host| !self.nemesis.left_broken.contains(&host.id));
-            self.invariants.is_led(group, heard.map(|host| host.id))
+            let reachable = up.filter(|host| !self.nemesis.left_broken.contains(&host.id));
+            self.invariants.is_led(group, reachable.map(|host| host.id))
         };
-        let checked = self.convergence.look(self.now, is_led);
+        let checked = self.convergence.poll(self.now, is_led);
         self.check(checked);
     }
 
-    fn carry_out_entry(&mut self, nth: usize) {
+    fn execute_entry(&mut self, nth: usize) {
         let action = self.config.plan[nth].action.clone();
         match action.client() {
-            Some(client) => self.instruct(client, action),
-            None => self.strike(&action),
+            Some(client) => self.enqueue_action(client, action),
+            None => self.inject(&action),
         }
     }
 
@@ -486,14 +492,14 @@ impl Simulation {
     }
 }
 
-impl Happening {
+impl SimEvent {
     fn host(&self) -> Option<usize> {
         match self {
             Self::Work { host, .. } | Self::Connection { host, .. } | Self::Settle { host, .. } => {
                 Some(*host)
             }
             Self::Deliver(message) => usize::try_from(message.to.0.checked_sub(1)?).ok(),
-            Self::Client(happening) => happening.host(),
+            Self::Client(event) => event.host(),
             Self::Entry(_) | Self::Nemesis(_) => None,
         }
     }
@@ -510,4 +516,4 @@ impl Happening {
     }
 }
 
-const DIGEST_EVERY: u64 = 1_000;
+const DIGEST_INTERVAL_STEPS: u64 = 1_000;

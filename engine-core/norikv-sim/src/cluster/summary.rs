@@ -142,8 +142,8 @@ impl Summary {
             ),
         ];
         counts.extend(self.network.faults());
-        let told = self.disks.faults();
-        counts.extend(told.filter(|(what, _)| !IN_STORAGE_RUNS_ONLY.contains(what)));
+        let disk_faults = self.disks.faults();
+        counts.extend(disk_faults.filter(|(what, _)| !IN_STORAGE_RUNS_ONLY.contains(what)));
         counts
     }
 }

@@ -16,7 +16,7 @@ use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use crate::cluster::host::Host;
 use crate::cluster::invariant::{placed, zones};
-use crate::cluster::workload::Judged;
+use crate::cluster::workload::HistoryVerdict;
 use crate::cluster::{Simulation, Violation};
 
 impl Simulation {
@@ -25,52 +25,52 @@ impl Simulation {
         self.trace.to_the_end = true;
         let end = Duration::from_millis(self.config.plan_end_ms());
         self.run_until(Mono::ZERO + end);
-        self.end_free_will();
-        self.come_to_rest();
+        self.stop_random_operations();
+        self.wait_for_convergence();
         if !self.nemesis.left_broken.is_empty() {
             self.must_serve();
             self.heal_rest();
-            self.come_to_rest();
+            self.wait_for_convergence();
         }
         self.must_serve();
         self.clients.watching = false;
-        self.must_have_ended();
+        self.must_have_expired();
         self.must_serve_after_idling();
-        self.come_to_rest();
+        self.wait_for_convergence();
         self.compare_replicas();
-        self.judge();
+        self.check_linearizable();
     }
 
     /// Runs until every client is done and the replicas of each group have applied the same
     /// entries.
-    fn come_to_rest(&mut self) {
+    fn wait_for_convergence(&mut self) {
         let began = self.now;
         while self.violation.is_none() {
-            let restless = self.restless();
-            if restless.is_none() {
+            let not_converged_reason = self.not_converged_reason();
+            if not_converged_reason.is_none() {
                 return;
             }
             let after = self.now.since(began);
-            if after > REST_MAX {
-                self.break_off(Violation::NotConverged {
+            if after > CONVERGENCE_TIMEOUT {
+                self.record_violation(Violation::NotConverged {
                     after_ms: u64::try_from(after.as_millis()).unwrap_or(u64::MAX),
-                    what: restless.unwrap_or_default(),
+                    what: not_converged_reason.unwrap_or_default(),
                 });
                 return;
             }
-            self.run_until(self.now + REST_LOOK);
+            self.run_until(self.now + POLL_INTERVAL);
         }
     }
 
     /// Checks that the healed cluster or majority answers a linearizable read of every key.
     fn must_serve(&mut self) {
         let before = self.clients.counters;
-        self.read_everything();
-        self.come_to_rest();
+        self.read_all_keys();
+        self.wait_for_convergence();
         let after = self.clients.counters;
         let failed = after.refused + after.unknown - before.refused - before.unknown;
         if failed > 0 {
-            self.break_off(Violation::NotConverged {
+            self.record_violation(Violation::NotConverged {
                 after_ms: 0,
                 what: format!("{failed} reads were refused though everything needed is healed"),
             });
@@ -78,18 +78,18 @@ impl Simulation {
     }
 
     /// Checks that every value with a TTL expires, even if wall clocks jumped.
-    fn must_have_ended(&mut self) {
-        if !self.clients.has_lent() {
+    fn must_have_expired(&mut self) {
+        if !self.clients.has_written_ttl_values() {
             return;
         }
         self.run_until(self.now + TTL_MAX);
-        self.clients.all_ended = true;
-        self.look_everywhere();
-        self.come_to_rest();
+        self.clients.all_expired = true;
+        self.read_all_ttl_keys();
+        self.wait_for_convergence();
     }
 
     /// Returns the reason why the cluster has not converged, or `None` if it has.
-    fn restless(&self) -> Option<String> {
+    fn not_converged_reason(&self) -> Option<String> {
         let mut suspects = Vec::new();
         if !self.clients.is_idle() {
             return Some(String::from("a client still waits"));
@@ -136,12 +136,15 @@ impl Simulation {
             }
         }
         let retired = self.hosts.iter().find(|host| host.retired && !host.gone);
-        let looked_after = self.operator.works || retired.is_none();
+        let looked_after = self.operator.enabled || retired.is_none();
         if looked_after && self.nemesis.left_broken.is_empty() {
             if let Some(host) = retired {
                 return Some(format!("{} waits for new disks", host.id));
             }
-            let why = |group| self.unwhole(group).or_else(|| self.lingers(group));
+            let why = |group| {
+                self.under_replicated(group)
+                    .or_else(|| self.stray_replica(group))
+            };
             let restored = self.all_groups().find_map(why);
             if let Some(why) = restored.or_else(|| self.misplaced()) {
                 return Some(why);
@@ -199,7 +202,7 @@ impl Simulation {
                 continue;
             };
             host.read_clock(self.now);
-            for group in held(&process.node) {
+            for group in hosted_groups(&process.node) {
                 let query = Query::Scan {
                     group,
                     prefix: bytes::Bytes::new(),
@@ -216,7 +219,9 @@ impl Simulation {
                         });
                         continue;
                     }
-                    Err(error) if error.kind == PortErrorKind::Corrupt && self.is_harmed(nth) => {
+                    Err(error)
+                        if error.kind == PortErrorKind::Corrupt && self.has_disk_damage(nth) =>
+                    {
                         continue;
                     }
                     Err(error) => {
@@ -240,25 +245,25 @@ impl Simulation {
             }
         }
         if let (Some(violation), None) = (differ, &self.violation) {
-            self.break_off(violation);
+            self.record_violation(violation);
         }
         for host in 0..self.hosts.len() {
             let machine = &self.hosts[host];
             let process = machine.process.as_ref().filter(|_| !machine.retired);
-            let groups = process.map_or_else(Vec::new, |process| held(&process.node));
+            let groups = process.map_or_else(Vec::new, |process| hosted_groups(&process.node));
             for group in groups {
-                self.look_at_content(host, group);
+                self.check_content(host, group);
             }
         }
     }
 
     /// Checks the history for linearizability. An earlier violation, if any, takes precedence.
-    pub(crate) fn judge(&mut self) {
-        match self.clients.histories.judge() {
-            Judged::Yes => {}
-            Judged::Unknown { key } => self.undecided_key = Some(key),
-            Judged::No { key, text, .. } => {
-                self.break_off(Violation::NotLinearizable { key, text });
+    pub(crate) fn check_linearizable(&mut self) {
+        match self.clients.histories.check_linearizable() {
+            HistoryVerdict::Yes => {}
+            HistoryVerdict::Unknown { key } => self.undecided_key = Some(key),
+            HistoryVerdict::No { key, text, .. } => {
+                self.record_violation(Violation::NotLinearizable { key, text });
             }
         }
     }
@@ -267,22 +272,22 @@ impl Simulation {
     /// checker found no counterexample.
     #[must_use]
     pub fn drawing(&self) -> Option<String> {
-        match self.clients.histories.judge() {
-            Judged::No { svg, .. } => Some(svg),
-            Judged::Yes | Judged::Unknown { .. } => None,
+        match self.clients.histories.check_linearizable() {
+            HistoryVerdict::No { svg, .. } => Some(svg),
+            HistoryVerdict::Yes | HistoryVerdict::Unknown { .. } => None,
         }
     }
 }
 
 /// The groups of which the node has a replica.
-fn held(node: &Node) -> Vec<GroupId> {
+fn hosted_groups(node: &Node) -> Vec<GroupId> {
     let groups = node.status().groups.into_iter();
-    let held = groups.filter(|group| group.replica.is_some());
-    held.map(|group| group.group).collect()
+    let hosted_groups = groups.filter(|group| group.replica.is_some());
+    hosted_groups.map(|group| group.group).collect()
 }
 
 /// How long a healed cluster may take to converge.
-const REST_MAX: Duration = Duration::from_secs(30);
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Longer than any TTL that the workload uses.
 const TTL_MAX: Duration = Duration::from_secs(4);
-const REST_LOOK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);

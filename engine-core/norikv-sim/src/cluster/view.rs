@@ -235,7 +235,7 @@ impl Simulation {
             node: machine.id,
             alive: machine.process.is_some(),
             paused: machine.paused_until > self.now,
-            starts: machine.life,
+            starts: machine.generation,
             status,
             logs: self
                 .router
@@ -263,14 +263,14 @@ impl Simulation {
             .take(MESSAGES_MAX)
             .map(|(slot, message)| {
                 let packet = &message.payload;
-                let gist = frame::gist(packet.lane, &packet.bytes);
+                let summary = frame::summary(packet.lane, &packet.bytes);
                 MessageView {
                     id: slot.sequence,
                     from: message.from,
                     to: message.to,
                     lane: packet.lane.map_or("swim", |lane| lane.word()),
-                    kind: gist.kind,
-                    group: gist.group,
+                    kind: summary.kind,
+                    group: summary.group,
                     bytes: u32::try_from(packet.bytes.len()).unwrap_or(u32::MAX),
                     sent: message.sent,
                     arrives: slot.at,

@@ -12,17 +12,17 @@ use norikv_node::{Answer, Call, Consistency, Page, RequestId, WatchPage};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Prng};
 
 use crate::cluster::Simulation;
-use crate::cluster::client::{Caller, ClientHappening, Heard};
+use crate::cluster::client::{CallResult, Caller, ClientEvent};
 use crate::cluster::invariant::Scanned;
-use crate::cluster::simulation::Happening;
-use crate::cluster::workload::is_mortal;
+use crate::cluster::simulation::SimEvent;
+use crate::cluster::workload::is_expiring;
 
 /// A watch client.
 #[derive(Debug)]
 pub(crate) struct Watcher {
     prefix: Bytes,
     cursor: Vec<(GroupId, LogIndex)>,
-    waits_for: Option<RequestId>,
+    in_flight: Option<RequestId>,
 }
 
 impl Watcher {
@@ -32,18 +32,18 @@ impl Watcher {
         Self {
             prefix: Bytes::from_static(prefixes[nth]),
             cursor: Vec::new(),
-            waits_for: None,
+            in_flight: None,
         }
     }
 }
 
 impl Simulation {
     /// Requests a watcher's next page.
-    pub(crate) fn watch_on(&mut self, nth: usize) {
+    pub(crate) fn poll_watcher(&mut self, nth: usize) {
         let Some(watcher) = self.clients.watchers.get(nth) else {
             return;
         };
-        if watcher.waits_for.is_some() || !self.clients.watching {
+        if watcher.in_flight.is_some() || !self.clients.watching {
             return;
         }
         let limit = 1 + u32::try_from(self.clients.prng.below(40)).unwrap_or(0);
@@ -63,39 +63,43 @@ impl Simulation {
             }
         };
         let host = self.pick_host();
-        let request = self.ask(Caller::Watcher(nth), host, call, None);
-        self.clients.watchers[nth].waits_for = Some(request);
+        let request = self.send_call(Caller::Watcher(nth), host, call, None);
+        self.clients.watchers[nth].in_flight = Some(request);
     }
 
     /// Handles the result of a watcher's call.
-    pub(crate) fn watcher_hears(&mut self, nth: usize, request: RequestId, heard: Heard) {
+    pub(crate) fn on_watcher_result(
+        &mut self,
+        nth: usize,
+        request: RequestId,
+        call_result: CallResult,
+    ) {
         let watcher = &mut self.clients.watchers[nth];
-        if watcher.waits_for != Some(request) {
+        if watcher.in_flight != Some(request) {
             return;
         }
-        watcher.waits_for = None;
+        watcher.in_flight = None;
         let mut pause_ms = 20;
-        match heard {
-            Heard::Answered(Ok(Answer::Watched(page))) => {
+        match call_result {
+            CallResult::Answered(Ok(Answer::Watched(page))) => {
                 self.check_page(nth, &page);
                 self.clients.counters.watched += page.events.len() as u64;
                 self.clients.watchers[nth].cursor = page.cursor;
             }
-            Heard::Answered(Ok(Answer::Page(page))) => {
+            CallResult::Answered(Ok(Answer::Page(page))) => {
                 let prefix = watcher.prefix.clone();
                 self.check_scan(&prefix, &page);
                 self.clients.watchers[nth].cursor = page.cursor;
             }
-            Heard::Answered(Err(failure)) if failure.kind == ErrorKind::Compacted => {
+            CallResult::Answered(Err(failure)) if failure.kind == ErrorKind::Compacted => {
                 self.clients.counters.compacted += 1;
                 watcher.cursor.clear();
             }
             _ => pause_ms = 100,
         }
         let pause = Duration::from_millis(1 + self.clients.prng.below(pause_ms));
-        let wake = ClientHappening::Watch { watcher: nth };
-        self.schedule
-            .push(self.now + pause, Happening::Client(wake));
+        let wake = ClientEvent::Watch { watcher: nth };
+        self.schedule.push(self.now + pause, SimEvent::Client(wake));
     }
 
     /// Checks a scan's first page.
@@ -103,7 +107,7 @@ impl Simulation {
         let scanned = Scanned {
             prefix,
             page,
-            ends: is_mortal,
+            ends: is_expiring,
         };
         let checked = self.invariants.scanned(scanned, |key| self.group_of(key));
         self.clients.counters.scanned += 1;

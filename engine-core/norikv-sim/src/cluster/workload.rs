@@ -16,7 +16,7 @@ use norikv_testkit::{
 };
 use norikv_types::{ErrorKind, GroupId, Mono, Version, WallMs};
 
-pub(crate) use self::histories::{Histories, Judged, Space};
+pub(crate) use self::histories::{Histories, HistoryVerdict, Space};
 use crate::cluster::plan::Deal;
 
 /// One operation of a client.
@@ -98,11 +98,11 @@ impl Tags {
 }
 
 /// The keys for which an operation must see the latest acknowledged version.
-pub(crate) enum Sees {
+pub(crate) enum Freshness {
     Key(u32),
     Everything,
     /// The operation may see older versions, or is not checked for freshness.
-    MaybeOld,
+    MaybeStale,
 }
 
 /// A read of `key` returned a value that was never written to it.
@@ -112,9 +112,8 @@ pub(crate) struct Unknown {
 }
 
 impl Op {
-    /// Builds the call to send. `name` is the idempotency key, and `tags` provides the keys of
-    /// transactions.
-    pub(crate) fn call(&self, name: Bytes, value_bytes_max: u32, tags: &Tags) -> Call {
+    /// Builds the call to send. `tags` provides the keys of transactions.
+    pub(crate) fn call(&self, idempotency_key: Bytes, value_bytes_max: u32, tags: &Tags) -> Call {
         let bytes = |value: ValueId| value.bytes(value_bytes_max);
         match *self {
             Self::Put {
@@ -126,13 +125,13 @@ impl Op {
                 key: key_bytes(key),
                 value: bytes(value),
                 expect,
-                idempotency: (!once).then_some(name),
+                idempotency: (!once).then_some(idempotency_key),
                 ttl_ms: None,
             },
             Self::Delete { key, expect } => Call::Delete {
                 key: key_bytes(key),
                 expect,
-                idempotency: Some(name),
+                idempotency: Some(idempotency_key),
             },
             Self::Get { key, consistency } => Call::Get {
                 key: key_bytes(key),
@@ -152,10 +151,10 @@ impl Op {
                 expect,
                 ..
             } => Call::PutUntil {
-                key: mortal_bytes(key),
+                key: expiring_key_bytes(key),
                 value: bytes(value),
                 expect,
-                idempotency: Some(name),
+                idempotency: Some(idempotency_key),
                 expires_at,
             },
             Self::Lend {
@@ -165,25 +164,25 @@ impl Op {
                 until: None,
                 expect,
             } => Call::Put {
-                key: mortal_bytes(key),
+                key: expiring_key_bytes(key),
                 value: bytes(value),
                 expect,
-                idempotency: Some(name),
+                idempotency: Some(idempotency_key),
                 ttl_ms: Some(ttl_ms),
             },
             Self::TakeBack { key } => Call::Delete {
-                key: mortal_bytes(key),
+                key: expiring_key_bytes(key),
                 expect: Expect::Any,
-                idempotency: Some(name),
+                idempotency: Some(idempotency_key),
             },
             Self::Look { key, consistency } => Call::Get {
-                key: mortal_bytes(key),
+                key: expiring_key_bytes(key),
                 consistency,
             },
             Self::Add { key, by } => Call::Increment {
                 key: number_bytes(key),
                 by,
-                idempotency: Some(name),
+                idempotency: Some(idempotency_key),
             },
             Self::Count { key, consistency } => Call::Get {
                 key: number_bytes(key),
@@ -218,7 +217,7 @@ impl Op {
                         then: model.then.iter().map(step).collect(),
                         otherwise: model.otherwise.iter().map(step).collect(),
                     },
-                    idempotency: Some(name),
+                    idempotency: Some(idempotency_key),
                 }
             }
         }
@@ -247,7 +246,7 @@ impl Op {
             Self::Put { .. } | Self::Delete { .. } | Self::Get { .. } | Self::Scan { .. } => {
                 Space::Keys
             }
-            Self::Lend { .. } | Self::TakeBack { .. } | Self::Look { .. } => Space::Mortals,
+            Self::Lend { .. } | Self::TakeBack { .. } | Self::Look { .. } => Space::Expiring,
             Self::Add { .. } | Self::Count { .. } => Space::Numbers,
             Self::Transact { .. } => Space::Tags,
         }
@@ -280,12 +279,12 @@ impl Op {
     }
 
     /// The keys for which the operation must see the latest acknowledged version.
-    pub(crate) const fn sees(&self) -> Sees {
+    pub(crate) const fn freshness(&self) -> Freshness {
         match (self.consistency(), self, self.key()) {
-            (Consistency::StaleOk, ..) => Sees::MaybeOld,
-            (_, Self::Scan { .. }, _) => Sees::Everything,
-            (.., Some(key)) => Sees::Key(key),
-            (.., None) => Sees::MaybeOld,
+            (Consistency::StaleOk, ..) => Freshness::MaybeStale,
+            (_, Self::Scan { .. }, _) => Freshness::Everything,
+            (.., Some(key)) => Freshness::Key(key),
+            (.., None) => Freshness::MaybeStale,
         }
     }
 
@@ -367,18 +366,18 @@ impl Op {
                 let expect = model_expect(expect);
                 let asked = VersionedInput::Put { value, expect };
                 let input = MortalInput { asked, ends: true };
-                histories.mortals.invoke(client, key, input, at)
+                histories.expiring.invoke(client, key, input, at)
             }
             Self::TakeBack { key } => {
                 let expect = testkit::Expect::Any;
                 let asked = VersionedInput::Delete { expect };
                 let input = MortalInput { asked, ends: false };
-                histories.mortals.invoke(client, key, input, at)
+                histories.expiring.invoke(client, key, input, at)
             }
             Self::Look { key, .. } => {
                 let asked = VersionedInput::Get;
                 let input = MortalInput { asked, ends: false };
-                histories.mortals.invoke(client, key, input, at)
+                histories.expiring.invoke(client, key, input, at)
             }
             Self::Add { key, by } => {
                 let history = &mut histories.numbers;
@@ -427,7 +426,7 @@ impl Op {
             }
             Self::Scan { .. } => {}
             Self::Lend { key, .. } | Self::TakeBack { key } | Self::Look { key, .. } => {
-                histories.mortals.returned(*id, versioned(key)?, at);
+                histories.expiring.returned(*id, versioned(key)?, at);
             }
             Self::Add { key, .. } | Self::Count { key, .. } => {
                 let number = match answer {
@@ -473,7 +472,7 @@ impl Op {
             let output = VersionedOutput::Conflict(failure.actual);
             match self.space() {
                 Space::Keys => histories.keys.returned(*id, output, at),
-                Space::Mortals => histories.mortals.returned(*id, output, at),
+                Space::Expiring => histories.expiring.returned(*id, output, at),
                 // These operations have no condition that can fail.
                 Space::Numbers | Space::Tags => {}
             }
@@ -532,12 +531,12 @@ pub(crate) fn key_bytes(key: u32) -> Bytes {
 }
 
 /// Keys whose values expire.
-pub(crate) fn mortal_bytes(key: u32) -> Bytes {
+pub(crate) fn expiring_key_bytes(key: u32) -> Bytes {
     Bytes::from(format!("m/{key:05}"))
 }
 
 /// Whether `key` is one of the keys whose values expire.
-pub(crate) fn is_mortal(key: &[u8]) -> bool {
+pub(crate) fn is_expiring(key: &[u8]) -> bool {
     key.starts_with(b"m/")
 }
 

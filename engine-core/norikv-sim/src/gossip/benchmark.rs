@@ -38,7 +38,7 @@ pub enum Pace {
 }
 
 impl Pace {
-    const fn every_ms(self) -> u32 {
+    const fn interval_ms(self) -> u32 {
         match self {
             Self::Idle => 5_037,
             Self::Busy => 1_037,
@@ -50,7 +50,7 @@ impl Pace {
 /// members learn of one death before the next occurs.
 #[must_use]
 pub fn deaths(members: u32, runs: u32, each: u32) -> Figures {
-    let victims = (0..each).map(|nth| (DEATHS_EVERY_MS * nth, 1 + nth * members / each));
+    let victims = (0..each).map(|nth| (DEATH_INTERVAL_MS * nth, 1 + nth * members / each));
     let faults: Vec<GossipFault> = victims
         .map(|(after_ms, member)| GossipFault {
             at_ms: u64::from(WARM_UP_MS + after_ms),
@@ -71,7 +71,7 @@ pub fn broadcasts(members: u32, runs: u32, each: u32, pace: Pace, loss_ppm: u32)
     let faults: Vec<GossipFault> = (0..each)
         .map(|nth| GossipFault {
             // The interval is not a multiple of the protocol period.
-            at_ms: u64::from(WARM_UP_MS + pace.every_ms() * nth),
+            at_ms: u64::from(WARM_UP_MS + pace.interval_ms() * nth),
             fault: GossipFaultKind::Announce {
                 member: 1 + nth % members,
             },
@@ -167,7 +167,7 @@ fn measure(config: &GossipConfig, runs: u32) -> Figures {
 }
 
 /// Longer than it takes ten thousand members to agree on a death.
-const DEATHS_EVERY_MS: u32 = 30_000;
+const DEATH_INTERVAL_MS: u32 = 30_000;
 /// Every member has started probing by this time.
 const WARM_UP_MS: u32 = 3_000;
 

@@ -9,10 +9,10 @@ use nori_swim::{Incarnation, MemberState};
 
 /// The matrix of views: the state in which each observer sees each subject.
 #[derive(Debug)]
-pub(super) struct Eyes {
+pub(super) struct Views {
     members: usize,
     /// What `observer` last reported about `subject`, at `observer * members + subject`.
-    told: Vec<Option<(Incarnation, MemberState)>>,
+    reported: Vec<Option<(Incarnation, MemberState)>>,
     /// The true state of each member.
     truth: Vec<Truth>,
     wrong: u64,
@@ -27,16 +27,16 @@ pub(super) enum Truth {
     /// ignored.
     Down,
     /// The member has not started yet. Others need not know it.
-    Unborn,
+    NotStarted,
 }
 
-impl Eyes {
+impl Views {
     pub(super) fn new(members: u32) -> Self {
         let members = usize::try_from(members).unwrap_or(0);
         Self {
             members,
-            told: vec![None; members * members],
-            truth: vec![Truth::Unborn; members],
+            reported: vec![None; members * members],
+            truth: vec![Truth::NotStarted; members],
             wrong: 0,
         }
     }
@@ -44,28 +44,29 @@ impl Eyes {
     /// Marks all members as running and as seeing each other alive.
     pub(super) fn form(&mut self) {
         self.truth.fill(Truth::Up);
-        self.told.fill(Some((Incarnation(0), MemberState::Alive)));
+        self.reported
+            .fill(Some((Incarnation(0), MemberState::Alive)));
         self.wrong = 0;
     }
 
     /// What `observer` last reported about `subject`.
-    pub(super) fn told(
+    pub(super) fn reported(
         &self,
         observer: usize,
         subject: usize,
     ) -> Option<(Incarnation, MemberState)> {
-        self.told[observer * self.members + subject]
+        self.reported[observer * self.members + subject]
     }
 
     /// Records the state that `observer` reports for `subject`.
-    pub(super) fn tell(
+    pub(super) fn record_report(
         &mut self,
         observer: usize,
         subject: usize,
-        said: (Incarnation, MemberState),
+        current: (Incarnation, MemberState),
     ) {
         self.wrong -= u64::from(self.is_wrong(observer, subject));
-        self.told[observer * self.members + subject] = Some(said);
+        self.reported[observer * self.members + subject] = Some(current);
         self.wrong += u64::from(self.is_wrong(observer, subject));
     }
 
@@ -84,7 +85,7 @@ impl Eyes {
         self.truth[member] = truth;
         for other in 0..self.members {
             if begins {
-                self.told[member * self.members + other] = None;
+                self.reported[member * self.members + other] = None;
             }
             self.wrong += u64::from(self.is_wrong(member, other));
             self.wrong += u64::from(self.is_wrong(other, member));
@@ -114,12 +115,12 @@ impl Eyes {
     }
 
     /// The number of running members that see `subject` as live.
-    pub(super) fn believers(&self, subject: usize) -> u32 {
+    pub(super) fn live_view_count(&self, subject: usize) -> u32 {
         let live = |observer: &usize| {
             self.truth[*observer] == Truth::Up
                 && *observer != subject
                 && self
-                    .told(*observer, subject)
+                    .reported(*observer, subject)
                     .is_some_and(|(_, state)| state.is_live())
         };
         u32::try_from((0..self.members).filter(live).count()).unwrap_or(u32::MAX)
@@ -129,11 +130,11 @@ impl Eyes {
         if observer == subject || self.truth[observer] != Truth::Up {
             return false;
         }
-        let told = self.told(observer, subject).map(|(_, state)| state);
+        let reported = self.reported(observer, subject).map(|(_, state)| state);
         match self.truth[subject] {
-            Truth::Up => told != Some(MemberState::Alive),
-            Truth::Down => told.is_some_and(MemberState::is_live),
-            Truth::Unborn => false,
+            Truth::Up => reported != Some(MemberState::Alive),
+            Truth::Down => reported.is_some_and(MemberState::is_live),
+            Truth::NotStarted => false,
         }
     }
 }

@@ -17,8 +17,8 @@ use norikv_types::{Mono, NodeId, Prng};
 use xxhash_rust::xxh3::Xxh3;
 
 use self::disaster::{Cut, Due};
-use self::news::{Broadcast, Death, Told};
-use super::eyes::{Eyes, Truth};
+use self::news::{Broadcast, Death, StateChange};
+use super::eyes::{Truth, Views};
 use super::figures::Figures;
 use super::invariant::{bounds, convergence, incarnations};
 use super::report::{GossipCounters, GossipReport};
@@ -37,7 +37,7 @@ pub(super) struct World<'a> {
     /// Links that are cut for a while.
     cuts: Vec<Cut>,
     cuts_made: u64,
-    eyes: Eyes,
+    eyes: Views,
     deaths: Vec<Death>,
     /// Metadata changes that are still spreading.
     broadcasts: Vec<Broadcast>,
@@ -63,7 +63,7 @@ struct Member {
     /// Packets that the member sent while it was stalled.
     outbox: VecDeque<(NodeId, Bytes)>,
     /// Whether the member was ever paused, stalled or slow. If so, others may rightly suspect it.
-    hindered: bool,
+    was_degraded: bool,
     left: bool,
     incarnation: Incarnation,
 }
@@ -84,7 +84,7 @@ impl<'a> World<'a> {
             stalled: false,
             inbox: VecDeque::new(),
             outbox: VecDeque::new(),
-            hindered: false,
+            was_degraded: false,
             left: false,
             incarnation: Incarnation(0),
         });
@@ -97,7 +97,7 @@ impl<'a> World<'a> {
             due: Schedule::new(),
             cuts: Vec::new(),
             cuts_made: 0,
-            eyes: Eyes::new(config.members),
+            eyes: Views::new(config.members),
             deaths: Vec::new(),
             broadcasts: Vec::new(),
             prng,
@@ -120,8 +120,8 @@ impl<'a> World<'a> {
         }
         self.run_until(until, |_| false)?;
         self.heal()?;
-        if let Some(liar) = self.config.misjudge {
-            let index = usize::try_from(liar).unwrap_or(0);
+        if let Some(misjudged) = self.config.misjudge {
+            let index = usize::try_from(misjudged).unwrap_or(0);
             self.eyes.set_truth(index.saturating_sub(1), Truth::Down);
         }
         let bound = if self.config.lossy_to_the_end {
@@ -142,7 +142,7 @@ impl<'a> World<'a> {
         if !self.config.lossy_to_the_end && self.eyes.wrong() > 0 {
             return Err(self.not_converged());
         }
-        self.all_noticed(until)?;
+        self.check_deaths_detected(until)?;
         for nth in 0..self.members.len() {
             let member = &self.members[nth];
             if let Some(swim) = &member.swim {
@@ -180,7 +180,7 @@ impl<'a> World<'a> {
             self.now = self.now.max(next);
             if due == Some(next) {
                 if let Some((_, due)) = self.due.pop() {
-                    self.happen(due)?;
+                    self.handle_due(due)?;
                 }
             } else if arrival == Some(next) {
                 if let Some((_, message)) = self.network.pop() {
@@ -215,20 +215,20 @@ impl<'a> World<'a> {
 
     /// Passes an input to a running member and executes its outputs.
     fn input(&mut self, nth: usize, input: Input) -> Checked {
-        let mut by_table = false;
+        let mut by_sync = false;
         if let Input::Packet { bytes, .. } = &input {
             self.trace.update(bytes);
-            by_table = is_table(bytes);
+            by_sync = is_sync(bytes);
         }
-        self.call(nth, by_table, |swim, now| swim.handle_input(now, input))
+        self.call(nth, by_sync, |swim, now| swim.handle_input(now, input))
     }
 
-    /// Calls a running member and executes its outputs. `by_table` is true if the input is part of
+    /// Calls a running member and executes its outputs. `by_sync` is true if the input is part of
     /// a full table sync.
     fn call(
         &mut self,
         nth: usize,
-        by_table: bool,
+        by_sync: bool,
         call: impl FnOnce(&mut Swim, Mono) -> Result<(), nori_swim::Error>,
     ) -> Checked {
         let now = self.now;
@@ -242,7 +242,7 @@ impl<'a> World<'a> {
         call(swim, now).map_err(|error| GossipViolation::Settings { error })?;
         let id = member.id;
         let mut packets = 0;
-        let mut told = Vec::new();
+        let mut reported = Vec::new();
         let mut ended = false;
         while let Some(output) = swim.poll_output() {
             match output {
@@ -262,7 +262,7 @@ impl<'a> World<'a> {
                     state,
                     incarnation,
                     ..
-                }) => told.push((node, incarnation, state)),
+                }) => reported.push((node, incarnation, state)),
                 Output::Event(Event::Refuted { .. }) => self.counters.refutations += 1,
                 Output::Event(Event::LeaveFinished) => ended = true,
                 Output::Event(_) => {}
@@ -280,46 +280,46 @@ impl<'a> World<'a> {
             member.swim = None;
         }
         self.set_deadline(nth);
-        for (node, incarnation, state) in told {
-            self.tell(nth, index(node), (incarnation, state), by_table)?;
+        for (node, incarnation, state) in reported {
+            self.record_report(nth, index(node), (incarnation, state), by_sync)?;
         }
         Ok(())
     }
 
     /// Checks and records the state that `observer` reports for `subject`.
-    fn tell(
+    fn record_report(
         &mut self,
         observer: usize,
         subject: usize,
-        said: (Incarnation, MemberState),
-        by_table: bool,
+        current: (Incarnation, MemberState),
+        by_sync: bool,
     ) -> Checked {
         if subject >= self.members.len() {
             return Ok(());
         }
-        let before = self.eyes.told(observer, subject);
+        let before = self.eyes.reported(observer, subject);
         let (observer_id, subject_id) = (self.members[observer].id, self.members[subject].id);
-        incarnations::told(observer_id, subject_id, before, said)?;
-        self.trace.update(&said.0.0.to_le_bytes());
-        self.trace.update(said.1.as_str().as_bytes());
-        self.eyes.tell(observer, subject, said);
-        match said.1 {
+        incarnations::reported(observer_id, subject_id, before, current)?;
+        self.trace.update(&current.0.0.to_le_bytes());
+        self.trace.update(current.1.as_str().as_bytes());
+        self.eyes.record_report(observer, subject, current);
+        match current.1 {
             MemberState::Suspect => self.counters.suspicions += 1,
             MemberState::Faulty if self.eyes.truth(subject) == Truth::Up => {
                 self.counters.false_verdicts += 1;
-                self.counters.false_positives += u64::from(!self.members[subject].hindered);
+                self.counters.false_positives += u64::from(!self.members[subject].was_degraded);
             }
             MemberState::Faulty | MemberState::Alive | MemberState::Left => {}
         }
-        let told = Told {
+        let reported = StateChange {
             observer,
             subject,
             before,
-            said,
-            by_table,
+            current,
+            by_sync,
         };
-        self.note_death(&told);
-        self.note_broadcast(&told);
+        self.note_death(&reported);
+        self.note_broadcast(&reported);
         Ok(())
     }
 
@@ -349,14 +349,17 @@ impl<'a> World<'a> {
             after_ms: u64::try_from(self.settled_after.as_millis()).unwrap_or(u64::MAX),
             observer: self.members[observer].id,
             subject: self.members[subject].id,
-            seen: self.eyes.told(observer, subject).map(|(_, state)| state),
+            seen: self
+                .eyes
+                .reported(observer, subject)
+                .map(|(_, state)| state),
         }
     }
 
     /// Checks that no member still sees a permanently dead member as live.
-    fn all_noticed(&self, faults_until: Mono) -> Checked {
+    fn check_deaths_detected(&self, faults_until: Mono) -> Checked {
         for death in &self.deaths {
-            let left = self.eyes.believers(death.subject);
+            let left = self.eyes.live_view_count(death.subject);
             let after = self.now.since(death.at.max(faults_until));
             if left > 0 && after >= convergence::detection(self.config) {
                 return Err(GossipViolation::NotNoticed {
@@ -384,7 +387,7 @@ fn index(node: NodeId) -> usize {
 }
 
 /// Whether a packet is part of a full table sync. nori-swim's README describes the layout.
-fn is_table(packet: &Bytes) -> bool {
+fn is_sync(packet: &Bytes) -> bool {
     packet.get(3) == Some(&8)
 }
 

@@ -50,7 +50,7 @@ fn ran(config: SimConfig, millis: u64) -> Simulation {
 }
 
 #[test]
-fn the_page_shows_the_bytes_of_the_golden_file() {
+fn documented_example_matches_the_golden_file() {
     let page = include_str!("../../../../docs/formats/trace.md");
     let example = page.rsplit("```").nth(1).expect("an example");
     // Each line has an offset, bytes in hex, two spaces and a comment.
@@ -64,7 +64,7 @@ fn the_page_shows_the_bytes_of_the_golden_file() {
 }
 
 #[test]
-fn the_worked_example_is_written_and_read_as_it_is_described() {
+fn example_trace_encodes_to_and_decodes_from_the_golden_file() {
     let written = example();
     assert_eq!(
         format!("{:02x?}", written.as_bytes()),
@@ -80,34 +80,34 @@ fn the_worked_example_is_written_and_read_as_it_is_described() {
 }
 
 #[test]
-fn a_file_cut_anywhere_is_refused() {
-    let whole = example().into_bytes();
-    for len in 0..whole.len() {
-        let cut = Recording::parse(&whole[..len]);
+fn file_truncated_at_any_offset_is_refused() {
+    let intact = example().into_bytes();
+    for len in 0..intact.len() {
+        let cut = Recording::parse(&intact[..len]);
         assert!(
             matches!(cut, Err(RecordingError::CutOff { .. })),
             "{len}: {cut:?}"
         );
     }
-    let mut longer = whole;
+    let mut longer = intact;
     longer.push(0);
     assert!(Recording::parse(longer).is_err());
 }
 
 #[test]
 fn a_file_with_any_one_bit_flipped_is_refused() {
-    let whole = example().into_bytes();
-    for at in 0..whole.len() {
+    let intact = example().into_bytes();
+    for at in 0..intact.len() {
         for bit in 0..8 {
-            let mut harmed = whole.clone();
-            harmed[at] ^= 1 << bit;
-            assert!(Recording::parse(harmed).is_err(), "byte {at}, bit {bit}");
+            let mut damaged = intact.clone();
+            damaged[at] ^= 1 << bit;
+            assert!(Recording::parse(damaged).is_err(), "byte {at}, bit {bit}");
         }
     }
 }
 
 #[test]
-fn a_run_of_many_chunks_comes_back_record_by_record() {
+fn trace_with_many_chunks_round_trips() {
     let mut world = ran(SimConfig::drawn(5, 3, 8_000), 8_000);
     let (hash, steps) = (world.trace_hash(), world.steps());
     let recording = world.take_trace().expect("it is recorded");
@@ -121,7 +121,7 @@ fn a_run_of_many_chunks_comes_back_record_by_record() {
 }
 
 #[test]
-fn a_recorded_run_is_the_run_that_nobody_recorded_and_runs_again() {
+fn recording_does_not_change_the_run_and_replays_identically() {
     let config = SimConfig::drawn(3, 3, 500);
     let plain = crate::run(config.clone());
     let mut world = Simulation::new(SimConfig {
@@ -137,7 +137,7 @@ fn a_recorded_run_is_the_run_that_nobody_recorded_and_runs_again() {
 }
 
 #[test]
-fn the_first_record_that_differs_is_named() {
+fn replay_reports_the_first_differing_record() {
     let mut world = ran(SimConfig::calm(1, 3), 300);
     world.kill(NodeId(2));
     let killed_at = world.trace.events() - 1;
@@ -148,7 +148,7 @@ fn the_first_record_that_differs_is_named() {
 }
 
 #[test]
-fn other_files_and_later_formats_are_told_apart() {
+fn wrong_magic_and_newer_format_give_distinct_errors() {
     assert_eq!(
         Recording::parse(&b"GIF89a.."[..]),
         Err(RecordingError::NotATrace(*b"GIF8"))

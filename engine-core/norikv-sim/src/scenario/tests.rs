@@ -7,7 +7,7 @@ use crate::gossip::GossipConfig;
 use crate::storage::StorageConfig;
 
 #[test]
-fn every_drawn_run_is_read_back_equal() {
+fn random_cluster_scenarios_round_trip() {
     for seed in 0..200 {
         let mut scenario = Scenario::new(SimConfig::drawn(seed, 5, 3_000));
         scenario.note = String::from("quotes \" and\nlines");
@@ -17,7 +17,7 @@ fn every_drawn_run_is_read_back_equal() {
 }
 
 #[test]
-fn every_drawn_run_of_the_other_worlds_is_read_back_equal() {
+fn random_storage_and_gossip_scenarios_round_trip() {
     for seed in 0..100 {
         for world in [
             World::Storage(StorageConfig::standard(seed)),
@@ -58,7 +58,7 @@ fn an_error_names_the_line_and_the_field() {
 }
 
 #[test]
-fn what_no_simulation_could_run_is_refused() {
+fn invalid_configuration_is_refused() {
     for impossible in [
         "nodes = 0",
         "nodes = 1000000",
@@ -74,7 +74,7 @@ fn what_no_simulation_could_run_is_refused() {
 }
 
 #[test]
-fn another_format_and_another_world_are_told_apart_from_mistakes() {
+fn newer_format_and_wrong_world_count_give_distinct_errors() {
     let later = Scenario::parse("norikv_scenario = 2\n[cluster]\n");
     assert_eq!(later, Err(ScenarioError::Format(2)));
     let none = Scenario::parse("norikv_scenario = 1\n");
@@ -85,7 +85,7 @@ fn another_format_and_another_world_are_told_apart_from_mistakes() {
 
 /// A scenario is read back equal, even if one bound of a range equals the default.
 #[test]
-fn links_that_share_a_bound_with_the_default_are_read_back() {
+fn link_delay_with_one_default_bound_round_trips() {
     let mut config = SimConfig::calm(1, 3);
     config.watched = false;
     config.links.delay.min = core::time::Duration::from_micros(100);
@@ -94,7 +94,7 @@ fn links_that_share_a_bound_with_the_default_are_read_back() {
 }
 
 #[test]
-fn what_cannot_be_or_cannot_be_paid_for_is_refused_by_name() {
+fn out_of_range_setting_is_refused_with_the_reason() {
     for (text, why) in [
         ("nodes = 3\nreplication = 5", "5 replicas on 3 nodes"),
         ("clients.count = 4294967295", "clients.count is 4294967295"),

@@ -195,14 +195,14 @@ impl StorageConfig {
             operands: draw(more, 2) > 0,
             ending: draw(more, 2) > 0,
         };
-        let every = 1 + draw(more, 500);
+        let interval_ms = 1 + draw(more, 500);
         let sync = pick(
             more,
             [
                 SyncKind::Group,
                 SyncKind::Group,
                 SyncKind::Always,
-                SyncKind::Interval(every),
+                SyncKind::Interval(interval_ms),
                 SyncKind::Never,
             ],
         );
@@ -214,7 +214,7 @@ impl StorageConfig {
         };
         let value_separation = pick(more, [None, None, Some(1), Some(40), Some(200)]);
         if value_separation.is_some() {
-            fault::strike_values(&mut faults);
+            fault::target_value_files(&mut faults);
         }
         Self {
             faults,

@@ -306,7 +306,7 @@ fn draw_one(prng: &mut Prng, kind: usize) -> StorageFaultKind {
 }
 
 /// Redirects half of the faults that target tables to value files.
-pub(super) fn strike_values(faults: &mut [StorageFault]) {
+pub(super) fn target_value_files(faults: &mut [StorageFault]) {
     for fault in faults {
         if let StorageFaultKind::BadSector(pick) | StorageFaultKind::BitRot(pick) = &mut fault.fault
             && pick.object == PickedKind::Table

@@ -15,9 +15,9 @@ pub(super) struct Life {
     pub(super) snapshots: Vec<HeldSnapshot>,
     pub(super) lsm: Lsm,
     /// Whether a disk operation has failed since the store was opened.
-    pub(super) troubled: bool,
+    pub(super) had_io_error: bool,
     /// Whether a sync or append failed in a way that stops the store from making writes durable.
-    pub(super) wounded: bool,
+    pub(super) poisoned: bool,
 }
 
 /// A snapshot and its expected content.
@@ -41,13 +41,13 @@ impl Life {
             iterators: Vec::new(),
             snapshots: Vec::new(),
             lsm,
-            troubled: false,
-            wounded: false,
+            had_io_error: false,
+            poisoned: false,
         }
     }
 
     /// Drops everything but the store itself.
-    pub(super) fn let_go(&mut self) {
+    pub(super) fn drop_handles(&mut self) {
         self.jobs.clear();
         self.iterators.clear();
         self.snapshots.clear();

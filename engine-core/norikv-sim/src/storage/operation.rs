@@ -74,7 +74,7 @@ pub(super) enum Operation {
 #[derive(Debug, Clone)]
 pub(super) enum Drawn {
     Now(Write),
-    Ending(Bytes, Bytes, u64),
+    ExpiresIn(Bytes, Bytes, u64),
 }
 
 impl Drawn {
@@ -82,7 +82,9 @@ impl Drawn {
     pub(super) fn at(self, now: WallMs) -> Write {
         match self {
             Self::Now(write) => write,
-            Self::Ending(key, value, life) => Write::Expiring(key, value, WallMs(now.0 + life)),
+            Self::ExpiresIn(key, value, ttl_ms) => {
+                Write::Expiring(key, value, WallMs(now.0 + ttl_ms))
+            }
         }
     }
 }
@@ -180,7 +182,7 @@ fn draw_writes(config: &StorageConfig, number: u32, prng: &mut Prng) -> Vec<Draw
         let key = draw_key(config, prng);
         let value = (draw(prng, 4) > 0).then(|| draw_value(config, number, nth, prng));
         let (kind, other) = (draw(kinds, 12), draw_key(config, kinds));
-        let life = pick(kinds, [0, 1, 40, 3_000, 1_000_000]);
+        let ttl_ms = pick(kinds, [0, 1, 40, 3_000, 1_000_000]);
         match (kind, value) {
             (0, _) if config.kinds.ranges => {
                 let ranges = Write::ranges(key, other).into_iter();
@@ -191,7 +193,7 @@ fn draw_writes(config: &StorageConfig, number: u32, prng: &mut Prng) -> Vec<Draw
                 Vec::from([Drawn::Now(Write::Merge(key, short))])
             }
             (3..=4, Some(value)) if config.kinds.ending => {
-                Vec::from([Drawn::Ending(key, value, life)])
+                Vec::from([Drawn::ExpiresIn(key, value, ttl_ms)])
             }
             (_, Some(value)) => Vec::from([Drawn::Now(Write::Put(key, value))]),
             (_, None) => Vec::from([Drawn::Now(Write::Delete(key))]),

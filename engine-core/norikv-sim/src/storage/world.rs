@@ -41,7 +41,7 @@ pub(super) struct World<'a> {
     /// `None` only while the store is being opened.
     life: Option<Life>,
     model: Model,
-    harm: Harm,
+    damage: InjectedDamage,
     /// The fault that a later disk operation will trigger.
     armed: Option<Armed>,
     /// Whether the store must be reopened before it is read again.
@@ -55,9 +55,9 @@ pub(super) struct World<'a> {
     /// The repository for backups.
     backups: Backups,
     /// The number of the operation before which the disk has room again.
-    small_until: Option<u32>,
+    capacity_limit_until: Option<u32>,
     /// Whether no write has been refused since the disk's capacity was reduced.
-    small_unnoticed: bool,
+    capacity_limit_unreached: bool,
     next_fault: usize,
     steps: u64,
     counters: StorageCounters,
@@ -66,7 +66,7 @@ pub(super) struct World<'a> {
 
 /// Injected damage that goes beyond the disk's contract.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Harm {
+pub(super) struct InjectedDamage {
     /// Durable bytes are damaged, so typed errors are acceptable.
     damaged: bool,
     /// The number of bits flipped in the log since the store was opened.
@@ -84,7 +84,7 @@ pub(super) struct Armed {
     /// Interrupts the following recovery attempts, each after this many disk mutations.
     recovery: Vec<u32>,
     /// Whether the fault has been triggered at least once.
-    struck: bool,
+    fired: bool,
 }
 
 type Checked = Result<(), StorageViolation>;
@@ -102,7 +102,7 @@ impl<'a> World<'a> {
             entropy: Arc::new(SimEntropy::new(config.seed ^ 0x0145_4e54)),
             life: None,
             model: Model::default(),
-            harm: Harm::default(),
+            damage: InjectedDamage::default(),
             armed: None,
             must_reopen: false,
             attempts: 0,
@@ -112,8 +112,8 @@ impl<'a> World<'a> {
                 Arc::new(MemStore::new()),
                 Arc::new(SimEntropy::new(config.seed ^ 0x4241_434b)),
             ),
-            small_until: None,
-            small_unnoticed: false,
+            capacity_limit_until: None,
+            capacity_limit_unreached: false,
             next_fault: 0,
             steps: 0,
             counters: StorageCounters::default(),
@@ -156,15 +156,15 @@ impl<'a> World<'a> {
         self.trace.update(&number.to_le_bytes());
         self.perform(operation)?;
         if self.disk.is_off() {
-            self.fall(true)?;
+            self.crash_and_reopen(true)?;
         } else if self.must_reopen || self.model.uncertain.len() >= UNCERTAIN_MAX {
             self.restart(false)?;
-        } else if self.life().wounded && draw(&mut prng, 12) == 0 {
+        } else if self.life().poisoned && draw(&mut prng, 12) == 0 {
             // The host eventually restarts a store that can no longer sync, unless the power fails
             // first.
             match draw(&mut prng, 2) {
                 0 => self.restart(false)?,
-                _ => self.fall(true)?,
+                _ => self.crash_and_reopen(true)?,
             }
         }
         let stats = self.life().lsm.stats();
@@ -199,46 +199,46 @@ impl<'a> World<'a> {
     }
 
     /// Runs `act` on the open store, and also returns whether a disk fault occurred meanwhile.
-    fn watched<T>(&mut self, act: impl FnOnce(&mut Self) -> T) -> (T, Struck) {
+    fn track_faults<T>(&mut self, act: impl FnOnce(&mut Self) -> T) -> (T, FaultFired) {
         let before = self.disk.counters();
         let result = act(self);
         let after = self.disk.counters();
         let failed = after.injected_failures - before.injected_failures;
         let full = after.refused_full - before.refused_full;
-        let struck = Struck {
+        let fired = FaultFired {
             any: failed + full > 0 || self.disk.is_off(),
         };
-        self.notice();
+        self.record_silent_faults();
         if full > 0
             && let Some(life) = &mut self.life
         {
-            life.troubled = true;
+            life.had_io_error = true;
         }
         if failed > 0
             && let Some(armed) = &mut self.armed
         {
             let kind = armed.kind;
-            if !armed.struck && !matches!(kind, FaultKind::PowerCut | FaultKind::ProcessDeath) {
-                armed.struck = true;
+            if !armed.fired && !matches!(kind, FaultKind::PowerCut | FaultKind::ProcessDeath) {
+                armed.fired = true;
                 self.counters.faults.count(kind);
             }
             if let Some(life) = &mut self.life {
-                life.troubled = true;
-                life.wounded |= matches!(kind, FaultKind::SyncFails | FaultKind::AppendFails);
+                life.had_io_error = true;
+                life.poisoned |= matches!(kind, FaultKind::SyncFails | FaultKind::AppendFails);
             }
         }
-        (result, struck)
+        (result, fired)
     }
 
     /// Checks that an injected fault explains `error`.
-    fn excuse(&mut self, what: &'static str, struck: Struck, error: &Error) -> Checked {
+    fn check_error(&mut self, what: &'static str, fired: FaultFired, error: &Error) -> Checked {
         self.trace.update(error.to_string().as_bytes());
         let life = self.life.as_ref();
-        if struck.any || life.is_some_and(|life| life.wounded) {
+        if fired.any || life.is_some_and(|life| life.poisoned) {
             return Ok(());
         }
-        if self.harm.damaged {
-            if reads::names_damage(error) {
+        if self.damage.damaged {
+            if reads::identifies_damage(error) {
                 return Ok(());
             }
             return Err(StorageViolation::Untyped {
@@ -257,34 +257,34 @@ impl<'a> World<'a> {
     fn settle(&mut self) -> Checked {
         self.disk.clear_failures();
         self.disk.tell_truth();
-        self.make_room();
+        self.lift_capacity_limit();
         self.armed = None;
-        if self.life().wounded || !self.model.uncertain.is_empty() {
+        if self.life().poisoned || !self.model.uncertain.is_empty() {
             self.restart(false)?;
         }
-        self.life().let_go();
+        self.life().drop_handles();
         let lsm = self.lsm();
-        let (flushed, struck) = self.watched(|_| lsm.flush());
+        let (flushed, fired) = self.track_faults(|_| lsm.flush());
         if let Err(error) = flushed {
-            self.excuse("flush", struck, &error)?;
-            return self.give_up();
+            self.check_error("flush", fired, &error)?;
+            return self.recover_from_failure();
         }
         for _ in 0..SETTLE_JOBS_MAX {
             let Some(mut job) = lsm.next_job() else {
-                if self.clock_can_help(&lsm) {
+                if self.advance_past_retry(&lsm) {
                     continue;
                 }
                 drop(lsm);
-                return self.at_rest();
+                return self.check_idle();
             };
             loop {
-                let (stepped, struck) = self.watched(|_| job.step(1 << 20));
+                let (stepped, fired) = self.track_faults(|_| job.step(1 << 20));
                 match stepped {
                     Ok(nori_lsm::JobState::More) => {}
                     Ok(nori_lsm::JobState::Done) => break,
                     Err(error) => {
-                        self.excuse("a job", struck, &error)?;
-                        return self.give_up();
+                        self.check_error("a job", fired, &error)?;
+                        return self.recover_from_failure();
                     }
                 }
             }
@@ -294,19 +294,19 @@ impl<'a> World<'a> {
 
     /// Advances the clock past the retry delay of a failed job. Returns whether a job is then
     /// ready.
-    fn clock_can_help(&self, lsm: &Lsm) -> bool {
+    fn advance_past_retry(&self, lsm: &Lsm) -> bool {
         let retry = Duration::from_millis(self.config.engine.retry_ms);
         self.clock.advance(retry * 64);
         lsm.next_job().is_some()
     }
 
-    fn at_rest(&mut self) -> Checked {
+    fn check_idle(&mut self) -> Checked {
         let objects = match self.store.list() {
             Ok(objects) => objects,
             Err(error) => unreachable!("the disk behaves: {error}"),
         };
         let stats = self.life().lsm.stats();
-        let calm = !self.life().troubled;
+        let calm = !self.life().had_io_error;
         files::check(&objects, &stats, calm)?;
         self.counters.settled += 1;
         self.read_all("at rest")
@@ -315,7 +315,7 @@ impl<'a> World<'a> {
     /// Compares the whole content with the model.
     fn read_all(&mut self, what: &'static str) -> Checked {
         let lsm = self.lsm();
-        let (content, struck) = self.watched(|_| content_of(&lsm));
+        let (content, fired) = self.track_faults(|_| content_of(&lsm));
         match content {
             Ok(content) => {
                 self.counters.reads += content.len() as u64;
@@ -331,15 +331,15 @@ impl<'a> World<'a> {
             }
             Err(error) => {
                 self.counters.read_errors += 1;
-                self.excuse(what, struck, &error)
+                self.check_error(what, fired, &error)
             }
         }
     }
 
     /// Continues after a failure. A damaged disk would stay damaged, so it is replaced by an empty
     /// one. Otherwise the store is restarted.
-    fn give_up(&mut self) -> Checked {
-        if self.harm.damaged {
+    fn recover_from_failure(&mut self) -> Checked {
+        if self.damage.damaged {
             self.counters.refusals += 1;
             self.replace_disk()
         } else {
@@ -348,21 +348,21 @@ impl<'a> World<'a> {
     }
 
     const fn loss_allowed(&self) -> LossAllowed {
-        match (self.harm, self.durable) {
-            (Harm { any_loss: true, .. }, _) => LossAllowed::Any,
+        match (self.damage, self.durable) {
+            (InjectedDamage { any_loss: true, .. }, _) => LossAllowed::Any,
             // If bits also flipped in the log, they may have hit commit groups that no write waited
             // for. Any number of batches may then be lost.
-            (Harm { log_flips: 0, .. }, Some(durable)) => LossAllowed::Above(durable),
+            (InjectedDamage { log_flips: 0, .. }, Some(durable)) => LossAllowed::Above(durable),
             (_, Some(_)) => LossAllowed::Any,
-            (Harm { log_flips: 0, .. }, None) => LossAllowed::None,
-            (Harm { log_flips, .. }, None) => LossAllowed::Newest(log_flips),
+            (InjectedDamage { log_flips: 0, .. }, None) => LossAllowed::None,
+            (InjectedDamage { log_flips, .. }, None) => LossAllowed::Newest(log_flips),
         }
     }
 }
 
 /// Whether a disk fault occurred during an operation.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Struck {
+pub(super) struct FaultFired {
     any: bool,
 }
 

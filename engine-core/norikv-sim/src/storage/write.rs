@@ -47,8 +47,8 @@ impl Write {
     pub(super) fn ranges(a: Bytes, b: Bytes) -> Vec<Self> {
         let (from, to) = if a < b { (a, b) } else { (b, a) };
         let before = (from.clone(), to.clone().min(Bytes::from_static(SLOT)));
-        let behind = (from.max(Bytes::from_static(BEHIND_SLOTS)), to);
-        let both = [before, behind].into_iter().filter(|(from, to)| from < to);
+        let after = (from.max(Bytes::from_static(AFTER_SLOTS)), to);
+        let both = [before, after].into_iter().filter(|(from, to)| from < to);
         both.map(|(from, to)| Self::Range(from, to)).collect()
     }
 
@@ -87,4 +87,4 @@ impl MergeOperator for Append {
 
 /// The prefix of the keys that show whether a batch was written.
 pub(super) const SLOT: &[u8] = b"slot";
-const BEHIND_SLOTS: &[u8] = b"slou";
+const AFTER_SLOTS: &[u8] = b"slou";

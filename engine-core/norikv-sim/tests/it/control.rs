@@ -42,7 +42,7 @@ fn visitors(view: &View) -> Vec<bool> {
 }
 
 #[test]
-fn every_group_gets_a_leader_and_a_write_of_a_visitor_is_acknowledged() {
+fn every_group_elects_a_leader_and_a_visitor_write_is_acknowledged() {
     let mut world = world(5);
     let view = world.view();
     assert_eq!(leaders(&view).len(), 8);
@@ -53,7 +53,7 @@ fn every_group_gets_a_leader_and_a_write_of_a_visitor_is_acknowledged() {
 }
 
 #[test]
-fn a_killed_leader_is_replaced_and_found_faulty_and_comes_back() {
+fn killed_leader_is_replaced_marked_faulty_and_alive_after_restart() {
     let mut world = world(5);
     let victim = leaders(&world.view())[0];
     world.kill(victim);
@@ -78,7 +78,7 @@ fn a_killed_leader_is_replaced_and_found_faulty_and_comes_back() {
 }
 
 #[test]
-fn a_minority_serves_nothing_and_after_healing_everything_is_served_again() {
+fn minority_is_not_ready_until_the_partition_heals() {
     let mut world = world(3);
     world.partition(&[&[NodeId(1)], &[NodeId(2), NodeId(3)]]);
     run_for(&mut world, 3_000);
@@ -128,7 +128,7 @@ fn messages_in_flight_name_their_lane_and_kind_and_arrive_later_than_sent() {
 }
 
 #[test]
-fn all_power_is_cut_at_once_and_what_was_acknowledged_is_there_again() {
+fn acknowledged_writes_survive_a_power_cut_of_all_nodes() {
     let mut world = world(3);
     for nth in 0..50_u32 {
         world.put(format!("key-{nth}").as_bytes(), &[7; 100]);

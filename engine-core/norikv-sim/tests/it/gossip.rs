@@ -10,7 +10,7 @@ fn seeds() -> std::ops::Range<u64> {
 }
 
 #[test]
-fn a_few_seeds_break_no_promise_of_gossip() {
+fn gossip_invariants_hold_for_a_few_seeds() {
     for seed in 1..=10 {
         let report = gossip::run(&GossipConfig::standard(seed));
         assert!(report.violation.is_none(), "{report}");
@@ -19,7 +19,7 @@ fn a_few_seeds_break_no_promise_of_gossip() {
 
 #[test]
 #[ignore = "hundreds of seeds; `cargo xtask test` runs it"]
-fn no_seed_of_the_standard_swarm_breaks_a_promise_of_gossip_and_every_fault_strikes() {
+fn gossip_invariants_hold_for_the_standard_swarm_and_every_fault_fires() {
     let mut sum = GossipCounters::default();
     let mut network = norikv_testkit::NetworkCounters::default();
     let mut broken = Vec::new();
@@ -36,7 +36,7 @@ fn no_seed_of_the_standard_swarm_breaks_a_promise_of_gossip_and_every_fault_stri
     for kind in GossipKind::ALL {
         assert!(sum.faults.of(kind) > 0, "{kind:?} never struck");
     }
-    let struck = [
+    let fired = [
         network.tailed,
         network.lost,
         network.duplicated,
@@ -47,11 +47,11 @@ fn no_seed_of_the_standard_swarm_breaks_a_promise_of_gossip_and_every_fault_stri
         sum.false_verdicts,
         sum.refutations,
     ];
-    assert!(struck.iter().all(|count| *count > 0), "{struck:?}");
+    assert!(fired.iter().all(|count| *count > 0), "{fired:?}");
 }
 
 #[test]
-fn a_seed_of_the_gossip_world_gives_the_same_report_each_time() {
+fn same_gossip_seed_gives_the_same_report() {
     let mut hashes = Vec::new();
     for seed in 1..=10 {
         let config = GossipConfig::standard(seed);
@@ -65,7 +65,7 @@ fn a_seed_of_the_gossip_world_gives_the_same_report_each_time() {
 }
 
 #[test]
-fn a_gossip_scenario_survives_as_text() {
+fn gossip_config_round_trips_through_toml() {
     for seed in 1..=200 {
         let config = GossipConfig::standard(seed);
         let text = toml::to_string(&config).expect("it can be written");
@@ -76,7 +76,7 @@ fn a_gossip_scenario_survives_as_text() {
 }
 
 #[test]
-fn a_check_that_takes_a_living_member_for_dead_fails() {
+fn convergence_check_fails_if_it_treats_a_live_member_as_dead() {
     let mut config = GossipConfig::failing(3, 8, 1, 0);
     assert_eq!(gossip::run(&config).violation, None);
     config.misjudge = Some(2);
@@ -88,7 +88,7 @@ fn a_check_that_takes_a_living_member_for_dead_fails() {
 }
 
 #[test]
-fn two_hundred_members_notice_five_deaths_and_forget_nobody() {
+fn two_hundred_members_detect_five_failures_without_false_verdicts() {
     let report = gossip::run(&GossipConfig::failing(1, 200, 5, 0));
     println!("{report}");
     assert_eq!(report.violation, None, "{report}");

@@ -14,21 +14,21 @@ fn failing() -> SimConfig {
         .expect("a second vote shows within seeds")
 }
 
-fn made_small(config: &SimConfig, mut patience: usize) -> Minimised {
+fn minimised(config: &SimConfig, mut budget: usize) -> Minimised {
     let goal = Goal::of(config).expect("it breaks a promise");
     minimise(config, &mut |candidates| {
-        let few = candidates.len().min(patience);
-        patience -= few;
+        let few = candidates.len().min(budget);
+        budget -= few;
         candidates[..few].iter().position(|run| goal.is_met_by(run))
     })
 }
 
 #[test]
-fn hundreds_of_entries_become_a_few_that_break_the_same_promise() {
+fn large_plan_shrinks_to_a_few_entries_with_the_same_violation() {
     let planted = Mutant::VotesTwice.plant();
     let config = failing();
     let before = run(config.clone()).violation.expect("it fails");
-    let small = made_small(&config, usize::MAX);
+    let small = minimised(&config, usize::MAX);
     let after = run(small.config.clone()).violation.expect("it still fails");
     drop(planted);
     assert_eq!(after.name(), before.name());
@@ -39,8 +39,8 @@ fn hundreds_of_entries_become_a_few_that_break_the_same_promise() {
 }
 
 #[test]
-fn without_patience_it_stays_as_it_is() {
+fn zero_budget_leaves_the_config_unchanged() {
     let _planted = Mutant::VotesTwice.plant();
     let config = failing();
-    assert_eq!(made_small(&config, 0).config, config);
+    assert_eq!(minimised(&config, 0).config, config);
 }

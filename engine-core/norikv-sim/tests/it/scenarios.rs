@@ -36,7 +36,7 @@ fn clusters() -> Vec<(String, SimConfig)> {
 }
 
 #[test]
-fn each_cluster_keeps_its_promises_and_answers_while_everything_in_its_plan_strikes() {
+fn cluster_scenarios_pass_answer_clients_and_inject_every_planned_fault() {
     for (name, config) in clusters() {
         let faults = config.plan.iter().map(|entry| entry.action.fault());
         let planned: BTreeSet<FaultKind> = faults
@@ -46,13 +46,13 @@ fn each_cluster_keeps_its_promises_and_answers_while_everything_in_its_plan_stri
         println!("{name}\n{report}");
         assert_eq!(report.violation, None, "{name}");
         assert_eq!(report.undecided_key, None, "{name}");
-        let struck: BTreeSet<FaultKind> = report
+        let fired: BTreeSet<FaultKind> = report
             .coverage
             .faults
             .iter()
             .map(|(kind, _)| kind)
             .collect();
-        assert_eq!(struck, planned, "{name}");
+        assert_eq!(fired, planned, "{name}");
         let clients = report.clients;
         assert!(clients.answered > 200, "{name}: {clients:?}");
     }
@@ -60,7 +60,7 @@ fn each_cluster_keeps_its_promises_and_answers_while_everything_in_its_plan_stri
 
 /// Runs a quarter of the members, to be quick; `norikv sim --scenario` runs all thousand.
 #[test]
-fn members_of_a_gossip_learn_who_died() {
+fn gossip_scenario_passes_and_injects_every_planned_fault() {
     let mut runs = 0;
     for (name, text) in files() {
         let scenario = Scenario::parse(&text).expect("it was understood before");
@@ -70,8 +70,8 @@ fn members_of_a_gossip_learn_who_died() {
             let report = gossip::run(&config);
             println!("{name}\n{report}");
             assert_eq!(report.violation, None, "{name}");
-            let struck = report.counters.faults.total();
-            assert_eq!(struck, config.faults.len() as u64, "{name}");
+            let fired = report.counters.faults.total();
+            assert_eq!(fired, config.faults.len() as u64, "{name}");
             runs += 1;
         }
     }
@@ -80,7 +80,7 @@ fn members_of_a_gossip_learn_who_died() {
 
 /// A scenario must pass with any seed, not only with its own.
 #[test]
-fn each_cluster_keeps_its_promises_with_other_seeds() {
+fn cluster_scenarios_pass_with_other_seeds() {
     for (name, config) in clusters() {
         for seed in 100..105 {
             let report = run(SimConfig {
@@ -93,7 +93,7 @@ fn each_cluster_keeps_its_promises_with_other_seeds() {
 }
 
 #[test]
-fn each_file_is_read_back_equal_after_it_was_written() {
+fn scenario_files_round_trip() {
     for (name, text) in files() {
         let scenario = Scenario::parse(&text).expect("it was understood before");
         let again = Scenario::parse(&scenario.to_text());

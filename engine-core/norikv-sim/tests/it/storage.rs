@@ -10,7 +10,7 @@ fn seeds() -> std::ops::Range<u64> {
 }
 
 #[test]
-fn a_few_seeds_break_no_promise_of_storage() {
+fn storage_invariants_hold_for_a_few_seeds() {
     for seed in 1..=30 {
         let report = storage::run(&StorageConfig::standard(seed));
         assert!(report.violation.is_none(), "{report}");
@@ -19,7 +19,7 @@ fn a_few_seeds_break_no_promise_of_storage() {
 
 #[test]
 #[ignore = "hundreds of seeds; `cargo xtask test` runs it"]
-fn no_seed_of_the_standard_swarm_breaks_a_promise_of_storage_and_every_fault_strikes() {
+fn storage_invariants_hold_for_the_standard_swarm_and_every_fault_fires() {
     let mut sum = StorageCounters::default();
     let mut units = [0; 4];
     let mut broken = Vec::new();
@@ -58,7 +58,7 @@ fn no_seed_of_the_standard_swarm_breaks_a_promise_of_storage_and_every_fault_str
 }
 
 #[test]
-fn a_seed_of_the_storage_world_gives_the_same_report_each_time() {
+fn same_storage_seed_gives_the_same_report() {
     let mut hashes = Vec::new();
     for seed in 1..=20 {
         let config = StorageConfig::standard(seed);
@@ -72,7 +72,7 @@ fn a_seed_of_the_storage_world_gives_the_same_report_each_time() {
 }
 
 #[test]
-fn a_storage_scenario_survives_as_text() {
+fn storage_config_round_trips_through_toml() {
     for seed in 1..=200 {
         let config = StorageConfig::standard(seed);
         let text = toml::to_string(&config).expect("it can be written");
@@ -85,20 +85,20 @@ fn a_storage_scenario_survives_as_text() {
 }
 
 #[test]
-fn operations_that_are_left_out_do_not_change_the_others() {
+fn run_with_omitted_operations_executes_the_rest_and_passes() {
     let mut config = StorageConfig::standard(5);
-    let whole = storage::run(&config);
+    let full = storage::run(&config);
     config.omitted = vec![(0, 500), (700, 1_900)];
     let part = storage::run(&config);
     assert_eq!(part.violation, None);
     assert_eq!(part.steps, 300);
-    assert!(part.counters.writes < whole.counters.writes);
+    assert!(part.counters.writes < full.counters.writes);
 }
 
 /// Seed 331 found a log that was taken for a new one, 42 a disk that filled up, 477 a log that grew
 /// at each opening, and 19 a manifest that gave up when it was interrupted.
 #[test]
-fn seeds_that_broke_a_promise_once_keep_it() {
+fn regression_seeds_pass() {
     for seed in [19, 42, 113, 230, 331, 477, 520, 537, 1_029, 1_105] {
         let report = storage::run(&StorageConfig::standard(seed));
         assert_eq!(report.violation, None, "{report}");
@@ -106,7 +106,7 @@ fn seeds_that_broke_a_promise_once_keep_it() {
 }
 
 #[test]
-fn a_model_that_misremembers_one_write_is_a_wrong_value() {
+fn wrong_write_in_the_model_is_reported_as_wrong_value() {
     let mut caught = 0;
     for seed in 1..=20 {
         let mut config = StorageConfig::standard(seed);

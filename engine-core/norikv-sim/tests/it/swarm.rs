@@ -5,7 +5,7 @@ use norikv_sim::{FaultKind, Report, Summary, run_seed};
 const SEEDS: u64 = 300;
 
 #[test]
-fn a_few_seeds_keep_every_promise() {
+fn cluster_invariants_hold_for_a_few_seeds() {
     for report in run_all(1..=12) {
         assert!(report.violation.is_none(), "{report}");
     }
@@ -13,7 +13,7 @@ fn a_few_seeds_keep_every_promise() {
 
 #[test]
 #[ignore = "hundreds of seeds; `cargo xtask test` runs it"]
-fn every_seed_of_the_swarm_keeps_every_promise() {
+fn cluster_invariants_hold_for_the_standard_swarm() {
     let mut summary = Summary::default();
     let mut broken = Vec::new();
     for report in run_all(1..=SEEDS) {
@@ -41,8 +41,8 @@ fn every_seed_of_the_swarm_keeps_every_promise() {
     assert!(all <= 6_000, "every run has its leaders in {all} ms");
     // A fault that never struck was not tested.
     for kind in FaultKind::ALL {
-        let struck = summary.coverage.faults.of(kind) > 0;
-        assert!(struck, "{kind:?} never struck");
+        let fired = summary.coverage.faults.of(kind) > 0;
+        assert!(fired, "{kind:?} never struck");
     }
     for (what, count) in summary.counts() {
         assert!(count > 0, "never seen: {what}");

@@ -30,19 +30,19 @@ fn a_seed_gives_the_same_hash_each_time_and_no_two_seeds_share_one() {
 #[test]
 fn one_flipped_bit_of_one_message_changes_the_hash() {
     let until = Duration::from_secs(2);
-    let whole = hash_at(SimConfig::calm(1, 3), until);
+    let baseline = hash_at(SimConfig::calm(1, 3), until);
     for nth in [1, 10, 100] {
         let mut config = SimConfig::calm(1, 3);
         config.flip = Some(nth);
-        assert_ne!(hash_at(config, until), whole, "message {nth}");
+        assert_ne!(hash_at(config, until), baseline, "message {nth}");
     }
     let mut config = SimConfig::calm(1, 3);
     config.flip = Some(u64::MAX);
-    assert_eq!(hash_at(config, until), whole, "no such message");
+    assert_eq!(hash_at(config, until), baseline, "no such message");
 }
 
 #[test]
-fn stepping_by_hand_and_looking_leave_the_same_trace_as_running() {
+fn single_stepping_and_viewing_do_not_change_the_trace_hash() {
     let until = Mono::ZERO + Duration::from_secs(3);
     let ran = hash_at(SimConfig::calm(3, 5), Duration::from_secs(3));
     let mut world = Simulation::new(SimConfig::calm(3, 5));

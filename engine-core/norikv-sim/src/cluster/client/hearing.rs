@@ -9,40 +9,45 @@ use core::time::Duration;
 use norikv_node::{Answer, Failure, RequestId};
 use norikv_types::{Applied, ErrorKind, Remedy, Version};
 
-use super::{Asked, Caller, Heard};
+use super::{CallResult, Caller, PendingCall};
 use crate::cluster::invariant::fresh;
 use crate::cluster::view::Happened;
 use crate::cluster::workload::{Op, PREFIX, key_number};
 use crate::cluster::{Simulation, Violation};
 
 impl Simulation {
-    pub(super) fn hears(&mut self, request: RequestId, asked: &Asked, heard: Heard) {
-        if let Caller::Watcher(nth) = asked.caller {
-            self.watcher_hears(nth, request, heard);
+    pub(super) fn on_call_result(
+        &mut self,
+        request: RequestId,
+        pending: &PendingCall,
+        call_result: CallResult,
+    ) {
+        if let Caller::Watcher(nth) = pending.caller {
+            self.on_watcher_result(nth, request, call_result);
             return;
         }
-        if let Caller::Operator(group, moves) = asked.caller {
-            self.operator_hears(group, moves, &heard);
+        if let Caller::Operator(group, moves) = pending.caller {
+            self.on_operator_result(group, moves, &call_result);
             return;
         }
-        if let Caller::Probe(group) = asked.caller {
-            if matches!(heard, Heard::Answered(Ok(_))) {
+        if let Caller::Probe(group) = pending.caller {
+            if matches!(call_result, CallResult::Answered(Ok(_))) {
                 self.clients.probed.insert(group);
             }
             return;
         }
-        let Caller::Client(client) = asked.caller else {
-            let node = self.hosts[asked.host].id;
+        let Caller::Client(client) = pending.caller else {
+            let node = self.hosts[pending.host].id;
             self.events.push(self.now, || Happened::Visitor {
                 request,
                 node,
-                result: match heard {
-                    Heard::Answered(result) => result,
-                    Heard::NotConnected => Err(Failure::refused(
+                result: match call_result {
+                    CallResult::Answered(result) => result,
+                    CallResult::NotConnected => Err(Failure::refused(
                         ErrorKind::NoLeader,
                         "no process listens there",
                     )),
-                    Heard::Nothing => Err(Failure::new(
+                    CallResult::NoResponse => Err(Failure::new(
                         ErrorKind::TimedOut,
                         Applied::Unknown,
                         "no answer",
@@ -53,16 +58,16 @@ impl Simulation {
         };
         // Ignore the result of an abandoned attempt.
         match &mut self.clients.clients[client].active {
-            Some(active) if active.waits_for == Some(request) => active.waits_for = None,
+            Some(active) if active.in_flight == Some(request) => active.in_flight = None,
             _ => return,
         }
-        match heard {
-            Heard::Answered(Ok(answer)) => self.answered(client, &answer),
-            Heard::Answered(Err(failure)) => self.failed(client, &failure),
-            Heard::NotConnected => self.try_again(client),
-            Heard::Nothing => {
-                self.doubt(client);
-                self.try_again(client);
+        match call_result {
+            CallResult::Answered(Ok(answer)) => self.answered(client, &answer),
+            CallResult::Answered(Err(failure)) => self.failed(client, &failure),
+            CallResult::NotConnected => self.retry(client),
+            CallResult::NoResponse => {
+                self.mark_maybe_applied(client);
+                self.retry(client);
             }
         }
     }
@@ -113,8 +118,8 @@ impl Simulation {
                     side.first_seen.insert(tag, value);
                 }
             }
-            (Answer::Value { .. }, Op::Look { key, .. }) if side.all_ended => {
-                self.break_off(Violation::Outlived { key });
+            (Answer::Value { .. }, Op::Look { key, .. }) if side.all_expired => {
+                self.record_violation(Violation::Outlived { key });
             }
             _ => {}
         }
@@ -126,9 +131,9 @@ impl Simulation {
             self.now,
         );
         if let Err(unknown) = written {
-            self.break_off(Violation::UnknownValue { key: unknown.key });
+            self.record_violation(Violation::UnknownValue { key: unknown.key });
         }
-        self.rest(client);
+        self.schedule_next_operation(client);
     }
 
     fn failed(&mut self, client: usize, failure: &Failure) {
@@ -136,11 +141,11 @@ impl Simulation {
             return;
         };
         if failure.applied != Applied::No && active.op.is_write() {
-            active.doubtful = true;
+            active.maybe_applied = true;
         }
         match failure.kind {
             ErrorKind::PreconditionFailed => {
-                let doubtful = active.doubtful;
+                let maybe_applied = active.maybe_applied;
                 if let (Some(key), Some(actual)) = (active.op.key(), failure.actual) {
                     let checked = fresh::check(key, actual, &active.floor);
                     self.check(checked);
@@ -151,7 +156,7 @@ impl Simulation {
                 let operations = core::mem::take(&mut active.operations);
                 let op = active.op;
                 self.clients.clients[client].active = None;
-                if doubtful {
+                if maybe_applied {
                     // An earlier attempt may still take effect, whatever the result of this one.
                     self.clients.counters.unknown += 1;
                 } else {
@@ -159,32 +164,32 @@ impl Simulation {
                     let histories = &mut self.clients.histories;
                     op.conflicted(histories, &operations, failure, self.now);
                 }
-                self.rest(client);
+                self.schedule_next_operation(client);
             }
             ErrorKind::IdempotencyExpired => {
                 self.clients.counters.expired += 1;
                 self.give_up(client);
             }
             // A node may report corruption if a fault has permanently damaged a disk.
-            ErrorKind::Corrupt if self.any_harm() => self.try_again(client),
+            ErrorKind::Corrupt if self.any_damage() => self.retry(client),
             kind if kind.remedy() == Remedy::Fix || kind == ErrorKind::Corrupt => {
-                self.break_off(Violation::UnexpectedFailure {
+                self.record_violation(Violation::UnexpectedFailure {
                     kind,
                     message: failure.message.clone(),
                 });
             }
-            _ => self.try_again(client),
+            _ => self.retry(client),
         }
     }
 
-    fn doubt(&mut self, client: usize) {
+    fn mark_maybe_applied(&mut self, client: usize) {
         if let Some(active) = &mut self.clients.clients[client].active {
-            active.doubtful |= active.op.is_write();
+            active.maybe_applied |= active.op.is_write();
         }
     }
 
     /// Schedules a retry, or abandons the operation if no attempts are left.
-    fn try_again(&mut self, client: usize) {
+    fn retry(&mut self, client: usize) {
         let Some(active) = &mut self.clients.clients[client].active else {
             return;
         };
@@ -200,7 +205,7 @@ impl Simulation {
         let Some(active) = self.clients.clients[client].active.take() else {
             return;
         };
-        if active.doubtful {
+        if active.maybe_applied {
             self.clients.counters.unknown += 1;
         } else {
             self.clients.counters.refused += 1;
@@ -208,10 +213,10 @@ impl Simulation {
                 self.clients.histories.refused(active.op.space(), id);
             }
         }
-        self.rest(client);
+        self.schedule_next_operation(client);
     }
 
-    fn rest(&mut self, client: usize) {
+    fn schedule_next_operation(&mut self, client: usize) {
         let side = &mut self.clients;
         let idle = side.clients[client].script.is_empty();
         let think = if idle && side.free {

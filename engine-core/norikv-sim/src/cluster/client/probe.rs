@@ -50,7 +50,7 @@ impl Simulation {
             };
             let waited = self.now.since(began);
             if waited > TIMEOUT {
-                return self.break_off(Violation::NotConverged {
+                return self.record_violation(Violation::NotConverged {
                     after_ms: u64::try_from(waited.as_millis()).unwrap_or(u64::MAX),
                     what: format!("{first} answers no {what} after idle time"),
                 });
@@ -60,7 +60,7 @@ impl Simulation {
                 for group in silent {
                     let (call, host) = (call(keys[&group].clone()), self.pick_host());
                     let writes = call.is_write().then_some(group);
-                    self.ask(Caller::Probe(group), host, call, writes);
+                    self.send_call(Caller::Probe(group), host, call, writes);
                 }
             }
             self.run_until(self.now + POLL_INTERVAL);

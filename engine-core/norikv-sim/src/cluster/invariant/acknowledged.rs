@@ -4,7 +4,7 @@
 use nori_raft::Configuration;
 use norikv_types::{GroupId, NodeId, Version};
 
-use super::configuration::decides;
+use super::configuration::is_quorum;
 use crate::cluster::Violation;
 
 /// Checks that the nodes for which `holds` is true are a majority of one of the `configurations`.
@@ -14,7 +14,7 @@ pub(super) fn check<'a>(
     holds: impl Fn(NodeId) -> bool,
     version: Version,
 ) -> Result<(), Violation> {
-    if configurations.any(|own| decides(own, &holds)) {
+    if configurations.any(|own| is_quorum(own, &holds)) {
         return Ok(());
     }
     Err(Violation::AcknowledgedTooEarly { group, version })

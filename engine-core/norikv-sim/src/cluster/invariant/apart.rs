@@ -9,7 +9,7 @@ use crate::cluster::host::Host;
 
 /// Whether two nodes belong to different clusters, according to their configurations or their
 /// disks.
-pub(crate) fn are_strangers(one: &Host, other: &Host) -> bool {
+pub(crate) fn in_different_clusters(one: &Host, other: &Host) -> bool {
     let [ours, theirs] = [one, other].map(|host| &host.directory.founders);
     let founded_apart = !ours.is_empty() && !theirs.is_empty() && ours != theirs;
     one.misconfigured != other.misconfigured || founded_apart

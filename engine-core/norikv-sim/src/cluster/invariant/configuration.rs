@@ -31,11 +31,11 @@ impl Configurations {
     /// Records the installation of a snapshot up to `at`. The snapshot carries a `configuration`
     /// only if the group has changed its initial one.
     pub(super) fn install(&mut self, at: LogIndex, configuration: Option<Configuration>) {
-        let mut behind = self.known.split_off(&at);
-        behind.remove(&at);
+        let mut later = self.known.split_off(&at);
+        later.remove(&at);
         let base = configuration.or_else(|| self.current().cloned());
         self.known = base.map(|own| (at, own)).into_iter().collect();
-        self.known.append(&mut behind);
+        self.known.append(&mut later);
     }
 
     /// The active configuration: the last one in the log, whether or not it is committed.
@@ -79,7 +79,7 @@ impl Configurations {
 
     /// Adds the configurations in repaired entries. These entries may fill gaps in the log or
     /// follow entries that are still lost.
-    pub(super) fn came_back(&mut self, entries: &[Entry]) {
+    pub(super) fn add_repaired(&mut self, entries: &[Entry]) {
         for entry in entries {
             if let Payload::Configuration(own) = &entry.payload {
                 self.known.insert(entry.index, (**own).clone());
@@ -122,7 +122,7 @@ impl Configurations {
 
 /// Whether the nodes that agree form a majority, of both halves if the configuration is joint. This
 /// deliberately does not reuse the quorum code of the nodes.
-pub(super) fn decides(configuration: &Configuration, agrees: impl Fn(NodeId) -> bool) -> bool {
+pub(super) fn is_quorum(configuration: &Configuration, agrees: impl Fn(NodeId) -> bool) -> bool {
     let majority = |voters: &[NodeId]| {
         let agreed = voters.iter().filter(|voter| agrees(**voter)).count();
         voters.is_empty() || agreed * 2 > voters.len()

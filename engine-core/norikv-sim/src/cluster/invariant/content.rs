@@ -12,7 +12,7 @@ use crate::cluster::Violation;
 /// Whether a replica's content is checked after this index. Checking after every index would cost
 /// more and find nothing new, because replicas that diverge stay different.
 pub(crate) const fn is_due(index: LogIndex) -> bool {
-    index.0.is_multiple_of(LOOK_EVERY)
+    index.0.is_multiple_of(CHECK_INTERVAL)
 }
 
 /// Returns the (term, index) that a replica has applied up to, and a digest of its content.
@@ -52,5 +52,5 @@ impl Contents {
     }
 }
 
-const LOOK_EVERY: u64 = 16;
+const CHECK_INTERVAL: u64 = 16;
 const CHUNK_BYTES: u32 = 1 << 20;

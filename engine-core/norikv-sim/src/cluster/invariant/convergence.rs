@@ -30,7 +30,7 @@ impl Convergence {
     }
 
     /// Checks which groups have a leader now.
-    pub(crate) fn look(
+    pub(crate) fn poll(
         &mut self,
         now: Mono,
         is_led: impl Fn(GroupId) -> bool,

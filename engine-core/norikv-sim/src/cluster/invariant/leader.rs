@@ -14,7 +14,7 @@ pub(super) fn only_appends(
     replica: &Replica,
     persist: &Persist,
 ) -> Result<(), Violation> {
-    let Some(term) = reign(replica) else {
+    let Some(term) = leader_term(replica) else {
         return Ok(());
     };
     let deposed = persist.hard_state.is_some_and(|own| own.term > term);
@@ -39,7 +39,7 @@ pub(super) fn commits_own_term(
     replica: &Replica,
     commit_index: LogIndex,
 ) -> Result<(), Violation> {
-    let Some(term) = reign(replica) else {
+    let Some(term) = leader_term(replica) else {
         return Ok(());
     };
     match replica.issued.term_at(commit_index) {
@@ -61,7 +61,7 @@ pub(super) fn appended<'a>(
     replica: &Replica,
     persist: &'a Persist,
 ) -> impl Iterator<Item = (LogIndex, &'a Configuration)> {
-    let leads = reign(replica).is_some_and(|term| {
+    let leads = leader_term(replica).is_some_and(|term| {
         let deposed = persist.hard_state.is_some_and(|own| own.term > term);
         !deposed
     });
@@ -73,13 +73,13 @@ pub(super) fn appended<'a>(
 }
 
 /// Checks the membership changes that a leader appends. Call this before they are recorded.
-pub(super) fn changes_one_thing(
+pub(super) fn check_membership_change(
     node: NodeId,
     group: GroupId,
     replica: &Replica,
     persist: &Persist,
 ) -> Result<(), Violation> {
-    let Some(term) = reign(replica) else {
+    let Some(term) = leader_term(replica) else {
         return Ok(());
     };
     if persist.hard_state.is_some_and(|own| own.term > term) {
@@ -92,7 +92,7 @@ pub(super) fn changes_one_thing(
 
 /// The entry at `commit_index` if the replica is a leader, which commits it by counting replicas.
 pub(super) fn committed_by_counting(replica: &Replica, commit_index: LogIndex) -> Option<Version> {
-    reign(replica)?;
+    leader_term(replica)?;
     let term = replica.issued.term_at(commit_index)?;
     Some(Version {
         term,
@@ -101,7 +101,7 @@ pub(super) fn committed_by_counting(replica: &Replica, commit_index: LogIndex) -
 }
 
 /// The term in which the replica leads. `None` if it is not a leader or has seen a later term.
-fn reign(replica: &Replica) -> Option<norikv_types::Term> {
+fn leader_term(replica: &Replica) -> Option<norikv_types::Term> {
     replica
         .leads
         .filter(|term| *term == replica.issued_hard_state().term)

@@ -27,7 +27,9 @@ impl Invariants {
         let mut before = leader.configurations.current();
         for (index, next) in appended(leader, persist) {
             let lags = |voter| self.lags(voter, group, at);
-            if let Some(why) = before.and_then(|own| why_not(own, next, self.replication, lags)) {
+            if let Some(why) =
+                before.and_then(|own| unsafe_reason(own, next, self.replication, lags))
+            {
                 return Err(Violation::UnsafeChange {
                     node,
                     group,
@@ -51,7 +53,7 @@ impl Invariants {
 
 /// Returns the reason why `next` may not follow `before`, if there is one. `replication` is the
 /// target number of voters.
-fn why_not(
+fn unsafe_reason(
     before: &Configuration,
     next: &Configuration,
     replication: usize,

@@ -11,9 +11,9 @@ use crate::cluster::Violation;
 
 /// The version that was written with each idempotency key.
 #[derive(Debug, Default)]
-pub(super) struct Names(BTreeMap<Bytes, Version>);
+pub(super) struct IdempotencyKeys(BTreeMap<Bytes, Version>);
 
-impl Names {
+impl IdempotencyKeys {
     pub(super) fn check(
         &mut self,
         group: GroupId,
@@ -30,10 +30,10 @@ impl Names {
             return Ok(());
         };
         let command = Command::decode(bytes).ok();
-        let Some(name) = command.and_then(|command| command.idempotency) else {
+        let Some(idempotency_key) = command.and_then(|command| command.idempotency) else {
             return Ok(());
         };
-        let first = *self.0.entry(name).or_insert(*version);
+        let first = *self.0.entry(idempotency_key).or_insert(*version);
         if first == *version {
             return Ok(());
         }

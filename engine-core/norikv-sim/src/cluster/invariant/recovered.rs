@@ -12,7 +12,7 @@ use norikv_types::{LogIndex, NodeId, Term, Version};
 use super::configuration::Configurations;
 use super::term_log::TermLog;
 use crate::cluster::Violation;
-use crate::cluster::host::Found;
+use crate::cluster::host::RecoveredGroup;
 
 /// Whether there is a replica.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq)]
@@ -34,7 +34,7 @@ pub(crate) struct Replica {
     pub(super) presence: Presence,
     /// The newest configuration that was committed when it began; 0: it is one of the first
     /// replicas.
-    pub(super) begun_behind: LogIndex,
+    pub(super) created_after: LogIndex,
     pub(super) issued: TermLog,
     issued_hard_state: HardState,
     pub(super) durable: TermLog,
@@ -66,11 +66,11 @@ struct Write {
 }
 
 impl Replica {
-    /// A new replica without data; `begun_behind` is the newest configuration that is committed.
-    pub(super) fn empty(begun_behind: LogIndex) -> Self {
+    /// A new replica without data; `created_after` is the newest configuration that is committed.
+    pub(super) fn empty(created_after: LogIndex) -> Self {
         Self {
             presence: Presence::Present,
-            begun_behind,
+            created_after,
             ..Self::default()
         }
     }
@@ -81,7 +81,7 @@ impl Replica {
     }
 
     /// Whether messages that it made may still be sent.
-    pub(super) const fn may_speak(&self) -> bool {
+    pub(super) const fn may_send(&self) -> bool {
         matches!(self.presence, Presence::Present | Presence::Erasing)
     }
 
@@ -129,17 +129,17 @@ impl Replica {
                 own.take_effect(&mut self.durable, &mut self.durable_hard_state);
             }
         }
-        self.regain();
+        self.clear_repaired_loss();
     }
 
     pub(super) fn installed(&mut self, at: Version) {
         self.installed = self.installed.max(at.index);
-        self.regain();
+        self.clear_repaired_loss();
     }
 
     /// If the log agrees with a leader's up to its former end, or into a later term, it has
     /// everything back (leader completeness, Raft §5.4.3).
-    fn regain(&mut self) {
+    fn clear_repaired_loss(&mut self) {
         let last = self.durable.last();
         let reached = last.index.max(self.installed);
         self.lost_to = (self.lost_to).filter(|lost| reached < lost.index && last.term <= lost.term);
@@ -156,7 +156,7 @@ impl Replica {
     }
 
     fn first_lost(&self) -> Option<LogIndex> {
-        self.durable.first_lost_behind(self.installed)
+        self.durable.first_lost_after(self.installed)
     }
 
     /// Whether the entry survives a crash here, in the log or in the storage.
@@ -186,8 +186,12 @@ impl Replica {
 
     /// Compares with what was found, and goes on from what the node starts with. The founders are
     /// the configuration in force until the log has one.
-    pub(super) fn restart(&mut self, node: NodeId, found: &Found) -> Result<(), Violation> {
-        let Found {
+    pub(super) fn restart(
+        &mut self,
+        node: NodeId,
+        found: &RecoveredGroup,
+    ) -> Result<(), Violation> {
+        let RecoveredGroup {
             group, restored, ..
         } = found;
         let group = *group;
@@ -213,7 +217,7 @@ impl Replica {
             possible |= write.entries.is_empty() && self.explains(log);
         }
         let has = (log.entries.last()).map_or(log.start, |entry| entry.version());
-        if !possible || !is_told(log, restored) {
+        if !possible || !is_damage_reported(log, restored) {
             return Err(Violation::DurableLost {
                 node,
                 group,
@@ -260,7 +264,7 @@ impl Replica {
         let after = |entry: &&Entry| entry.index > restored.applied;
         let entries: Vec<Entry> = restored.entries.iter().filter(after).cloned().collect();
         if !restored.damaged.is_empty() {
-            self.configurations.came_back(&entries);
+            self.configurations.add_repaired(&entries);
             return Ok(());
         }
         self.configurations.append(node, group, &entries)
@@ -284,8 +288,9 @@ impl Replica {
             if is_above && known.or(lost) != Some(entry.term) {
                 return false;
             }
-            let named = (next.0..entry.index.0).all(|index| is_damaged(found, LogIndex(index)));
-            if !named {
+            let gap_is_reported =
+                (next.0..entry.index.0).all(|index| is_damaged(found, LogIndex(index)));
+            if !gap_is_reported {
                 return false;
             }
             next = entry.index.next();
@@ -300,10 +305,10 @@ fn is_damaged(found: &GroupLog, index: LogIndex) -> bool {
 }
 
 /// Whether the replica is told of all damaged entries that it has not applied.
-fn is_told(found: &GroupLog, restored: &Restored) -> bool {
+fn is_damage_reported(found: &GroupLog, restored: &Restored) -> bool {
     let above = |index: LogIndex| index > restored.applied && index > restored.snapshot.index;
     let is_reset = restored.entries.is_empty() && restored.damaged.is_empty();
-    let told = |index: LogIndex| {
+    let reported = |index: LogIndex| {
         let mut damaged = restored.damaged.iter();
         is_reset || damaged.any(|stretch| (stretch.from..=stretch.up_to).contains(&index))
     };
@@ -312,7 +317,7 @@ fn is_told(found: &GroupLog, restored: &Restored) -> bool {
         .iter()
         .flat_map(|stretch| stretch.from.0..=stretch.up_to.0);
     (restored.amnesia || !found.is_doubtful)
-        && lost.all(|index| !above(LogIndex(index)) || told(LogIndex(index)))
+        && lost.all(|index| !above(LogIndex(index)) || reported(LogIndex(index)))
 }
 
 impl Write {

@@ -15,9 +15,9 @@ use crate::cluster::Violation;
 
 /// The configurations of a group that are known to be committed, by index; at 0 the first one.
 #[derive(Debug, Default)]
-pub(super) struct Settled(BTreeMap<LogIndex, Configuration>);
+pub(super) struct CommittedConfigurations(BTreeMap<LogIndex, Configuration>);
 
-impl Settled {
+impl CommittedConfigurations {
     /// Sets the first members of the group.
     pub(super) fn founded(&mut self, founders: &[NodeId]) {
         if let Ok(first) = Configuration::new(founders.iter().copied()) {
@@ -46,7 +46,7 @@ impl Settled {
 }
 
 /// Whether this is the last write to the log of a removed replica, which empties it.
-pub(super) fn is_nothing(persist: &Persist) -> bool {
+pub(super) fn is_erase(persist: &Persist) -> bool {
     persist.hard_state == Some(HardState::default())
         && persist.reset == Some(SnapshotMeta::default())
         && persist.entries.is_empty()
@@ -54,27 +54,28 @@ pub(super) fn is_nothing(persist: &Persist) -> bool {
 
 impl Invariants {
     /// The newest configuration of a group that is committed, and where it stands.
-    pub(crate) fn settled(&self, group: GroupId) -> Option<(LogIndex, &Configuration)> {
-        self.groups.get(&group)?.settled.newest()
+    pub(crate) fn committed_config(&self, group: GroupId) -> Option<(LogIndex, &Configuration)> {
+        self.groups.get(&group)?.committed_config.newest()
     }
 
     /// The newest configuration of a group that is committed.
     pub(crate) fn configuration(&self, group: GroupId) -> Option<&Configuration> {
-        self.settled(group).map(|(_, own)| own)
+        self.committed_config(group).map(|(_, own)| own)
     }
 
     /// The learners of groups that have fewer than `enough` voters, by the newest committed
     /// configuration or by a newer one in any log: replicas already use that one.
     pub(crate) fn demoted(&self, enough: usize) -> BTreeSet<NodeId> {
-        let settled = self.groups.values();
-        let settled = settled.filter_map(|memory| Some(memory.settled.newest()?.1));
+        let committed_config = self.groups.values();
+        let committed_config =
+            committed_config.filter_map(|state| Some(state.committed_config.newest()?.1));
         let present = self.replicas.iter().filter(|(_, own)| own.is_present());
         let newer = present.filter_map(|((_, group), own)| {
-            let (at, _) = self.settled(*group)?;
+            let (at, _) = self.committed_config(*group)?;
             let current = own.configurations.current();
             current.filter(|_| own.configurations.index() > at)
         });
-        let few = settled
+        let few = committed_config
             .chain(newer)
             .filter(|own| own.voters().len() < enough);
         few.flat_map(|own| own.learners().iter().copied()).collect()
@@ -95,7 +96,7 @@ impl Invariants {
     /// The disks of a node are gone, and with them all that it promised.
     pub(crate) fn lost(&mut self, node: NodeId) {
         self.installing.retain(|(own, _), _| *own != node);
-        self.outdated.retain(|(own, _)| *own != node);
+        self.stale_leaders.retain(|(own, _)| *own != node);
         let own = self
             .replicas
             .iter_mut()
@@ -114,17 +115,18 @@ impl Invariants {
 
     /// A node gives its replica up.
     pub(crate) fn removed(&mut self, node: NodeId, group: GroupId) -> Result<(), Violation> {
-        self.outdated.remove(&(node, group));
-        let memory = self.groups.entry(group).or_default();
+        self.stale_leaders.remove(&(node, group));
+        let state = self.groups.entry(group).or_default();
         let replica = self.replicas.entry((node, group)).or_default();
-        let begun = replica.begun_behind;
-        let newest = memory.settled.newest();
+        let begun = replica.created_after;
+        let newest = state.committed_config.newest();
         let learns = newest.is_some_and(|(_, own)| own.is_learner(node));
         // A late invitation may reach a node that was removed since. It begins, hears that it is no
         // member, and gives up.
-        let stranger = newest.is_some_and(|(_, own)| !own.contains(node));
-        let is_spare =
-            stranger || memory.settled.excludes(node, begun) || (replica.is_doubtful() && learns);
+        let is_non_member = newest.is_some_and(|(_, own)| !own.contains(node));
+        let is_spare = is_non_member
+            || state.committed_config.excludes(node, begun)
+            || (replica.is_doubtful() && learns);
         if !replica.is_present() || !is_spare {
             return Err(Violation::RemovedMember { node, group });
         }
@@ -144,7 +146,7 @@ impl Invariants {
 
     /// A node begins an empty replica.
     pub(crate) fn begun(&mut self, node: NodeId, group: GroupId) -> Result<(), Violation> {
-        let newest = self.settled(group).map(|(at, _)| at);
+        let newest = self.committed_config(group).map(|(at, _)| at);
         let replica = self.replicas.entry((node, group)).or_default();
         let empty = match replica.presence {
             Presence::Present => false,

@@ -26,7 +26,7 @@ pub(super) fn check(
     replica: &Replica,
     message: &Message,
 ) -> Result<(), Violation> {
-    if !replica.may_speak() {
+    if !replica.may_send() {
         return Err(without_a_replica(node, group));
     }
     let HardState {

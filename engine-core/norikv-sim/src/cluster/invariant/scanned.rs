@@ -30,15 +30,15 @@ impl Scanned<'_> {
         items: impl Iterator<Item = &'a Item>,
     ) -> Result<(), Violation> {
         let wrong = |index| Violation::ScannedWrong { group, at, index };
-        let mut stands = changes.values_at(at, self.prefix);
+        let mut live_values = changes.values_at(at, self.prefix);
         for item in items {
             let shown = (item.version.index, xxh3_64(&item.value));
-            if stands.remove(&item.key) != Some(shown) {
+            if live_values.remove(&item.key) != Some(shown) {
                 return Err(wrong(shown.0));
             }
         }
         let missing = |key: &Bytes| self.covers(key) && !(self.ends)(key);
-        match stands.into_iter().find(|(key, _)| missing(key)) {
+        match live_values.into_iter().find(|(key, _)| missing(key)) {
             Some((_, (index, _))) => Err(wrong(index)),
             None => Ok(()),
         }

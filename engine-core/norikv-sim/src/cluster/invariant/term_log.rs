@@ -60,7 +60,7 @@ impl TermLog {
     }
 
     /// The first lost entry after `applied`.
-    pub(crate) fn first_lost_behind(&self, applied: LogIndex) -> Option<LogIndex> {
+    pub(crate) fn first_lost_after(&self, applied: LogIndex) -> Option<LogIndex> {
         let mut lost = self.lost.range(applied.next()..);
         lost.next().map(|(index, _)| *index)
     }

@@ -14,7 +14,7 @@ use norikv_types::{GroupId, LogIndex, NodeId, Term, Version};
 
 use super::Invariants;
 use crate::cluster::Violation;
-use crate::cluster::host::Found;
+use crate::cluster::host::RecoveredGroup;
 
 const GROUP: GroupId = GroupId(0);
 
@@ -29,8 +29,8 @@ fn at(index: u64) -> Version {
     }
 }
 
-fn found(exists: bool, founders: &[u64]) -> Found {
-    Found {
+fn found(exists: bool, founders: &[u64]) -> RecoveredGroup {
+    RecoveredGroup {
         group: GROUP,
         log: None,
         exists,
@@ -76,7 +76,7 @@ fn term_1() -> HardState {
 }
 
 /// Makes an entry durable on the node.
-fn holds(invariants: &mut Invariants, node: u64, entry: Entry) -> Result<(), Violation> {
+fn persist_entry(invariants: &mut Invariants, node: u64, entry: Entry) -> Result<(), Violation> {
     let write = WriteId {
         number: entry.index.0,
         term: entry.term,
@@ -94,7 +94,7 @@ fn holds(invariants: &mut Invariants, node: u64, entry: Entry) -> Result<(), Vio
 }
 
 /// Erases a removed replica's log; this is durable only if `durable`.
-fn forgets(invariants: &mut Invariants, node: u64, durable: bool) -> Result<(), Violation> {
+fn erase_log(invariants: &mut Invariants, node: u64, durable: bool) -> Result<(), Violation> {
     let write = WriteId {
         number: 0,
         term: Term(0),
@@ -113,7 +113,7 @@ fn forgets(invariants: &mut Invariants, node: u64, durable: bool) -> Result<(), 
     Ok(())
 }
 
-fn says(invariants: &mut Invariants, node: u64) -> Result<(), Violation> {
+fn sends_message(invariants: &mut Invariants, node: u64) -> Result<(), Violation> {
     let message = Message {
         term: Term(1),
         body: Body::VoteReply { granted: false },
@@ -125,11 +125,11 @@ fn says(invariants: &mut Invariants, node: u64) -> Result<(), Violation> {
 fn moved() -> Invariants {
     let mut invariants = begun();
     for node in [1, 2, 3] {
-        holds(&mut invariants, node, entry(1, Payload::Noop)).expect("it follows");
+        persist_entry(&mut invariants, node, entry(1, Payload::Noop)).expect("it follows");
     }
     for node in [1, 2] {
-        holds(&mut invariants, node, voters(2, &[1, 2, 3, 4])).expect("it follows");
-        holds(&mut invariants, node, voters(3, &[1, 2, 4])).expect("it follows");
+        persist_entry(&mut invariants, node, voters(2, &[1, 2, 3, 4])).expect("it follows");
+        persist_entry(&mut invariants, node, voters(3, &[1, 2, 4])).expect("it follows");
     }
     let entries = [
         entry(1, Payload::Noop),
@@ -141,7 +141,7 @@ fn moved() -> Invariants {
 }
 
 #[test]
-fn a_replica_is_given_up_only_where_a_committed_configuration_is_without_it() {
+fn replica_is_removed_only_if_a_committed_configuration_excludes_it() {
     let removed = |node| Violation::RemovedMember {
         node: NodeId(node),
         group: GROUP,
@@ -155,14 +155,14 @@ fn a_replica_is_given_up_only_where_a_committed_configuration_is_without_it() {
 
 /// The invitation arrived when the node was no member any more.
 #[test]
-fn a_replica_that_began_after_its_removal_is_given_up_unless_it_is_a_member_again() {
+fn replica_created_after_its_removal_may_be_removed_unless_added_again() {
     let mut invariants = moved();
     invariants.begun(NodeId(5), GROUP).expect("there is none");
     assert_eq!(invariants.removed(NodeId(5), GROUP), Ok(()));
     // Configurations from before a replica began do not remove a node that was added later.
     let mut invariants = moved();
     invariants.begun(NodeId(5), GROUP).expect("there is none");
-    holds(&mut invariants, 1, voters(4, &[1, 2, 4, 5])).expect("it leads");
+    persist_entry(&mut invariants, 1, voters(4, &[1, 2, 4, 5])).expect("it leads");
     let added = [voters(4, &[1, 2, 4, 5])];
     assert_eq!(invariants.apply(NodeId(1), GROUP, &added), Ok(()));
     let removed = Violation::RemovedMember {
@@ -174,14 +174,14 @@ fn a_replica_that_began_after_its_removal_is_given_up_unless_it_is_a_member_agai
 
 /// A learner's copy does not count while its group has too few voters.
 #[test]
-fn a_voter_is_demoted_as_soon_as_any_log_has_it_as_a_learner() {
+fn voter_counts_as_demoted_once_any_log_lists_it_as_learner() {
     let mut invariants = moved();
     assert_eq!(invariants.demoted(3), BTreeSet::new());
     let change = MembershipChange::Auto(vec![Change::AddLearner(NodeId(4))]);
     let before = Configuration::new(ids(&[1, 2, 4])).expect("voters");
     let after = before.change(&change).expect("a voter may learn");
     let demotes = entry(4, Payload::Configuration(after.into()));
-    holds(&mut invariants, 2, demotes).expect("it leads");
+    persist_entry(&mut invariants, 2, demotes).expect("it leads");
     assert_eq!(invariants.demoted(3), BTreeSet::from([NodeId(4)]));
     assert_eq!(
         invariants.demoted(2),
@@ -195,17 +195,17 @@ fn a_voter_is_demoted_as_soon_as_any_log_has_it_as_a_learner() {
 #[test]
 fn only_a_removed_replica_forgets_its_term_and_its_vote() {
     let forgot = |invariants: &mut Invariants| {
-        let forgot = forgets(invariants, 3, true);
+        let forgot = erase_log(invariants, 3, true);
         matches!(forgot, Err(Violation::HardStateWentBack { .. }))
     };
     assert!(forgot(&mut moved()), "it is there");
     let mut invariants = moved();
     invariants.removed(NodeId(3), GROUP).expect("it is removed");
-    assert_eq!(forgets(&mut invariants, 3, true), Ok(()));
+    assert_eq!(erase_log(&mut invariants, 3, true), Ok(()));
 }
 
 #[test]
-fn a_replica_does_not_begin_over_what_an_earlier_one_left() {
+fn replica_is_created_only_after_the_previous_one_is_erased() {
     let over = Err(Violation::BegunOverPast {
         node: NodeId(3),
         group: GROUP,
@@ -215,18 +215,21 @@ fn a_replica_does_not_begin_over_what_an_earlier_one_left() {
     invariants.removed(NodeId(3), GROUP).expect("it is removed");
     invariants.cleared(NodeId(3), GROUP);
     assert_eq!(invariants.begun(NodeId(3), GROUP), over, "its log is left");
-    forgets(&mut invariants, 3, false).expect("it is removed");
+    erase_log(&mut invariants, 3, false).expect("it is removed");
     assert_eq!(invariants.begun(NodeId(3), GROUP), over, "not durably gone");
     let mut invariants = moved();
     invariants.removed(NodeId(3), GROUP).expect("it is removed");
     invariants.cleared(NodeId(3), GROUP);
-    forgets(&mut invariants, 3, true).expect("it is removed");
+    erase_log(&mut invariants, 3, true).expect("it is removed");
     assert_eq!(invariants.begun(NodeId(3), GROUP), Ok(()));
-    assert_eq!(holds(&mut invariants, 3, entry(1, Payload::Noop)), Ok(()));
+    assert_eq!(
+        persist_entry(&mut invariants, 3, entry(1, Payload::Noop)),
+        Ok(())
+    );
 }
 
 #[test]
-fn who_has_no_replica_says_nothing() {
+fn node_without_replica_must_not_send_messages() {
     let without = |node| {
         Err(Violation::SaidTooEarly {
             node: NodeId(node),
@@ -235,22 +238,22 @@ fn who_has_no_replica_says_nothing() {
         })
     };
     let mut invariants = moved();
-    assert_eq!(says(&mut invariants, 5), without(5));
-    assert_eq!(says(&mut invariants, 3), Ok(()));
+    assert_eq!(sends_message(&mut invariants, 5), without(5));
+    assert_eq!(sends_message(&mut invariants, 3), Ok(()));
     invariants.lost(NodeId(3));
-    assert_eq!(says(&mut invariants, 3), without(3));
+    assert_eq!(sends_message(&mut invariants, 3), without(3));
     // Messages from before the removal may still be sent until the log is erased.
     let mut invariants = moved();
     invariants.removed(NodeId(3), GROUP).expect("it is removed");
-    assert_eq!(says(&mut invariants, 3), Ok(()));
-    forgets(&mut invariants, 3, true).expect("it is removed");
+    assert_eq!(sends_message(&mut invariants, 3), Ok(()));
+    erase_log(&mut invariants, 3, true).expect("it is removed");
     let restarted = invariants.restarted(NodeId(3), &found(false, &[]));
     assert_eq!(restarted, Ok(()));
-    assert_eq!(says(&mut invariants, 3), without(3));
+    assert_eq!(sends_message(&mut invariants, 3), without(3));
 }
 
 #[test]
-fn what_was_durable_is_lost_only_with_the_disk_or_the_membership() {
+fn durable_entries_may_be_lost_only_by_disk_loss_or_replica_removal() {
     let gone = found(false, &[]);
     let lost = moved().restarted(NodeId(3), &gone);
     assert!(matches!(lost, Err(Violation::DurableLost { .. })));
@@ -264,27 +267,27 @@ fn what_was_durable_is_lost_only_with_the_disk_or_the_membership() {
     assert!(matches!(lost, Err(Violation::DurableLost { .. })));
     let mut invariants = moved();
     invariants.removed(NodeId(3), GROUP).expect("it is removed");
-    forgets(&mut invariants, 3, false).expect("it is removed");
+    erase_log(&mut invariants, 3, false).expect("it is removed");
     assert_eq!(invariants.restarted(NodeId(3), &gone), Ok(()));
 }
 
 #[test]
-fn a_write_is_held_by_a_majority_of_the_newest_configuration() {
+fn acknowledged_write_must_be_durable_on_a_majority_of_the_newest_configuration() {
     let early = Err(Violation::AcknowledgedTooEarly {
         group: GROUP,
         version: at(4),
     });
     let mut invariants = moved();
     let write = || entry(4, Payload::Noop);
-    holds(&mut invariants, 2, write()).expect("it follows");
+    persist_entry(&mut invariants, 2, write()).expect("it follows");
     assert_eq!(invariants.acknowledged(GROUP, at(4)), early);
     // Nodes 2 and 3 are a majority only of the old configuration, which is still in node 3's log.
     for index in 2..=3 {
-        holds(&mut invariants, 3, entry(index, Payload::Noop)).ok();
+        persist_entry(&mut invariants, 3, entry(index, Payload::Noop)).ok();
     }
-    holds(&mut invariants, 3, write()).ok();
+    persist_entry(&mut invariants, 3, write()).ok();
     assert_eq!(invariants.acknowledged(GROUP, at(4)), early);
-    holds(&mut invariants, 1, write()).expect("it follows");
+    persist_entry(&mut invariants, 1, write()).expect("it follows");
     assert_eq!(invariants.acknowledged(GROUP, at(4)), Ok(()));
     // Copies on a lost disk still count, until a new replica begins there.
     invariants.lost(NodeId(2));
@@ -294,7 +297,7 @@ fn a_write_is_held_by_a_majority_of_the_newest_configuration() {
 }
 
 #[test]
-fn who_was_removed_does_not_lead() {
+fn removed_node_does_not_count_as_leader() {
     let mut invariants = begun();
     let up = || ids(&[1, 2, 3, 4, 5]).into_iter();
     for node in [1, 2] {

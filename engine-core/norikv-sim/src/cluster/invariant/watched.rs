@@ -42,16 +42,16 @@ impl Changes {
         at: LogIndex,
         prefix: &[u8],
     ) -> BTreeMap<Bytes, (LogIndex, u64)> {
-        let mut stands = BTreeMap::new();
+        let mut live_values = BTreeMap::new();
         for (index, changed) in self.0.range(..=at) {
             for (key, put) in changed.iter().filter(|(key, _)| key.starts_with(prefix)) {
                 match put {
-                    Some(value) => stands.insert(key.clone(), (*index, *value)),
-                    None => stands.remove(key),
+                    Some(value) => live_values.insert(key.clone(), (*index, *value)),
+                    None => live_values.remove(key),
                 };
             }
         }
-        stands
+        live_values
     }
 
     /// Checks the events of a group that a watch of `prefix` got between the positions `from` and
@@ -61,7 +61,7 @@ impl Changes {
         group: GroupId,
         prefix: &[u8],
         (from, to): (LogIndex, LogIndex),
-        told: impl Iterator<Item = &'a WatchEvent>,
+        reported: impl Iterator<Item = &'a WatchEvent>,
     ) -> Result<(), Violation> {
         let wrong = |index| Violation::WatchedWrong {
             group,
@@ -72,12 +72,12 @@ impl Changes {
         if to < from {
             return Err(wrong(to));
         }
-        let behind = (Bound::Excluded(from), Bound::Included(to.max(from.next())));
-        let happened = self.0.range(behind);
+        let after_cursor = (Bound::Excluded(from), Bound::Included(to.max(from.next())));
+        let happened = self.0.range(after_cursor);
         let mut happened = happened
             .flat_map(|(index, changed)| changed.iter().map(move |own| (*index, own)))
             .filter(|(index, (key, _))| *index <= to && key.starts_with(prefix));
-        for event in told {
+        for event in reported {
             let index = event.version.index;
             let value = match &event.change {
                 Change::Put { value, .. } => Some(xxh3_64(value)),

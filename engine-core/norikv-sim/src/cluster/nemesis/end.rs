@@ -16,8 +16,8 @@ impl Simulation {
         if self.config.heal_majority_first {
             let mut ids: Vec<NodeId> = self.hosts.iter().map(|host| host.id).collect();
             self.nemesis.prng.shuffle(&mut ids);
-            self.look_for_mended();
-            let lost = self.without();
+            self.forget_repaired_logs();
+            let lost = self.degraded_nodes();
             ids.sort_by_key(|id| !lost.contains(id));
             ids.retain(|id| self.can_spare(*id));
             ids.truncate(self.config.spare_replicas());
@@ -82,12 +82,12 @@ impl Simulation {
             machine.data_disk.set_capacity(None);
             self.network.slow_receiver(machine.id, Duration::ZERO);
             self.correct(host);
-            self.start_again(host);
+            self.restart_host(host);
         }
     }
 
     /// Restarts a node. If its process is still running on a failed disk, it is stopped first.
-    pub(super) fn start_again(&mut self, host: usize) {
+    pub(super) fn restart_host(&mut self, host: usize) {
         let machine = &self.hosts[host];
         if self.nemesis.left_broken.contains(&machine.id)
             || (machine.process.is_some()

@@ -19,24 +19,24 @@ use crate::cluster::{Simulation, Violation};
 
 impl Simulation {
     /// Whether enough good copies of everything are left if `node` loses its own.
-    pub(super) fn may_harm(&mut self, node: NodeId) -> bool {
-        self.look_for_mended();
-        self.look_for_rejoined();
-        let mut without = self.without();
-        without.insert(node);
-        without.len() <= self.config.spare_replicas()
+    pub(super) fn may_damage(&mut self, node: NodeId) -> bool {
+        self.forget_repaired_logs();
+        self.count_rejoined();
+        let mut degraded_nodes = self.degraded_nodes();
+        degraded_nodes.insert(node);
+        degraded_nodes.len() <= self.config.spare_replicas()
     }
 
     /// The nodes whose copies do not count: their disks lost something that is not known to be
     /// back, or they are learners of a group that has too few voters.
-    pub(super) fn without(&self) -> BTreeSet<NodeId> {
-        let mut without: BTreeSet<NodeId> = self.nemesis.harmed.clone();
-        without.extend(&self.nemesis.rotten);
-        without.extend(&self.operator.incomplete);
-        without.extend(self.invariants.demoted(self.config.replication as usize));
+    pub(super) fn degraded_nodes(&self) -> BTreeSet<NodeId> {
+        let mut degraded_nodes: BTreeSet<NodeId> = self.nemesis.damaged_disks.clone();
+        degraded_nodes.extend(&self.nemesis.damaged_logs);
+        degraded_nodes.extend(&self.operator.incomplete);
+        degraded_nodes.extend(self.invariants.demoted(self.config.replication as usize));
         let undecided = |host: &&Host| host.directory.standing == FoundingRole::Undecided;
-        without.extend(self.hosts.iter().filter(undecided).map(|host| host.id));
-        without
+        degraded_nodes.extend(self.hosts.iter().filter(undecided).map(|host| host.id));
+        degraded_nodes
     }
 
     /// Damages what a disk holds. A node that reads the damage has to report it.
@@ -66,7 +66,7 @@ impl Simulation {
             _ => false,
         };
         if hit {
-            self.nemesis.harmed.insert(self.hosts[host].id);
+            self.nemesis.damaged_disks.insert(self.hosts[host].id);
         }
         hit
     }
@@ -82,27 +82,28 @@ impl Simulation {
         machine.log_disk.wipe();
         machine.data_disk.wipe();
         let id = machine.id;
-        self.nemesis.harmed.insert(id);
+        self.nemesis.damaged_disks.insert(id);
         true
     }
 
     /// A node stopped because its disk failed. That is right if its disk was made to fail.
     pub(crate) fn halted(&mut self, host: usize, error: &PortError) {
-        let found_harm = error.kind == PortErrorKind::Corrupt && self.is_harmed(host);
+        let found_damage = error.kind == PortErrorKind::Corrupt && self.has_disk_damage(host);
         let machine = &mut self.hosts[host];
-        let found_no_room = error.kind == PortErrorKind::NoSpace && self.now <= machine.full_until;
+        let found_disk_full =
+            error.kind == PortErrorKind::NoSpace && self.now <= machine.full_until;
         let id = machine.id;
         let in_log_only = machine.data_disk.damage().is_empty();
         machine.halted = true;
-        if found_harm {
+        if found_damage {
             self.nemesis.detected += 1;
             machine.retired = !in_log_only;
             if in_log_only {
                 let after_ms = 20 + self.nemesis.prng.below(1_000);
                 self.restart_after(host, after_ms);
             }
-        } else if !machine.disk_failing && !found_no_room {
-            self.break_off(Violation::Halted {
+        } else if !machine.disk_failing && !found_disk_full {
+            self.record_violation(Violation::Halted {
                 node: id,
                 error: error.to_string(),
             });
@@ -110,14 +111,14 @@ impl Simulation {
     }
 
     /// Whether the disks of a node hold something else than what was written there.
-    pub(crate) fn is_harmed(&self, host: usize) -> bool {
+    pub(crate) fn has_disk_damage(&self, host: usize) -> bool {
         let machine = &self.hosts[host];
         !machine.log_disk.damage().is_empty() || !machine.data_disk.damage().is_empty()
     }
 
     /// Whether some node may rightly report that its disks are damaged: to a client, or to a node
     /// that forwards a client's call.
-    pub(crate) fn any_harm(&self) -> bool {
-        (0..self.hosts.len()).any(|host| self.is_harmed(host) || self.hosts[host].had_harm)
+    pub(crate) fn any_damage(&self) -> bool {
+        (0..self.hosts.len()).any(|host| self.has_disk_damage(host) || self.hosts[host].had_damage)
     }
 }

@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use norikv_types::{Mono, NodeId};
 
-use super::{NemesisHappening, id, ms};
+use super::{NemesisEvent, id, ms};
 use crate::cluster::Simulation;
 use crate::cluster::plan::Action;
 
@@ -33,7 +33,7 @@ impl Simulation {
     }
 
     /// Applies a link fault. Returns `false` if the fault affects no link.
-    pub(super) fn strike_links(&mut self, action: &Action) -> bool {
+    pub(super) fn inject_link_fault(&mut self, action: &Action) -> bool {
         let all: Vec<u32> = (1..=self.config.nodes).collect();
         let (cuts, for_ms) = match action {
             Action::Partition { nodes, for_ms } => {
@@ -85,7 +85,7 @@ impl Simulation {
                 let machine = &mut self.hosts[host];
                 machine.receiver_slow_until = machine.receiver_slow_until.max(until);
                 self.network.slow_receiver(node, service);
-                self.nemesis_after(*for_ms, NemesisHappening::ReceiverQuick { host });
+                self.nemesis_after(*for_ms, NemesisEvent::SlowReceiverEnds { host });
                 return true;
             }
             Action::Storm { links, for_ms } => {
@@ -95,10 +95,10 @@ impl Simulation {
             _ => return false,
         };
         let is_cut = cuts.iter().any(|(from, to)| from != to);
-        let took_hold = is_cut || matches!(action, Action::Storm { .. } | Action::Flap { .. });
+        let took_effect = is_cut || matches!(action, Action::Storm { .. } | Action::Flap { .. });
         self.cut_until(self.now + ms(for_ms), cuts);
-        self.nemesis_after(for_ms, NemesisHappening::Links);
-        took_hold
+        self.nemesis_after(for_ms, NemesisEvent::Links);
+        took_effect
     }
 
     /// Drops the expired faults and reconfigures the network for the remaining ones.

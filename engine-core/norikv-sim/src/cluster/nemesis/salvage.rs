@@ -65,22 +65,22 @@ impl Simulation {
             },
         };
         if hit {
-            self.nemesis.rotten.insert(machine.id);
+            self.nemesis.damaged_logs.insert(machine.id);
         }
         hit
     }
 
-    /// Removes a node from `rotten` once its log is intact and all its replicas can vote.
-    pub(super) fn look_for_mended(&mut self) {
-        let mut rotten = core::mem::take(&mut self.nemesis.rotten);
-        rotten.retain(|node| {
+    /// Removes a node from `damaged_logs` once its log is intact and all its replicas can vote.
+    pub(super) fn forget_repaired_logs(&mut self) {
+        let mut damaged_logs = core::mem::take(&mut self.nemesis.damaged_logs);
+        damaged_logs.retain(|node| {
             self.host_of(*node)
-                .is_none_or(|host| !self.is_log_whole(host))
+                .is_none_or(|host| !self.is_log_intact(host))
         });
-        self.nemesis.rotten = rotten;
+        self.nemesis.damaged_logs = damaged_logs;
     }
 
-    fn is_log_whole(&self, host: usize) -> bool {
+    fn is_log_intact(&self, host: usize) -> bool {
         let machine = &self.hosts[host];
         let mut lacking = self.all_groups().filter(|group| {
             let id = machine.id;

@@ -20,7 +20,7 @@ pub(crate) enum Space {
     /// Plain keys.
     Keys,
     /// Keys whose values expire.
-    Mortals,
+    Expiring,
     /// Keys that hold counters.
     Numbers,
     /// Keys that transactions use.
@@ -34,13 +34,13 @@ type KeyOutput = VersionedOutput<ValueId, Version>;
 #[derive(Debug)]
 pub(crate) struct Histories {
     pub(crate) keys: History<u32, KeyInput, KeyOutput>,
-    pub(crate) mortals: History<u32, MortalInput<ValueId, Version>, KeyOutput>,
+    pub(crate) expiring: History<u32, MortalInput<ValueId, Version>, KeyOutput>,
     pub(crate) numbers: History<u32, CounterInput, CounterOutput>,
     pub(crate) tags: History<u32, Transaction<u8, ValueId>, TransactionOutput<ValueId>>,
 }
 
 /// The verdict on the histories.
-pub(crate) enum Judged {
+pub(crate) enum HistoryVerdict {
     Yes,
     /// The checker hit its search limit for this key.
     Unknown {
@@ -60,7 +60,7 @@ impl Histories {
     pub(crate) const fn new() -> Self {
         Self {
             keys: History::new(),
-            mortals: History::new(),
+            expiring: History::new(),
             numbers: History::new(),
             tags: History::new(),
         }
@@ -70,23 +70,24 @@ impl Histories {
     pub(crate) fn refused(&mut self, space: Space, id: OperationId) {
         match space {
             Space::Keys => self.keys.refused(id),
-            Space::Mortals => self.mortals.refused(id),
+            Space::Expiring => self.expiring.refused(id),
             Space::Numbers => self.numbers.refused(id),
             Space::Tags => self.tags.refused(id),
         }
     }
 
     /// Checks the histories, and stops at the first one that is not linearizable.
-    pub(crate) fn judge(&self) -> Judged {
-        let keys = judge(&self.keys, &VersionedKey::new(), "key");
-        let ends = || judge(&self.mortals, &MortalKey::new(), "key for values that end");
+    pub(crate) fn check_linearizable(&self) -> HistoryVerdict {
+        let keys = check_linearizable(&self.keys, &VersionedKey::new(), "key");
+        let ends =
+            || check_linearizable(&self.expiring, &MortalKey::new(), "key for values that end");
         keys.or(ends)
-            .or(|| judge(&self.numbers, &Counter, "number"))
-            .or(|| judge(&self.tags, &Transactions::new(), "tag"))
+            .or(|| check_linearizable(&self.numbers, &Counter, "number"))
+            .or(|| check_linearizable(&self.tags, &Transactions::new(), "tag"))
     }
 }
 
-impl Judged {
+impl HistoryVerdict {
     /// Returns the worse of two verdicts. `other` is evaluated only if it can change the result.
     fn or(self, other: impl FnOnce() -> Self) -> Self {
         match self {
@@ -107,16 +108,20 @@ impl Space {
     }
 }
 
-fn judge<M>(history: &History<u32, M::Input, M::Output>, model: &M, kind: &str) -> Judged
+fn check_linearizable<M>(
+    history: &History<u32, M::Input, M::Output>,
+    model: &M,
+    kind: &str,
+) -> HistoryVerdict
 where
     M: Model,
     M::Input: Debug,
     M::Output: Debug,
 {
     match linearizable(history, model) {
-        Verdict::Yes => Judged::Yes,
-        Verdict::Unknown { key } => Judged::Unknown { key },
-        Verdict::No(violation) => Judged::No {
+        Verdict::Yes => HistoryVerdict::Yes,
+        Verdict::Unknown { key } => HistoryVerdict::Unknown { key },
+        Verdict::No(violation) => HistoryVerdict::No {
             key: violation.key,
             text: describe(&format!("{kind} {}", violation.key), history, &violation),
             svg: draw(history, &violation),

@@ -10,7 +10,7 @@ use norikv_types::NodeId;
 use crate::gossip::GossipViolation;
 
 /// Checks that the new report of `observer` about `subject` is not older than `before`.
-pub(in crate::gossip) fn told(
+pub(in crate::gossip) fn reported(
     observer: NodeId,
     subject: NodeId,
     before: Option<(Incarnation, MemberState)>,

@@ -22,11 +22,11 @@ pub(super) enum Due {
     /// A paused member resumes.
     Resume(usize),
     /// A stalled member's packets are released in both directions.
-    Flow(usize),
+    StallEnds(usize),
     /// A slow member returns to normal speed.
-    Quick(usize),
+    SlownessEnds(usize),
     /// The cut with this number ends.
-    Mend(u64),
+    CutEnds(u64),
 }
 
 impl World<'_> {
@@ -44,20 +44,20 @@ impl World<'_> {
         }
     }
 
-    pub(super) fn happen(&mut self, due: Due) -> Checked {
+    pub(super) fn handle_due(&mut self, due: Due) -> Checked {
         match due {
             Due::Start(nth) => self.start(nth),
-            Due::Fault(fault) => self.strike(fault),
+            Due::Fault(fault) => self.inject(fault),
             Due::Resume(nth) => self.resume(nth),
-            Due::Flow(nth) => self.flow(nth),
-            Due::Quick(nth) => {
+            Due::StallEnds(nth) => self.end_stall(nth),
+            Due::SlownessEnds(nth) => {
                 self.network
                     .slow_receiver(self.members[nth].id, Duration::ZERO);
                 Ok(())
             }
-            Due::Mend(number) => {
+            Due::CutEnds(number) => {
                 self.cuts.retain(|cut| cut.number != number);
-                self.cut_again();
+                self.apply_cuts();
                 Ok(())
             }
         }
@@ -82,7 +82,7 @@ impl World<'_> {
         self.input(nth, Input::Join { seeds })
     }
 
-    fn strike(&mut self, fault: GossipFaultKind) -> Checked {
+    fn inject(&mut self, fault: GossipFaultKind) -> Checked {
         let ms = Duration::from_millis;
         let running = |world: &Self, member: u32| {
             let nth = index(NodeId(u64::from(member)));
@@ -110,7 +110,7 @@ impl World<'_> {
             GossipFaultKind::Pause { member, for_ms } => {
                 if let Some(nth) = running(self, member) {
                     self.counters.faults.count(GossipKind::Pause);
-                    self.members[nth].hindered = true;
+                    self.members[nth].was_degraded = true;
                     let until = self.now + ms(for_ms);
                     self.members[nth].paused_until = Some(until);
                     self.set_deadline(nth);
@@ -121,8 +121,8 @@ impl World<'_> {
                 if let Some(nth) = running(self, member).filter(|nth| !self.members[*nth].stalled) {
                     self.counters.faults.count(GossipKind::Stall);
                     self.members[nth].stalled = true;
-                    self.members[nth].hindered = true;
-                    self.due.push(self.now + ms(for_ms), Due::Flow(nth));
+                    self.members[nth].was_degraded = true;
+                    self.due.push(self.now + ms(for_ms), Due::StallEnds(nth));
                 }
             }
             GossipFaultKind::Slow {
@@ -132,10 +132,10 @@ impl World<'_> {
             } => {
                 if let Some(nth) = running(self, member) {
                     self.counters.faults.count(GossipKind::Slow);
-                    self.members[nth].hindered = true;
+                    self.members[nth].was_degraded = true;
                     let service = Duration::from_micros(service_us);
                     self.network.slow_receiver(self.members[nth].id, service);
-                    self.due.push(self.now + ms(for_ms), Due::Quick(nth));
+                    self.due.push(self.now + ms(for_ms), Due::SlownessEnds(nth));
                 }
             }
             GossipFaultKind::OneWay { from, to, for_ms } => {
@@ -211,7 +211,7 @@ impl World<'_> {
     }
 
     /// Ends a stall by releasing the member's outgoing and incoming packets.
-    fn flow(&mut self, nth: usize) -> Checked {
+    fn end_stall(&mut self, nth: usize) -> Checked {
         let member = &mut self.members[nth];
         if !core::mem::take(&mut member.stalled) {
             return Ok(());
@@ -232,7 +232,7 @@ impl World<'_> {
 
     /// Starts all members with complete tables, as after a long time without faults.
     pub(super) fn form(&mut self) -> Checked {
-        let everybody = |id| newborn(NodeId(u64::from(id)));
+        let everybody = |id| initial_member(NodeId(u64::from(id)));
         for nth in 0..self.members.len() {
             let id = u32::try_from(nth + 1).unwrap_or(u32::MAX);
             let config = self.config.swim(id, self.prng.next_u64());
@@ -249,7 +249,7 @@ impl World<'_> {
     /// Ends all remaining faults.
     pub(super) fn heal(&mut self) -> Checked {
         self.cuts.clear();
-        self.cut_again();
+        self.apply_cuts();
         let losing = self.config.lossy_to_the_end;
         self.network.set_faults(self.config.network.faults(losing));
         let mut waiting = Vec::new();
@@ -262,8 +262,8 @@ impl World<'_> {
                     self.members[nth].paused_until = Some(self.now);
                     self.resume(nth)?;
                 }
-                Due::Start(_) | Due::Quick(_) | Due::Flow(_) => self.happen(due)?,
-                Due::Fault(_) | Due::Mend(_) => {}
+                Due::Start(_) | Due::SlownessEnds(_) | Due::StallEnds(_) => self.handle_due(due)?,
+                Due::Fault(_) | Due::CutEnds(_) => {}
             }
         }
         Ok(())
@@ -273,13 +273,13 @@ impl World<'_> {
         self.cuts_made += 1;
         let number = self.cuts_made;
         self.cuts.push(Cut { number, shape });
-        self.cut_again();
+        self.apply_cuts();
         let until = self.now + Duration::from_millis(for_ms);
-        self.due.push(until, Due::Mend(number));
+        self.due.push(until, Due::CutEnds(number));
     }
 
     /// Reconfigures the network so that exactly the active cuts apply.
-    fn cut_again(&mut self) {
+    fn apply_cuts(&mut self) {
         self.network.heal();
         let all: Vec<NodeId> = self.members.iter().map(|member| member.id).collect();
         for cut in &self.cuts {
@@ -302,7 +302,7 @@ impl World<'_> {
 }
 
 /// The initial record of a member.
-fn newborn(node: NodeId) -> Member {
+fn initial_member(node: NodeId) -> Member {
     Member {
         node,
         state: MemberState::Alive,

@@ -12,7 +12,7 @@ pub(super) struct Death {
     pub(super) subject: usize,
     pub(super) at: Mono,
     suspected: bool,
-    convicted: bool,
+    declared_faulty: bool,
     /// The number of running members that saw the member as live and have not learned of its death
     /// yet.
     pub(super) unaware: u32,
@@ -30,18 +30,18 @@ pub(super) struct Broadcast {
     /// The number of listeners that received it by gossip.
     reached: u32,
     /// The number of listeners that received it by a full table sync.
-    rescued: u32,
+    reached_by_sync: u32,
 }
 
 /// A state change that one member reported for another.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Told {
+pub(super) struct StateChange {
     pub(super) observer: usize,
     pub(super) subject: usize,
     pub(super) before: Option<(Incarnation, MemberState)>,
-    pub(super) said: (Incarnation, MemberState),
+    pub(super) current: (Incarnation, MemberState),
     /// Whether the observer learned of the change by a full table sync rather than by gossip.
-    pub(super) by_table: bool,
+    pub(super) by_sync: bool,
 }
 
 impl World<'_> {
@@ -50,13 +50,13 @@ impl World<'_> {
             subject,
             at: self.now,
             suspected: false,
-            convicted: false,
-            unaware: self.eyes.believers(subject),
+            declared_faulty: false,
+            unaware: self.eyes.live_view_count(subject),
         });
     }
 
     pub(super) fn announced(&mut self, subject: usize, incarnation: Incarnation) {
-        let listeners = self.eyes.believers(subject);
+        let listeners = self.eyes.live_view_count(subject);
         self.figures.broadcasts += 1;
         self.figures.listeners += u64::from(listeners);
         self.broadcasts.push(Broadcast {
@@ -65,18 +65,18 @@ impl World<'_> {
             at: self.now,
             listeners,
             reached: 0,
-            rescued: 0,
+            reached_by_sync: 0,
         });
     }
 
-    pub(super) fn note_death(&mut self, told: &Told) {
-        let Told {
+    pub(super) fn note_death(&mut self, reported: &StateChange) {
+        let StateChange {
             observer,
             subject,
             before,
-            said: (_, state),
+            current: (_, state),
             ..
-        } = *told;
+        } = *reported;
         let was_live = before.is_some_and(|(_, state)| state.is_live());
         let counts = self.eyes.truth(observer) == Truth::Up;
         let mut deaths = self.deaths.iter_mut();
@@ -88,8 +88,8 @@ impl World<'_> {
             death.suspected = true;
             self.figures.first_suspect.add(after);
         }
-        if state == MemberState::Faulty && !death.convicted {
-            death.convicted = true;
+        if state == MemberState::Faulty && !death.declared_faulty {
+            death.declared_faulty = true;
             self.figures.first_faulty.add(after);
         }
         match (was_live && counts, state.is_live()) {
@@ -105,42 +105,45 @@ impl World<'_> {
         }
     }
 
-    pub(super) fn note_broadcast(&mut self, told: &Told) {
-        let knew = told.before.map(|(incarnation, _)| incarnation);
-        for news in &mut self.broadcasts {
-            let new = knew < Some(news.incarnation) && news.incarnation <= told.said.0;
-            if news.subject != told.subject || !new {
+    pub(super) fn note_broadcast(&mut self, reported: &StateChange) {
+        let knew = reported.before.map(|(incarnation, _)| incarnation);
+        for broadcast in &mut self.broadcasts {
+            let new =
+                knew < Some(broadcast.incarnation) && broadcast.incarnation <= reported.current.0;
+            if broadcast.subject != reported.subject || !new {
                 continue;
             }
-            if told.by_table {
-                news.rescued += 1;
+            if reported.by_sync {
+                broadcast.reached_by_sync += 1;
                 continue;
             }
-            news.reached += 1;
-            let after = self.now.since(news.at);
-            if news.reached == (news.listeners * 99).div_ceil(100) {
+            broadcast.reached += 1;
+            let after = self.now.since(broadcast.at);
+            if broadcast.reached == (broadcast.listeners * 99).div_ceil(100) {
                 self.figures.broadcast_most.add(after);
             }
-            if news.reached == news.listeners {
+            if broadcast.reached == broadcast.listeners {
                 self.figures.broadcast_all.add(after);
             }
         }
-        let under_way = |news: &Broadcast| news.reached + news.rescued < news.listeners;
+        let under_way = |broadcast: &Broadcast| {
+            broadcast.reached + broadcast.reached_by_sync < broadcast.listeners
+        };
         let figures = &mut self.figures;
-        self.broadcasts.retain(|news| {
-            if !under_way(news) {
-                figures.missed += u64::from(news.rescued);
+        self.broadcasts.retain(|broadcast| {
+            if !under_way(broadcast) {
+                figures.missed += u64::from(broadcast.reached_by_sync);
             }
-            under_way(news)
+            under_way(broadcast)
         });
     }
 
     /// At the end of the run, counts every listener that gossip has not reached as missed.
     pub(super) fn end_broadcasts(&mut self) {
-        for news in self.broadcasts.drain(..) {
-            let missed = news.listeners.saturating_sub(news.reached);
+        for broadcast in self.broadcasts.drain(..) {
+            let missed = broadcast.listeners.saturating_sub(broadcast.reached);
             self.figures.missed += u64::from(missed);
-            self.figures.unaware += u64::from(missed.saturating_sub(news.rescued));
+            self.figures.unaware += u64::from(missed.saturating_sub(broadcast.reached_by_sync));
         }
     }
 }

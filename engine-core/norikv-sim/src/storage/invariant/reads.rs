@@ -51,7 +51,7 @@ pub(in crate::storage) fn check_pair(
 }
 
 /// Whether `error` identifies the damaged object or bytes.
-pub(in crate::storage) const fn names_damage(error: &Error) -> bool {
+pub(in crate::storage) const fn identifies_damage(error: &Error) -> bool {
     match error {
         Error::Corrupt { .. } | Error::Unsupported { .. } => true,
         Error::Table(error) => match error {

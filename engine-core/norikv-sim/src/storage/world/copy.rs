@@ -15,7 +15,7 @@ impl World<'_> {
     pub(super) fn copy(&mut self, backup: bool) -> Checked {
         let lsm = self.lsm();
         let target: Arc<dyn BlockStore> = Arc::new(MemStore::new());
-        let (copied, struck) = self.watched(|world| {
+        let (copied, fired) = self.track_faults(|world| {
             if backup {
                 world.back_up(&lsm, &target)
             } else {
@@ -25,7 +25,7 @@ impl World<'_> {
         self.resolve()?;
         match copied {
             Ok(()) => self.compare(&target),
-            Err(error) => self.excuse("a copy", struck, &error),
+            Err(error) => self.check_error("a copy", fired, &error),
         }
     }
 

@@ -8,7 +8,7 @@ use nori_lsm::{Error, Lsm};
 use norikv_testkit::{FailPoint, Lie};
 use norikv_types::Prng;
 
-use super::{Armed, Checked, Harm, World, content_of, prng_of};
+use super::{Armed, Checked, InjectedDamage, World, content_of, prng_of};
 use crate::storage::StorageViolation;
 use crate::storage::fault::{FaultKind, ObjectPick, StorageFaultKind};
 use crate::storage::invariant::{reads, recovery};
@@ -17,8 +17,11 @@ use crate::storage::life::Life;
 impl World<'_> {
     /// Arms every fault that is due before operation `number`.
     pub(super) fn arm_until(&mut self, number: u32) -> Checked {
-        if self.small_until.is_some_and(|until| until <= number) {
-            self.make_room();
+        if self
+            .capacity_limit_until
+            .is_some_and(|until| until <= number)
+        {
+            self.lift_capacity_limit();
         }
         while let Some(fault) = self.config.faults.get(self.next_fault)
             && fault.before <= number
@@ -37,7 +40,7 @@ impl World<'_> {
             kind,
             seed,
             recovery: Vec::from(recovery),
-            struck: false,
+            fired: false,
         };
         let point = match fault {
             StorageFaultKind::PowerCut { after, recovery }
@@ -74,8 +77,8 @@ impl World<'_> {
                     && self.disk.break_sector(id, offset(pick, len))
                 {
                     self.counters.faults.count(kind);
-                    self.harm.damaged = true;
-                    self.harm.any_loss |= id.kind == ObjectKind::Log;
+                    self.damage.damaged = true;
+                    self.damage.any_loss |= id.kind == ObjectKind::Log;
                 }
                 return Ok(());
             }
@@ -84,8 +87,8 @@ impl World<'_> {
                     && self.flip(id, offset(pick, len), seed)
                 {
                     self.counters.faults.count(kind);
-                    self.harm.damaged = true;
-                    self.harm.log_flips += u32::from(id.kind == ObjectKind::Log);
+                    self.damage.damaged = true;
+                    self.damage.log_flips += u32::from(id.kind == ObjectKind::Log);
                 }
                 return Ok(());
             }
@@ -106,8 +109,8 @@ impl World<'_> {
             StorageFaultKind::SmallDisk { free, operations } => {
                 self.disk
                     .set_capacity(Some(self.disk.used() + u64::from(*free)));
-                self.small_until = Some(number + operations);
-                self.small_unnoticed = true;
+                self.capacity_limit_until = Some(number + operations);
+                self.capacity_limit_unreached = true;
                 return Ok(());
             }
             StorageFaultKind::Wipe => {
@@ -122,16 +125,16 @@ impl World<'_> {
     }
 
     /// Removes the disk's capacity limit.
-    pub(super) fn make_room(&mut self) {
-        self.small_until = None;
+    pub(super) fn lift_capacity_limit(&mut self) {
+        self.capacity_limit_until = None;
         self.disk.set_capacity(None);
     }
 
     /// Counts the disk's silent faults since the last call, and records the damage that they
     /// caused.
-    pub(super) fn notice(&mut self) {
+    pub(super) fn record_silent_faults(&mut self) {
         let now = self.disk.counters();
-        let harms = [
+        let silent_faults = [
             (FaultKind::LyingSync, now.syncs_lied - self.seen.syncs_lied),
             (
                 FaultKind::LostWrite,
@@ -142,15 +145,15 @@ impl World<'_> {
                 now.writes_misdirected - self.seen.writes_misdirected,
             ),
         ];
-        for (kind, count) in harms {
+        for (kind, count) in silent_faults {
             if count > 0 {
                 self.counters.faults.count(kind);
-                self.harm.damaged = true;
-                self.harm.any_loss = true;
+                self.damage.damaged = true;
+                self.damage.any_loss = true;
             }
         }
         let refused = now.refused_full > self.seen.refused_full;
-        if refused && core::mem::take(&mut self.small_unnoticed) {
+        if refused && core::mem::take(&mut self.capacity_limit_unreached) {
             self.counters.faults.count(FaultKind::SmallDisk);
         }
         self.seen = now;
@@ -180,7 +183,7 @@ impl World<'_> {
     }
 
     /// Simulates a power cut or a process crash in the middle of an operation.
-    pub(super) fn fall(&mut self, by_power: bool) -> Checked {
+    pub(super) fn crash_and_reopen(&mut self, by_power: bool) -> Checked {
         let armed = self.armed.take();
         let durable = self.unsynced();
         self.life = None;
@@ -198,7 +201,7 @@ impl World<'_> {
         let prng = &mut prng_of(seed);
         // Even without a power cut, a flipped bit truncates the log if no later record proves that
         // those bytes were synced.
-        if by_power || self.harm.log_flips > 0 {
+        if by_power || self.damage.log_flips > 0 {
             self.durable = durable;
         }
         self.end_process(by_power, prng);
@@ -216,15 +219,15 @@ impl World<'_> {
     pub(super) fn restart(&mut self, close: bool) -> Checked {
         if close {
             let lsm = self.lsm();
-            let (closed, struck) = self.watched(|_| lsm.close());
+            let (closed, fired) = self.track_faults(|_| lsm.close());
             if let Err(error) = closed {
-                self.excuse("close", struck, &error)?;
+                self.check_error("close", fired, &error)?;
             }
         }
         if self.disk.is_off() {
-            return self.fall(true);
+            return self.crash_and_reopen(true);
         }
-        if self.harm.log_flips > 0 {
+        if self.damage.log_flips > 0 {
             self.durable = self.unsynced();
         }
         self.life = None;
@@ -239,11 +242,11 @@ impl World<'_> {
         self.armed = None;
         self.disk.clear_failures();
         self.disk.tell_truth();
-        self.make_room();
-        self.notice();
+        self.lift_capacity_limit();
+        self.record_silent_faults();
         self.disk.wipe();
         self.model.clear();
-        self.harm = Harm::default();
+        self.damage = InjectedDamage::default();
         self.durable = None;
         self.open(&[], self.config.seed ^ self.steps, false)
     }
@@ -255,11 +258,11 @@ impl World<'_> {
         for cut in cuts {
             self.disk.power_off_after(u64::from(*cut));
             let opened = self.try_open();
-            self.notice();
+            self.record_silent_faults();
             match &opened {
                 _ if self.disk.is_off() => self.counters.faults.count(FaultKind::RecoveryCut),
                 Err(error) if self.is_full(error) => {}
-                Err(error) => self.refusal(error)?,
+                Err(error) => self.check_open_error(error)?,
                 Ok(_) => {}
             }
             drop(opened);
@@ -269,16 +272,16 @@ impl World<'_> {
         self.must_reopen = false;
         self.counters.opens += 1;
         let opened = self.try_open();
-        self.notice();
+        self.record_silent_faults();
         match opened {
-            Ok(lsm) => self.begin_life(lsm),
+            Ok(lsm) => self.check_recovery(lsm),
             Err(error) if self.is_full(&error) => {
-                self.make_room();
+                self.lift_capacity_limit();
                 self.end_process(false, prng);
                 self.open(&[], seed, by_power)
             }
             Err(error) => {
-                self.refusal(&error)?;
+                self.check_open_error(&error)?;
                 self.counters.refusals += 1;
                 self.replace_disk()
             }
@@ -293,7 +296,7 @@ impl World<'_> {
             | Error::Log(nori_wal::Error::Io(error)) => error.kind,
             _ => return false,
         };
-        kind == IoErrorKind::NoSpace && self.small_until.is_some()
+        kind == IoErrorKind::NoSpace && self.capacity_limit_until.is_some()
     }
 
     fn end_process(&self, by_power: bool, prng: &mut Prng) {
@@ -305,9 +308,9 @@ impl World<'_> {
     }
 
     /// Checks a failed open. The disk must be damaged, and the error must identify the damage.
-    fn refusal(&mut self, error: &Error) -> Checked {
+    fn check_open_error(&mut self, error: &Error) -> Checked {
         self.trace.update(error.to_string().as_bytes());
-        if self.harm.damaged && reads::names_damage(error) {
+        if self.damage.damaged && reads::identifies_damage(error) {
             return Ok(());
         }
         Err(StorageViolation::Refused {
@@ -316,14 +319,14 @@ impl World<'_> {
     }
 
     /// Checks the recovered content against the model.
-    fn begin_life(&mut self, lsm: Lsm) -> Checked {
+    fn check_recovery(&mut self, lsm: Lsm) -> Checked {
         let content = content_of(&lsm);
         let seqno = lsm.visible_seqno().0;
         self.life = Some(Life::new(lsm));
         let content = match content {
             Ok(content) => content,
             Err(error) => {
-                self.refusal(&error)?;
+                self.check_open_error(&error)?;
                 self.counters.refusals += 1;
                 return self.replace_disk();
             }
@@ -333,7 +336,7 @@ impl World<'_> {
         self.counters.lost += u64::from(found.lost);
         self.counters.writes_surfaced += u64::from(found.surfaced);
         self.counters.reads += content.len() as u64;
-        self.harm.log_flips = 0;
+        self.damage.log_flips = 0;
         self.durable = None;
         Ok(())
     }

@@ -31,26 +31,28 @@ impl World<'_> {
             (false, None) => Some(SeqNo(1)),
         };
         let lsm = self.lsm();
-        let (set, struck) = self.watched(|_| lsm.compare_and_set(key, expected, Some(value)));
-        let calm = self.model.uncertain.is_empty();
+        let (set, fired) = self.track_faults(|_| lsm.compare_and_set(key, expected, Some(value)));
+        let all_resolved = self.model.uncertain.is_empty();
         match set {
-            Err(Error::Conflict) if right && calm => Err(conflict_for_nothing("a compare-and-set")),
+            Err(Error::Conflict) if right && all_resolved => {
+                Err(spurious_conflict("a compare-and-set"))
+            }
             Err(Error::Conflict) => {
                 self.attempts -= 1;
                 self.counters.conflicts += 1;
                 self.resolve()
             }
-            Ok(_) if !right && calm => Err(StorageViolation::NoConflict {
+            Ok(_) if !right && all_resolved => Err(StorageViolation::NoConflict {
                 what: "a compare-and-set",
             }),
             Err(error) if !matches!(error, Error::Log(_)) => {
                 self.attempts -= 1;
-                self.excuse("a compare-and-set", struck, &error)?;
+                self.check_error("a compare-and-set", fired, &error)?;
                 self.resolve()
             }
             set => {
                 let batch = batch.clone();
-                self.written(batch, set, struck, true)
+                self.written(batch, set, fired, true)
             }
         }
     }
@@ -68,13 +70,13 @@ impl World<'_> {
         let mut transaction = lsm.transaction();
         let now = self.clock.wall();
         for key in keys {
-            let (got, struck) = self.watched(|_| transaction.get(key));
+            let (got, fired) = self.track_faults(|_| transaction.get(key));
             match got {
                 Ok(got) => {
                     let expected = self.model.get(key, now);
                     check_value("a transaction", key, got.as_ref(), expected.as_ref())?;
                 }
-                Err(error) => return self.excuse("a transaction", struck, &error),
+                Err(error) => return self.check_error("a transaction", fired, &error),
             }
         }
         for write in writes {
@@ -85,7 +87,7 @@ impl World<'_> {
             let mut expected = expected.into_iter().filter(|(key, _)| contains(range, key));
             let mut iter = transaction.iter(range.clone());
             loop {
-                let (got, struck) = self.watched(|_| iter.next());
+                let (got, fired) = self.track_faults(|_| iter.next());
                 match got {
                     Ok(got) => {
                         check_pair(
@@ -97,14 +99,14 @@ impl World<'_> {
                             break;
                         }
                     }
-                    Err(error) => return self.excuse("a transaction's range", struck, &error),
+                    Err(error) => return self.check_error("a transaction's range", fired, &error),
                 }
             }
         }
         let reads = self.reads_of(keys, range);
-        let was_calm = self.model.uncertain.is_empty();
+        let was_resolved = self.model.uncertain.is_empty();
         let slot = Write::Put(slot_key(self.attempts + 1), Bytes::new());
-        let may = other.is_some()
+        let may_conflict = other.is_some()
             && other.iter().flatten().chain([&slot]).any(|write| {
                 keys.iter().any(|key| write.writes(key))
                     || range.is_some_and(|range| write.may_write_in(range))
@@ -115,32 +117,34 @@ impl World<'_> {
         if self.must_reopen || self.disk.is_off() {
             return Ok(());
         }
-        let calm = was_calm && self.model.uncertain.is_empty();
-        let must = self.reads_of(keys, range) != reads;
+        let all_resolved = was_resolved && self.model.uncertain.is_empty();
+        let must_conflict = self.reads_of(keys, range) != reads;
         self.attempts += 1;
         let batch = Batch::new(self.attempts, Vec::from(writes));
         let (key, value) = batch.slot();
         transaction.put(key, value);
-        let (committed, struck) = self.watched(|_| transaction.commit());
+        let (committed, fired) = self.track_faults(|_| transaction.commit());
         match committed {
-            Err(Error::Conflict) if !may && calm => Err(conflict_for_nothing("a transaction")),
+            Err(Error::Conflict) if !may_conflict && all_resolved => {
+                Err(spurious_conflict("a transaction"))
+            }
             Err(Error::Conflict) => {
                 self.attempts -= 1;
                 self.counters.conflicts += 1;
                 self.resolve()
             }
-            Ok(_) if must => Err(StorageViolation::NoConflict {
+            Ok(_) if must_conflict => Err(StorageViolation::NoConflict {
                 what: "a transaction",
             }),
             // A read failed before the batch was written, so the batch's number can be reused.
             Err(error) if !matches!(error, Error::Log(_)) => {
                 self.attempts -= 1;
-                self.excuse("a transaction", struck, &error)?;
+                self.check_error("a transaction", fired, &error)?;
                 self.resolve()
             }
             committed => {
                 self.counters.transactions += u64::from(committed.is_ok());
-                self.written(batch, committed, struck, true)
+                self.written(batch, committed, fired, true)
             }
         }
     }
@@ -163,6 +167,6 @@ impl World<'_> {
     }
 }
 
-const fn conflict_for_nothing(what: &'static str) -> StorageViolation {
+const fn spurious_conflict(what: &'static str) -> StorageViolation {
     StorageViolation::ConflictForNothing { what }
 }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use nori_env::Clock;
 use nori_lsm::{Error, Iter, SeqNo};
 
-use super::{Checked, Struck, World};
+use super::{Checked, FaultFired, World};
 use crate::storage::StorageViolation;
 use crate::storage::invariant::reads::{check_pair, check_value};
 use crate::storage::life::{HeldIterator, HeldSnapshot};
@@ -66,10 +66,10 @@ impl World<'_> {
             }
             Operation::Flush => {
                 let lsm = self.lsm();
-                let (flushed, struck) = self.watched(|_| lsm.flush());
+                let (flushed, fired) = self.track_faults(|_| lsm.flush());
                 match flushed {
                     Ok(()) => Ok(()),
-                    Err(error) => self.excuse("flush", struck, &error),
+                    Err(error) => self.check_error("flush", fired, &error),
                 }
             }
             Operation::TakeJob => {
@@ -108,14 +108,14 @@ impl World<'_> {
             batch.forget_first();
         }
         let lsm = self.lsm();
-        let (written, struck) = self.watched(|_| {
+        let (written, fired) = self.track_faults(|_| {
             if stalling {
                 lsm.write(write_batch)
             } else {
                 lsm.try_write(write_batch)
             }
         });
-        self.written(batch, written, struck, stalling)
+        self.written(batch, written, fired, stalling)
     }
 
     /// Handles the result of writing `batch`.
@@ -123,7 +123,7 @@ impl World<'_> {
         &mut self,
         batch: Batch,
         written: Result<SeqNo, Error>,
-        struck: Struck,
+        fired: FaultFired,
         stalling: bool,
     ) -> Checked {
         match written {
@@ -153,7 +153,7 @@ impl World<'_> {
                     // wrap around to the slot keys of batches whose outcome is still unknown.
                     self.attempts -= 1;
                 }
-                self.excuse("write", struck, &error)?;
+                self.check_error("write", fired, &error)?;
                 self.resolve()
             }
         }
@@ -192,7 +192,7 @@ impl World<'_> {
     fn get(&mut self, key: &Bytes, snapshot: Option<u32>) -> Checked {
         let held = snapshot.and_then(|nth| index(nth, self.life().snapshots.len()));
         let lsm = self.lsm();
-        let (got, struck) = self.watched(|world| match held {
+        let (got, fired) = self.track_faults(|world| match held {
             Some(nth) => lsm.get_at(key, &world.life().snapshots[nth].snapshot),
             None => lsm.get(key),
         });
@@ -213,7 +213,7 @@ impl World<'_> {
             }
             Err(error) => {
                 self.counters.read_errors += 1;
-                self.excuse("get", struck, &error)
+                self.check_error("get", fired, &error)
             }
         }
     }
@@ -303,7 +303,7 @@ impl World<'_> {
         forward: bool,
     ) -> Result<Moved, StorageViolation> {
         let step = |iter: &mut Iter| if forward { iter.next() } else { iter.prev() };
-        let (got, struck) = self.watched(|_| step(&mut held.iter));
+        let (got, fired) = self.track_faults(|_| step(&mut held.iter));
         match got {
             Ok(got) => {
                 self.counters.reads += 1;
@@ -317,7 +317,7 @@ impl World<'_> {
             }
             Err(error) => {
                 self.counters.read_errors += 1;
-                self.excuse("an iterator", struck, &error)?;
+                self.check_error("an iterator", fired, &error)?;
                 Ok(Moved::Failed)
             }
         }
@@ -332,7 +332,7 @@ impl World<'_> {
             return Ok(());
         };
         let mut job = life.jobs.swap_remove(nth);
-        let (stepped, struck) = self.watched(|_| job.step(budget));
+        let (stepped, fired) = self.track_faults(|_| job.step(budget));
         match stepped {
             Ok(nori_lsm::JobState::More) => {
                 self.life().jobs.push(job);
@@ -349,8 +349,8 @@ impl World<'_> {
                 Ok(())
             }
             // The job may have failed earlier, when a stalled writer stepped it.
-            Err(_) if self.life().troubled => Ok(()),
-            Err(error) => self.excuse("a job", struck, &error),
+            Err(_) if self.life().had_io_error => Ok(()),
+            Err(error) => self.check_error("a job", fired, &error),
         }
     }
 }

@@ -20,31 +20,31 @@ fn map(zones: [&str; 5]) -> ClusterMap {
 }
 
 #[test]
-fn a_group_is_where_the_map_has_it_and_every_node_is_there() {
+fn voters_must_match_the_map_and_not_be_gone() {
     let map = map([""; 5]);
-    let looks = |voters: &[u64], gone| {
+    let check = |voters: &[u64], gone| {
         let own = Configuration::new(ids(voters)).expect("voters");
         misplaced(&map, GROUP, &own, |node| node != NodeId(gone))
     };
-    assert_eq!(looks(&[1, 2, 3], 4), None);
-    assert!(looks(&[1, 2, 4], 5).is_some(), "on another node");
-    assert!(looks(&[1, 2, 3, 4], 5).is_some(), "on one too many");
-    assert!(looks(&[1, 2, 3], 2).is_some(), "on one that is gone");
+    assert_eq!(check(&[1, 2, 3], 4), None);
+    assert!(check(&[1, 2, 4], 5).is_some(), "on another node");
+    assert!(check(&[1, 2, 3, 4], 5).is_some(), "on one too many");
+    assert!(check(&[1, 2, 3], 2).is_some(), "on one that is gone");
 }
 
 #[test]
-fn zones_are_shared_only_where_no_other_is_left() {
-    let looks = |zones, gone| shared(&map(zones), GROUP, |node| node != NodeId(gone));
-    assert_eq!(looks(["a", "b", "c", "a", "b"], 0), None);
-    assert!(looks(["a", "a", "b", "c", "c"], 0).is_some());
+fn replicas_share_a_zone_only_if_no_other_zone_is_available() {
+    let check = |zones, gone| shared(&map(zones), GROUP, |node| node != NodeId(gone));
+    assert_eq!(check(["a", "b", "c", "a", "b"], 0), None);
+    assert!(check(["a", "a", "b", "c", "c"], 0).is_some());
     assert_eq!(
-        looks(["a", "a", "b", "c", "a"], 4),
+        check(["a", "a", "b", "c", "a"], 4),
         None,
         "the third is gone"
     );
-    assert_eq!(looks(["a", "a", "b", "b", "a"], 0), None, "there are two");
+    assert_eq!(check(["a", "a", "b", "b", "a"], 0), None, "there are two");
     assert!(
-        looks(["a", "a", "b", "", "a"], 0).is_some(),
+        check(["a", "a", "b", "", "a"], 0).is_some(),
         "none is shared"
     );
     let mut pinned = map(["a", "a", "b", "c", "c"]);

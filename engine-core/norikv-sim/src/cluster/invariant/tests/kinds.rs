@@ -14,8 +14,8 @@ use norikv_node::{Answer, Consistency, Failure, Lane, PortError, PortErrorKind, 
 use norikv_testkit::ValueId;
 use norikv_types::{ErrorKind, Mono, NodeId, Term};
 
-use super::{GROUP, at, begun, entry, forgets, holds, moved, term_1, voters};
-use crate::cluster::client::{ClientHappening, Heard};
+use super::{GROUP, at, begun, entry, erase_log, moved, persist_entry, term_1, voters};
+use crate::cluster::client::{CallResult, ClientEvent};
 use crate::cluster::invariant::{Invariants, bounded};
 use crate::cluster::{Action, SimConfig, Simulation, Violation};
 
@@ -43,12 +43,12 @@ cases! {
     a_change_of_two_voters_at_once_is_reported: two_voters_at_once => "unsafe-change",
     a_change_before_the_first_commit_is_reported: early_change => "unsafe-change",
     a_write_acknowledged_by_a_minority_is_reported: early_ack => "acknowledged-too-early",
-    a_replica_that_begins_over_an_old_log_is_reported: old_log => "begun-over-past",
+    a_replica_created_over_an_old_log_is_reported: old_log => "begun-over-past",
     a_queue_without_a_bound_is_reported: long_queue => "unbounded",
     a_flood_of_messages_is_reported: flood => "too-many-messages",
-    a_vote_that_nobody_asked_for_is_reported: unasked_vote => "misuse",
-    a_misconfigured_node_that_stores_is_reported: stranger_stores => "stored-by-stranger",
-    a_halt_on_a_sound_disk_is_reported: halt => "halted",
+    an_unsolicited_vote_is_reported: unsolicited_vote => "misuse",
+    a_misconfigured_node_that_stores_is_reported: misconfigured_node_stores => "stored-by-stranger",
+    a_halt_on_a_healthy_disk_is_reported: halt => "halted",
     a_value_that_nobody_wrote_is_reported: foreign_value => "unknown-value",
     a_permanent_error_for_a_valid_request_is_reported: refusal => "unexpected-failure",
     a_value_that_outlives_its_ttl_is_reported: late_value => "outlived",
@@ -98,34 +98,34 @@ fn few_votes(broken: bool) -> Checked {
 
 fn overwrite(broken: bool) -> Checked {
     let mut invariants = led_by_node_1()?;
-    holds(&mut invariants, 1, entry(1, Payload::Noop))?;
+    persist_entry(&mut invariants, 1, entry(1, Payload::Noop))?;
     let index = if broken { 1 } else { 2 };
-    holds(&mut invariants, 1, entry(index, Payload::Noop))
+    persist_entry(&mut invariants, 1, entry(index, Payload::Noop))
 }
 
 /// The voters 1, 2 and 3 gain node 4, or also lose node 3 without a joint configuration.
 fn two_voters_at_once(broken: bool) -> Checked {
     let next: &[u64] = if broken { &[1, 2, 4] } else { &[1, 2, 3, 4] };
-    holds(&mut begun(), 2, voters(1, next))
+    persist_entry(&mut begun(), 2, voters(1, next))
 }
 
 /// A leader adds a voter after it has committed an entry of its term, or before.
 fn early_change(broken: bool) -> Checked {
     let mut invariants = led_by_node_1()?;
     for node in [1, 2] {
-        holds(&mut invariants, node, entry(1, Payload::Noop))?;
+        persist_entry(&mut invariants, node, entry(1, Payload::Noop))?;
     }
     if !broken {
         invariants.commit_advanced(NodeId(1), GROUP, at(1).index)?;
     }
-    holds(&mut invariants, 1, voters(2, &[1, 2, 3, 4]))
+    persist_entry(&mut invariants, 1, voters(2, &[1, 2, 3, 4]))
 }
 
 fn early_ack(broken: bool) -> Checked {
     let mut invariants = led_by_node_1()?;
-    holds(&mut invariants, 1, entry(1, Payload::Noop))?;
+    persist_entry(&mut invariants, 1, entry(1, Payload::Noop))?;
     if !broken {
-        holds(&mut invariants, 2, entry(1, Payload::Noop))?;
+        persist_entry(&mut invariants, 2, entry(1, Payload::Noop))?;
     }
     invariants.acknowledged(GROUP, at(1))
 }
@@ -135,7 +135,7 @@ fn old_log(broken: bool) -> Checked {
     let mut invariants = moved();
     invariants.removed(NodeId(3), GROUP)?;
     invariants.cleared(NodeId(3), GROUP);
-    forgets(&mut invariants, 3, !broken)?;
+    erase_log(&mut invariants, 3, !broken)?;
     invariants.begun(NodeId(3), GROUP)
 }
 
@@ -152,7 +152,7 @@ fn flood(broken: bool) -> Checked {
 }
 
 /// A frame grants a vote in the first term, or in a term in which its receiver never campaigned.
-fn unasked_vote(broken: bool) -> Checked {
+fn unsolicited_vote(broken: bool) -> Checked {
     let mut world = running();
     let mut sent = loop {
         world.step().expect("leaders send heartbeats");
@@ -172,7 +172,7 @@ fn unasked_vote(broken: bool) -> Checked {
 }
 
 /// A node stores a write. In the broken history the checks hold it for misconfigured.
-fn stranger_stores(broken: bool) -> Checked {
+fn misconfigured_node_stores(broken: bool) -> Checked {
     let mut world = running();
     // If only one node were marked, its frames would break the rule `apart` first.
     for host in &mut world.hosts {
@@ -214,7 +214,7 @@ fn refusal(broken: bool) -> Checked {
 /// After all values have expired, a read finds none, or still finds one.
 fn late_value(broken: bool) -> Checked {
     let mut world = running();
-    world.clients.all_ended = true;
+    world.clients.all_expired = true;
     let answer = if broken {
         valid_value(&world)
     } else {
@@ -274,12 +274,15 @@ fn running() -> Simulation {
 
 /// The client sends `read`, and gets `result` before any node has answered.
 fn answers(mut world: Simulation, read: Action, result: Result<Answer, Failure>) -> Checked {
-    world.instruct(0, read);
-    world.client(ClientHappening::Wake { client: 0 });
+    world.enqueue_action(0, read);
+    world.client(ClientEvent::Wake { client: 0 });
     // Requests are numbered from 1.
     let request = RequestId(world.clients.counters.calls);
-    let heard = Heard::Answered(result);
-    world.client(ClientHappening::Hear { request, heard });
+    let call_result = CallResult::Answered(result);
+    world.client(ClientEvent::Receive {
+        request,
+        call_result,
+    });
     outcome(world)
 }
 
