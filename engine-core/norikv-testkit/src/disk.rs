@@ -58,7 +58,7 @@ use crate::counters::counters;
 #[derive(Clone)]
 pub struct SimDisk {
     options: DiskOptions,
-    platter: Arc<Mutex<Platter>>,
+    state: Arc<Mutex<DiskState>>,
 }
 
 /// How a [`SimDisk`] behaves when nothing is wrong.
@@ -128,7 +128,7 @@ counters! {
 }
 
 /// The state of a disk, protected by its lock.
-struct Platter {
+struct DiskState {
     /// Incremented at each crash or restart. Handles from an older generation are fenced.
     generation: u64,
     owner: Option<Owner>,
@@ -155,7 +155,7 @@ impl SimDisk {
         );
         Self {
             options,
-            platter: Arc::new(Mutex::new(Platter {
+            state: Arc::new(Mutex::new(DiskState {
                 generation: 0,
                 owner: None,
                 names: Names::default(),
@@ -173,9 +173,9 @@ impl SimDisk {
     /// existing object handles are fenced, the owner's lock is released, and all fail points are
     /// removed.
     pub fn crash(&self, prng: &mut Prng) -> CrashReport {
-        let mut platter = self.platter.lock();
-        let report = crash::crash(&mut platter, self.options, prng);
-        platter.begin_generation();
+        let mut state = self.state.lock();
+        let report = crash::crash(&mut state, self.options, prng);
+        state.begin_generation();
         report
     }
 
@@ -184,52 +184,52 @@ impl SimDisk {
     /// released. As with a real file, a poisoned object can be opened again, and a reader then sees
     /// bytes that a crash may still lose.
     pub fn restart(&self) {
-        let mut platter = self.platter.lock();
-        for (_, inode) in platter.names.iter() {
+        let mut state = self.state.lock();
+        for (_, inode) in state.names.iter() {
             inode.lock().poisoned = false;
         }
-        platter.begin_generation();
+        state.begin_generation();
     }
 
     /// Empties the disk, as if it was replaced: lies and damage are gone too.
     pub fn wipe(&self) {
-        let mut platter = self.platter.lock();
-        platter.names = Names::default();
-        platter.used = 0;
-        platter.lies = Lies::default();
-        platter.damage.clear();
-        platter.counters.wipes += 1;
-        platter.begin_generation();
+        let mut state = self.state.lock();
+        state.names = Names::default();
+        state.used = 0;
+        state.lies = Lies::default();
+        state.damage.clear();
+        state.counters.wipes += 1;
+        state.begin_generation();
     }
 
     /// An independent disk with the same content, unsynced state, fail points, lies and damage.
     #[must_use]
     pub fn fork(&self) -> Self {
-        let platter = self.platter.lock();
+        let state = self.state.lock();
         Self {
             options: self.options,
-            platter: Arc::new(Mutex::new(Platter {
-                generation: platter.generation,
+            state: Arc::new(Mutex::new(DiskState {
+                generation: state.generation,
                 owner: None,
-                names: platter.names.fork(),
-                used: platter.used,
-                capacity: platter.capacity,
-                faults: platter.faults.clone(),
-                lies: platter.lies.clone(),
-                damage: platter.damage.clone(),
-                counters: platter.counters,
+                names: state.names.fork(),
+                used: state.used,
+                capacity: state.capacity,
+                faults: state.faults.clone(),
+                lies: state.lies.clone(),
+                damage: state.damage.clone(),
+                counters: state.counters,
             })),
         }
     }
 
     /// Adds a fail point, which makes future operations fail.
     pub fn fail(&self, point: FailPoint) {
-        self.platter.lock().faults.add(point);
+        self.state.lock().faults.add(point);
     }
 
     /// Removes all fail points and turns the power on.
     pub fn clear_failures(&self) {
-        self.platter.lock().faults = Faults::default();
+        self.state.lock().faults = Faults::default();
     }
 
     /// Allows `mutations` more mutations (see [`DiskCounters::mutations`]), then cuts the power
@@ -237,44 +237,44 @@ impl SimDisk {
     /// [`crash`](Self::crash). Counting `mutations` up from 0 visits every crash point of a
     /// workload.
     pub fn power_off_after(&self, mutations: u64) {
-        self.platter.lock().faults.power_off_after(mutations);
+        self.state.lock().faults.power_off_after(mutations);
     }
 
     /// Cuts the power now. Every operation fails until [`crash`](Self::crash) or
     /// [`restart`](Self::restart) is called. The latter simulates a process that died between two
     /// operations.
     pub fn power_off(&self) {
-        self.platter.lock().faults.power_off();
+        self.state.lock().faults.power_off();
     }
 
     /// Whether the power is off.
     #[must_use]
     pub fn is_off(&self) -> bool {
-        self.platter.lock().faults.is_off()
+        self.state.lock().faults.is_off()
     }
 
     /// Sets the capacity in bytes, or removes the limit with `None`. If the disk already holds
     /// more, nothing can grow until enough is deleted.
     pub fn set_capacity(&self, capacity: Option<u64>) {
-        self.platter.lock().capacity = capacity;
+        self.state.lock().capacity = capacity;
     }
 
     /// The disk's operation and fault counters.
     #[must_use]
     pub fn counters(&self) -> DiskCounters {
-        self.platter.lock().counters
+        self.state.lock().counters
     }
 
     /// Bytes in use.
     #[must_use]
     pub fn used(&self) -> u64 {
-        self.platter.lock().used
+        self.state.lock().used
     }
 
     /// How many objects there are.
     #[must_use]
     pub fn objects(&self) -> u32 {
-        let count = self.platter.lock().names.iter().count();
+        let count = self.state.lock().names.iter().count();
         u32::try_from(count).unwrap_or(u32::MAX)
     }
 
@@ -283,9 +283,9 @@ impl SimDisk {
     /// incrementally.
     #[must_use]
     pub fn digest(&self) -> u64 {
-        let platter = self.platter.lock();
-        let mut digest = platter.used;
-        for (id, inode) in platter.names.iter() {
+        let state = self.state.lock();
+        let mut digest = state.used;
+        for (id, inode) in state.names.iter() {
             let inode = inode.lock();
             let mut row = [0; 25];
             row[0] = id.kind as u8;
@@ -297,12 +297,12 @@ impl SimDisk {
         digest
     }
 
-    fn handle(&self, platter: &Platter, id: ObjectId, inode: InodeRef, floor: u64) -> SimObject {
+    fn handle(&self, state: &DiskState, id: ObjectId, inode: InodeRef, floor: u64) -> SimObject {
         let life = inode.lock().life;
         SimObject {
             disk: self.clone(),
             id,
-            generation: platter.generation,
+            generation: state.generation,
             life,
             floor,
             inode,
@@ -310,7 +310,7 @@ impl SimDisk {
     }
 }
 
-impl Platter {
+impl DiskState {
     fn begin_generation(&mut self) {
         self.generation += 1;
         self.owner = None;
@@ -329,7 +329,7 @@ impl Platter {
 
     /// Counts the operation and checks it against the fail points.
     fn enter(&mut self, op: IoOp, id: Option<ObjectId>, offset: u64) -> Result<Fate, IoError> {
-        let fate = self.faults.meet(op, id);
+        let fate = self.faults.intercept(op, id);
         if fault::mutates(op) {
             self.counters.mutations += 1;
         }
@@ -383,11 +383,11 @@ impl Default for DiskOptions {
 
 impl fmt::Debug for SimDisk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let platter = self.platter.lock();
+        let state = self.state.lock();
         f.debug_struct("SimDisk")
             .field("options", &self.options)
-            .field("used", &platter.used)
-            .field("counters", &platter.counters)
+            .field("used", &state.used)
+            .field("counters", &state.counters)
             .finish_non_exhaustive()
     }
 }

@@ -23,7 +23,7 @@ use alloc::string::String;
 
 use self::edn::Edn;
 use self::event::{Event, Kind, edn_events, log_events};
-use self::replay::{Ending, replay};
+use self::replay::{Completion, replay};
 use crate::history::History;
 use crate::model::{CasInput, CasOutput, TextInput, TextOutput};
 
@@ -139,26 +139,26 @@ fn register_input(event: &Event) -> Result<((), CasInput<i64>), FormatError> {
 fn register_output(
     event: &Event,
     input: &CasInput<i64>,
-) -> Result<Ending<CasOutput<i64>>, FormatError> {
+) -> Result<Completion<CasOutput<i64>>, FormatError> {
     let field = FormatError::Field { line: event.line };
-    let ending = match (event.kind, input) {
+    let completion = match (event.kind, input) {
         (Kind::Fail, CasInput::Swap { .. }) if event.value.pair().is_some() => {
-            Ending::Returned(CasOutput::Differs)
+            Completion::Returned(CasOutput::Differs)
         }
-        (Kind::Fail, _) => Ending::Refused,
-        (Kind::Info, _) => Ending::Unknown,
+        (Kind::Fail, _) => Completion::Refused,
+        (Kind::Info, _) => Completion::Unknown,
         (Kind::Invoke | Kind::Ok, CasInput::Read) => {
             let held = match event.value {
                 Edn::Nil => None,
                 ref value => Some(value.integer().ok_or(field)?),
             };
-            Ending::Returned(CasOutput::Holds(held))
+            Completion::Returned(CasOutput::Holds(held))
         }
         (Kind::Invoke | Kind::Ok, CasInput::Write(_) | CasInput::Swap { .. }) => {
-            Ending::Returned(CasOutput::Done)
+            Completion::Returned(CasOutput::Done)
         }
     };
-    Ok(ending)
+    Ok(completion)
 }
 
 fn text_input(event: &Event) -> Result<(String, TextInput), FormatError> {
@@ -174,23 +174,23 @@ fn text_input(event: &Event) -> Result<(String, TextInput), FormatError> {
     Ok((key.to_owned(), input))
 }
 
-fn text_output(event: &Event, input: &TextInput) -> Result<Ending<TextOutput>, FormatError> {
-    let ending = match (event.kind, input) {
-        (Kind::Fail, _) => Ending::Refused,
-        (Kind::Info, _) => Ending::Unknown,
+fn text_output(event: &Event, input: &TextInput) -> Result<Completion<TextOutput>, FormatError> {
+    let completion = match (event.kind, input) {
+        (Kind::Fail, _) => Completion::Refused,
+        (Kind::Info, _) => Completion::Unknown,
         (Kind::Invoke | Kind::Ok, TextInput::Get) => {
             let held = match &event.value {
                 Edn::Nil => Some(""),
                 value => value.text(),
             };
             let held = held.ok_or(FormatError::Field { line: event.line })?;
-            Ending::Returned(TextOutput::Holds(held.to_owned()))
+            Completion::Returned(TextOutput::Holds(held.to_owned()))
         }
         (Kind::Invoke | Kind::Ok, TextInput::Put(_) | TextInput::Append(_)) => {
-            Ending::Returned(TextOutput::Done)
+            Completion::Returned(TextOutput::Done)
         }
     };
-    Ok(ending)
+    Ok(completion)
 }
 
 #[cfg(test)]

@@ -33,7 +33,7 @@ pub fn fuzz(folder: &str, bodies: &[Body], name: &str) {
     while before - start < seconds * 1_000_000_000 || tried < corpus.len() as u64 {
         let nth = usize::try_from(tried).unwrap_or(usize::MAX);
         let input = corpus.get(nth).cloned();
-        let input = Shown(input.unwrap_or_else(|| made(&mut Prng::new(tried), &corpus)));
+        let input = PrintOnPanic(input.unwrap_or_else(|| generate(&mut Prng::new(tried), &corpus)));
         body(&input.0);
         tried += 1;
         let after = now();
@@ -46,9 +46,9 @@ pub fn fuzz(folder: &str, bodies: &[Body], name: &str) {
 }
 
 /// An input that is printed if it is dropped during a panic.
-struct Shown(Vec<u8>);
+struct PrintOnPanic(Vec<u8>);
 
-impl Drop for Shown {
+impl Drop for PrintOnPanic {
     #[expect(clippy::print_stderr, reason = "what a test has to say when it fails")]
     fn drop(&mut self) {
         if std::thread::panicking() {
@@ -74,7 +74,7 @@ fn corpus(folder: &Path) -> Vec<Vec<u8>> {
 }
 
 /// Generates an input: either random bytes, or a corpus entry with a few mutations.
-fn made(prng: &mut Prng, corpus: &[Vec<u8>]) -> Vec<u8> {
+fn generate(prng: &mut Prng, corpus: &[Vec<u8>]) -> Vec<u8> {
     let nth =
         |prng: &mut Prng, len: usize| usize::try_from(prng.below(len.max(1) as u64)).unwrap_or(0);
     if corpus.is_empty() || prng.below(3) == 0 {

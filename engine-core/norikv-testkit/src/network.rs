@@ -21,7 +21,7 @@ use norikv_types::{Mono, NodeId, Prng};
 
 use self::faults::chance;
 pub use self::faults::{Delay, LinkFaults};
-use self::memory::Memory;
+use self::memory::ReplayBuffer;
 pub use self::payload::{Harm, Payload};
 use self::receiver::Receiver;
 use crate::counters::counters;
@@ -44,7 +44,7 @@ pub struct Network<T> {
     last_arrival: BTreeMap<(NodeId, NodeId, Channel), Mono>,
     /// The size at which past entries are dropped from `last_arrival`.
     prune_at: usize,
-    memory: Memory<T>,
+    memory: ReplayBuffer<T>,
     /// Whether any link replays.
     replays: bool,
     counters: NetworkCounters,
@@ -143,7 +143,7 @@ impl<T: Payload> Network<T> {
             links: BTreeMap::new(),
             last_arrival: BTreeMap::new(),
             prune_at: PRUNE_MIN,
-            memory: Memory::new(),
+            memory: ReplayBuffer::new(),
             replays: faults.replay_ppm > 0,
             counters: NetworkCounters::default(),
         }
@@ -153,7 +153,7 @@ impl<T: Payload> Network<T> {
     pub fn send(&mut self, now: Mono, from: NodeId, to: NodeId, channel: Channel, payload: T) {
         self.counters.sent += 1;
         let link = (from, to);
-        if self.swallows(link, now) {
+        if self.drops(link, now) {
             return;
         }
         let faults = self.faults_of(link);
@@ -340,7 +340,7 @@ impl<T> Network<T> {
 
     /// Draws the arrival time of a message sent at `now`.
     fn arrival(&mut self, now: Mono, link: (NodeId, NodeId), faults: &LinkFaults) -> Mono {
-        let (delay, tail) = faults.delay.draw_and_tell(&mut self.prng);
+        let (delay, tail) = faults.delay.draw_with_tail_flag(&mut self.prng);
         self.counters.tailed += u64::from(tail);
         let arrives = now + delay;
         if self.clogs.is_empty() {
@@ -360,7 +360,7 @@ impl<T> Network<T> {
     }
 
     /// Whether the link drops a message at `at`. Counts the drop.
-    fn swallows(&mut self, link: (NodeId, NodeId), at: Mono) -> bool {
+    fn drops(&mut self, link: (NodeId, NodeId), at: Mono) -> bool {
         if !self.cuts.is_empty() && self.cuts.contains(&link) {
             self.counters.cut += 1;
             return true;
@@ -383,7 +383,7 @@ impl<T> Network<T> {
             if arrived {
                 return;
             }
-            if self.swallows(link, slot.at) {
+            if self.drops(link, slot.at) {
                 self.in_flight.pop();
                 continue;
             }

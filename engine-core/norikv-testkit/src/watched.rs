@@ -26,31 +26,31 @@ pub enum StoreStep {
 /// block, and may call back into the code that uses the store.
 pub struct WatchedStore {
     store: Arc<dyn BlockStore>,
-    told: Told,
+    observer: Observer,
 }
 
 struct WatchedObject {
     object: Arc<dyn BlockObject>,
-    told: Told,
+    observer: Observer,
 }
 
-type Told = Arc<dyn Fn(StoreStep) + Send + Sync>;
+type Observer = Arc<dyn Fn(StoreStep) + Send + Sync>;
 
 impl WatchedStore {
-    /// Wraps `store`, and calls `told` at each step.
+    /// Wraps `store`, and calls `observer` at each step.
     pub fn new(
         store: impl BlockStore + 'static,
-        told: impl Fn(StoreStep) + Send + Sync + 'static,
+        observer: impl Fn(StoreStep) + Send + Sync + 'static,
     ) -> Arc<Self> {
         Arc::new(Self {
             store: Arc::new(store),
-            told: Arc::new(told),
+            observer: Arc::new(observer),
         })
     }
 
     fn wrap(&self, object: Arc<dyn BlockObject>) -> Arc<dyn BlockObject> {
-        let told = Arc::clone(&self.told);
-        Arc::new(WatchedObject { object, told })
+        let observer = Arc::clone(&self.observer);
+        Arc::new(WatchedObject { object, observer })
     }
 }
 
@@ -66,14 +66,14 @@ impl BlockStore for WatchedStore {
     }
     fn create(&self, id: ObjectId, reserve: Option<u64>) -> Result<Arc<dyn BlockObject>, IoError> {
         let created = self.store.create(id, reserve);
-        (self.told)(StoreStep::Created(id));
+        (self.observer)(StoreStep::Created(id));
         created.map(|object| self.wrap(object))
     }
     fn open(&self, id: ObjectId) -> Result<Arc<dyn BlockObject>, IoError> {
         self.store.open(id).map(|object| self.wrap(object))
     }
     fn recycle(&self, old: ObjectId, new: ObjectId) -> Result<Arc<dyn BlockObject>, IoError> {
-        (self.told)(StoreStep::Recycling(old));
+        (self.observer)(StoreStep::Recycling(old));
         let recycled = self.store.recycle(old, new);
         recycled.map(|object| self.wrap(object))
     }
@@ -99,11 +99,11 @@ impl BlockObject for WatchedObject {
         self.object.append(at, bufs)
     }
     fn sync(&self) -> Result<(), IoError> {
-        (self.told)(StoreStep::Syncing(self.object.id()));
+        (self.observer)(StoreStep::Syncing(self.object.id()));
         self.object.sync()
     }
     fn read_at(&self, offset: u64, dst: &mut [u8]) -> Result<(), IoError> {
-        (self.told)(StoreStep::Reading(self.object.id()));
+        (self.observer)(StoreStep::Reading(self.object.id()));
         self.object.read_at(offset, dst)
     }
 }

@@ -315,12 +315,12 @@ impl State {
             .expect("a handle keeps its file")
     }
 
-    fn named(&self, id: ObjectId, op: IoOp) -> Result<u64, IoError> {
+    fn lookup(&self, id: ObjectId, op: IoOp) -> Result<u64, IoError> {
         let file = self.names.get(&id).copied();
         file.ok_or_else(|| id.error(IoErrorKind::NotFound, op, 0))
     }
 
-    fn unnamed(&self, id: ObjectId, op: IoOp) -> Result<(), IoError> {
+    fn check_absent(&self, id: ObjectId, op: IoOp) -> Result<(), IoError> {
         if self.names.contains_key(&id) {
             Err(id.error(IoErrorKind::Exists, op, 0))
         } else {
@@ -356,7 +356,7 @@ impl BlockStore for CrashDisk {
     fn create(&self, id: ObjectId, reserve: Option<u64>) -> Result<Arc<dyn BlockObject>, IoError> {
         let fault = self.step(IoOp::Create, id)?;
         let mut state = self.0.lock();
-        state.unnamed(id, IoOp::Create)?;
+        state.check_absent(id, IoOp::Create)?;
         let file = state.next_file;
         state.next_file += 1;
         let zeros = vec![0; index(reserve.unwrap_or(0))];
@@ -375,7 +375,7 @@ impl BlockStore for CrashDisk {
 
     fn open(&self, id: ObjectId) -> Result<Arc<dyn BlockObject>, IoError> {
         let mut state = self.0.lock();
-        let file = state.named(id, IoOp::Open)?;
+        let file = state.lookup(id, IoOp::Open)?;
         let end = state.file(file).now.len() as u64;
         drop(state);
         Ok(self.object(id, file, end))
@@ -384,8 +384,8 @@ impl BlockStore for CrashDisk {
     fn recycle(&self, old: ObjectId, new: ObjectId) -> Result<Arc<dyn BlockObject>, IoError> {
         let fault = self.step(IoOp::Recycle, old)?;
         let mut state = self.0.lock();
-        state.unnamed(new, IoOp::Recycle)?;
-        let file = state.named(old, IoOp::Recycle)?;
+        state.check_absent(new, IoOp::Recycle)?;
+        let file = state.lookup(old, IoOp::Recycle)?;
         let names = state.names.values().filter(|other| **other == file).count();
         if names > 1 || !state.geometry.recycle {
             return Err(old.error(IoErrorKind::Unsupported, IoOp::Recycle, 0));
@@ -407,8 +407,8 @@ impl BlockStore for CrashDisk {
     fn link(&self, from: ObjectId, to: ObjectId) -> Result<(), IoError> {
         let fault = self.step(IoOp::Link, from)?;
         let mut state = self.0.lock();
-        state.unnamed(to, IoOp::Link)?;
-        let file = state.named(from, IoOp::Link)?;
+        state.check_absent(to, IoOp::Link)?;
+        let file = state.lookup(from, IoOp::Link)?;
         state.names.insert(to, file);
         cut(fault, from, IoOp::Link)
     }

@@ -6,7 +6,7 @@ use nori_env::{BlockDevice, BlockStore, IoErrorKind, ObjectId};
 use super::*;
 
 #[test]
-fn few_units_go_in_every_way_and_many_in_every_simple_one() {
+fn fates_are_exhaustive_for_few_units_and_sampled_for_many() {
     let prng = &mut Prng::new(1);
     assert_eq!(fates(0, 9, prng).len(), 1);
     assert_eq!(fates(4, 9, prng).len(), 81);
@@ -65,7 +65,7 @@ fn a_device_loses_what_was_not_flushed_and_nothing_else() {
 }
 
 #[test]
-fn the_power_goes_at_the_operation_that_was_armed() {
+fn fault_fires_at_the_armed_operation() {
     let device = CrashDevice::new(16, 4, true);
     device.arm(1, CrashFault::PowerCut);
     device.write(0, &[1; 16]).unwrap();
@@ -89,7 +89,7 @@ fn the_power_goes_at_the_operation_that_was_armed() {
 }
 
 #[test]
-fn the_disk_keeps_the_contract_as_far_as_one_owner_shows_it() {
+fn link_recycle_and_delete_follow_the_store_contract() {
     let disk = CrashDisk::new(512, true, true);
     let object = disk.create(ObjectId::log(1), Some(1024)).unwrap();
     object.append(0, &[b"sealed"]).unwrap();

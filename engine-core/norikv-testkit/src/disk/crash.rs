@@ -12,7 +12,7 @@ use norikv_types::Prng;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::inode::{Inode, InodeRef, Old, index};
-use super::{DiskOptions, Platter};
+use super::{DiskOptions, DiskState};
 
 /// What a crash did.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct CrashReport {
 }
 
 #[derive(Debug, Clone, Copy)]
-enum Manner {
+enum CrashMode {
     LoseAll,
     KeepAll,
     /// This fraction of each object's units survives, in parts per million, counted from the start.
@@ -45,29 +45,29 @@ enum Unit {
     Torn,
 }
 
-pub(super) fn crash(platter: &mut Platter, options: DiskOptions, prng: &mut Prng) -> CrashReport {
+pub(super) fn crash(state: &mut DiskState, options: DiskOptions, prng: &mut Prng) -> CrashReport {
     let mut report = CrashReport {
-        names_lost: platter.names.crash(prng),
+        names_lost: state.names.crash(prng),
         ..CrashReport::default()
     };
-    let manner = match prng.below(8) {
-        0 => Manner::LoseAll,
-        1 => Manner::KeepAll,
-        2..=4 => Manner::Prefix(draw_share(prng)),
-        _ => Manner::EachUnit(draw_share(prng)),
+    let mode = match prng.below(8) {
+        0 => CrashMode::LoseAll,
+        1 => CrashMode::KeepAll,
+        2..=4 => CrashMode::Prefix(draw_share(prng)),
+        _ => CrashMode::EachUnit(draw_share(prng)),
     };
-    platter.used = 0;
+    state.used = 0;
     let mut settled: Vec<&InodeRef> = Vec::new();
-    for (_, inode) in platter.names.iter() {
+    for (_, inode) in state.names.iter() {
         if settled.iter().any(|other| Arc::ptr_eq(other, inode)) {
             continue;
         }
         settled.push(inode);
         let mut inode = inode.lock();
-        settle(&mut inode, options, manner, prng, &mut report);
-        platter.used += inode.extent;
+        settle(&mut inode, options, mode, prng, &mut report);
+        state.used += inode.extent;
     }
-    let counters = &mut platter.counters;
+    let counters = &mut state.counters;
     counters.crashes += 1;
     counters.units_kept += report.units_kept;
     counters.units_lost += report.units_lost;
@@ -79,7 +79,7 @@ pub(super) fn crash(platter: &mut Platter, options: DiskOptions, prng: &mut Prng
 fn settle(
     inode: &mut Inode,
     options: DiskOptions,
-    manner: Manner,
+    mode: CrashMode,
     prng: &mut Prng,
     report: &mut CrashReport,
 ) {
@@ -105,7 +105,7 @@ fn settle(
         .flat_map(|piece| split(&piece.range, options.unit, written.len()))
         .collect();
     for (nth, range) in units.iter().enumerate() {
-        match draw_unit(manner, nth, units.len(), prng) {
+        match draw_unit(mode, nth, units.len(), prng) {
             Unit::Kept => {
                 report.units_kept += 1;
                 inode.content[range.clone()].copy_from_slice(&written[range.clone()]);
@@ -121,7 +121,7 @@ fn settle(
             }
         }
     }
-    let extent = surviving_extent(inode, manner, prng);
+    let extent = surviving_extent(inode, mode, prng);
     inode.content.truncate(index(extent));
     inode.extent = extent;
     inode.durable_extent = extent;
@@ -131,12 +131,12 @@ fn settle(
 }
 
 /// The object's length after the crash: at least the synced length, at most the written length.
-fn surviving_extent(inode: &Inode, manner: Manner, prng: &mut Prng) -> u64 {
+fn surviving_extent(inode: &Inode, mode: CrashMode, prng: &mut Prng) -> u64 {
     let grown = inode.extent - inode.durable_extent;
-    let kept = match manner {
-        Manner::LoseAll => 0,
-        Manner::KeepAll => grown,
-        Manner::Prefix(_) | Manner::EachUnit(_) => match prng.below(4) {
+    let kept = match mode {
+        CrashMode::LoseAll => 0,
+        CrashMode::KeepAll => grown,
+        CrashMode::Prefix(_) | CrashMode::EachUnit(_) => match prng.below(4) {
             0 => 0,
             1 => prng.below(grown + 1),
             _ => grown,
@@ -145,11 +145,11 @@ fn surviving_extent(inode: &Inode, manner: Manner, prng: &mut Prng) -> u64 {
     inode.durable_extent + kept
 }
 
-fn draw_unit(manner: Manner, nth: usize, count: usize, prng: &mut Prng) -> Unit {
-    match manner {
-        Manner::LoseAll => Unit::Lost,
-        Manner::KeepAll => Unit::Kept,
-        Manner::Prefix(share) => {
+fn draw_unit(mode: CrashMode, nth: usize, count: usize, prng: &mut Prng) -> Unit {
+    match mode {
+        CrashMode::LoseAll => Unit::Lost,
+        CrashMode::KeepAll => Unit::Kept,
+        CrashMode::Prefix(share) => {
             let cut = count as u64 * u64::from(share) / 1_000_000;
             match (nth as u64).cmp(&cut) {
                 core::cmp::Ordering::Less => Unit::Kept,
@@ -157,7 +157,7 @@ fn draw_unit(manner: Manner, nth: usize, count: usize, prng: &mut Prng) -> Unit 
                 core::cmp::Ordering::Greater => Unit::Lost,
             }
         }
-        Manner::EachUnit(share) => {
+        CrashMode::EachUnit(share) => {
             if prng.chance_ppm(share) {
                 Unit::Kept
             } else if prng.chance_ppm(500_000) {

@@ -10,7 +10,7 @@ use nori_env::{ObjectId, ObjectKind};
 use norikv_types::Prng;
 
 use super::inode::{Inode, InodeRef, index};
-use super::{Platter, SimDisk};
+use super::{DiskState, SimDisk};
 
 /// Which objects a fault may hit.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -64,7 +64,7 @@ impl SimDisk {
     /// Flips one stored bit. Returns `false` if the object is too short.
     #[must_use]
     pub fn flip_bit(&self, id: ObjectId, bit: u64) -> bool {
-        self.platter.lock().flip_bit(id, bit)
+        self.state.lock().flip_bit(id, bit)
     }
 
     /// Makes the unit that contains byte `offset` unreadable: every read that touches it fails with
@@ -72,25 +72,25 @@ impl SimDisk {
     #[must_use]
     pub fn break_sector(&self, id: ObjectId, offset: u64) -> bool {
         let unit = self.options.unit;
-        self.platter.lock().break_sector(id, offset, unit).is_some()
+        self.state.lock().break_sector(id, offset, unit).is_some()
     }
 
     /// Flips a random bit of a written, durable byte within `scope`, and returns its location.
     /// Returns `None` if there is no such byte. Never damages the same byte twice.
     pub fn rot(&self, prng: &mut Prng, scope: Scope) -> Option<Damage> {
-        let mut platter = self.platter.lock();
-        let (object, offset) = platter.draw_durable_byte(prng, scope, DamageKind::BitRot)?;
-        let flipped = platter.flip_bit(object, offset * 8 + prng.below(8));
-        flipped.then(|| platter.damage.last().copied()).flatten()
+        let mut state = self.state.lock();
+        let (object, offset) = state.draw_durable_byte(prng, scope, DamageKind::BitRot)?;
+        let flipped = state.flip_bit(object, offset * 8 + prng.below(8));
+        flipped.then(|| state.damage.last().copied()).flatten()
     }
 
     /// Picks a random written, durable byte within `scope`, makes its sector unreadable, and
     /// returns the sector. Returns `None` if there is no such byte. Never breaks the same sector
     /// twice.
     pub fn break_random_sector(&self, prng: &mut Prng, scope: Scope) -> Option<Damage> {
-        let mut platter = self.platter.lock();
-        let (object, offset) = platter.draw_durable_byte(prng, scope, DamageKind::BadSector)?;
-        platter.break_sector(object, offset, self.options.unit)
+        let mut state = self.state.lock();
+        let (object, offset) = state.draw_durable_byte(prng, scope, DamageKind::BadSector)?;
+        state.break_sector(object, offset, self.options.unit)
     }
 
     /// Everything that was damaged since the disk was made or wiped, in the order in which it
@@ -98,11 +98,11 @@ impl SimDisk {
     /// it overwrote.
     #[must_use]
     pub fn damage(&self) -> Vec<Damage> {
-        self.platter.lock().damage.clone()
+        self.state.lock().damage.clone()
     }
 }
 
-impl Platter {
+impl DiskState {
     /// Writes an append to `id` to a wrong location that has the same offset within its unit. The
     /// bytes are truncated at the end of the target object. Returns `false` if there is no such
     /// location.
@@ -137,7 +137,7 @@ impl Platter {
         let len = inode.lock().extent - start;
         let mut bytes = bufs.concat();
         bytes.truncate(index(len));
-        inode.lock().stamp(start, &bytes);
+        inode.lock().overwrite(start, &bytes);
         self.damage.push(Damage {
             kind: DamageKind::Overwritten,
             object: *target,

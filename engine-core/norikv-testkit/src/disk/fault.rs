@@ -109,7 +109,7 @@ impl Faults {
     }
 
     /// Decides what happens to the operation, and counts it.
-    pub(super) fn meet(&mut self, op: IoOp, id: Option<ObjectId>) -> Fate {
+    pub(super) fn intercept(&mut self, op: IoOp, id: Option<ObjectId>) -> Fate {
         match self.power {
             Power::On => {}
             Power::Off => return Fate::Refuse(IoErrorKind::Other),
@@ -129,7 +129,7 @@ impl Faults {
                 point.skip -= 1;
             } else if point.times > 0 && fate == Fate::Proceed {
                 point.times -= 1;
-                fate = if op == IoOp::Append && !harmless(point.error) {
+                fate = if op == IoOp::Append && !has_no_effect(point.error) {
                     Fate::ProceedThenFail(point.error)
                 } else {
                     Fate::Refuse(point.error)
@@ -142,7 +142,7 @@ impl Faults {
 }
 
 /// Whether an operation that fails with this error had no effect at all.
-pub(super) const fn harmless(error: IoErrorKind) -> bool {
+pub(super) const fn has_no_effect(error: IoErrorKind) -> bool {
     matches!(
         error,
         IoErrorKind::NoSpace | IoErrorKind::Interrupted | IoErrorKind::Fenced

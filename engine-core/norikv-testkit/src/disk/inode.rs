@@ -118,7 +118,7 @@ impl Inode {
 
     /// Applies a misdirected write, which must end within the object. The change is durable: it
     /// also overwrites the old bytes that a crash would restore.
-    pub(super) fn stamp(&mut self, at: u64, bytes: &[u8]) {
+    pub(super) fn overwrite(&mut self, at: u64, bytes: &[u8]) {
         let to = at + bytes.len() as u64;
         debug_assert!(to <= self.extent);
         if self.content.len() < index(to) {

@@ -114,34 +114,34 @@ impl LieKind {
 impl SimDisk {
     /// Makes future syncs or appends report success without doing their work.
     pub fn lie(&self, lie: Lie) {
-        self.platter.lock().lies.0.push(lie);
+        self.state.lock().lies.0.push(lie);
     }
 
     /// Removes all lies. Lost writes stay lost; the next sync makes unsynced writes durable.
     pub fn tell_truth(&self) {
-        self.platter.lock().lies = Lies::default();
+        self.state.lock().lies = Lies::default();
     }
 }
 
 impl Lies {
     /// The lie that applies to a sync or append of `id`, if there is one; counts the operation.
-    pub(super) fn meet(&mut self, sync: bool, id: ObjectId) -> Option<LieKind> {
+    pub(super) fn intercept(&mut self, sync: bool, id: ObjectId) -> Option<LieKind> {
         if self.0.is_empty() {
             return None;
         }
-        let mut told = None;
+        let mut applied = None;
         for lie in &mut self.0 {
             if lie.kind.is_about_sync() != sync || !lie.scope.covers(id) {
                 continue;
             }
             if lie.skip > 0 {
                 lie.skip -= 1;
-            } else if told.is_none() && lie.times > 0 {
+            } else if applied.is_none() && lie.times > 0 {
                 lie.times -= u64::from(lie.times < u64::MAX);
-                told = Some(lie.kind);
+                applied = Some(lie.kind);
             }
         }
         self.0.retain(|lie| lie.times > 0);
-        told
+        applied
     }
 }

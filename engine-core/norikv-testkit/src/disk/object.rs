@@ -5,9 +5,9 @@ use core::fmt;
 use nori_env::{BlockObject, IoError, IoErrorKind, IoOp, ObjectId};
 use norikv_types::Prng;
 
-use super::fault::{Fate, harmless};
+use super::fault::{Fate, has_no_effect};
 use super::inode::InodeRef;
-use super::{Damage, DamageKind, LieKind, Platter, SimDisk};
+use super::{Damage, DamageKind, DiskState, LieKind, SimDisk};
 
 pub(super) struct SimObject {
     pub(super) disk: SimDisk,
@@ -20,17 +20,17 @@ pub(super) struct SimObject {
 }
 
 impl SimObject {
-    fn enter(&self, platter: &mut Platter, op: IoOp, offset: u64) -> Result<Fate, IoError> {
-        if platter.generation != self.generation {
+    fn enter(&self, state: &mut DiskState, op: IoOp, offset: u64) -> Result<Fate, IoError> {
+        if state.generation != self.generation {
             return Err(self.id.error(IoErrorKind::Fenced, op, offset));
         }
-        platter.enter(op, Some(self.id), offset)
+        state.enter(op, Some(self.id), offset)
     }
 
     /// Completes a lost or misdirected append. The inode has recorded only its range.
-    fn write_wrong(&self, platter: &mut Platter, lie: LieKind, at: u64, bufs: &[&[u8]]) {
+    fn misplace_write(&self, state: &mut DiskState, lie: LieKind, at: u64, bufs: &[&[u8]]) {
         let len = bufs.iter().map(|buf| buf.len() as u64).sum();
-        platter.damage.push(Damage {
+        state.damage.push(Damage {
             kind: DamageKind::LostWrite,
             object: self.id,
             offset: at,
@@ -38,15 +38,15 @@ impl SimObject {
         });
         let landed = match lie {
             LieKind::MisdirectedWrite { seed } => {
-                let prng = &mut Prng::new(seed ^ platter.counters.appends);
-                platter.misdirect(self.id, at, bufs, self.disk.options.unit, prng)
+                let prng = &mut Prng::new(seed ^ state.counters.appends);
+                state.misdirect(self.id, at, bufs, self.disk.options.unit, prng)
             }
             LieKind::LostWrite | LieKind::EmptySync => false,
         };
         if landed {
-            platter.counters.writes_misdirected += 1;
+            state.counters.writes_misdirected += 1;
         } else {
-            platter.counters.writes_lost += 1;
+            state.counters.writes_lost += 1;
         }
     }
 }
@@ -57,14 +57,14 @@ impl BlockObject for SimObject {
     }
 
     fn len(&self) -> Result<u64, IoError> {
-        let mut platter = self.disk.platter.lock();
-        self.enter(&mut platter, IoOp::Len, 0)?;
+        let mut state = self.disk.state.lock();
+        self.enter(&mut state, IoOp::Len, 0)?;
         Ok(self.inode.lock().extent)
     }
 
     fn append(&self, at: u64, bufs: &[&[u8]]) -> Result<(), IoError> {
-        let mut platter = self.disk.platter.lock();
-        let fate = self.enter(&mut platter, IoOp::Append, at)?;
+        let mut state = self.disk.state.lock();
+        let fate = self.enter(&mut state, IoOp::Append, at)?;
         let mut inode = self.inode.lock();
         assert_eq!(inode.life, self.life, "the object was recycled meanwhile");
         assert!(
@@ -76,18 +76,18 @@ impl BlockObject for SimObject {
         }
         let len: u64 = bufs.iter().map(|buf| buf.len() as u64).sum();
         let growth = inode.growth(at, len);
-        if !platter.fits(growth) {
+        if !state.fits(growth) {
             return Err(self.id.error(IoErrorKind::NoSpace, IoOp::Append, at));
         }
         if inode.links > 0 {
-            platter.used += growth;
+            state.used += growth;
         }
-        platter.counters.appends += 1;
-        platter.counters.appended_bytes += len;
-        if let Some(lie) = platter.lies.meet(false, self.id) {
+        state.counters.appends += 1;
+        state.counters.appended_bytes += len;
+        if let Some(lie) = state.lies.intercept(false, self.id) {
             inode.skip(at, len);
             drop(inode);
-            self.write_wrong(&mut platter, lie, at, bufs);
+            self.misplace_write(&mut state, lie, at, bufs);
         } else {
             let shared_unit = (!self.disk.options.psow).then_some(self.disk.options.unit);
             inode.append(at, bufs, shared_unit);
@@ -96,19 +96,19 @@ impl BlockObject for SimObject {
     }
 
     fn sync(&self) -> Result<(), IoError> {
-        let mut platter = self.disk.platter.lock();
-        platter.counters.syncs += 1;
-        let entered = self.enter(&mut platter, IoOp::Sync, 0);
+        let mut state = self.disk.state.lock();
+        state.counters.syncs += 1;
+        let entered = self.enter(&mut state, IoOp::Sync, 0);
         let mut inode = self.inode.lock();
         match entered {
             Ok(Fate::Proceed) if !inode.poisoned => {
-                if platter.lies.meet(true, self.id).is_some() {
-                    platter.counters.syncs_lied += 1;
+                if state.lies.intercept(true, self.id).is_some() {
+                    state.counters.syncs_lied += 1;
                     return Ok(());
                 }
                 inode.sync();
                 drop(inode);
-                platter.names.make_durable(self.id);
+                state.names.make_durable(self.id);
                 Ok(())
             }
             // The power failed, or the object is poisoned: unsynced writes stay unsynced.
@@ -118,9 +118,9 @@ impl BlockObject for SimObject {
                 Err(self.id.error(IoErrorKind::SyncFailed, IoOp::Sync, 0))
             }
             Err(error) => {
-                if !harmless(error.kind) {
+                if !has_no_effect(error.kind) {
                     inode.poisoned = true;
-                    platter.counters.syncs_failed += 1;
+                    state.counters.syncs_failed += 1;
                 }
                 Err(error)
             }
@@ -128,17 +128,17 @@ impl BlockObject for SimObject {
     }
 
     fn read_at(&self, offset: u64, dst: &mut [u8]) -> Result<(), IoError> {
-        let mut platter = self.disk.platter.lock();
-        self.enter(&mut platter, IoOp::Read, offset)?;
-        platter.counters.reads += 1;
-        platter.counters.read_bytes += dst.len() as u64;
+        let mut state = self.disk.state.lock();
+        self.enter(&mut state, IoOp::Read, offset)?;
+        state.counters.reads += 1;
+        state.counters.read_bytes += dst.len() as u64;
         let inode = self.inode.lock();
         let end = offset.saturating_add(dst.len() as u64);
         if end > inode.extent {
             return Err(self.id.error(IoErrorKind::ShortRead, IoOp::Read, offset));
         }
         if inode.is_bad(&(offset..end)) {
-            platter.counters.media_errors += 1;
+            state.counters.media_errors += 1;
             return Err(self.id.error(IoErrorKind::Media, IoOp::Read, offset));
         }
         inode.read(offset, dst);

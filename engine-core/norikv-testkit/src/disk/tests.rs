@@ -56,13 +56,13 @@ fn an_unsynced_append_ends_up_lost_kept_torn_and_out_of_order() {
         );
         let bytes = read_all(&disk, ObjectId::log(1)).unwrap();
         assert_eq!(bytes.len(), 160, "a synced reserve keeps its extent");
-        let whole: Vec<bool> = bytes.chunks(16).map(|unit| unit == [b'x'; 16]).collect();
+        let intact: Vec<bool> = bytes.chunks(16).map(|unit| unit == [b'x'; 16]).collect();
         lost |= report.units_lost == 10;
         kept |= report.units_kept == 10;
         torn |= bytes
             .chunks(16)
             .any(|unit| unit.contains(&b'x') && unit.contains(&0));
-        holes |= !whole.is_sorted_by(|a, b| a >= b);
+        holes |= !intact.is_sorted_by(|a, b| a >= b);
     }
     assert!(
         lost && kept && torn && holes,
@@ -71,7 +71,7 @@ fn an_unsynced_append_ends_up_lost_kept_torn_and_out_of_order() {
 }
 
 #[test]
-fn without_psow_a_crash_may_harm_synced_bytes_in_the_shared_unit_and_with_it_never() {
+fn crash_damages_synced_bytes_in_a_shared_unit_only_without_psow() {
     let mut harmed = [0, 0];
     for seed in 0..200 {
         for psow in [false, true] {
@@ -131,7 +131,7 @@ fn an_unsynced_create_and_a_delete_may_or_may_not_survive() {
 }
 
 #[test]
-fn a_barrier_orders_a_delete_behind_the_create_before_it() {
+fn barrier_orders_a_delete_after_an_earlier_create() {
     let mut deleted = 0;
     for seed in 0..200 {
         let disk = disk(16, true);
@@ -151,7 +151,7 @@ fn a_barrier_orders_a_delete_behind_the_create_before_it() {
 }
 
 #[test]
-fn syncing_an_object_makes_what_a_barrier_put_before_it_durable() {
+fn syncing_an_object_makes_creates_before_the_barrier_durable() {
     for seed in 0..100 {
         let disk = disk(16, true);
         disk.create(ObjectId::table(1), None).unwrap();
@@ -167,7 +167,7 @@ fn syncing_an_object_makes_what_a_barrier_put_before_it_durable() {
 }
 
 #[test]
-fn a_restart_keeps_unsynced_bytes_and_a_later_power_cut_may_still_take_them() {
+fn unsynced_bytes_survive_a_restart_but_may_be_lost_in_a_later_power_cut() {
     let mut lost = false;
     for seed in 0..50 {
         let disk = disk(16, true);
@@ -183,7 +183,7 @@ fn a_restart_keeps_unsynced_bytes_and_a_later_power_cut_may_still_take_them() {
 }
 
 #[test]
-fn a_handle_and_an_owner_from_before_a_crash_are_fenced_and_freed() {
+fn crash_fences_old_handles_and_releases_the_owner_lock() {
     let disk = disk(16, true);
     disk.acquire(Owner(1)).unwrap();
     let object = disk.create(ObjectId::log(1), None).unwrap();
@@ -211,7 +211,7 @@ fn a_failed_sync_poisons_its_object_and_no_other() {
 }
 
 #[test]
-fn a_fail_point_strikes_the_operation_it_counts_to_and_only_its_kind() {
+fn fail_point_fails_only_the_nth_operation_on_its_object_kind() {
     let disk = disk(16, true);
     let log = disk.create(ObjectId::log(1), None).unwrap();
     let table = disk.create(ObjectId::table(1), None).unwrap();
@@ -228,7 +228,7 @@ fn a_fail_point_strikes_the_operation_it_counts_to_and_only_its_kind() {
 }
 
 #[test]
-fn a_full_disk_refuses_and_takes_the_same_range_again_after_a_delete() {
+fn append_refused_by_a_full_disk_succeeds_after_a_delete() {
     let disk = SimDisk::new(DiskOptions {
         capacity: Some(100),
         ..DiskOptions::default()
@@ -244,7 +244,7 @@ fn a_full_disk_refuses_and_takes_the_same_range_again_after_a_delete() {
 }
 
 #[test]
-fn the_power_goes_in_the_middle_of_the_mutation_it_was_told() {
+fn power_fails_during_the_configured_mutation() {
     let disk = disk(16, true);
     let object = disk.create(ObjectId::log(1), None).unwrap();
     object.sync().unwrap();
@@ -263,7 +263,7 @@ fn the_power_goes_in_the_middle_of_the_mutation_it_was_told() {
 }
 
 #[test]
-fn rot_and_bad_sectors_are_where_they_were_put() {
+fn bit_flips_and_bad_sectors_hit_the_requested_offset() {
     let disk = disk(16, true);
     let object = disk.create(ObjectId::table(1), None).unwrap();
     object.append(0, &[&[0; 64]]).unwrap();
@@ -280,7 +280,7 @@ fn rot_and_bad_sectors_are_where_they_were_put() {
 }
 
 #[test]
-fn the_digest_tells_a_changed_byte_and_a_missing_object() {
+fn digest_detects_a_changed_byte_and_a_missing_object() {
     let write = |byte: u8| {
         let disk = disk(16, true);
         let object = disk.create(ObjectId::log(1), None).unwrap();
@@ -296,7 +296,7 @@ fn the_digest_tells_a_changed_byte_and_a_missing_object() {
 
 #[test]
 #[should_panic(expected = "written once")]
-fn writing_an_offset_twice_is_a_bug_of_the_caller() {
+fn writing_an_offset_twice_panics() {
     let disk = disk(16, true);
     let object = disk.create(ObjectId::log(1), None).unwrap();
     object.append(0, &[b"ab"]).unwrap();

@@ -85,7 +85,7 @@ fn stale_read() -> (RegisterHistory, Violation<char, Option<u8>>) {
 }
 
 #[test]
-fn every_operation_is_drawn_as_what_it_is() {
+fn operations_are_drawn_as_unexplained_window_or_bystander() {
     let (history, violation) = stale_read();
     let svg = draw(&history, &violation);
     assert!(is_well_formed(&svg), "{svg}");
@@ -110,7 +110,7 @@ fn every_operation_is_drawn_as_what_it_is() {
 }
 
 #[test]
-fn text_that_looks_like_markup_is_only_text() {
+fn markup_in_values_is_escaped() {
     let nasty = "</text><script>\"&amp;' \u{1}\u{ffff}]]> ü →".repeat(20);
     let mut history = History::new();
     let put = history.invoke(1, nasty.clone(), TextInput::Put(nasty.clone()), Mono::ZERO);

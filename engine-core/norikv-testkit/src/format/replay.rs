@@ -8,7 +8,7 @@ use super::event::{Event, Kind};
 use crate::history::{History, OperationId};
 
 /// How an operation ended.
-pub(super) enum Ending<O> {
+pub(super) enum Completion<O> {
     Returned(O),
     Refused,
     Unknown,
@@ -24,7 +24,7 @@ struct Open<I> {
 pub(super) fn replay<K, I: Clone, O>(
     events: impl Iterator<Item = Result<Event, FormatError>>,
     input: impl Fn(&Event) -> Result<(K, I), FormatError>,
-    output: impl Fn(&Event, &I) -> Result<Ending<O>, FormatError>,
+    output: impl Fn(&Event, &I) -> Result<Completion<O>, FormatError>,
 ) -> Result<History<K, I, O>, FormatError> {
     let mut history = History::new();
     let mut open = BTreeMap::<u64, Open<I>>::new();
@@ -48,14 +48,14 @@ pub(super) fn replay<K, I: Clone, O>(
             );
             continue;
         }
-        let asked = open
+        let pending = open
             .remove(&process)
-            .filter(|asked| asked.operation == event.operation)
+            .filter(|pending| pending.operation == event.operation)
             .ok_or(FormatError::NotAsked { line, process })?;
-        match output(&event, &asked.input)? {
-            Ending::Returned(output) => history.returned(asked.id, output, event.at),
-            Ending::Refused => history.refused(asked.id),
-            Ending::Unknown => {}
+        match output(&event, &pending.input)? {
+            Completion::Returned(output) => history.returned(pending.id, output, event.at),
+            Completion::Refused => history.refused(pending.id),
+            Completion::Unknown => {}
         }
     }
     Ok(history)

@@ -32,7 +32,7 @@ fn swap(from: i64, to: i64) -> CasInput<i64> {
 }
 
 /// (process, input, output if it returned, whether it was refused)
-fn told<K, I: Clone, O: Clone>(history: &History<K, I, O>) -> Vec<(u64, I, Option<O>, bool)> {
+fn summarize<K, I: Clone, O: Clone>(history: &History<K, I, O>) -> Vec<(u64, I, Option<O>, bool)> {
     history
         .operations()
         .iter()
@@ -48,7 +48,7 @@ fn told<K, I: Clone, O: Clone>(history: &History<K, I, O>) -> Vec<(u64, I, Optio
 }
 
 #[test]
-fn a_log_of_jepsen_is_read_with_every_ending() {
+fn jepsen_log_is_parsed_with_every_kind_of_outcome() {
     let history = read_jepsen_log(LOG).unwrap();
     let expected = [
         (0, CasInput::Write(3), Some(CasOutput::Done), false),
@@ -58,11 +58,11 @@ fn a_log_of_jepsen_is_read_with_every_ending() {
         (1, CasInput::Read, None, true),
         (1, CasInput::Read, None, false),
     ];
-    assert_eq!(told(&history), expected);
+    assert_eq!(summarize(&history), expected);
 }
 
 #[test]
-fn a_history_in_edn_says_the_same_as_the_log() {
+fn edn_register_history_is_parsed() {
     let edn = r#"
         {:process 4, :type :invoke, :f :cas, :value [1 2], :time 17, :index 0}
         {:process :nemesis, :type :info, :f :kill, :value {"n1" :killed}}
@@ -70,7 +70,7 @@ fn a_history_in_edn_says_the_same_as_the_log() {
     "#;
     let history = read_edn_register(edn).unwrap();
     assert_eq!(
-        told(&history),
+        summarize(&history),
         [(4, swap(1, 2), Some(CasOutput::Done), false)]
     );
     assert_eq!(
@@ -80,7 +80,7 @@ fn a_history_in_edn_says_the_same_as_the_log() {
 }
 
 #[test]
-fn keys_with_text_are_read_in_edn() {
+fn edn_text_history_is_parsed() {
     let edn = r#"
         {:process 0, :type :invoke, :f :append, :key "a", :value "x, \"y\""}
         {:process 1, :type :invoke, :f :get, :key "a", :value nil}
@@ -102,11 +102,11 @@ fn keys_with_text_are_read_in_edn() {
             false,
         ),
     ];
-    assert_eq!(told(&history), expected);
+    assert_eq!(summarize(&history), expected);
 }
 
 #[test]
-fn every_kind_of_bad_line_is_named() {
+fn each_kind_of_bad_line_gives_its_own_error() {
     let log = |last: &str| {
         let text = format!(
             "INFO  jepsen.util - 0\t:invoke\t:write\t3\n\n{}",
@@ -146,8 +146,8 @@ fn no_damaged_log_panics() {
     let edn = r#"{:process 0, :type :invoke, :f :append, :key "ü", :value "x [1 2] (nil) \\"}"#;
     for seed in 0..5_000 {
         let mut prng = Prng::new(seed);
-        let whole = if prng.chance_ppm(500_000) { LOG } else { edn };
-        let mut bytes = whole.as_bytes().to_vec();
+        let intact = if prng.chance_ppm(500_000) { LOG } else { edn };
+        let mut bytes = intact.as_bytes().to_vec();
         for _ in 0..=prng.below(3) {
             let at = usize::try_from(prng.below(bytes.len() as u64)).unwrap();
             match prng.below(3) {

@@ -45,21 +45,21 @@ pub(super) fn explain<K, M: Model>(
     unexplained: usize,
 ) -> Violation<K, M::State> {
     let broken = &calls[unexplained];
-    let mut story = until(calls, broken.returned + 1);
+    let mut prefix = until(calls, broken.returned + 1);
     let mut steps_left = MINIMISE_STEPS_MAX;
     let mut window = Vec::from([unexplained]);
-    for nth in around(model, &story, unexplained) {
+    for nth in around(model, &prefix, unexplained) {
         let forgotten = Call {
             output: None,
             returned: u64::MAX,
-            ..story[nth]
+            ..prefix[nth]
         };
-        let remembered = core::mem::replace(&mut story[nth], forgotten);
+        let remembered = core::mem::replace(&mut prefix[nth], forgotten);
         let steps_max = steps_left.min(MINIMISE_STEPS_MAX / 8);
-        let (answer, steps) = search(model, &story, steps_max);
+        let (answer, steps) = search(model, &prefix, steps_max);
         steps_left -= steps;
         if !matches!(answer, Answer::No { .. }) {
-            story[nth] = remembered;
+            prefix[nth] = remembered;
             window.push(nth);
         }
     }
@@ -106,20 +106,20 @@ pub(super) fn until<'a, I, O>(calls: &[Call<'a, I, O>], end: u64) -> Vec<Call<'a
 /// operations are dropped first.
 fn around<M: Model>(
     model: &M,
-    story: &[Call<'_, M::Input, M::Output>],
+    prefix: &[Call<'_, M::Input, M::Output>],
     unexplained: usize,
 ) -> Vec<usize> {
-    let broken = &story[unexplained];
-    let (mut before, mut order): (Vec<usize>, Vec<usize>) = (0..story.len())
-        .filter(|&nth| nth != unexplained && story[nth].output.is_some())
-        .partition(|&nth| story[nth].returned < broken.invoked);
-    before.sort_unstable_by_key(|&nth| story[nth].returned);
+    let broken = &prefix[unexplained];
+    let (mut before, mut order): (Vec<usize>, Vec<usize>) = (0..prefix.len())
+        .filter(|&nth| nth != unexplained && prefix[nth].output.is_some())
+        .partition(|&nth| prefix[nth].returned < broken.invoked);
+    before.sort_unstable_by_key(|&nth| prefix[nth].returned);
     before.drain(..before.len().saturating_sub(BEFORE_MAX));
     let is_read = |call: &Call<'_, M::Input, M::Output>| {
         call.output
             .is_some_and(|output| model.is_read(call.input, output))
     };
-    before.sort_by_key(|&nth| !is_read(&story[nth]));
+    before.sort_by_key(|&nth| !is_read(&prefix[nth]));
     order.append(&mut before);
     order
 }

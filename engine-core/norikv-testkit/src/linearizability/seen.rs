@@ -16,10 +16,10 @@ use super::done::{Done, Words};
 use super::hasher::{Fold, Map};
 
 #[derive(Default)]
-pub(super) struct Seen(Map<(usize, Words, u32), Least>);
+pub(super) struct Seen(Map<(usize, Words, u32), MinimalSets>);
 
 /// Sets of which none contains another. There is nearly always just one.
-struct Least {
+struct MinimalSets {
     first: Words,
     more: Vec<Words>,
 }
@@ -37,7 +37,7 @@ impl Seen {
         let optional = done.optional();
         match self.0.entry((full, words, state)) {
             hashbrown::hash_map::Entry::Vacant(entry) => {
-                entry.insert(Least {
+                entry.insert(MinimalSets {
                     first: optional,
                     more: Vec::new(),
                 });
@@ -48,7 +48,7 @@ impl Seen {
     }
 }
 
-impl Least {
+impl MinimalSets {
     fn insert(&mut self, set: Words) -> bool {
         if self.first.is_subset(&set) || self.more.iter().any(|own| own.is_subset(&set)) {
             return false;

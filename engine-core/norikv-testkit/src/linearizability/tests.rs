@@ -23,7 +23,7 @@ fn done(history: &mut RegisterHistory, id: OperationId) {
 }
 
 #[test]
-fn an_unknown_write_may_show_late_or_never_but_not_before_it_was_asked() {
+fn unknown_write_may_apply_late_or_never_but_not_before_its_invocation() {
     for (reads, linearizable_) in [
         (&[None, None][..], true),
         (&[None, Some(1)], true),
@@ -53,7 +53,7 @@ fn a_refused_operation_took_no_effect() {
 }
 
 #[test]
-fn a_stale_read_is_named_with_the_states_that_were_possible() {
+fn stale_read_is_reported_with_the_possible_states() {
     let mut history = RegisterHistory::new();
     for value in 1..=50 {
         let id = write(&mut history, value);
@@ -77,7 +77,7 @@ fn a_stale_read_is_named_with_the_states_that_were_possible() {
 }
 
 #[test]
-fn keys_are_judged_apart_and_the_bad_one_is_named() {
+fn keys_are_checked_independently_and_the_violating_key_is_reported() {
     let mut history = RegisterHistory::new();
     for key in 0..10 {
         let id = history.invoke(0, key, CasInput::Write(key), Mono::ZERO);
@@ -93,7 +93,7 @@ fn keys_are_judged_apart_and_the_bad_one_is_named() {
 }
 
 #[test]
-fn a_key_that_is_hard_to_judge_does_not_hide_one_that_is_broken() {
+fn expensive_key_does_not_hide_a_violation_on_another_key() {
     let mut history = RegisterHistory::new();
     let writes: Vec<_> = (0..40).map(|value| write(&mut history, value)).collect();
     for id in writes {
@@ -109,7 +109,7 @@ fn a_key_that_is_hard_to_judge_does_not_hide_one_that_is_broken() {
 }
 
 #[test]
-fn a_search_that_meets_its_limit_says_unknown_and_not_no() {
+fn search_that_hits_its_step_limit_returns_unknown() {
     let mut history = RegisterHistory::new();
     let writes: Vec<_> = (0..20).map(|value| write(&mut history, value)).collect();
     for id in writes {
@@ -122,7 +122,7 @@ fn a_search_that_meets_its_limit_says_unknown_and_not_no() {
 }
 
 #[test]
-fn a_long_history_of_many_clients_is_judged_quickly() {
+fn long_concurrent_history_is_checked_within_the_default_limit() {
     let mut prng = Prng::new(1);
     let mut history = RegisterHistory::new();
     let mut state = None;

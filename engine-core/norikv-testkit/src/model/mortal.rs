@@ -66,7 +66,7 @@ where
         output: Option<&Self::Output>,
     ) -> Option<Self::State> {
         let mut before = *state;
-        if before.ends && met_nothing(asked, output) {
+        if before.ends && found_no_value(asked, output) {
             before.key.value = None;
             before.ends = false;
         }
@@ -82,12 +82,15 @@ where
 
     fn is_read(&self, MortalInput { asked, .. }: &Self::Input, output: &Self::Output) -> bool {
         // Observing that the value is gone changes the state, so it does not count as a read.
-        !met_nothing(asked, Some(output)) && self.0.is_read(asked, output)
+        !found_no_value(asked, Some(output)) && self.0.is_read(asked, output)
     }
 }
 
 /// Whether the response implies that the key had no value.
-fn met_nothing<V, W>(asked: &VersionedInput<V, W>, output: Option<&VersionedOutput<V, W>>) -> bool {
+fn found_no_value<V, W>(
+    asked: &VersionedInput<V, W>,
+    output: Option<&VersionedOutput<V, W>>,
+) -> bool {
     let creates = matches!(
         asked,
         VersionedInput::Put {

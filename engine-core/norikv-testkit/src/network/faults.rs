@@ -80,11 +80,11 @@ impl Delay {
     /// # Panics
     /// When `min` is above `max`.
     pub fn draw(&self, prng: &mut Prng) -> Duration {
-        self.draw_and_tell(prng).0
+        self.draw_with_tail_flag(prng).0
     }
 
     /// One delay, and whether it is in the tail.
-    pub(super) fn draw_and_tell(&self, prng: &mut Prng) -> (Duration, bool) {
+    pub(super) fn draw_with_tail_flag(&self, prng: &mut Prng) -> (Duration, bool) {
         if chance(self.tail_ppm, prng) {
             // Halving the bound 0 to 6 times gives each octave of the tail equal weight.
             let bound = self.tail_max / (1 << prng.below(7));

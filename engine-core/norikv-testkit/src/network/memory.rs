@@ -11,11 +11,11 @@ use norikv_types::{NodeId, Prng};
 use super::Message;
 
 #[derive(Debug, Clone)]
-pub(super) struct Memory<T> {
+pub(super) struct ReplayBuffer<T> {
     links: BTreeMap<(NodeId, NodeId), Vec<Message<T>>>,
 }
 
-impl<T: Clone> Memory<T> {
+impl<T: Clone> ReplayBuffer<T> {
     /// Keeps `message`, or drops it.
     pub(super) fn keep(&mut self, message: &Message<T>, prng: &mut Prng) {
         let link = (message.from, message.to);
@@ -41,7 +41,7 @@ impl<T: Clone> Memory<T> {
     }
 }
 
-impl<T> Memory<T> {
+impl<T> ReplayBuffer<T> {
     pub(super) const fn new() -> Self {
         Self {
             links: BTreeMap::new(),

@@ -19,14 +19,14 @@ pub(super) struct Receiver {
 impl Receiver {
     pub(super) const fn new() -> Self {
         Self {
-            service: LEAST,
+            service: SERVICE_MIN,
             ending: true,
             free_at: Mono::ZERO,
         }
     }
 
     pub(super) fn set(&mut self, service: Duration) {
-        self.service = service.max(LEAST);
+        self.service = service.max(SERVICE_MIN);
         self.ending = service.is_zero();
     }
 
@@ -48,4 +48,4 @@ impl Receiver {
     }
 }
 
-const LEAST: Duration = Duration::from_nanos(1);
+const SERVICE_MIN: Duration = Duration::from_nanos(1);

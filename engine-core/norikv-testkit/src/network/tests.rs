@@ -11,7 +11,7 @@ const B: NodeId = NodeId(2);
 const C: NodeId = NodeId(3);
 const LANE: Channel = Channel::loose(0);
 
-fn wild() -> LinkFaults {
+fn lossy() -> LinkFaults {
     LinkFaults {
         delay: Delay {
             min: Duration::from_micros(100),
@@ -40,13 +40,13 @@ fn run(faults: LinkFaults, seed: u64) -> (Vec<(Slot, Message<u32>)>, NetworkCoun
 
 #[test]
 fn the_same_seed_gives_the_same_deliveries_and_another_seed_others() {
-    assert_eq!(run(wild(), 1), run(wild(), 1));
-    assert_ne!(run(wild(), 1), run(wild(), 2));
+    assert_eq!(run(lossy(), 1), run(lossy(), 1));
+    assert_ne!(run(lossy(), 1), run(lossy(), 2));
 }
 
 #[test]
-fn deliveries_come_ordered_by_time_and_never_before_the_least_delay() {
-    let (deliveries, _) = run(wild(), 3);
+fn deliveries_are_ordered_by_time_and_respect_the_minimum_delay() {
+    let (deliveries, _) = run(lossy(), 3);
     assert!(deliveries.is_sorted_by_key(|(slot, _)| *slot));
     for (slot, message) in &deliveries {
         assert!(slot.at.since(message.sent) >= Duration::from_micros(100));
@@ -57,7 +57,7 @@ fn deliveries_come_ordered_by_time_and_never_before_the_least_delay() {
 fn a_link_without_reorder_keeps_its_order() {
     let faults = LinkFaults {
         duplicate_ppm: 0,
-        ..wild()
+        ..lossy()
     };
     let (deliveries, counters) = run(faults, 4);
     assert!(deliveries.is_sorted_by_key(|(_, message)| message.payload));
@@ -68,7 +68,7 @@ fn a_link_without_reorder_keeps_its_order() {
 fn every_fault_fires_and_is_counted() {
     let faults = LinkFaults {
         reorder_ppm: 200_000,
-        ..wild()
+        ..lossy()
     };
     let (deliveries, counters) = run(faults, 5);
     assert!(!deliveries.is_sorted_by_key(|(_, message)| message.payload));
@@ -84,7 +84,7 @@ fn every_fault_fires_and_is_counted() {
 }
 
 #[test]
-fn a_partition_swallows_what_is_in_flight_and_a_one_way_cut_leaves_the_way_back() {
+fn partition_drops_in_flight_messages_and_one_way_cut_keeps_the_reverse_link() {
     let calm = LinkFaults::none(Delay::fixed(Duration::from_millis(1)));
     let mut network = Network::<u32>::new(calm, Prng::new(0));
     network.send(Mono::ZERO, A, B, LANE, 1);
@@ -104,7 +104,7 @@ fn a_partition_swallows_what_is_in_flight_and_a_one_way_cut_leaves_the_way_back(
 }
 
 #[test]
-fn a_dead_node_takes_its_messages_with_it() {
+fn dropping_a_node_drops_its_in_flight_messages() {
     let calm = LinkFaults::none(Delay::fixed(Duration::from_millis(1)));
     let mut network = Network::<u32>::new(calm, Prng::new(0));
     network.send(Mono::ZERO, A, B, LANE, 1);
@@ -116,11 +116,11 @@ fn a_dead_node_takes_its_messages_with_it() {
 }
 
 #[test]
-fn a_strict_channel_neither_reorders_nor_doubles_and_no_channel_waits_for_another() {
+fn strict_channels_are_independent_and_never_reorder_or_duplicate() {
     let faults = LinkFaults {
         reorder_ppm: 500_000,
         duplicate_ppm: 500_000,
-        ..wild()
+        ..lossy()
     };
     let mut network = Network::<u32>::new(faults, Prng::new(6));
     for nth in 0..1_000 {

@@ -6,7 +6,7 @@ use super::*;
 
 /// Compares the schedule with an ordered map from slots to items.
 #[test]
-fn items_come_out_by_time_then_sequence_whatever_is_taken_out_between() {
+fn items_pop_by_time_then_sequence_despite_removals() {
     for seed in 0..100 {
         let prng = &mut Prng::new(seed);
         let mut schedule = Schedule::new();

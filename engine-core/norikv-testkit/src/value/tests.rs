@@ -3,7 +3,7 @@ use super::ValueId;
 const BYTES_MAX: u32 = 4_096;
 
 #[test]
-fn a_value_names_its_write_and_a_changed_byte_shows() {
+fn value_id_round_trips_and_a_changed_byte_is_detected() {
     for id in (0..1_000).map(ValueId) {
         let mut bytes = id.bytes(BYTES_MAX).to_vec();
         assert_eq!(ValueId::parse(&bytes, BYTES_MAX), Some(id));

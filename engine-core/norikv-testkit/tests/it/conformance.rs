@@ -5,7 +5,7 @@ use std::sync::Arc;
 use norikv_testkit::{DiskOptions, SimDisk};
 
 #[test]
-fn the_simulated_disk_behaves_like_every_other_store() {
+fn simulated_disk_passes_the_store_conformance_suite() {
     for psow in [true, false] {
         for recycle in [true, false] {
             nori_env::conformance::run(&|| {

@@ -16,7 +16,7 @@ use norikv_testkit::{
 
 #[test]
 #[ignore = "by hand: its logs have no licence, so they are not among the other cases"]
-fn the_registers_of_etcd_are_judged_right() {
+fn etcd_register_histories_get_the_known_verdicts() {
     let files = files_of("jepsen", "log");
     let mut set = Set::new("etcd register");
     for path in files {
@@ -35,7 +35,7 @@ fn the_registers_of_etcd_are_judged_right() {
 
 #[test]
 #[ignore = "needs NORIKV_TESTDATA"]
-fn keys_with_text_are_judged_right_key_by_key() {
+fn text_histories_get_the_known_verdicts_per_key() {
     let mut set = Set::new("text, key by key");
     for (name, good, text) in text_histories() {
         set.judge(&name, good, || {
@@ -47,7 +47,7 @@ fn keys_with_text_are_judged_right_key_by_key() {
 
 #[test]
 #[ignore = "needs NORIKV_TESTDATA"]
-fn keys_with_text_are_judged_right_all_at_once() {
+fn text_histories_get_the_known_verdicts_as_one_object() {
     let mut set = Set::new("text, all keys at once, up to 10 clients");
     for (name, good, text) in text_histories() {
         if name.starts_with("c50") {
@@ -99,7 +99,7 @@ impl Set {
 
     fn finish(self) {
         let (most, slowest) = self.slowest.as_ref().expect("a history was judged");
-        say(&format!(
+        report(&format!(
             "{}: {} of {} judged right in {:.3} s, the longest {slowest} in {:.3} s",
             self.name,
             self.right,
@@ -168,7 +168,7 @@ fn name_of(path: &Path) -> String {
 }
 
 /// Writes to stderr directly, because the test runner captures printed text.
-fn say(line: &str) {
+fn report(line: &str) {
     let mut stream = io::stderr();
     writeln!(stream, "public histories: {line}").expect("an open stderr");
 }

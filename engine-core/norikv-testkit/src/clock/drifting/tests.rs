@@ -17,7 +17,7 @@ fn drawn(prng: &mut Prng) -> (DriftingClock, Mono) {
 }
 
 #[test]
-fn world_is_the_first_nanosecond_that_shows_a_time() {
+fn world_returns_the_first_nanosecond_that_reaches_a_local_time() {
     for seed in 0..2_000 {
         let prng = &mut Prng::new(seed);
         let (clock, now) = drawn(prng);
@@ -32,7 +32,7 @@ fn world_is_the_first_nanosecond_that_shows_a_time() {
 }
 
 #[test]
-fn what_a_clock_shows_never_goes_back() {
+fn local_time_never_decreases() {
     for seed in 0..200 {
         let prng = &mut Prng::new(seed);
         let (mut clock, mut now) = drawn(prng);
@@ -50,7 +50,7 @@ fn what_a_clock_shows_never_goes_back() {
 }
 
 #[test]
-fn a_new_rate_holds_from_its_moment_on() {
+fn new_drift_applies_only_from_when_it_is_set() {
     let second = Mono::ZERO + Duration::from_secs(1);
     let mut clock = DriftingClock::new(0);
     clock.set_drift(second, -100);
@@ -60,7 +60,7 @@ fn a_new_rate_holds_from_its_moment_on() {
 }
 
 #[test]
-fn a_deadline_that_never_comes_never_comes() {
+fn infinite_deadline_stays_infinite_under_drift() {
     for drift_ppm in [0, -300, 300] {
         assert_eq!(DriftingClock::new(drift_ppm).world(Mono::MAX), Mono::MAX);
     }

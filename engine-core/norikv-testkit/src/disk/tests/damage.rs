@@ -38,7 +38,7 @@ fn rot_hits_each_written_durable_byte_and_no_other() {
 }
 
 #[test]
-fn rot_keeps_to_its_scope_and_never_flips_a_bit_back() {
+fn rot_stays_in_its_scope_and_hits_each_byte_once() {
     let disk = filled();
     let mut prng = Prng::new(3);
     let scope = Scope::Kind(ObjectKind::Table);
@@ -57,7 +57,7 @@ fn rot_keeps_to_its_scope_and_never_flips_a_bit_back() {
 }
 
 #[test]
-fn rot_finds_what_is_durable_between_what_is_not() {
+fn rot_skips_stale_and_unsynced_bytes() {
     for seed in 0..100 {
         let disk = disk(16, true);
         let old = disk.create(LOG, Some(64)).unwrap();
@@ -99,7 +99,7 @@ fn a_broken_sector_fails_every_read_that_touches_it_and_is_counted() {
 }
 
 #[test]
-fn a_sector_that_was_written_to_can_be_read_whole() {
+fn writing_to_a_bad_sector_makes_all_of_it_readable() {
     let disk = disk(16, true);
     let log = disk.create(LOG, Some(64)).unwrap();
     log.append(0, &[&[b'o'; 40]]).unwrap();
@@ -120,7 +120,7 @@ fn a_sector_that_was_written_to_can_be_read_whole() {
 }
 
 #[test]
-fn the_same_seed_damages_the_same_place_and_a_fork_on_its_own() {
+fn damage_is_deterministic_and_forks_are_independent() {
     let damaged = |seed| {
         let disk = filled();
         disk.rot(&mut Prng::new(seed), Scope::Any);

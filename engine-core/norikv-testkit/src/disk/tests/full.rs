@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn room_taken_away_refuses_growth_and_nothing_else() {
+fn reduced_capacity_refuses_only_growth() {
     let disk = disk(16, true);
     let reserved = disk.create(ObjectId::log(1), Some(100)).unwrap();
     let grows = disk.create(ObjectId::table(1), None).unwrap();
@@ -24,7 +24,7 @@ fn room_taken_away_refuses_growth_and_nothing_else() {
 }
 
 #[test]
-fn a_wiped_disk_is_empty_truthful_and_whole_and_keeps_its_size() {
+fn wipe_clears_objects_lies_and_damage_but_keeps_capacity() {
     let disk = disk(16, true);
     let object = disk.create(ObjectId::log(1), None).unwrap();
     object.append(0, &[b"gone"]).unwrap();

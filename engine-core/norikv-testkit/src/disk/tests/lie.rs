@@ -5,7 +5,7 @@ use super::*;
 const LOG: ObjectId = ObjectId::log(1);
 
 #[test]
-fn what_a_lying_sync_acknowledged_is_lost_in_some_crash_and_a_true_sync_makes_up_for_it() {
+fn crash_may_lose_data_after_a_lying_sync_unless_an_honest_sync_follows() {
     for honest in [false, true] {
         let (mut gone, mut lost, mut kept) = (0, 0, 0);
         for seed in 0..100 {
@@ -34,7 +34,7 @@ fn what_a_lying_sync_acknowledged_is_lost_in_some_crash_and_a_true_sync_makes_up
 }
 
 #[test]
-fn a_lie_outlives_a_crash_and_a_fork_has_its_own() {
+fn lie_survives_a_crash_and_is_copied_to_forks() {
     let disk = disk(16, true);
     disk.lie(Lie::empty_sync().always());
     disk.crash(&mut Prng::new(0));
@@ -49,7 +49,7 @@ fn a_lie_outlives_a_crash_and_a_fork_has_its_own() {
 }
 
 #[test]
-fn a_lie_strikes_the_operation_it_counts_to_and_only_in_its_scope() {
+fn lie_affects_only_the_counted_operations_in_its_scope() {
     let disk = disk(16, true);
     let lie = Lie::lost_write().on(Scope::Kind(ObjectKind::Table));
     disk.lie(lie.after(1).times(2));
@@ -92,7 +92,7 @@ fn a_lost_write_leaves_stale_bytes_in_a_recycled_object_through_every_crash() {
 }
 
 #[test]
-fn a_misdirected_write_lands_at_the_same_place_of_another_unit() {
+fn misdirected_write_lands_at_the_same_offset_in_another_unit() {
     let mut places = BTreeSet::new();
     for seed in 0..200 {
         let disk = disk(8, true);
@@ -128,7 +128,7 @@ fn a_misdirected_write_lands_at_the_same_place_of_another_unit() {
 }
 
 #[test]
-fn a_misdirected_write_without_a_place_is_lost() {
+fn misdirected_write_without_a_target_is_lost() {
     let disk = disk(16, true);
     let object = disk.create(LOG, None).unwrap();
     disk.lie(Lie::misdirected_write(1));
@@ -139,7 +139,7 @@ fn a_misdirected_write_without_a_place_is_lost() {
 }
 
 #[test]
-fn no_crash_undoes_what_a_misdirected_write_put_over_unsynced_bytes() {
+fn crash_does_not_undo_a_misdirected_write_over_unsynced_bytes() {
     for seed in 0..200 {
         let disk = disk(8, true);
         let victim = disk.create(ObjectId::table(1), Some(16)).unwrap();

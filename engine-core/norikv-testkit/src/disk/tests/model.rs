@@ -54,7 +54,7 @@ fn check(disk: &SimDisk, expected: &Expected, seed: u64) {
 }
 
 #[test]
-fn reads_return_what_the_platter_holds_whatever_was_lost_or_misdirected() {
+fn reads_match_the_model_under_lost_and_misdirected_writes() {
     let mut counters = DiskCounters::default();
     for seed in 0..300 {
         let prng = &mut Prng::new(seed);

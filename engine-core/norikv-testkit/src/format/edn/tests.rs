@@ -38,7 +38,7 @@ fn values_of_every_kind_are_read() {
 }
 
 #[test]
-fn what_is_no_value_is_an_error_that_says_where() {
+fn syntax_error_reports_line_and_byte() {
     let syntax = |byte| Err(FormatError::Syntax { line: 7, byte });
     assert_eq!(read(""), syntax(0));
     assert_eq!(read("[1 2"), syntax(4));
@@ -52,7 +52,7 @@ fn what_is_no_value_is_an_error_that_says_where() {
 }
 
 #[test]
-fn a_tower_of_brackets_is_refused_and_not_climbed() {
+fn deep_nesting_is_refused_without_stack_overflow() {
     let tower = "[".repeat(100_000);
     assert_eq!(read(&tower), Err(FormatError::TooDeep { line: 7 }));
 }

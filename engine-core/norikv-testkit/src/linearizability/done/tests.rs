@@ -5,7 +5,7 @@ use norikv_types::Prng;
 use super::*;
 
 #[test]
-fn a_set_is_told_alike_however_it_came_about() {
+fn equal_sets_have_equal_representations() {
     let mut prng = Prng::new(1);
     let required = |nth: u32| !nth.is_multiple_of(3);
     let mut wandering = Done::new((0..400).map(required));
@@ -30,7 +30,7 @@ fn a_set_is_told_alike_however_it_came_about() {
 }
 
 #[test]
-fn a_subset_lacks_nothing_of_the_other() {
+fn subset_test_works_for_inline_and_boxed_words() {
     for pad in [0, 5] {
         let words =
             |low: u64| Words::new(&[low].into_iter().chain(vec![0; pad]).collect::<Vec<_>>());

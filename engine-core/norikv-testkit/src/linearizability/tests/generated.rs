@@ -32,7 +32,7 @@ trait Subject {
 
 type Input<S> = <<S as Subject>::Model as Model>::Input;
 type Output<S> = <<S as Subject>::Model as Model>::Output;
-type Made<S> = History<(), Input<S>, Output<S>>;
+type Generated<S> = History<(), Input<S>, Output<S>>;
 
 /// An object with the state of the model and the answers of `answer`.
 struct Plain<M: Model> {
@@ -123,9 +123,9 @@ impl Subject for Versions {
             Expect::Version(version) => found.is_some_and(|(_, own)| own == *version),
         };
         if !holds {
-            let told = object.version.is_multiple_of(2);
+            let reports_version = object.version.is_multiple_of(2);
             let met = found.map(|(_, version)| version);
-            return VersionedOutput::Conflict(met.filter(|_| told));
+            return VersionedOutput::Conflict(met.filter(|_| reports_version));
         }
         object.value = value;
         object.version += 1;
@@ -133,19 +133,19 @@ impl Subject for Versions {
     }
 }
 
-struct Asked<S: Subject> {
+struct Pending<S: Subject> {
     id: OperationId,
     input: Input<S>,
     answer: Option<Output<S>>,
 }
 
 /// Makes a history of three to seven operations, at most four at once.
-fn make<S: Subject>(subject: &S, prng: &mut Prng) -> Made<S> {
+fn make<S: Subject>(subject: &S, prng: &mut Prng) -> Generated<S> {
     let faulty = prng.chance_ppm(800_000);
     let mut history = History::new();
     let mut object = subject.object();
     let mut before = object.clone();
-    let mut open: Vec<Asked<S>> = Vec::new();
+    let mut open: Vec<Pending<S>> = Vec::new();
     let mut left = 3 + prng.below(5);
     while left > 0 || !open.is_empty() {
         if left > 0 && (open.is_empty() || (open.len() < 4 && prng.below(2) == 0)) {
@@ -153,35 +153,35 @@ fn make<S: Subject>(subject: &S, prng: &mut Prng) -> Made<S> {
             let input = subject.draw(prng);
             let id = history.invoke(left, (), input.clone(), Mono::ZERO);
             let answer = None;
-            open.push(Asked { id, input, answer });
+            open.push(Pending { id, input, answer });
             continue;
         }
         let pick = usize::try_from(prng.below(open.len() as u64)).unwrap();
         if open[pick].answer.is_none() && prng.below(8) > 0 {
-            let asked = &mut open[pick];
+            let pending = &mut open[pick];
             let fault = if faulty { prng.below(6) } else { 5 };
             let now = object.clone();
-            asked.answer = Some(match fault {
+            pending.answer = Some(match fault {
                 // Lost.
-                0 => subject.perform(&mut object.clone(), &asked.input),
+                0 => subject.perform(&mut object.clone(), &pending.input),
                 // Stale.
-                1 => subject.perform(&mut before.clone(), &asked.input),
+                1 => subject.perform(&mut before.clone(), &pending.input),
                 // Twice.
                 2 => {
-                    subject.perform(&mut object, &asked.input);
-                    subject.perform(&mut object, &asked.input)
+                    subject.perform(&mut object, &pending.input);
+                    subject.perform(&mut object, &pending.input)
                 }
                 // Another operation instead.
                 3 => {
                     let other = subject.draw(prng);
                     subject.perform(&mut object, &other)
                 }
-                _ => subject.perform(&mut object, &asked.input),
+                _ => subject.perform(&mut object, &pending.input),
             });
             before = now;
             continue;
         }
-        let Asked { id, answer, .. } = open.swap_remove(pick);
+        let Pending { id, answer, .. } = open.swap_remove(pick);
         match answer {
             Some(answer) if prng.below(8) > 0 => history.returned(id, answer, Mono::ZERO),
             Some(_) if faulty && prng.below(2) == 0 => history.refused(id),
@@ -193,7 +193,10 @@ fn make<S: Subject>(subject: &S, prng: &mut Prng) -> Made<S> {
 }
 
 /// The final states of all possible orders of `calls` that contain every required call.
-fn every_end<M: Model>(model: &M, calls: &[Call<'_, M::Input, M::Output>]) -> Vec<M::State> {
+fn brute_force_final_states<M: Model>(
+    model: &M,
+    calls: &[Call<'_, M::Input, M::Output>],
+) -> Vec<M::State> {
     fn go<M: Model>(
         model: &M,
         calls: &[Call<'_, M::Input, M::Output>],
@@ -221,20 +224,20 @@ fn every_end<M: Model>(model: &M, calls: &[Call<'_, M::Input, M::Output>]) -> Ve
 }
 
 fn some_order_exists<M: Model>(model: &M, calls: &[Call<'_, M::Input, M::Output>]) -> bool {
-    !every_end(model, calls).is_empty()
+    !brute_force_final_states(model, calls).is_empty()
 }
 
 /// Checks the verdicts on 10,000 histories, and the explanations of those that have no order.
-fn agree<S: Subject>(subject: &S) {
+fn assert_matches_brute_force<S: Subject>(subject: &S) {
     let model = subject.model();
-    let mut whole = 0;
+    let mut linearizable_count = 0;
     for seed in 0..HISTORIES {
         let history = make(subject, &mut Prng::new(seed));
         let Some(calls) = partition(&history).remove(&()) else {
-            whole += 1;
+            linearizable_count += 1;
             continue;
         };
-        let expected = every_end(&model, &calls);
+        let expected = brute_force_final_states(&model, &calls);
         let found = ends(&model, &calls, u64::MAX).unwrap();
         assert!(same(&found, &expected), "ends, seed {seed}: {history:#?}");
         let answer = search(&model, &calls, u64::MAX).0;
@@ -244,21 +247,21 @@ fn agree<S: Subject>(subject: &S) {
             "search, seed {seed}: {history:#?}"
         );
         if let Answer::No { unexplained } = answer {
-            explained(&model, &calls, unexplained, seed);
+            assert_explanation(&model, &calls, unexplained, seed);
         } else {
-            whole += 1;
+            linearizable_count += 1;
         }
     }
     let fifth = HISTORIES / 5;
     assert!(
-        (fifth..HISTORIES - fifth).contains(&whole),
-        "{whole} of {HISTORIES} have an order"
+        (fifth..HISTORIES - fifth).contains(&linearizable_count),
+        "{linearizable_count} of {HISTORIES} have an order"
     );
 }
 
 /// Checks that `unexplained` is the first impossible answer, that the window alone is a
 /// contradiction, and that each call in the window is needed for it.
-fn explained<M: Model>(
+fn assert_explanation<M: Model>(
     model: &M,
     calls: &[Call<'_, M::Input, M::Output>],
     unexplained: usize,
@@ -270,22 +273,22 @@ fn explained<M: Model>(
         some_order_exists(model, &before),
         "an earlier one, seed {seed}"
     );
-    let story = explain::until(calls, broken.returned + 1);
+    let prefix = explain::until(calls, broken.returned + 1);
     assert!(
-        !some_order_exists(model, &story),
+        !some_order_exists(model, &prefix),
         "a later one, seed {seed}"
     );
 
     let violation = explain::explain(model, (), calls, unexplained);
     let forgotten = |kept: &dyn Fn(OperationId) -> bool| {
-        let mut story = story.clone();
-        for call in &mut story {
+        let mut prefix = prefix.clone();
+        for call in &mut prefix {
             if !kept(call.id) {
                 call.output = None;
                 call.returned = u64::MAX;
             }
         }
-        story
+        prefix
     };
     let kept = |id| violation.window.contains(&id);
     assert!(kept(broken.id), "seed {seed}");
@@ -294,7 +297,7 @@ fn explained<M: Model>(
         let others = forgotten(&|id| id != one && kept(id));
         assert!(some_order_exists(model, &others), "{one:?}, seed {seed}");
     }
-    let mut states = every_end(model, &explain::until(calls, broken.invoked));
+    let mut states = brute_force_final_states(model, &explain::until(calls, broken.invoked));
     if states.len() > explain::STATES_MAX {
         states.clear();
     }
@@ -329,8 +332,8 @@ fn answer_swap(state: &Option<u8>, input: &CasInput<u8>) -> CasOutput<u8> {
 }
 
 #[test]
-fn registers_are_judged_as_trying_every_order_judges_them() {
-    agree(&Plain {
+fn register_verdicts_match_brute_force() {
+    assert_matches_brute_force(&Plain {
         model: Register::new(),
         draw: |prng| match prng.below(2) {
             0 => RegisterInput::Read,
@@ -344,8 +347,8 @@ fn registers_are_judged_as_trying_every_order_judges_them() {
 }
 
 #[test]
-fn cas_registers_are_judged_as_trying_every_order_judges_them() {
-    agree(&Plain {
+fn cas_register_verdicts_match_brute_force() {
+    assert_matches_brute_force(&Plain {
         model: CasRegister::new(),
         draw: draw_swap,
         answer: answer_swap,
@@ -353,13 +356,13 @@ fn cas_registers_are_judged_as_trying_every_order_judges_them() {
 }
 
 #[test]
-fn versioned_keys_are_judged_as_trying_every_order_judges_them() {
-    agree(&Versions);
+fn versioned_key_verdicts_match_brute_force() {
+    assert_matches_brute_force(&Versions);
 }
 
 #[test]
-fn text_is_judged_as_trying_every_order_judges_it() {
-    agree(&Plain {
+fn text_verdicts_match_brute_force() {
+    assert_matches_brute_force(&Plain {
         model: TextKey::new(),
         draw: |prng| {
             let text = small(prng, 3).to_string();
@@ -377,8 +380,8 @@ fn text_is_judged_as_trying_every_order_judges_it() {
 }
 
 #[test]
-fn lists_are_judged_as_trying_every_order_judges_them() {
-    agree(&Plain {
+fn list_verdicts_match_brute_force() {
+    assert_matches_brute_force(&Plain {
         model: AppendList::new(),
         draw: |prng| match prng.below(2) {
             0 => ListInput::Read,
@@ -392,8 +395,8 @@ fn lists_are_judged_as_trying_every_order_judges_them() {
 }
 
 #[test]
-fn queues_are_judged_as_trying_every_order_judges_them() {
-    agree(&Plain {
+fn queue_verdicts_match_brute_force() {
+    assert_matches_brute_force(&Plain {
         model: Queue::new(),
         draw: |prng| match prng.below(2) {
             0 => QueueInput::Dequeue,
@@ -408,8 +411,8 @@ fn queues_are_judged_as_trying_every_order_judges_them() {
 }
 
 #[test]
-fn locks_are_judged_as_trying_every_order_judges_them() {
-    agree(&Plain {
+fn lock_verdicts_match_brute_force() {
+    assert_matches_brute_force(&Plain {
         model: Lock::new(),
         draw: |prng| match prng.below(5) {
             0 => LockInput::Holder,
@@ -426,7 +429,7 @@ fn locks_are_judged_as_trying_every_order_judges_them() {
 }
 
 #[test]
-fn transactions_are_judged_as_trying_every_order_judges_them() {
+fn transaction_verdicts_match_brute_force() {
     fn actions(prng: &mut Prng) -> Vec<Action<u8, u8>> {
         (0..prng.below(3))
             .map(|_| match prng.below(4) {
@@ -436,7 +439,7 @@ fn transactions_are_judged_as_trying_every_order_judges_them() {
             })
             .collect()
     }
-    agree(&Plain {
+    assert_matches_brute_force(&Plain {
         model: Transactions::new(),
         draw: |prng| {
             let comparison = match prng.below(3) {
@@ -477,8 +480,8 @@ fn transactions_are_judged_as_trying_every_order_judges_them() {
 }
 
 #[test]
-fn keys_together_are_judged_as_trying_every_order_judges_them() {
-    agree(&Plain {
+fn multi_key_verdicts_match_brute_force() {
+    assert_matches_brute_force(&Plain {
         model: Together::new(CasRegister::new()),
         draw: |prng| (small(prng, 2), draw_swap(prng)),
         answer: |state: &BTreeMap<u8, Option<u8>>, (key, input)| {

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn a_swap_takes_place_only_over_the_expected_value() {
+fn swap_succeeds_only_on_the_expected_value() {
     let model = CasRegister::<u8>::new();
     let swap = CasInput::Swap {
         from: Some(1),
@@ -16,7 +16,7 @@ fn a_swap_takes_place_only_over_the_expected_value() {
 }
 
 #[test]
-fn an_unknown_outcome_does_what_the_state_says() {
+fn swap_with_unknown_outcome_applies_only_if_the_value_matches() {
     let model = CasRegister::<u8>::new();
     let swap = CasInput::Swap { from: None, to: 2 };
     assert_eq!(model.step(&None, &swap, None), Some(Some(2)));

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn each_answer_counts_everything_that_was_added() {
+fn output_is_the_sum_of_all_additions() {
     let add =
         |state, by, seen| Counter.step(&state, &CounterInput::Add(by), Some(&CounterOutput(seen)));
     assert_eq!(add(0, 3, 3), Some(3));
@@ -13,7 +13,7 @@ fn each_answer_counts_everything_that_was_added() {
 }
 
 #[test]
-fn nobody_need_have_seen_the_answer() {
+fn add_with_unknown_outcome_applies_unless_it_overflows() {
     assert_eq!(Counter.step(&1, &CounterInput::Add(1), None), Some(2));
     assert_eq!(Counter.step(&i64::MAX, &CounterInput::Add(1), None), None);
 }

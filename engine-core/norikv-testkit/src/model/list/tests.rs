@@ -5,7 +5,7 @@ use super::*;
 const MODEL: AppendList<u8> = AppendList::new();
 
 #[test]
-fn an_append_goes_behind_the_last() {
+fn append_adds_to_the_end() {
     let append = ListInput::Append(2);
     let after = MODEL.step(&vec![1], &append, Some(&ListOutput::Done));
     assert_eq!(after, Some(vec![1, 2]));

@@ -4,7 +4,7 @@ const MODEL: Lock<char> = Lock::new();
 const DONE: Option<&LockOutput<char>> = Some(&LockOutput::Done);
 
 #[test]
-fn a_held_lock_is_not_acquired_not_even_by_its_owner() {
+fn held_lock_cannot_be_acquired_even_by_its_owner() {
     for owner in ['a', 'b'] {
         let acquire = LockInput::Acquire(owner);
         assert_eq!(MODEL.step(&None, &acquire, DONE), Some(Some(owner)));
@@ -26,7 +26,7 @@ fn only_the_owner_releases() {
 }
 
 #[test]
-fn an_acquire_whose_answer_was_lost_holds_a_free_lock() {
+fn acquire_with_unknown_outcome_takes_only_a_free_lock() {
     let acquire = LockInput::Acquire('a');
     assert_eq!(MODEL.step(&None, &acquire, None), Some(Some('a')));
     assert_eq!(MODEL.step(&Some('b'), &acquire, None), Some(Some('b')));

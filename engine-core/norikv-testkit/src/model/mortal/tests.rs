@@ -26,7 +26,7 @@ fn written(value: u8, ends: bool) -> MortalState<u8, u64> {
 }
 
 #[test]
-fn a_value_that_ended_never_comes_back() {
+fn expired_value_never_reappears() {
     let alive = written(7, true);
     let seen = VersionedOutput::Value(7, 1);
     assert_eq!(MODEL.step(&alive, &GET, Some(&seen)), Some(alive));
@@ -36,7 +36,7 @@ fn a_value_that_ended_never_comes_back() {
 }
 
 #[test]
-fn a_value_that_was_not_told_to_end_stays() {
+fn value_without_ttl_never_expires() {
     let alive = written(7, false);
     assert_eq!(
         MODEL.step(&alive, &GET, Some(&VersionedOutput::Absent)),
@@ -48,7 +48,7 @@ fn a_value_that_was_not_told_to_end_stays() {
 }
 
 #[test]
-fn where_a_value_ended_the_next_may_be_put() {
+fn put_if_absent_succeeds_after_expiry() {
     let take = put(8, false, Expect::Absent);
     let taken = MODEL.step(&written(7, true), &take, Some(&VersionedOutput::Written(2)));
     assert_eq!(taken.map(|state| state.key.value), Some(Some(8)));
@@ -57,7 +57,7 @@ fn where_a_value_ended_the_next_may_be_put() {
 }
 
 #[test]
-fn that_nothing_is_there_any_more_is_no_mere_read() {
+fn get_that_finds_no_value_is_not_read_only() {
     assert!(!MODEL.is_read(&GET, &VersionedOutput::Absent));
     assert!(MODEL.is_read(&GET, &VersionedOutput::Value(7, 1)));
 }

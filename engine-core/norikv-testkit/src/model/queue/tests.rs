@@ -20,7 +20,7 @@ fn the_first_in_is_the_first_out() {
 }
 
 #[test]
-fn only_an_empty_queue_says_that_it_is_empty() {
+fn dequeue_returns_empty_only_for_an_empty_queue() {
     let empty = Some(&QueueOutput::Empty);
     let nothing = Vec::new();
     assert_eq!(
@@ -33,7 +33,7 @@ fn only_an_empty_queue_says_that_it_is_empty() {
 }
 
 #[test]
-fn a_dequeue_whose_answer_was_lost_takes_the_first_if_there_is_one() {
+fn dequeue_with_unknown_outcome_removes_the_head_if_any() {
     assert_eq!(
         MODEL.step(&vec![1, 2], &QueueInput::Dequeue, None),
         Some(vec![2])

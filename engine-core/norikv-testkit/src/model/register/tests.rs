@@ -19,7 +19,7 @@ fn a_read_sees_the_last_write_and_nothing_else() {
 }
 
 #[test]
-fn an_answer_to_another_question_is_no_answer() {
+fn output_of_the_wrong_operation_kind_is_rejected() {
     let held = RegisterOutput::Holds(Some(1));
     assert_eq!(
         MODEL.step(&Some(1), &RegisterInput::Write(1), Some(&held)),

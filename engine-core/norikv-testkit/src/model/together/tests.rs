@@ -4,7 +4,7 @@ use crate::model::{CasInput, CasOutput, CasRegister};
 const MODEL: Together<char, CasRegister<u8>> = Together::new(CasRegister::new());
 
 #[test]
-fn a_key_does_not_see_what_another_holds() {
+fn keys_are_independent() {
     let done = Some(&CasOutput::Done);
     let a = MODEL
         .step(&BTreeMap::new(), &('a', CasInput::Write(1)), done)

@@ -8,7 +8,7 @@ fn map(pairs: &[(char, u8)]) -> BTreeMap<char, u8> {
     pairs.iter().copied().collect()
 }
 
-fn told(held: bool, got: &[Option<u8>]) -> TransactionOutput<u8> {
+fn output_of(held: bool, got: &[Option<u8>]) -> TransactionOutput<u8> {
     TransactionOutput {
         held,
         got: got.to_vec(),
@@ -28,35 +28,38 @@ fn increment_if_one() -> Transaction<char, u8> {
 }
 
 #[test]
-fn every_comparison_decides_and_actions_see_those_before_them() {
+fn all_comparisons_must_hold_and_actions_see_earlier_actions() {
     let state = map(&[('a', 1), ('c', 3)]);
     let step = |state: &_, output| MODEL.step(state, &increment_if_one(), Some(&output));
-    assert_eq!(step(&state, told(true, &[Some(2)])), Some(map(&[('a', 2)])));
-    assert_eq!(step(&state, told(true, &[Some(1)])), None);
-    assert_eq!(step(&state, told(false, &[None])), None);
+    assert_eq!(
+        step(&state, output_of(true, &[Some(2)])),
+        Some(map(&[('a', 2)]))
+    );
+    assert_eq!(step(&state, output_of(true, &[Some(1)])), None);
+    assert_eq!(step(&state, output_of(false, &[None])), None);
     for other in [
         map(&[('a', 2), ('c', 3)]),
         map(&[('a', 1), ('b', 7), ('c', 3)]),
         map(&[('a', 1)]),
     ] {
         let found = other.get(&'b').copied();
-        let after = step(&other, told(false, &[found]));
+        let after = step(&other, output_of(false, &[found]));
         assert_eq!(after.as_ref(), Some(&other));
-        assert_eq!(step(&other, told(true, &[Some(2)])), None);
+        assert_eq!(step(&other, output_of(true, &[Some(2)])), None);
     }
 }
 
 #[test]
-fn an_answer_with_more_or_fewer_values_is_none() {
+fn output_with_the_wrong_number_of_values_is_rejected() {
     let state = map(&[('a', 1), ('c', 3)]);
     for got in [&[][..], &[Some(2), Some(2)]] {
-        let output = told(true, got);
+        let output = output_of(true, got);
         assert_eq!(MODEL.step(&state, &increment_if_one(), Some(&output)), None);
     }
 }
 
 #[test]
-fn a_transaction_whose_answer_was_lost_takes_the_branch_that_the_state_says() {
+fn transaction_with_unknown_outcome_branches_on_the_current_state() {
     let state = map(&[('a', 1), ('c', 3)]);
     assert_eq!(
         MODEL.step(&state, &increment_if_one(), None),
@@ -71,6 +74,6 @@ fn a_transaction_whose_answer_was_lost_takes_the_branch_that_the_state_says() {
 #[test]
 fn only_a_branch_of_gets_is_a_read() {
     let transaction = increment_if_one();
-    assert!(!MODEL.is_read(&transaction, &told(true, &[Some(2)])));
-    assert!(MODEL.is_read(&transaction, &told(false, &[None])));
+    assert!(!MODEL.is_read(&transaction, &output_of(true, &[Some(2)])));
+    assert!(MODEL.is_read(&transaction, &output_of(false, &[None])));
 }

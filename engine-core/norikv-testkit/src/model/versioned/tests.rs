@@ -28,7 +28,7 @@ fn versions_of_a_key_only_grow() {
 }
 
 #[test]
-fn a_conditional_write_takes_place_only_over_its_version() {
+fn conditional_write_succeeds_only_on_the_expected_version() {
     let when_5 = put(2, Expect::Version(5));
     let written = Some(&VersionedOutput::Written(9));
     assert_eq!(
@@ -38,16 +38,19 @@ fn a_conditional_write_takes_place_only_over_its_version() {
     assert_eq!(MODEL.step(&holds(1, 6), &when_5, written), None);
     let conflict = VersionedOutput::Conflict(None);
     assert_eq!(MODEL.step(&holds(1, 5), &when_5, Some(&conflict)), None);
-    let told = VersionedOutput::Conflict(Some(6));
+    let conflict_at_6 = VersionedOutput::Conflict(Some(6));
     assert_eq!(
-        MODEL.step(&holds(1, 6), &when_5, Some(&told)),
+        MODEL.step(&holds(1, 6), &when_5, Some(&conflict_at_6)),
         Some(holds(1, 6))
     );
-    assert_eq!(MODEL.step(&holds(1, 7), &when_5, Some(&told)), None);
+    assert_eq!(
+        MODEL.step(&holds(1, 7), &when_5, Some(&conflict_at_6)),
+        None
+    );
 }
 
 #[test]
-fn creating_needs_absence_and_a_deleted_key_is_absent_but_remembers_its_version() {
+fn create_needs_an_absent_key_and_versions_grow_across_a_delete() {
     let create = put(2, Expect::Absent);
     assert_eq!(
         MODEL.step(&holds(1, 5), &create, Some(&VersionedOutput::Written(6))),
@@ -78,7 +81,7 @@ fn creating_needs_absence_and_a_deleted_key_is_absent_but_remembers_its_version(
 }
 
 #[test]
-fn the_version_of_a_lost_answer_is_open_until_somebody_reads_it() {
+fn version_of_an_unknown_write_is_undetermined_until_observed() {
     let open = MODEL
         .step(&holds(1, 5), &put(2, Expect::Any), None)
         .unwrap();

@@ -3,7 +3,7 @@ use std::string::String;
 use super::*;
 
 #[test]
-fn a_scenario_file_holds_a_link_and_gives_it_back() {
+fn link_faults_round_trip_through_toml() {
     let faults = LinkFaults {
         delay: Delay {
             min: Duration::from_micros(200),
@@ -20,7 +20,7 @@ fn a_scenario_file_holds_a_link_and_gives_it_back() {
 }
 
 #[test]
-fn what_a_file_leaves_out_is_off_and_what_nobody_knows_is_refused() {
+fn omitted_faults_are_off_and_unknown_fields_are_refused() {
     let link: LinkFaults = toml::from_str("loss_ppm = 5\ndelay = { max_us = 10 }").unwrap();
     assert_eq!(link.loss_ppm, 5);
     assert_eq!(link.delay.max, Duration::from_micros(10));
@@ -30,7 +30,7 @@ fn what_a_file_leaves_out_is_off_and_what_nobody_knows_is_refused() {
 }
 
 #[test]
-fn a_tail_is_seldom_and_long() {
+fn tail_delays_are_rare_and_long() {
     let delay = Delay {
         min: Duration::from_micros(1),
         max: Duration::from_micros(10),
@@ -40,7 +40,7 @@ fn a_tail_is_seldom_and_long() {
     let mut prng = Prng::new(1);
     let mut long: std::vec::Vec<Duration> = std::vec![];
     for _ in 0..10_000 {
-        let (drawn, tail) = delay.draw_and_tell(&mut prng);
+        let (drawn, tail) = delay.draw_with_tail_flag(&mut prng);
         assert!(drawn >= delay.min && drawn <= delay.tail_max);
         assert!(tail || drawn <= delay.max);
         long.extend(tail.then_some(drawn));

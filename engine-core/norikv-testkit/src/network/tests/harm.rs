@@ -30,7 +30,7 @@ fn calm() -> LinkFaults {
 }
 
 #[test]
-fn a_replayed_message_was_delivered_before_and_some_come_back_long_after() {
+fn replay_repeats_delivered_messages_including_old_ones() {
     let faults = LinkFaults {
         replay_ppm: 100_000,
         ..calm()
@@ -70,7 +70,7 @@ fn nothing_is_kept_for_replay_once_it_is_off() {
 }
 
 #[test]
-fn a_harmed_message_says_so_and_is_shorter_or_differs_in_one_bit() {
+fn damaged_message_is_flagged_and_is_truncated_or_has_one_flipped_bit() {
     let faults = LinkFaults {
         truncate_ppm: 200_000,
         flip_ppm: 200_000,
@@ -80,16 +80,16 @@ fn a_harmed_message_says_so_and_is_shorter_or_differs_in_one_bit() {
         let (arrived, counters) = run(faults, channel);
         let mut harms = [0, 0];
         for (nth, message) in (0_u64..).zip(&arrived) {
-            let whole = nth.to_le_bytes();
+            let intact = nth.to_le_bytes();
             match message.harmed {
-                None => assert_eq!(message.payload, whole.as_slice()),
+                None => assert_eq!(message.payload, intact.as_slice()),
                 Some(Harm::Truncated) => {
                     harms[0] += 1;
-                    assert!(message.payload.len() < 8 && whole.starts_with(&message.payload));
+                    assert!(message.payload.len() < 8 && intact.starts_with(&message.payload));
                 }
                 Some(Harm::Flipped) => {
                     harms[1] += 1;
-                    let pairs = message.payload.iter().zip(whole);
+                    let pairs = message.payload.iter().zip(intact);
                     let bits: u32 = pairs.map(|(own, was)| (own ^ was).count_ones()).sum();
                     assert_eq!((message.payload.len(), bits), (8, 1));
                 }
@@ -111,7 +111,7 @@ fn a_strict_channel_replays_nothing() {
 }
 
 #[test]
-fn what_is_empty_or_cannot_be_harmed_arrives_whole_and_is_not_counted() {
+fn empty_or_opaque_payload_arrives_intact_and_counts_no_fault() {
     let faults = LinkFaults {
         truncate_ppm: 1_000_000,
         flip_ppm: 1_000_000,
@@ -128,7 +128,7 @@ fn what_is_empty_or_cannot_be_harmed_arrives_whole_and_is_not_counted() {
 }
 
 #[test]
-fn a_duplicate_is_not_harmed_with_its_original() {
+fn duplicate_stays_intact_when_the_original_is_damaged() {
     let faults = LinkFaults {
         duplicate_ppm: 1_000_000,
         flip_ppm: 1_000_000,

@@ -20,7 +20,7 @@ fn drain(network: &mut Network<u32>) -> Vec<(u64, u32)> {
 }
 
 #[test]
-fn a_clogged_link_lets_all_through_at_once_and_in_order() {
+fn clogged_link_releases_all_messages_at_once_and_in_order() {
     let mut network = calm();
     network.send(ms(9), A, B, LANE, 0);
     network.send(ms(9), B, A, LANE, 100);
@@ -35,7 +35,7 @@ fn a_clogged_link_lets_all_through_at_once_and_in_order() {
 }
 
 #[test]
-fn a_clog_keeps_the_order_of_what_arrives_the_moment_it_ends() {
+fn message_arriving_as_a_clog_ends_follows_the_held_messages() {
     let mut network = calm();
     network.send(ms(0), A, B, LANE, 0);
     network.send(ms(9), A, B, LANE, 1);
@@ -61,7 +61,7 @@ fn a_flapping_link_is_up_then_down_in_each_period_until_it_stops() {
 }
 
 #[test]
-fn a_flapping_link_swallows_what_arrives_while_it_is_down_and_healing_ends_it() {
+fn flapping_link_drops_arrivals_while_down_until_healed() {
     let mut network = calm();
     network.flap(A, B, Duration::from_millis(20), Mono::MAX);
     network.send(ms(9), A, B, LANE, 0);
@@ -72,7 +72,7 @@ fn a_flapping_link_swallows_what_arrives_while_it_is_down_and_healing_ends_it() 
 }
 
 #[test]
-fn a_slow_receiver_takes_one_message_each_service_time_and_loses_none() {
+fn slow_receiver_gets_one_message_per_service_time_and_loses_none() {
     let mut network = calm();
     network.slow_receiver(B, Duration::from_millis(10));
     for nth in 0..4 {
@@ -95,7 +95,7 @@ fn a_slow_receiver_takes_one_message_each_service_time_and_loses_none() {
 }
 
 #[test]
-fn what_waits_for_a_receiver_that_is_fast_again_still_comes_before_what_is_sent_later() {
+fn queued_messages_precede_newer_ones_after_a_slowdown_ends() {
     let mut network = calm();
     network.slow_receiver(B, Duration::from_millis(10));
     for nth in 0..3 {
@@ -113,7 +113,7 @@ fn what_waits_for_a_receiver_that_is_fast_again_still_comes_before_what_is_sent_
 }
 
 #[test]
-fn a_cut_cannot_take_what_already_waits_at_a_slow_receiver() {
+fn cut_does_not_drop_messages_queued_at_a_slow_receiver() {
     let mut network = calm();
     network.slow_receiver(B, Duration::from_millis(10));
     for nth in 0..2 {
@@ -126,7 +126,7 @@ fn a_cut_cannot_take_what_already_waits_at_a_slow_receiver() {
 }
 
 #[test]
-fn strict_channels_keep_their_order_through_every_way_of_holding_back() {
+fn strict_channels_stay_ordered_under_clogs_flaps_and_slow_receivers() {
     for seed in 0..50 {
         let mut draw = Prng::new(seed);
         let mut network = Network::<u32>::new(
@@ -134,7 +134,7 @@ fn strict_channels_keep_their_order_through_every_way_of_holding_back() {
                 replay_ppm: 200_000,
                 reorder_ppm: 200_000,
                 duplicate_ppm: 200_000,
-                ..wild()
+                ..lossy()
             },
             Prng::new(seed),
         );

@@ -11,7 +11,7 @@ fn network() -> Network<u32> {
 }
 
 #[test]
-fn an_isolated_node_hears_nobody_and_the_rest_hear_each_other() {
+fn isolate_cuts_only_the_links_of_that_node() {
     let mut network = network();
     network.isolate(A, &nodes(4));
     assert_eq!(network.cuts().count(), 6);
@@ -19,7 +19,7 @@ fn an_isolated_node_hears_nobody_and_the_rest_hear_each_other() {
 }
 
 #[test]
-fn a_one_way_cut_leaves_every_way_back() {
+fn one_way_cut_keeps_the_reverse_links() {
     let mut network = network();
     network.one_way(&[A, B], &[B, C]);
     let cuts: Vec<_> = network.cuts().collect();
@@ -27,7 +27,7 @@ fn a_one_way_cut_leaves_every_way_back() {
 }
 
 #[test]
-fn only_the_bridge_hears_both_halves() {
+fn only_the_bridge_reaches_both_halves() {
     let mut network = network();
     let ids = nodes(5);
     network.bridge(&ids[..3], C, &ids[2..]);
@@ -37,7 +37,7 @@ fn only_the_bridge_hears_both_halves() {
 }
 
 #[test]
-fn a_partial_mesh_still_has_a_way_from_each_to_each() {
+fn partial_mesh_stays_connected() {
     for seed in 0..100 {
         let mut network = network();
         let ids = nodes(7);
@@ -60,7 +60,7 @@ fn a_partial_mesh_still_has_a_way_from_each_to_each() {
 }
 
 #[test]
-fn a_full_cut_of_a_mesh_leaves_a_tree() {
+fn maximally_cut_mesh_is_a_spanning_tree() {
     let mut network = network();
     let cut = network.partial_mesh(&nodes(6), 1_000_000, &mut Prng::new(1));
     assert_eq!(cut, 15 - 5);
