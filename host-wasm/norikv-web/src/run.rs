@@ -82,10 +82,10 @@ impl Run {
 
     /// Creates the standard randomised run for `seed`, which ends with the final checks.
     pub(crate) fn seed(seed: u64) -> Self {
-        Self::judged(SimConfig::standard(seed), RunKind::Seed)
+        Self::with_final_checks(SimConfig::standard(seed), RunKind::Seed)
     }
 
-    fn judged(config: SimConfig, kind: RunKind) -> Self {
+    fn with_final_checks(config: SimConfig, kind: RunKind) -> Self {
         let end = core::time::Duration::from_millis(config.plan_end_ms());
         Self {
             config: SimConfig {
@@ -109,11 +109,11 @@ impl Run {
     /// Whether the run must end before the next step, because it has reached its goal or violated
     /// an invariant.
     pub(crate) fn is_due(&self, world: &mut Simulation) -> bool {
-        let stands = world.violation().is_some();
+        let violated = world.violation().is_some();
         match self.goal {
-            Goal::None => stands,
-            Goal::Verdict(end) => stands || world.next_at().is_none_or(|at| at > end),
-            Goal::Steps(steps) => stands || world.steps() >= steps,
+            Goal::None => violated,
+            Goal::Verdict(end) => violated || world.next_at().is_none_or(|at| at > end),
+            Goal::Steps(steps) => violated || world.steps() >= steps,
         }
     }
 

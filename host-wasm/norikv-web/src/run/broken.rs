@@ -18,7 +18,7 @@ pub(crate) struct Broken {
 
 impl Broken {
     pub(super) fn new(violation: &Violation, at: Mono, steps: u64) -> Self {
-        let (group, nodes) = concerned(violation);
+        let (group, nodes) = group_and_nodes(violation);
         Self {
             invariant: violation.name(),
             text: violation.to_string(),
@@ -31,7 +31,7 @@ impl Broken {
 }
 
 /// The group and the nodes that the violation names, if any.
-fn concerned(violation: &Violation) -> (Option<GroupId>, Vec<NodeId>) {
+fn group_and_nodes(violation: &Violation) -> (Option<GroupId>, Vec<NodeId>) {
     match *violation {
         Violation::TwoLeaders {
             group,

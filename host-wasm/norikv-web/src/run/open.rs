@@ -15,14 +15,14 @@ impl Run {
     pub(crate) fn open(bytes: Vec<u8>) -> Result<Self, String> {
         let run = if bytes.starts_with(TRACE_MAGIC) {
             let recording = Recording::parse(bytes).map_err(|error| error.to_string())?;
-            Self::again(recording)?
+            Self::replay(recording)?
         } else {
             let text = core::str::from_utf8(&bytes)
                 .map_err(|error| format!("neither a trace nor a scenario: {error}"))?;
             let (config, note) = scenario(text)?;
             Self {
                 note,
-                ..Self::judged(config, RunKind::Scenario)
+                ..Self::with_final_checks(config, RunKind::Scenario)
             }
         };
         let nodes = run.config.nodes;
@@ -35,9 +35,9 @@ impl Run {
         }
     }
 
-    fn again(recording: Recording) -> Result<Self, String> {
+    fn replay(recording: Recording) -> Result<Self, String> {
         let (config, note) = scenario(recording.scenario())?;
-        let run = Self::judged(config, RunKind::Trace);
+        let run = Self::with_final_checks(config, RunKind::Trace);
         let goal = if recording.is_to_the_end() {
             run.goal
         } else {

@@ -4,7 +4,7 @@ use norikv_types::Mono;
 use serde_json::Value;
 
 #[test]
-fn the_same_steps_in_other_portions_give_the_same_hash() {
+fn step_batch_size_does_not_change_the_hash() {
     let mut one = World::new(42, 5);
     let mut many = World::new(42, 5);
     assert_eq!(one.step(600), 600);
@@ -18,7 +18,7 @@ fn the_same_steps_in_other_portions_give_the_same_hash() {
 }
 
 #[test]
-fn time_in_portions_gives_the_hash_of_its_steps() {
+fn advancing_by_time_and_by_steps_give_the_same_hash() {
     let mut timed = World::new(42, 5);
     for _ in 0..50 {
         timed.advance(16_667, 10_000);
@@ -31,7 +31,7 @@ fn time_in_portions_gives_the_hash_of_its_steps() {
 }
 
 #[test]
-fn a_bound_on_steps_stops_time() {
+fn advance_stops_at_the_step_limit() {
     let mut world = World::new(7, 5);
     world.advance(10_000_000, 20);
     assert_eq!(world.steps(), 20);
@@ -39,7 +39,7 @@ fn a_bound_on_steps_stops_time() {
 }
 
 #[test]
-fn another_seed_is_another_run() {
+fn different_seeds_give_different_hashes() {
     let mut one = World::new(1, 5);
     let mut other = World::new(2, 5);
     one.step(300);
@@ -58,7 +58,7 @@ fn a_partition_cuts_both_directions_of_each_link_between_its_sides() {
 }
 
 #[test]
-fn a_frame_is_json_with_what_the_page_draws() {
+fn frame_is_json_with_nodes_roles_and_trace_hash() {
     let mut world = World::new(42, 5);
     world.advance(2_000_000, 100_000);
     let frame: Value = serde_json::from_slice(&world.frame()).expect("JSON");
@@ -74,8 +74,8 @@ fn a_frame_is_json_with_what_the_page_draws() {
 }
 
 #[test]
-fn watching_a_seed_in_any_portions_ends_with_the_hash_of_its_whole_run() {
-    let whole = norikv_sim::run_seed(3);
+fn incremental_run_of_a_seed_ends_with_the_hash_of_run_seed() {
+    let reference = norikv_sim::run_seed(3);
     let mut watched = World::of_seed(3);
     let mut stepped = World::of_seed(3);
     for _ in 0..5_000 {
@@ -87,8 +87,8 @@ fn watching_a_seed_in_any_portions_ends_with_the_hash_of_its_whole_run() {
     }
     for world in [&mut watched, &mut stepped] {
         assert!(world.is_over());
-        assert_eq!(world.steps(), whole.steps);
-        assert_eq!(world.trace_hash(), format!("{:016x}", whole.hash));
+        assert_eq!(world.steps(), reference.steps);
+        assert_eq!(world.trace_hash(), format!("{:016x}", reference.hash));
         let frame = frame(world);
         assert_eq!(frame["run"]["kind"], "seed");
         assert_eq!(frame["run"]["seed"], "3");
@@ -98,7 +98,7 @@ fn watching_a_seed_in_any_portions_ends_with_the_hash_of_its_whole_run() {
 }
 
 #[test]
-fn a_scenario_opens_and_is_judged_at_its_end() {
+fn opened_scenario_runs_through_its_final_checks() {
     let mut world = World::open(SCENARIO.into()).expect("a scenario");
     assert_eq!(frame(&mut world)["run"]["note"], "a node is killed");
     world.advance(700_000, 100_000);
@@ -110,9 +110,9 @@ fn a_scenario_opens_and_is_judged_at_its_end() {
     while !world.is_over() {
         world.step(1_000);
     }
-    let whole = norikv_sim::run(config());
-    assert_eq!(whole.violation, None);
-    assert_eq!(world.trace_hash(), format!("{:016x}", whole.hash));
+    let reference = norikv_sim::run(config());
+    assert_eq!(reference.violation, None);
+    assert_eq!(world.trace_hash(), format!("{:016x}", reference.hash));
 }
 
 #[test]
@@ -132,7 +132,7 @@ fn a_trace_replays_to_its_end_and_matches() {
 }
 
 #[test]
-fn a_trace_of_another_run_does_not_match_and_the_first_difference_is_named() {
+fn mismatching_trace_reports_the_first_difference() {
     let recording = record(
         SimConfig {
             flip: Some(40),
@@ -153,8 +153,8 @@ fn a_trace_of_another_run_does_not_match_and_the_first_difference_is_named() {
 }
 
 #[test]
-fn a_broken_promise_stops_the_run_at_its_step_and_is_named() {
-    let text = SCENARIO.replace("[cluster]", LINKS_THAT_CARRY_NOTHING);
+fn violation_stops_the_run_and_is_reported_in_the_frame() {
+    let text = SCENARIO.replace("[cluster]", FULLY_LOSSY_LINKS);
     let mut world = World::open(text.into()).expect("a scenario");
     while !world.is_over() {
         world.step(10_000);
@@ -168,17 +168,17 @@ fn a_broken_promise_stops_the_run_at_its_step_and_is_named() {
 }
 
 #[test]
-fn what_cannot_be_opened_is_refused_with_the_reason() {
-    let whole = record(config(), Some(100)).into_bytes();
-    let mut flipped = whole.clone();
+fn invalid_file_is_refused_with_the_reason() {
+    let intact = record(config(), Some(100)).into_bytes();
+    let mut flipped = intact.clone();
     *flipped.last_mut().expect("bytes") ^= 1;
-    let crowd = SCENARIO.replace("[cluster]", "[cluster]\nnodes = 12");
+    let too_many_nodes = SCENARIO.replace("[cluster]", "[cluster]\nnodes = 12");
     let typo = SCENARIO.replace("for_ms", "for_s");
     let cases: [(&[u8], &str); 5] = [
         (&flipped, "damaged"),
-        (&whole[..whole.len() - 9], "cut off"),
+        (&intact[..intact.len() - 9], "cut off"),
         (&[0xff, 0xfe, 0], "neither a trace nor a scenario"),
-        (crowd.as_bytes(), "1 to 9 nodes"),
+        (too_many_nodes.as_bytes(), "1 to 9 nodes"),
         (typo.as_bytes(), "for_s"),
     ];
     for (bytes, reason) in cases {
@@ -188,7 +188,7 @@ fn what_cannot_be_opened_is_refused_with_the_reason() {
 }
 
 #[test]
-fn the_page_has_a_word_for_every_fault() {
+fn page_has_a_description_for_every_fault() {
     let words = include_str!("../../../../web-demo/src/narrate.ts");
     for kind in FaultKind::ALL {
         let name = serde_json::to_value(kind).expect("a name");
@@ -235,4 +235,4 @@ judged = true
 "#;
 
 /// Even a correct cluster does not come to rest with these links.
-const LINKS_THAT_CARRY_NOTHING: &str = "[cluster]\nlinks = { loss_ppm = 1000000 }";
+const FULLY_LOSSY_LINKS: &str = "[cluster]\nlinks = { loss_ppm = 1000000 }";
