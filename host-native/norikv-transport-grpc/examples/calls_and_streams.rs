@@ -21,12 +21,12 @@ use norikv_types::{LogIndex, Term, Version};
 use tokio::net::TcpListener;
 
 const REQUESTS: u64 = 100_000;
-const UNDER_WAY: usize = 256;
+const IN_FLIGHT: usize = 256;
 
-struct Instantly;
+struct InstantNode;
 
-impl Service for Instantly {
-    async fn call(&self, _call: Call, _patience: Duration) -> Result<Answer, Failure> {
+impl Service for InstantNode {
+    async fn call(&self, _call: Call, _timeout: Duration) -> Result<Answer, Failure> {
         Ok(Answer::Value {
             value: vec![b'v'; 100].into(),
             version: Version {
@@ -50,7 +50,7 @@ impl Service for Instantly {
 async fn main() -> Result<(), Box<dyn Error>> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let origin = format!("http://{}", listener.local_addr()?).parse()?;
-    tokio::spawn(serve(listener, router(Arc::new(Instantly)), pending()));
+    tokio::spawn(serve(listener, router(Arc::new(InstantNode)), pending()));
     let mut channel = Client::builder(TokioExecutor::new());
     let channel = channel.http2_only(true).build_http();
     let client = KvClient::with_origin(channel, origin);
@@ -64,7 +64,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
             let mut client = client.clone();
             async move { client.get(get(id)).await.map(drop) }
         });
-        let calls = calls.buffer_unordered(UNDER_WAY).try_collect::<()>();
+        let calls = calls.buffer_unordered(IN_FLIGHT).try_collect::<()>();
         report("a call each", calls).await?;
 
         let gets = stream::iter(0..REQUESTS).map(move |id| Operation {

@@ -18,7 +18,7 @@ use norikv_node::{Answer, Call, Failure, KnownAccess, NodeStatus};
 use norikv_placement::{Access, AccessMode, Scope, Token};
 use norikv_types::{ErrorKind, NodeId, WallMs};
 
-use crate::connections::{Account, Readable};
+use crate::connections::{Account, Plaintext};
 use crate::{Budget, RateLimit, Service, Visitor, reply};
 
 /// The client that sent a request, as identified by the request headers.
@@ -37,8 +37,8 @@ impl Caller {
     /// Reads the token from the header `Authorization: Bearer TOKEN` (RFC 6750 §2.1).
     #[must_use]
     pub fn of(headers: &HeaderMap) -> Self {
-        let mut shown = headers.get_all(AUTHORIZATION).iter();
-        let text = match (shown.next(), shown.next()) {
+        let mut values = headers.get_all(AUTHORIZATION).iter();
+        let text = match (values.next(), values.next()) {
             (None, _) => return Self::Anybody,
             (Some(only), None) => only.to_str().ok(),
             (Some(_), Some(_)) => None,
@@ -86,8 +86,8 @@ impl Caller {
             }
             (_, Self::Bearer(bearer)) => {
                 let token = access.token(bearer.id());
-                let lasts = |token: &&Token| token.expires.is_none_or(|end| now < end);
-                let token = token.filter(|token| bearer.is(token)).filter(lasts);
+                let is_unexpired = |token: &&Token| token.expires.is_none_or(|end| now < end);
+                let token = token.filter(|token| bearer.is(token)).filter(is_unexpired);
                 let why =
                     "the cluster does not know this token; it may have expired or been revoked";
                 token.map(Some).ok_or(why)
@@ -113,7 +113,7 @@ impl Caller {
                  `norikv token create NAME --scope {scope}` makes one that has it"
             ));
         }
-        match outside(token, call) {
+        match forbidden_key(token, call) {
             Some(key) => {
                 let (key, scope) = (prefix_text(key), scope.word());
                 forbidden(format!(
@@ -145,7 +145,7 @@ fn scope_of(call: &Call) -> Scope {
 
 /// Returns a key of `call` that the token does not allow. For a scan or a watch the prefix is
 /// checked, since every key that it can return begins with that prefix.
-fn outside<'a>(token: &Token, call: &'a Call) -> Option<&'a Bytes> {
+fn forbidden_key<'a>(token: &Token, call: &'a Call) -> Option<&'a Bytes> {
     let is_allowed = |key: &&Bytes| {
         let mut prefixes = token.prefixes.iter();
         token.prefixes.is_empty() || prefixes.any(|prefix| key.starts_with(prefix))
@@ -160,7 +160,7 @@ fn outside<'a>(token: &Token, call: &'a Call) -> Option<&'a Bytes> {
         | Call::ScanShards { prefix: key, .. }
         | Call::Watch { prefix: key, .. } => Some(key).filter(|key| !is_allowed(key)),
         Call::Transaction { transaction, .. } => transaction.keys().find(|key| !is_allowed(key)),
-        Call::Aged { write, .. } => outside(token, write),
+        Call::Aged { write, .. } => forbidden_key(token, write),
         Call::Admin(_) | Call::Map | Call::ChangeMap(_) => None,
     }
 }
@@ -178,8 +178,8 @@ pub fn takes_readable(known: &KnownAccess) -> bool {
 }
 
 /// Refuses a request without TLS if the cluster requires TLS.
-pub(crate) fn check_way(known: &KnownAccess, readable: Option<&Readable>) -> Result<(), Failure> {
-    if readable.is_none() || takes_readable(known) {
+pub(crate) fn check_tls(known: &KnownAccess, plaintext: Option<&Plaintext>) -> Result<(), Failure> {
+    if plaintext.is_none() || takes_readable(known) {
         return Ok(());
     }
     let why = "this cluster accepts requests only over TLS; use https://, and trust the cluster's authority \
@@ -269,12 +269,12 @@ impl<S: Service> Guarded<S> {
 }
 
 impl<S: Service> Service for Guarded<S> {
-    async fn call(&self, call: Call, patience: Duration) -> Result<Answer, Failure> {
+    async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
         let access = self.service.access();
         self.caller.check(&access, &call, reply::now())?;
         match self.budget() {
-            Some(budget) => budget.call(&*self.service, call, patience).await,
-            None => self.service.call(call, patience).await,
+            Some(budget) => budget.call(&*self.service, call, timeout).await,
+            None => self.service.call(call, timeout).await,
         }
     }
 

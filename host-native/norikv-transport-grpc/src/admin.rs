@@ -26,12 +26,12 @@ pub(crate) async fn replicas<S: Service>(
     request: Request,
 ) -> Response<Body> {
     let parsed = parse::<ChangeReplicasBody>(group, request).await;
-    let admin = parsed.map(|(group, body, patience)| {
+    let admin = parsed.map(|(group, body, timeout)| {
         let nodes = |nodes: Vec<u64>| nodes.into_iter().map(NodeId).collect();
         let (add, remove) = (nodes(body.add), nodes(body.remove));
-        (Admin::ChangeReplicas { group, add, remove }, patience)
+        (Admin::ChangeReplicas { group, add, remove }, timeout)
     });
-    carry_out(&service, admin).await
+    execute(&service, admin).await
 }
 
 /// `POST /admin/groups/{group}/leader`.
@@ -41,11 +41,11 @@ pub(crate) async fn leader<S: Service>(
     request: Request,
 ) -> Response<Body> {
     let parsed = parse::<TransferBody>(group, request).await;
-    let admin = parsed.map(|(group, body, patience)| {
+    let admin = parsed.map(|(group, body, timeout)| {
         let to = NodeId(body.node);
-        (Admin::Transfer { group, to }, patience)
+        (Admin::Transfer { group, to }, timeout)
     });
-    carry_out(&service, admin).await
+    execute(&service, admin).await
 }
 
 /// `POST /admin/groups/{group}/recover`.
@@ -55,14 +55,14 @@ pub(crate) async fn recover<S: Service>(
     request: Request,
 ) -> Response<Body> {
     let parsed = parse::<RecoverBody>(group, request).await;
-    let admin = parsed.map(|(group, body, patience)| (body.admin(group), patience));
-    carry_out(&service, admin).await
+    let admin = parsed.map(|(group, body, timeout)| (body.admin(group), timeout));
+    execute(&service, admin).await
 }
 
 /// `GET /admin/map`.
 pub(crate) async fn map<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
     match Query::parse(request.uri().query(), &["timeout_ms"]) {
-        Ok(query) => answer_map(&service, Call::Map, query.patience()).await,
+        Ok(query) => answer_map(&service, Call::Map, query.timeout()).await,
         Err(why) => reply::refused(ErrorKind::Invalid, why),
     }
 }
@@ -73,17 +73,17 @@ pub(crate) async fn change_map<S: Service>(
     request: Request,
 ) -> Response<Body> {
     match body::<MapChangeBody>(request).await {
-        Ok((change, patience)) => {
+        Ok((change, timeout)) => {
             let call = Call::ChangeMap(change.at(reply::now()));
-            answer_map(&service, call, patience).await
+            answer_map(&service, call, timeout).await
         }
         Err(why) => reply::refused(ErrorKind::Invalid, why),
     }
 }
 
 /// Responds with the map and the failed nodes that the planner is waiting for.
-async fn answer_map<S: Service>(service: &S, call: Call, patience: Duration) -> Response<Body> {
-    match service.call(call, patience).await {
+async fn answer_map<S: Service>(service: &S, call: Call, timeout: Duration) -> Response<Body> {
+    match service.call(call, timeout).await {
         Ok(Answer::Map(map)) => {
             let status = service.status().await.and_then(|status| status.map);
             let awaited = status.map_or_else(Vec::new, |status| status.awaited);
@@ -93,12 +93,12 @@ async fn answer_map<S: Service>(service: &S, call: Call, patience: Duration) -> 
     }
 }
 
-async fn carry_out<S: Service>(
+async fn execute<S: Service>(
     service: &S,
     admin: Result<(Admin, Duration), String>,
 ) -> Response<Body> {
     match admin {
-        Ok((admin, patience)) => reply::of_result(service.call(Call::Admin(admin), patience).await),
+        Ok((admin, timeout)) => reply::of_result(service.call(Call::Admin(admin), timeout).await),
         Err(why) => reply::refused(ErrorKind::Invalid, why),
     }
 }
@@ -110,8 +110,8 @@ async fn parse<B: DeserializeOwned>(
     let Path(group) = group.map_err(|why| format!("a group is a number: {why}"))?;
     let number = group.parse::<u32>();
     let group = number.map_err(|_bad| format!("a group is a number, not {group:?}"))?;
-    let (body, patience) = body(request).await?;
-    Ok((GroupId(group), body, patience))
+    let (body, timeout) = body(request).await?;
+    Ok((GroupId(group), body, timeout))
 }
 
 /// Parses the JSON body and the timeout of the request.
@@ -123,7 +123,7 @@ async fn body<B: DeserializeOwned>(request: Request) -> Result<(B, Duration), St
     let body = body.map_err(|why| format!("the body did not arrive whole: {why}"))?;
     let body =
         serde_json::from_slice(&body.to_bytes()).map_err(|why| format!("the body: {why}"))?;
-    Ok((body, query.patience()))
+    Ok((body, query.timeout()))
 }
 
 /// Maximum size of a request body, in bytes.

@@ -12,7 +12,7 @@ use norikv_api::batch::{self, BatchBody, BatchedBody, Entry, Sender, Write, Writ
 use norikv_node::{Answer, Call, Expect};
 use norikv_types::{ErrorKind, Version};
 
-use crate::http::{Refused, age_ms, invalid, name, whole};
+use crate::http::{Refused, age_ms, invalid, name, read_body};
 use crate::query::Query;
 use crate::{Guarded, Service, preconditions, reply};
 
@@ -25,15 +25,15 @@ pub(crate) struct Batch {
     /// The age of that key.
     pub(crate) age_ms: Option<u64>,
     /// The timeout for the whole batch.
-    pub(crate) patience: Duration,
+    pub(crate) timeout: Duration,
 }
 
 /// Makes the calls of one batch.
 struct Calls<'a, S> {
     node: &'a Guarded<S>,
-    began: Instant,
+    started: Instant,
     age_ms: Option<u64>,
-    patience: Duration,
+    timeout: Duration,
 }
 
 impl Batch {
@@ -57,9 +57,9 @@ impl Batch {
         }
         let calls = Calls {
             node,
-            began: Instant::now(),
+            started: Instant::now(),
             age_ms: self.age_ms,
-            patience: self.patience,
+            timeout: self.timeout,
         };
         let Some(status) = node.status().await else {
             return refused(ErrorKind::NoLeader, "the node has stopped");
@@ -80,11 +80,11 @@ impl<S: Service> Sender for Calls<'_, S> {
     type Error = ErrorBody;
 
     async fn send(&self, entry: Entry) -> Result<Version, ErrorBody> {
-        let waited = self.began.elapsed();
-        let Some(left) = self.patience.checked_sub(waited) else {
+        let waited = self.started.elapsed();
+        let Some(left) = self.timeout.checked_sub(waited) else {
             let why = format!(
                 "not sent, since the batch timed out after {:?}",
-                self.patience
+                self.timeout
             );
             return Err(ErrorBody::refused(ErrorKind::TimedOut, why));
         };
@@ -163,13 +163,13 @@ async fn parse(request: Request) -> Result<Batch, Refused> {
     let (head, body) = request.into_parts();
     preconditions::refuse(&head.headers).map_err(invalid)?;
     let query = Query::parse(head.uri.query(), &["timeout_ms"]).map_err(invalid)?;
-    let body: BatchBody = serde_json::from_slice(&whole(body).await?)
+    let body: BatchBody = serde_json::from_slice(&read_body(body).await?)
         .map_err(|why| invalid(format!("the body is not a valid batch: {why}")))?;
     Ok(Batch {
         writes: body.into_writes().map_err(invalid)?,
         name: name(&head.headers),
         age_ms: age_ms(&head.headers)?,
-        patience: query.patience(),
+        timeout: query.timeout(),
     })
 }
 

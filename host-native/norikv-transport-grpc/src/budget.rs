@@ -99,24 +99,24 @@ impl Budget {
         if matches!(call, Call::Watch { .. }) {
             return self.watch(node, &call, limit).await;
         }
-        let (pool, bytes) = answers::room_for(&call);
+        let (pool, bytes) = answers::reservation_for(&call);
         let connection = &*self.0;
-        let mut _room = None;
+        let mut _reservation = None;
         if bytes > 0 {
-            let began = Instant::now();
-            let mut room = pin!(async {
+            let started = Instant::now();
+            let mut reservation = pin!(async {
                 let own = connection.reserve(bytes).await;
                 (own, connection.usage.node().reserve(pool, bytes).await)
             });
-            _room = loop {
-                match timeout(limit.max(WAIT_MIN), &mut room).await {
-                    Ok(room) => break Some(room),
+            _reservation = loop {
+                match timeout(limit.max(WAIT_MIN), &mut reservation).await {
+                    Ok(reservation) => break Some(reservation),
                     // A slow reader gets back-pressure, not errors.
-                    Err(_elapsed) if connection.is_behind() => {}
-                    Err(_elapsed) => return Err(no_room(limit)),
+                    Err(_elapsed) if connection.is_slow_reader() => {}
+                    Err(_elapsed) => return Err(budget_exhausted(limit)),
                 }
             };
-            answers::add_to_age(&mut call, began.elapsed());
+            answers::add_to_age(&mut call, started.elapsed());
         }
         let mut answer = node.call(call, limit).await?;
         answers::charge(&mut answer, self);
@@ -131,7 +131,7 @@ impl Budget {
         call: &Call,
         limit: Duration,
     ) -> Result<Answer, Failure> {
-        let mut room = None;
+        let mut reservation = None;
         loop {
             let mut answer = node.call(call.clone(), limit).await?;
             // One write wakes many watches before the connection's task can close it.
@@ -140,12 +140,12 @@ impl Budget {
                 return Err(Failure::refused(ErrorKind::Overloaded, why));
             }
             let bytes = answers::size(&mut answer);
-            if bytes == 0 || room.is_some() || self.0.has_room(bytes) {
+            if bytes == 0 || reservation.is_some() || self.0.has_capacity(bytes) {
                 answers::charge(&mut answer, self);
                 return Ok(answer);
             }
             drop(answer);
-            room = Some(self.0.reserve(bytes).await);
+            reservation = Some(self.0.reserve(bytes).await);
         }
     }
 }
@@ -158,7 +158,7 @@ impl Connection {
             Ok(turn) => turn,
             Err(_busy) => self.turn.lock().await,
         };
-        while !self.has_room(bytes) {
+        while !self.has_capacity(bytes) {
             self.released.notified().await;
         }
         self.reserved.fetch_add(bytes, SeqCst);
@@ -168,13 +168,13 @@ impl Connection {
         }
     }
 
-    fn has_room(&self, bytes: usize) -> bool {
+    fn has_capacity(&self, bytes: usize) -> bool {
         let used = self.usage.answers() + self.reserved.load(SeqCst);
         used + bytes <= self.usage.node().connection_bytes()
     }
 
     /// Whether unread answers take most of the budget.
-    fn is_behind(&self) -> bool {
+    fn is_slow_reader(&self) -> bool {
         self.usage.answers() > self.usage.node().connection_bytes() / 2
     }
 }
@@ -186,7 +186,7 @@ impl Drop for Reservation<'_> {
     }
 }
 
-fn no_room(waited: Duration) -> Failure {
+fn budget_exhausted(waited: Duration) -> Failure {
     let why = format!(
         "earlier reads kept the memory for answers busy for {waited:?}; send fewer reads at once, \
          or raise `client_memory_bytes` under [tuning]"

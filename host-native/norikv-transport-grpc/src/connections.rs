@@ -51,12 +51,12 @@ use lingering::Unread;
 pub use protocol::{Client, Duplex, Protocol};
 pub(crate) use rate::Account;
 pub use rate::RateLimit;
-pub(crate) use refusal::Rarely;
+pub(crate) use refusal::LogThrottle;
 use refusal::Refusals;
-use strangers::Strangers;
+use strangers::UnauthenticatedSlots;
 pub use strangers::Visitor;
 pub use tls::Certificate;
-pub(crate) use tls::Readable;
+pub(crate) use tls::Plaintext;
 use tls::Stream;
 
 /// Serves `router` on `listener` until `stop` completes, then lets in-flight requests finish. The
@@ -93,7 +93,7 @@ pub struct Connections {
 type Boxed<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// A guard for one open connection. Dropping it decrements the connection count.
-struct Place(Gauge);
+struct ConnectionGuard(Gauge);
 
 impl Connections {
     /// Creates a connection manager that enforces `limits` and registers its metrics in `meter`.
@@ -177,20 +177,23 @@ impl Connections {
             tls.clone(),
             self.refused.clone(),
         );
-        let mut failures = Rarely::default();
-        let strangers = Strangers::default();
+        let mut failures = LogThrottle::default();
+        let unauthenticated = UnauthenticatedSlots::default();
         loop {
             let (stream, address) = tokio::select! {
                 accepted = accept(&listener, &mut failures) => accepted,
                 () = &mut stop => break,
             };
-            let visitor = strangers.visitor(address.ip(), Budget::new(&self.budget));
-            if let Some(met) = self.limits.met_by(self.open.value(), stream.as_raw_fd()) {
-                refusals.refuse(stream, visitor, met);
+            let visitor = unauthenticated.visitor(address.ip(), Budget::new(&self.budget));
+            if let Some(exceeded) = self
+                .limits
+                .exceeded_by(self.open.value(), stream.as_raw_fd())
+            {
+                refusals.refuse(stream, visitor, exceeded);
                 continue;
             }
             self.open.add(1);
-            let place = Place(self.open.clone());
+            let guard = ConnectionGuard(self.open.clone());
             let (router, stopped) = (router.clone(), stopped.clone());
             let (limits, ended) = (self.limits, all_ended.subscribe());
             let tls = tls.clone();
@@ -206,15 +209,15 @@ impl Connections {
                 // A failed or timed-out handshake is not logged, because the client sees the
                 // failure.
                 if let Ok(Ok(stream)) = opened {
-                    let readable = tls.is_some() && matches!(stream, Either::Left(_));
-                    let readable = readable.then_some(Readable);
-                    let client = (Arc::clone(&visitor), readable);
+                    let plaintext = tls.is_some() && matches!(stream, Either::Left(_));
+                    let plaintext = plaintext.then_some(Plaintext);
+                    let client = (Arc::clone(&visitor), plaintext);
                     tokio::select! {
                         () = serve_one(stream, unread, client, router, limits, stopped) => {}
                         () = visitor.budget().evicted() => {}
                     }
                 }
-                drop((place, ended));
+                drop((guard, ended));
                 visitor.leave().await;
             });
         }
@@ -226,7 +229,7 @@ impl Connections {
 }
 
 /// Accepts the next connection. Failures are logged and retried.
-async fn accept(listener: &TcpListener, failures: &mut Rarely) -> (TcpStream, SocketAddr) {
+async fn accept(listener: &TcpListener, failures: &mut LogThrottle) -> (TcpStream, SocketAddr) {
     loop {
         let error = match listener.accept().await {
             Ok((stream, address)) => {
@@ -238,9 +241,9 @@ async fn accept(listener: &TcpListener, failures: &mut Rarely) -> (TcpStream, So
             Err(error) => error,
         };
         // When the process is out of descriptors, the client waits in the listener's queue.
-        if !is_of_one_connection(&error) {
-            failures.say(|times| tracing::error!(%error, times, "no connection can be accepted"));
-            tokio::time::sleep(ACCEPT_PAUSE).await;
+        if !is_connection_error(&error) {
+            failures.emit(|times| tracing::error!(%error, times, "no connection can be accepted"));
+            tokio::time::sleep(ACCEPT_BACKOFF).await;
         }
     }
 }
@@ -249,7 +252,7 @@ async fn accept(listener: &TcpListener, failures: &mut Rarely) -> (TcpStream, So
 async fn serve_one(
     stream: Stream,
     unread: Unread,
-    (visitor, readable): (Arc<Visitor>, Option<Readable>),
+    (visitor, plaintext): (Arc<Visitor>, Option<Plaintext>),
     router: Router,
     limits: ConnectionLimits,
     mut stopped: watch::Receiver<bool>,
@@ -259,8 +262,8 @@ async fn serve_one(
         let (requests, routes) = (Arc::clone(&requests), TowerToHyperService::new(router));
         service_fn(move |mut request: hyper::Request<Incoming>| {
             request.extensions_mut().insert(Arc::clone(&visitor));
-            if let Some(readable) = readable {
-                request.extensions_mut().insert(readable);
+            if let Some(plaintext) = plaintext {
+                request.extensions_mut().insert(plaintext);
             }
             requests.fetch_add(1, Ordering::Relaxed);
             // An HTTP/2 stream can end while its connection stays open.
@@ -268,15 +271,15 @@ async fn serve_one(
                 Version::HTTP_2 => None,
                 _ => Some(unread.clone()),
             };
-            let noting = unread.clone().unwrap_or_default();
+            let track = unread.clone().unwrap_or_default();
             let budget = visitor.budget().clone();
-            let (request, charge) = ChargedBody::request(noting.noting(request), &budget);
+            let (request, charge) = ChargedBody::request(track.track(request), &budget);
             let answer = routes.call(request);
             async move {
                 let mut answer = answer.await?;
                 drop(charge);
                 if let Some(unread) = unread {
-                    unread.tell(&mut answer);
+                    unread.close_if_unread(&mut answer);
                 }
                 Ok::<_, Infallible>(ChargedBody::response(answer, budget))
             }
@@ -284,19 +287,19 @@ async fn serve_one(
     };
     let protocols = protocols(limits);
     let mut connection = pin!(protocols.serve_connection(TokioIo::new(stream), service));
-    let mut look = pin!(tokio::time::sleep(limits.first_request));
-    let (mut answered, mut stopping) = (0, false);
+    let mut idle_timer = pin!(tokio::time::sleep(limits.first_request));
+    let (mut requests_seen, mut stopping) = (0, false);
     loop {
         tokio::select! {
             // An error affects only this client, which sees it too, so it is not logged.
             _ended = connection.as_mut() => return,
-            () = &mut look => {
-                look.as_mut().reset(Instant::now() + limits.idle);
+            () = &mut idle_timer => {
+                idle_timer.as_mut().reset(Instant::now() + limits.idle);
                 let now = requests.load(Ordering::Relaxed);
-                if now == answered {
+                if now == requests_seen {
                     connection.as_mut().graceful_shutdown();
                 }
-                answered = now;
+                requests_seen = now;
             }
             _ = stopped.wait_for(|stop| *stop), if !stopping => {
                 stopping = true;
@@ -324,7 +327,7 @@ fn protocols(limits: ConnectionLimits) -> auto::Builder<TokioExecutor> {
 }
 
 /// Whether accepting failed for one client only.
-fn is_of_one_connection(error: &io::Error) -> bool {
+fn is_connection_error(error: &io::Error) -> bool {
     matches!(
         error.kind(),
         io::ErrorKind::ConnectionRefused
@@ -333,14 +336,14 @@ fn is_of_one_connection(error: &io::Error) -> bool {
     )
 }
 
-impl Drop for Place {
+impl Drop for ConnectionGuard {
     fn drop(&mut self) {
         self.0.add(-1);
     }
 }
 
 /// Pause after a failed accept.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 #[cfg(test)]
 mod tests;

@@ -35,9 +35,9 @@ use crate::v1::meta_server::MetaServer;
 use crate::{Guarded, Service};
 
 /// Implements every gRPC service on top of the node.
-struct Front<S>(Arc<S>);
+struct GrpcService<S>(Arc<S>);
 
-impl<S: Service> Front<S> {
+impl<S: Service> GrpcService<S> {
     /// Returns the node, restricted to the permissions of the client that sent the request.
     fn node(&self, extensions: &Extensions) -> Guarded<S> {
         Guarded::for_request(Arc::clone(&self.0), extensions)
@@ -46,7 +46,7 @@ impl<S: Service> Front<S> {
 
 /// The routes of every gRPC service.
 pub(crate) fn routes<S: Service>(service: &Arc<S>) -> Router<Arc<S>> {
-    let front = || Front(Arc::clone(service));
+    let front = || GrpcService(Arc::clone(service));
     let router = Router::new();
     let router = add(router, KvServer::new(front()));
     let router = add(router, MetaServer::new(front()));
@@ -84,7 +84,7 @@ where
 }
 
 /// Whether a request with these `headers` is for gRPC.
-pub(crate) fn is_asked(headers: &HeaderMap) -> bool {
+pub(crate) fn is_grpc_request(headers: &HeaderMap) -> bool {
     let content_type = headers.get(CONTENT_TYPE);
     content_type.is_some_and(|name| name.as_bytes().starts_with(b"application/grpc"))
 }

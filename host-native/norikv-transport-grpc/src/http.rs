@@ -19,7 +19,7 @@ use norikv_api::{
 use norikv_node::{Call, Expect, KnownAccess, NodeStatus};
 use norikv_types::ErrorKind;
 
-use crate::connections::{Readable, Visitor};
+use crate::connections::{Plaintext, Visitor};
 use crate::preconditions::{self, Conditions};
 use crate::query::Query;
 use crate::transactions::{increment, transact};
@@ -58,7 +58,7 @@ pub fn router<S: Service>(service: Arc<S>) -> Router {
         .route("/openapi.json", get(openapi::document))
         .merge(grpc::routes(&service))
         .fallback(unknown_path)
-        .layer(from_fn_with_state(Arc::clone(&service), every::<S>))
+        .layer(from_fn_with_state(Arc::clone(&service), check_request::<S>))
         .with_state(service)
 }
 
@@ -74,7 +74,7 @@ async fn refuse_operators(request: Request, next: Next) -> Response<Body> {
     let why =
         "this socket serves no operators; use the address of `operators` in the node's norikv.toml";
     let refused = reply::refused(ErrorKind::Forbidden, why);
-    if grpc::is_asked(request.headers()) {
+    if grpc::is_grpc_request(request.headers()) {
         grpc::refusal(refused).await
     } else {
         refused
@@ -82,20 +82,20 @@ async fn refuse_operators(request: Request, next: Next) -> Response<Body> {
 }
 
 /// Checks every request: origin, token, TLS and rate.
-async fn every<S: Service>(
+async fn check_request<S: Service>(
     State(service): State<Arc<S>>,
     mut request: Request,
     next: Next,
 ) -> Response<Body> {
     let refused = origin::refusal(request.method(), request.headers(), service.names());
-    let is_grpc = grpc::is_asked(request.headers());
+    let is_grpc = grpc::is_grpc_request(request.headers());
     let caller = Caller::of(request.headers());
     let is_open = access::is_open(request.uri().path());
     let known = if is_open {
         Ok(())
     } else {
-        let (access, readable) = (service.access(), request.extensions().get::<Readable>());
-        (access::check_way(&access, readable))
+        let (access, plaintext) = (service.access(), request.extensions().get::<Plaintext>());
+        (access::check_tls(&access, plaintext))
             .and_then(|()| caller.token(&access, reply::now()).map(|_limit| ()))
     };
     if let Some(visitor) = request.extensions().get::<Arc<Visitor>>().cloned() {
@@ -135,11 +135,11 @@ async fn write<S: Service>(service: Guarded<S>, request: Request) -> Response<Bo
         Ok(conditions) => conditions,
         Err(refused) => return *refused,
     };
-    let (call, patience) = match write_call(request, &conditions).await {
+    let (call, timeout) = match write_call(request, &conditions).await {
         Ok(parsed) => parsed,
         Err(refused) => return *refused,
     };
-    reply::of_result(preconditions::write(&service, call, &conditions, patience).await)
+    reply::of_result(preconditions::write(&service, call, &conditions, timeout).await)
 }
 
 async fn write_call(
@@ -161,7 +161,7 @@ async fn write_call(
             expect,
             idempotency,
         };
-        return Ok((aged(call, &head.headers)?, query.patience()));
+        return Ok((with_key_age(call, &head.headers)?, query.timeout()));
     }
     // RFC 9110 §14.5: a part of a value must not be stored as the whole value.
     if head.headers.contains_key(CONTENT_RANGE) {
@@ -169,7 +169,7 @@ async fn write_call(
         return Err(invalid(why.to_owned()));
     }
     let expires_at = query.expires_at().map_err(invalid)?;
-    let value = whole(body).await?;
+    let value = read_body(body).await?;
     let call = match expires_at {
         Some(expires_at) => Call::PutUntil {
             key,
@@ -186,7 +186,7 @@ async fn write_call(
             ttl_ms: query.ttl_ms(),
         },
     };
-    Ok((aged(call, &head.headers)?, query.patience()))
+    Ok((with_key_age(call, &head.headers)?, query.timeout()))
 }
 
 /// Returns the request's idempotency key, if it has one.
@@ -198,7 +198,7 @@ pub(crate) fn name(headers: &HeaderMap) -> Option<Bytes> {
 
 /// Adds the age of the idempotency key to `write`, if the request has one. An age without a key is
 /// ignored.
-pub(crate) fn aged(write: Call, headers: &HeaderMap) -> Result<Call, Refused> {
+pub(crate) fn with_key_age(write: Call, headers: &HeaderMap) -> Result<Call, Refused> {
     Ok(match age_ms(headers)? {
         Some(age_ms) if headers.contains_key(IDEMPOTENCY_KEY) => Call::Aged {
             write: Box::new(write),
@@ -222,7 +222,7 @@ pub(crate) fn age_ms(headers: &HeaderMap) -> Result<Option<u64>, Refused> {
 }
 
 /// Reads the complete body, up to the request size limit.
-pub(crate) async fn whole(body: Body) -> Result<Bytes, Refused> {
+pub(crate) async fn read_body(body: Body) -> Result<Bytes, Refused> {
     let too_large = || {
         let limit = format!("the body is over the request limit of {REQUEST_BYTES_MAX} bytes");
         Box::new(reply::refused(ErrorKind::TooLarge, limit))
@@ -231,8 +231,8 @@ pub(crate) async fn whole(body: Body) -> Result<Bytes, Refused> {
     if body.size_hint().lower() > REQUEST_BYTES_MAX as u64 {
         return Err(too_large());
     }
-    let whole = Limited::new(body, REQUEST_BYTES_MAX).collect().await;
-    whole.map(Collected::to_bytes).map_err(|why| {
+    let read_body = Limited::new(body, REQUEST_BYTES_MAX).collect().await;
+    read_body.map(Collected::to_bytes).map_err(|why| {
         if why.is::<LengthLimitError>() {
             too_large()
         } else {
@@ -245,7 +245,7 @@ async fn read<S: Service>(service: Guarded<S>, headers: HeaderMap, uri: Uri) -> 
     // A malformed condition does not prevent a read.
     let conditions = Conditions::of(&headers).unwrap_or_default();
     match read_call(&uri) {
-        Ok((call, patience)) => conditions.of_read(service.call(call, patience).await),
+        Ok((call, timeout)) => conditions.of_read(service.call(call, timeout).await),
         Err(refused) => *refused,
     }
 }
@@ -259,13 +259,13 @@ fn read_call(uri: &Uri) -> Result<(Call, Duration), Refused> {
             key: key(uri, "/kv/", &query)?,
             consistency,
         },
-        query.patience(),
+        query.timeout(),
     ))
 }
 
 async fn scan<S: Service>(service: Guarded<S>, uri: Uri) -> Response<Body> {
     match scan_call(&uri) {
-        Ok((call, patience)) => reply::of_result(service.call(call, patience).await),
+        Ok((call, timeout)) => reply::of_result(service.call(call, timeout).await),
         Err(refused) => *refused,
     }
 }
@@ -291,7 +291,7 @@ fn scan_call(uri: &Uri) -> Result<(Call, Duration), Refused> {
             consistency,
             cursor,
         },
-        query.patience(),
+        query.timeout(),
     ))
 }
 

@@ -22,9 +22,9 @@ use crate::reply;
 pub(crate) fn refusal(method: &Method, headers: &HeaderMap, names: &[String]) -> Option<Refused> {
     let host = headers.get(HOST).and_then(|host| host.to_str().ok());
     let host = host.unwrap_or_default();
-    let why = if !method.is_safe() && is_of_another_origin(headers, host) {
+    let why = if !method.is_safe() && is_cross_origin(headers, host) {
         "a web page of another origin asked for this change".to_owned()
-    } else if is_of_browser(headers) && !is_own(host, names) {
+    } else if is_browser(headers) && !is_own_host(host, names) {
         format!(
             "a browser asked for {host:?}, which is not a name of this node; to allow it, add it to \
              `names` under [advertise] in the node's norikv.toml"
@@ -38,7 +38,7 @@ pub(crate) fn refusal(method: &Method, headers: &HeaderMap, names: &[String]) ->
 
 /// Whether the request comes from a page of another origin. The browser's `Sec-Fetch-Site` takes
 /// precedence over comparing `Origin` with `host`, because a proxy may have rewritten the host.
-fn is_of_another_origin(headers: &HeaderMap, host: &str) -> bool {
+fn is_cross_origin(headers: &HeaderMap, host: &str) -> bool {
     if let Some(site) = headers.get(SEC_FETCH_SITE) {
         return site != "same-origin" && site != "none";
     }
@@ -55,7 +55,7 @@ fn is_of_another_origin(headers: &HeaderMap, host: &str) -> bool {
 /// header that identifies a browser, except `Accept-Language`. Some other clients send
 /// `Accept-Language` too, but they also send something that browsers omit over plain HTTP. Node.js
 /// sends `Sec-Fetch-Mode`, and Deno offers Brotli encoding.
-fn is_of_browser(headers: &HeaderMap) -> bool {
+fn is_browser(headers: &HeaderMap) -> bool {
     let encodings = headers.get(ACCEPT_ENCODING);
     let encodings = encodings.and_then(|encodings| encodings.to_str().ok());
     let mut encodings = encodings.unwrap_or_default().split(',');
@@ -67,7 +67,7 @@ fn is_of_browser(headers: &HeaderMap) -> bool {
 }
 
 /// Whether `host` is an address or a name of this node, and so cannot be another site's name.
-fn is_own(host: &str, names: &[String]) -> bool {
+fn is_own_host(host: &str, names: &[String]) -> bool {
     let Ok(authority) = host.parse::<Authority>() else {
         return false;
     };

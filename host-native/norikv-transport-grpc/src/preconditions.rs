@@ -71,7 +71,7 @@ impl Conditions {
     }
 
     /// Whether `If-None-Match` names the version `actual`, and so fails.
-    fn is_known(&self, actual: Option<Version>) -> bool {
+    fn fails_if_none_match(&self, actual: Option<Version>) -> bool {
         let tags = self.if_none_match.as_ref();
         tags.is_some_and(|tags| tags.name(actual, |_any| true))
     }
@@ -86,7 +86,7 @@ impl Conditions {
             return reply::of_result(Err(failed(actual)));
         }
         let mut response = reply::of_result(answer);
-        if self.is_known(actual) {
+        if self.fails_if_none_match(actual) {
             *response.status_mut() = StatusCode::NOT_MODIFIED;
             *response.body_mut() = Body::empty();
             response.headers_mut().remove(CONTENT_TYPE);
@@ -104,7 +104,7 @@ pub(crate) async fn write<S: Service>(
     service: &S,
     write: Call,
     conditions: &Conditions,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<Answer, Failure> {
     let key = match &write {
         Call::Put { key, .. } | Call::PutUntil { key, .. } | Call::Delete { key, .. }
@@ -112,18 +112,18 @@ pub(crate) async fn write<S: Service>(
         {
             key.clone()
         }
-        _ => return service.call(write, patience).await,
+        _ => return service.call(write, timeout).await,
     };
-    let deadline = Instant::now() + patience;
+    let deadline = Instant::now() + timeout;
     let consistency = Consistency::Linearizable;
-    let held = service
-        .call(Call::Get { key, consistency }, patience)
+    let current = service
+        .call(Call::Get { key, consistency }, timeout)
         .await?;
-    let mut actual = match held {
+    let mut actual = match current {
         Answer::Value { version, .. } => Some(version),
         _ => None,
     };
-    while conditions.is_matched(actual) && !conditions.is_known(actual) {
+    while conditions.is_matched(actual) && !conditions.fails_if_none_match(actual) {
         let left = deadline.saturating_duration_since(Instant::now());
         if left.is_zero() {
             let why = "others kept writing to the key";
@@ -216,17 +216,17 @@ fn parse(mut rest: &str) -> Option<Vec<Tag>> {
     loop {
         let opaque = rest.strip_prefix("W/").unwrap_or(rest);
         let is_weak = opaque.len() < rest.len();
-        let (opaque, behind) = opaque.strip_prefix('"')?.split_once('"')?;
+        let (opaque, after) = opaque.strip_prefix('"')?.split_once('"')?;
         let tag = format!("\"{opaque}\"");
         let version = etag::parse(&tag).ok();
         tags.push(Tag {
             version: version.filter(|version| etag::format(*version) == tag),
             is_weak,
         });
-        let behind = behind.trim_start();
-        if behind.is_empty() {
+        let after = after.trim_start();
+        if after.is_empty() {
             return Some(tags);
         }
-        rest = behind.strip_prefix(',')?.trim_start();
+        rest = after.strip_prefix(',')?.trim_start();
     }
 }

@@ -26,7 +26,7 @@ pub(crate) struct Query {
 }
 
 /// The default timeout of a call.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
+pub(crate) const DEFAULT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum timeout that a request may set, in milliseconds.
 pub(crate) const TIMEOUT_MS_MAX: u64 = 60_000;
 /// The default number of items per page.
@@ -101,8 +101,9 @@ impl Query {
     }
 
     /// How long the call may take.
-    pub(crate) fn patience(&self) -> Duration {
-        self.timeout_ms.map_or(PATIENCE, Duration::from_millis)
+    pub(crate) fn timeout(&self) -> Duration {
+        self.timeout_ms
+            .map_or(DEFAULT_TIMEOUT, Duration::from_millis)
     }
 
     /// The key, for requests without one in the path; an empty key counts as absent.

@@ -12,14 +12,14 @@ use crate::RateLimit;
 
 /// A node that carries out calls.
 pub trait Service: Send + Sync + 'static {
-    /// Executes `call`, with `patience` as its timeout.
+    /// Executes `call`, with `timeout` as its timeout.
     ///
     /// # Errors
     /// The node's [`Failure`], which says whether a write was applied.
     fn call(
         &self,
         call: Call,
-        patience: Duration,
+        timeout: Duration,
     ) -> impl Future<Output = Result<Answer, Failure>> + Send;
 
     /// The node's view of itself and its cluster; `None` when the node has stopped.

@@ -8,13 +8,13 @@ use axum::http::Response;
 use norikv_api::TransactionBody;
 use norikv_node::Call;
 
-use crate::http::{Refused, aged, invalid, key, name, whole};
+use crate::http::{Refused, invalid, key, name, read_body, with_key_age};
 use crate::query::Query;
 use crate::{Guarded, Service, preconditions, reply};
 
 pub(crate) async fn increment<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
     match increment_call(&request) {
-        Ok((call, patience)) => reply::of_result(service.call(call, patience).await),
+        Ok((call, timeout)) => reply::of_result(service.call(call, timeout).await),
         Err(refused) => *refused,
     }
 }
@@ -28,12 +28,12 @@ fn increment_call(request: &Request) -> Result<(Call, Duration), Refused> {
         by: query.by(),
         idempotency: name(request.headers()),
     };
-    Ok((aged(call, request.headers())?, query.patience()))
+    Ok((with_key_age(call, request.headers())?, query.timeout()))
 }
 
 pub(crate) async fn transact<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
     match transaction_call(request).await {
-        Ok((call, patience)) => reply::of_result(service.call(call, patience).await),
+        Ok((call, timeout)) => reply::of_result(service.call(call, timeout).await),
         Err(refused) => *refused,
     }
 }
@@ -42,12 +42,12 @@ async fn transaction_call(request: Request) -> Result<(Call, Duration), Refused>
     let (head, body) = request.into_parts();
     preconditions::refuse(&head.headers).map_err(invalid)?;
     let query = Query::parse(head.uri.query(), &["timeout_ms"]).map_err(invalid)?;
-    let body = whole(body).await?;
+    let body = read_body(body).await?;
     let body: TransactionBody = serde_json::from_slice(&body)
         .map_err(|why| invalid(format!("the body is not a valid transaction: {why}")))?;
     let call = Call::Transaction {
         transaction: body.into_transaction().map_err(invalid)?,
         idempotency: name(&head.headers),
     };
-    Ok((aged(call, &head.headers)?, query.patience()))
+    Ok((with_key_age(call, &head.headers)?, query.timeout()))
 }

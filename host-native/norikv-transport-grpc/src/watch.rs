@@ -111,17 +111,17 @@ impl<S: Service> Pages<S> {
             ));
         };
         let first = first?;
-        let is_news = !first.events.is_empty() || self.cursor != first.cursor;
+        let has_progress = !first.events.is_empty() || self.cursor != first.cursor;
         self.cursor.clone_from(&first.cursor);
         self.cursor.shrink_to_fit();
-        let first = is_news.then_some(first);
+        let first = has_progress.then_some(first);
         Ok(stream::unfold((self, first), |(mut pages, first)| async {
             if pages.ended {
                 return None;
             }
             let page = match first {
                 Some(page) => Ok(page),
-                None => pages.next(PATIENCE).await?,
+                None => pages.next(POLL_TIMEOUT).await?,
             };
             match &page {
                 Ok(page) => pages.cursor.clone_from(&page.cursor),
@@ -132,7 +132,7 @@ impl<S: Service> Pages<S> {
     }
 
     /// Fetches the next page. Returns `None` if the server is shutting down.
-    async fn next(&mut self, patience: Duration) -> Option<Result<WatchPage, Failure>> {
+    async fn next(&mut self, timeout: Duration) -> Option<Result<WatchPage, Failure>> {
         let call = Call::Watch {
             prefix: self.prefix.clone(),
             cursor: self.cursor.clone(),
@@ -141,7 +141,7 @@ impl<S: Service> Pages<S> {
         let answer = async {
             // A zero timeout asks only for existing events, but the node still needs some time to
             // answer.
-            match self.service.call(call, patience.max(FIRST)).await {
+            match self.service.call(call, timeout.max(POLL_TIMEOUT_MIN)).await {
                 Ok(Answer::Watched(page)) => Ok(page),
                 Ok(_) => Err(Failure::refused(
                     ErrorKind::Internal,
@@ -177,8 +177,8 @@ fn lines(format: Format, page: Result<WatchPage, Failure>) -> Bytes {
 }
 
 /// How long to wait for a page. A watch without events sends a cursor at least this often.
-const PATIENCE: Duration = Duration::from_secs(5);
+const POLL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The minimum timeout for fetching a page. The first page uses it.
-const FIRST: Duration = Duration::from_millis(500);
+const POLL_TIMEOUT_MIN: Duration = Duration::from_millis(500);
 /// One byte more than the longest key: a prefix that is cut to this still matches nothing.
 const PREFIX_BYTES_MAX: usize = 1_025;

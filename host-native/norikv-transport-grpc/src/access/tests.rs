@@ -80,7 +80,7 @@ fn transaction(compared: &'static str, step: Step) -> Call {
     }
 }
 
-fn aged(write: Call) -> Call {
+fn with_key_age(write: Call) -> Call {
     let write = Box::new(write);
     Call::Aged { write, age_ms: 1 }
 }
@@ -95,7 +95,7 @@ fn refusal(access: &KnownAccess, call: &Call) -> Option<String> {
 }
 
 #[test]
-fn each_scope_allows_its_own_calls_and_those_of_the_scopes_before() {
+fn scope_allows_its_own_calls_and_those_of_lower_scopes() {
     let transfer = Admin::Transfer {
         group: GroupId(1),
         to: NodeId(1),
@@ -109,7 +109,7 @@ fn each_scope_allows_its_own_calls_and_those_of_the_scopes_before() {
         ],
         vec![
             put("k"),
-            aged(put("k")),
+            with_key_age(put("k")),
             transaction("k", Step::Delete { key: key("k") }),
         ],
         vec![
@@ -141,7 +141,7 @@ fn every_key_of_a_call_has_an_allowed_prefix() {
         (get("user:1"), true),
         (get("user"), false),
         (put("t/"), true),
-        (aged(put("order:1")), false),
+        (with_key_age(put("order:1")), false),
         (scan("user:1"), true),
         (scan("use"), false),
         (watch(""), false),
@@ -156,7 +156,7 @@ fn every_key_of_a_call_has_an_allowed_prefix() {
 }
 
 #[test]
-fn the_mode_decides_about_clients_without_a_good_token() {
+fn access_mode_decides_on_missing_and_invalid_tokens() {
     let wrong = BearerToken::new(TokenId(1), [8; 32]);
     let callers = [
         Caller::Anybody,
@@ -188,7 +188,7 @@ fn the_mode_decides_about_clients_without_a_good_token() {
 }
 
 #[test]
-fn a_token_is_worth_nothing_once_it_ended_or_before_the_node_knows_it() {
+fn token_is_refused_after_expiry_and_before_access_rules_arrive() {
     let access = KnownAccess::Map(access(AccessMode::Required, Scope::Admin, &[]));
     let caller = Caller::Bearer(bearer(1));
     let outcome = |access: &_, now| {
@@ -203,7 +203,7 @@ fn a_token_is_worth_nothing_once_it_ended_or_before_the_node_knows_it() {
 }
 
 #[test]
-fn a_token_is_read_from_one_header_of_its_scheme() {
+fn token_is_read_from_a_single_bearer_header() {
     let text = bearer(1).reveal();
     let caller = |lines: &[String]| {
         let mut headers = HeaderMap::new();

@@ -16,7 +16,7 @@ pub(super) enum Pool {
 }
 
 /// The room that `call` needs before it starts. A write has a small answer.
-pub(super) fn room_for(call: &Call) -> (Pool, usize) {
+pub(super) fn reservation_for(call: &Call) -> (Pool, usize) {
     let reads = |step: &Step| matches!(step, Step::Get { .. });
     match call {
         Call::Get { .. } => (Pool::Values, VALUE_BYTES_MAX),
@@ -25,7 +25,7 @@ pub(super) fn room_for(call: &Call) -> (Pool, usize) {
         }
         Call::Scan { .. } => (Pool::Pages, 8 * VALUE_BYTES_MAX),
         Call::ScanShards { .. } => (Pool::Pages, 2 * VALUE_BYTES_MAX),
-        Call::Aged { write, .. } => room_for(write),
+        Call::Aged { write, .. } => reservation_for(write),
         _ => (Pool::Values, 0),
     }
 }
@@ -79,9 +79,9 @@ fn measure(answer: &mut Answer) -> Option<(usize, &mut Bytes)> {
 fn sum<'a>(
     mut values: impl Iterator<Item = (usize, &'a mut Bytes)>,
 ) -> Option<(usize, &'a mut Bytes)> {
-    let (around, first) = values.next()?;
-    let rest: usize = values.map(|(around, value)| around + value.len()).sum();
-    Some((around + first.len() + rest, first))
+    let (overhead, first) = values.next()?;
+    let rest: usize = values.map(|(overhead, value)| overhead + value.len()).sum();
+    Some((overhead + first.len() + rest, first))
 }
 
 /// The node's limit for a value, and for all values that one transaction reads.

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::answers::Pool;
 use super::charge::Kind;
 use crate::ConnectionLimits;
-use crate::connections::Rarely;
+use crate::connections::LogThrottle;
 
 /// The memory for the clients of one node.
 #[derive(Debug)]
@@ -26,8 +26,8 @@ pub(crate) struct NodeBudget {
     values: Semaphore,
     pages: Semaphore,
     next_id: AtomicU64,
-    connections: Mutex<BTreeMap<u64, Arc<Held>>>,
-    log: Mutex<Rarely>,
+    connections: Mutex<BTreeMap<u64, Arc<ConnectionUsage>>>,
+    log: Mutex<LogThrottle>,
 }
 
 /// One connection's share of the node's budget.
@@ -35,11 +35,11 @@ pub(crate) struct NodeBudget {
 pub(super) struct Usage {
     node: Arc<NodeBudget>,
     id: u64,
-    held: Arc<Held>,
+    held: Arc<ConnectionUsage>,
 }
 
 #[derive(Debug, Default)]
-struct Held {
+struct ConnectionUsage {
     requests: AtomicUsize,
     answers: AtomicUsize,
     evicted: CancellationToken,
@@ -82,7 +82,7 @@ impl NodeBudget {
     }
 
     /// Closes the connections that hold most, until the others fit.
-    fn make_room(&self) {
+    fn evict_until_within_budget(&self) {
         let connections = self.connections.lock();
         loop {
             // A closed connection frees its bytes in a moment, so it no longer counts.
@@ -97,14 +97,14 @@ impl NodeBudget {
         }
     }
 
-    fn evict(&self, connection: &Held, why: &str) {
+    fn evict(&self, connection: &ConnectionUsage, why: &str) {
         if connection.evicted.is_cancelled() {
             return;
         }
         connection.evicted.cancel();
         self.evictions.add(1);
         let bytes = connection.total();
-        self.log.lock().say(|times| {
+        self.log.lock().emit(|times| {
             tracing::warn!(times, bytes, "closed a client's connection: {why}");
         });
     }
@@ -146,7 +146,7 @@ impl Usage {
             node.evict(&self.held, "it holds twice the budget of a connection");
         }
         if node.held.value() > signed(node.held_max()) {
-            node.make_room();
+            node.evict_until_within_budget();
         }
     }
 
@@ -171,7 +171,7 @@ impl Drop for Usage {
     }
 }
 
-impl Held {
+impl ConnectionUsage {
     const fn of(&self, kind: Kind) -> &AtomicUsize {
         match kind {
             Kind::Request => &self.requests,

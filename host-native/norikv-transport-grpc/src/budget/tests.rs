@@ -93,7 +93,7 @@ async fn unread_answers_make_only_their_own_connection_wait() {
 }
 
 #[tokio::test]
-async fn queued_scans_are_refused_in_time_and_delay_no_get() {
+async fn queued_scans_time_out_and_do_not_delay_gets() {
     let ([first, second, third], _) = connections();
     let mut running = pin!(scan(&first));
     assert!(running.as_mut().now_or_never().is_none());
@@ -102,7 +102,7 @@ async fn queued_scans_are_refused_in_time_and_delay_no_get() {
 }
 
 #[test]
-fn a_full_node_closes_the_connection_that_holds_most() {
+fn full_node_evicts_the_largest_connection() {
     let (all, _) = connections();
     let _held = [
         all[0].charge_answer(3 * MIB),
@@ -123,7 +123,7 @@ fn a_connection_that_holds_twice_its_budget_is_closed() {
 }
 
 #[tokio::test]
-async fn watches_that_wake_together_wait_for_room_and_all_get_their_page() {
+async fn watches_woken_together_stay_within_budget_and_all_get_a_page() {
     let ([budget, ..], held) = connections();
     let watch = Call::Watch {
         prefix: Bytes::new(),

@@ -25,7 +25,7 @@ pub struct ConnectionLimits {
 
 /// The limit that a new connection exceeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Met {
+pub(super) enum LimitExceeded {
     /// The maximum number of connections is open.
     Connections { max: u64, open_files: u64 },
     /// The remaining descriptors are reserved for the node's own files.
@@ -54,29 +54,31 @@ impl ConnectionLimits {
 
     /// The maximum number of rejected clients that are sent an error response concurrently. They
     /// use descriptors that regular connections leave free.
-    pub(super) fn answered_at_once(&self) -> usize {
-        let half = self.open_files / KEPT_FREE / 2;
-        usize::try_from(half).map_or(ANSWERED_MAX, |half| half.clamp(ANSWERED_MIN, ANSWERED_MAX))
+    pub(super) fn concurrent_refusals_max(&self) -> usize {
+        let half = self.open_files / RESERVED_DIVISOR / 2;
+        usize::try_from(half).map_or(CONCURRENT_REFUSALS_MAX, |half| {
+            half.clamp(CONCURRENT_REFUSALS_MIN, CONCURRENT_REFUSALS_MAX)
+        })
     }
 
     /// Returns the limit that a new connection would exceed, if any. `open` is the number of
     /// existing connections, and `descriptor` is the new connection's file descriptor. The OS
     /// assigns the lowest free descriptor, so its value is a lower bound on the number of open
     /// files.
-    pub(super) fn met_by(&self, open: i64, descriptor: RawFd) -> Option<Met> {
+    pub(super) fn exceeded_by(&self, open: i64, descriptor: RawFd) -> Option<LimitExceeded> {
         let (max, open_files) = (self.connections_max(), self.open_files);
         let at_least_open = u64::try_from(descriptor).unwrap_or(0);
         if u64::try_from(open).is_ok_and(|open| open >= max) {
-            Some(Met::Connections { max, open_files })
-        } else if at_least_open >= open_files - open_files / KEPT_FREE {
-            Some(Met::Files { open_files })
+            Some(LimitExceeded::Connections { max, open_files })
+        } else if at_least_open >= open_files - open_files / RESERVED_DIVISOR {
+            Some(LimitExceeded::Files { open_files })
         } else {
             None
         }
     }
 }
 
-impl fmt::Display for Met {
+impl fmt::Display for LimitExceeded {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Connections { max, open_files } => write!(
@@ -91,12 +93,12 @@ impl fmt::Display for Met {
     }
 }
 
-/// Connections never use the last `1 / KEPT_FREE` of the descriptors, regardless of how many files
+/// Connections never use the last `1 / RESERVED_DIVISOR` of the descriptors, regardless of how many files
 /// the node has open.
-const KEPT_FREE: u64 = 8;
+const RESERVED_DIVISOR: u64 = 8;
 /// Bounds for the number of refused clients that are answered concurrently.
-const ANSWERED_MIN: usize = 4;
-const ANSWERED_MAX: usize = 256;
+const CONCURRENT_REFUSALS_MIN: usize = 4;
+const CONCURRENT_REFUSALS_MAX: usize = 256;
 
 #[cfg(test)]
 mod tests;

@@ -30,11 +30,11 @@ use tokio::time::Sleep;
 pub(super) struct Unread(Arc<AtomicBool>);
 
 /// A request's body that records whether it was read to its end.
-pub(super) struct Noted {
+pub(super) struct TrackedBody {
     /// `Some` until this is dropped.
     body: Option<Incoming>,
     /// Whether the rest of the body is read in the background after a drop.
-    reads_on: bool,
+    drain_on_drop: bool,
     unread: Unread,
 }
 
@@ -52,20 +52,20 @@ impl Unread {
     }
 
     /// Wraps the body of `request`, so that reading it to its end is recorded here.
-    pub(super) fn noting(&self, request: Request<Incoming>) -> Request<Noted> {
-        let reads_on = request.version() == Version::HTTP_2;
+    pub(super) fn track(&self, request: Request<Incoming>) -> Request<TrackedBody> {
+        let drain_on_drop = request.version() == Version::HTTP_2;
         request.map(|body| {
             self.0.store(!body.is_end_stream(), Ordering::Relaxed);
-            Noted {
+            TrackedBody {
                 body: Some(body),
-                reads_on,
+                drain_on_drop,
                 unread: self.clone(),
             }
         })
     }
 
     /// Adds `Connection: close` to an error response if the client may still be sending.
-    pub(super) fn tell(&self, response: &mut Response<Body>) {
+    pub(super) fn close_if_unread(&self, response: &mut Response<Body>) {
         if response.status().is_success() {
             self.0.store(false, Ordering::Relaxed);
         } else if self.0.load(Ordering::Relaxed) {
@@ -85,7 +85,7 @@ impl Lingering {
     }
 }
 
-impl HttpBody for Noted {
+impl HttpBody for TrackedBody {
     type Data = Bytes;
     type Error = hyper::Error;
 
@@ -113,13 +113,13 @@ impl HttpBody for Noted {
     }
 }
 
-impl Drop for Noted {
+impl Drop for TrackedBody {
     fn drop(&mut self) {
         let body = self.body.take().filter(|body| !body.is_end_stream());
-        let Some(mut body) = body.filter(|_| self.reads_on) else {
+        let Some(mut body) = body.filter(|_| self.drain_on_drop) else {
             return;
         };
-        tokio::spawn(tokio::time::timeout(PATIENCE, async move {
+        tokio::spawn(tokio::time::timeout(LINGER_TIMEOUT, async move {
             while let Some(Ok(_unread)) = body.frame().await {}
         }));
     }
@@ -169,7 +169,7 @@ impl AsyncWrite for Lingering {
             }
         }
         let deadline =
-            (this.deadline).get_or_insert_with(|| Box::pin(tokio::time::sleep(PATIENCE)));
+            (this.deadline).get_or_insert_with(|| Box::pin(tokio::time::sleep(LINGER_TIMEOUT)));
         let mut buffer = [0; 8 << 10];
         while deadline.as_mut().poll(cx).is_pending() {
             let mut unread = ReadBuf::new(&mut buffer);
@@ -183,4 +183,4 @@ impl AsyncWrite for Lingering {
 }
 
 /// How long to keep reading after the response.
-const PATIENCE: Duration = Duration::from_secs(10);
+const LINGER_TIMEOUT: Duration = Duration::from_secs(10);

@@ -12,9 +12,9 @@ use tokio::sync::watch;
 use tokio_util::either::Either;
 
 use super::lingering::Unread;
-use super::refusal::Rarely;
-use super::strangers::{Strangers, Visitor};
-use super::{ConnectionLimits, Connections, Place, accept, tls};
+use super::refusal::LogThrottle;
+use super::strangers::{UnauthenticatedSlots, Visitor};
+use super::{ConnectionGuard, ConnectionLimits, Connections, accept, tls};
 use crate::Budget;
 
 /// The protocol of a port.
@@ -57,27 +57,32 @@ impl Connections {
         let protocol = Arc::new(protocol);
         let (stopping, stopped) = watch::channel(false);
         let all_ended = watch::Sender::new(());
-        let (mut failures, mut full) = (Rarely::default(), Rarely::default());
-        let strangers = Strangers::default();
+        let (mut failures, mut full) = (LogThrottle::default(), LogThrottle::default());
+        let unauthenticated = UnauthenticatedSlots::default();
         let mut stop = pin!(stop);
         loop {
             let (mut stream, address) = tokio::select! {
                 accepted = accept(&listener, &mut failures) => accepted,
                 () = &mut stop => break,
             };
-            if let Some(met) = self.limits.met_by(self.open.value(), stream.as_raw_fd()) {
+            if let Some(exceeded) = self
+                .limits
+                .exceeded_by(self.open.value(), stream.as_raw_fd())
+            {
                 self.refused.add(1);
-                full.say(|times| tracing::warn!(times, "no room for more connections: {met}"));
+                full.emit(|times| {
+                    tracing::warn!(times, "no room for more connections: {exceeded}");
+                });
                 // The message fits into the empty send buffer of a new connection, so this does not
                 // block.
                 let _gone = stream.write_all(P::FULL).await;
                 continue;
             }
             self.open.add(1);
-            let place = Place(self.open.clone());
+            let guard = ConnectionGuard(self.open.clone());
             let (limits, tls) = (self.limits, self.tls.clone());
             let (protocol, ended) = (Arc::clone(&protocol), all_ended.subscribe());
-            let visitor = strangers.visitor(address.ip(), Budget::new(&self.budget));
+            let visitor = unauthenticated.visitor(address.ip(), Budget::new(&self.budget));
             let mut stopped = stopped.clone();
             tokio::spawn(async move {
                 let unread = Unread::always();
@@ -100,7 +105,7 @@ impl Connections {
                         () = visitor.budget().evicted() => {}
                     }
                 }
-                drop((place, ended));
+                drop((guard, ended));
                 visitor.leave().await;
             });
         }

@@ -18,7 +18,7 @@ use norikv_placement::TokenId;
 use norikv_types::ErrorKind;
 use parking_lot::Mutex;
 
-use super::refusal::Rarely;
+use super::refusal::LogThrottle;
 
 /// A limit on the requests of each client, shared by all sockets of a node.
 #[derive(Debug)]
@@ -42,10 +42,10 @@ pub(crate) enum Account {
 #[derive(Debug)]
 struct State {
     /// When each account's allowance is fully replenished.
-    whole_at: HashMap<Account, Instant>,
+    replenished_at: HashMap<Account, Instant>,
     /// When fully replenished accounts were last removed from the table.
     swept_at: Instant,
-    log: Rarely,
+    log: LogThrottle,
 }
 
 impl RateLimit {
@@ -53,9 +53,9 @@ impl RateLimit {
     #[must_use]
     pub fn new(per_second: NonZeroU32) -> Self {
         let state = State {
-            whole_at: HashMap::new(),
+            replenished_at: HashMap::new(),
             swept_at: Instant::now(),
-            log: Rarely::default(),
+            log: LogThrottle::default(),
         };
         Self {
             per_second,
@@ -71,36 +71,37 @@ impl RateLimit {
     pub(crate) fn count(&self, account: Account, now: Instant) -> Result<(), Failure> {
         let per_second = self.per_second.get();
         let mut state = self.state.lock();
-        let account = state.with_room(account, now);
-        let whole_at = state.whole_at.entry(account).or_insert(now);
-        let next = now.max(*whole_at) + SECOND / per_second;
+        let account = state.account_or_shared(account, now);
+        let replenished_at = state.replenished_at.entry(account).or_insert(now);
+        let next = now.max(*replenished_at) + SECOND / per_second;
         if next <= now + SECOND {
-            *whole_at = next;
+            *replenished_at = next;
             return Ok(());
         }
         let why = format!(
             "{account} is over this node's limit of {per_second} requests a second \
              (`client_requests_per_second` in its norikv.toml)"
         );
-        state.log.say(|times| tracing::warn!(times, "{why}"));
+        state.log.emit(|times| tracing::warn!(times, "{why}"));
         Err(Failure::refused(ErrorKind::Overloaded, why))
     }
 }
 
 impl State {
     /// Returns `account`, or [`Account::Others`] for a new address while the table is full.
-    fn with_room(&mut self, account: Account, now: Instant) -> Account {
+    fn account_or_shared(&mut self, account: Account, now: Instant) -> Account {
         let is_address = matches!(account, Account::Address(_));
-        if !is_address || self.whole_at.len() < ACCOUNTS_MAX {
+        if !is_address || self.replenished_at.len() < ACCOUNTS_MAX {
             return account;
         }
         // A sweep reads the whole table, so sweep at most once per second, even under a flood of
         // new addresses.
         if now >= self.swept_at + SECOND {
-            self.whole_at.retain(|_, whole_at| *whole_at > now);
+            self.replenished_at
+                .retain(|_, replenished_at| *replenished_at > now);
             self.swept_at = now;
         }
-        if self.whole_at.len() < ACCOUNTS_MAX || self.whole_at.contains_key(&account) {
+        if self.replenished_at.len() < ACCOUNTS_MAX || self.replenished_at.contains_key(&account) {
             account
         } else {
             Account::Others

@@ -20,7 +20,7 @@ use norikv_types::ErrorKind;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
 
-use super::limits::{ConnectionLimits, Met};
+use super::limits::{ConnectionLimits, LimitExceeded};
 use super::lingering::Unread;
 use super::strangers::Visitor;
 use super::tls::{self, Certificate, Stream};
@@ -33,7 +33,7 @@ pub(super) struct Refusals {
     tls: Option<Certificate>,
     answering: Arc<Semaphore>,
     refused: Counter,
-    log: Rarely,
+    log: LogThrottle,
 }
 
 impl Refusals {
@@ -46,19 +46,24 @@ impl Refusals {
         Self {
             router,
             tls,
-            answering: Arc::new(Semaphore::new(limits.answered_at_once())),
+            answering: Arc::new(Semaphore::new(limits.concurrent_refusals_max())),
             refused,
-            log: Rarely::default(),
+            log: LogThrottle::default(),
         }
     }
 
-    /// Rejects `stream`, which exceeds the limit `met`. Sends a response before closing if
+    /// Rejects `stream`, which exceeds the limit `exceeded`. Sends a response before closing if
     /// possible.
-    pub(super) fn refuse(&mut self, stream: TcpStream, visitor: Arc<Visitor>, met: Met) {
-        self.log.say(|times| {
+    pub(super) fn refuse(
+        &mut self,
+        stream: TcpStream,
+        visitor: Arc<Visitor>,
+        exceeded: LimitExceeded,
+    ) {
+        self.log.emit(|times| {
             tracing::warn!(
                 times,
-                "no room for more connections: {met}; raise it with `ulimit -n`"
+                "no room for more connections: {exceeded}; raise it with `ulimit -n`"
             );
         });
         let Ok(answering) = Arc::clone(&self.answering).try_acquire_owned() else {
@@ -72,10 +77,10 @@ impl Refusals {
                 let unread = Unread::default();
                 let stream = tls::open(stream, &unread, tls.as_ref(), &visitor).await;
                 if let Ok(stream) = stream {
-                    answer(stream, unread, router, &refused, met).await;
+                    answer(stream, unread, router, &refused, exceeded).await;
                 }
             };
-            let _late = tokio::time::timeout(PATIENCE, answered).await;
+            let _late = tokio::time::timeout(REFUSAL_TIMEOUT, answered).await;
             drop(answering);
             visitor.leave().await;
         });
@@ -83,16 +88,22 @@ impl Refusals {
 }
 
 /// Answers one request with 503. Health checks and metrics requests are served normally.
-async fn answer(stream: Stream, unread: Unread, router: Router, refused: &Counter, met: Met) {
+async fn answer(
+    stream: Stream,
+    unread: Unread,
+    router: Router,
+    refused: &Counter,
+    exceeded: LimitExceeded,
+) {
     let routes = TowerToHyperService::new(router);
     let refuse = service_fn(|request: hyper::Request<Incoming>| {
-        let (routes, request) = (routes.clone(), unread.noting(request));
+        let (routes, request) = (routes.clone(), unread.track(request));
         async move {
-            if ANSWERED_ALWAYS.contains(&request.uri().path()) {
+            if EXEMPT_PATHS.contains(&request.uri().path()) {
                 return routes.call(request).await;
             }
             refused.add(1);
-            Ok(response(met))
+            Ok(response(exceeded))
         }
     });
     let mut server = http1::Builder::new();
@@ -102,8 +113,8 @@ async fn answer(stream: Stream, unread: Unread, router: Router, refused: &Counte
     let _client_gone = connection.await;
 }
 
-fn response(met: Met) -> Response<Body> {
-    let mut response = reply::refused(ErrorKind::Overloaded, met.to_string());
+fn response(exceeded: LimitExceeded) -> Response<Body> {
+    let mut response = reply::refused(ErrorKind::Overloaded, exceeded.to_string());
     *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
     (response.headers_mut()).insert(RETRY_AFTER, HeaderValue::from_static(RETRY_AFTER_S));
     response
@@ -111,21 +122,24 @@ fn response(met: Met) -> Response<Body> {
 
 /// Limits how often a message is logged: a flood of clients must not fill the log.
 #[derive(Debug, Default)]
-pub(crate) struct Rarely {
-    said: Option<Instant>,
+pub(crate) struct LogThrottle {
+    last_emitted: Option<Instant>,
     /// Occurrences since the last message.
     times: u64,
 }
 
-impl Rarely {
-    /// Counts one occurrence. If a message is due, calls `say` with the number of occurrences since
+impl LogThrottle {
+    /// Counts one occurrence. If a message is due, calls `emit` with the number of occurrences since
     /// the last message.
-    pub(crate) fn say(&mut self, say: impl FnOnce(u64)) {
+    pub(crate) fn emit(&mut self, emit: impl FnOnce(u64)) {
         self.times += 1;
-        if self.said.is_none_or(|said| said.elapsed() >= SAY_EVERY) {
-            say(self.times);
+        if self
+            .last_emitted
+            .is_none_or(|last_emitted| last_emitted.elapsed() >= LOG_INTERVAL)
+        {
+            emit(self.times);
             *self = Self {
-                said: Some(Instant::now()),
+                last_emitted: Some(Instant::now()),
                 times: 0,
             };
         }
@@ -133,10 +147,10 @@ impl Rarely {
 }
 
 /// Paths that are answered even above the connection limit.
-const ANSWERED_ALWAYS: [&str; 3] = ["/livez", "/readyz", "/metrics"];
+const EXEMPT_PATHS: [&str; 3] = ["/livez", "/readyz", "/metrics"];
 /// How long a rejected client has to send its request and read the response.
-const PATIENCE: Duration = Duration::from_secs(2);
+const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
 /// Seconds after which a refused client may try again.
 const RETRY_AFTER_S: &str = "1";
 /// The minimum interval between two log messages of the same kind.
-const SAY_EVERY: Duration = Duration::from_secs(10);
+const LOG_INTERVAL: Duration = Duration::from_secs(10);

@@ -18,40 +18,40 @@ use crate::Budget;
 
 /// One semaphore per address. Clones share them.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Strangers(Arc<Mutex<HashMap<IpAddr, Arc<Semaphore>>>>);
+pub(super) struct UnauthenticatedSlots(Arc<Mutex<HashMap<IpAddr, Arc<Semaphore>>>>);
 
 /// The client of one connection.
 #[derive(Debug)]
 pub struct Visitor {
-    strangers: Strangers,
+    unauthenticated: UnauthenticatedSlots,
     address: IpAddr,
     /// The client's slot, held until its first authorised request.
-    place: Mutex<Option<OwnedSemaphorePermit>>,
+    slot: Mutex<Option<OwnedSemaphorePermit>>,
     budget: Budget,
 }
 
-impl Strangers {
+impl UnauthenticatedSlots {
     /// Creates the state for a client at `address`. The client has no slot yet.
     pub(super) fn visitor(&self, address: IpAddr, budget: Budget) -> Arc<Visitor> {
         Arc::new(Visitor {
-            strangers: self.clone(),
+            unauthenticated: self.clone(),
             address: network(address),
-            place: Mutex::default(),
+            slot: Mutex::default(),
             budget,
         })
     }
 
-    async fn place(&self, address: IpAddr) -> Option<OwnedSemaphorePermit> {
-        let places = {
+    async fn slot(&self, address: IpAddr) -> Option<OwnedSemaphorePermit> {
+        let slots = {
             let mut all = self.0.lock();
-            if all.len() >= ADDRESSES_KEPT {
-                all.retain(|_, places| places.available_permits() < PLACES);
+            if all.len() >= TRACKED_ADDRESSES_MAX {
+                all.retain(|_, slots| slots.available_permits() < SLOTS_PER_ADDRESS);
             }
-            let places = all.entry(address);
-            Arc::clone(places.or_insert_with(|| Arc::new(Semaphore::new(PLACES))))
+            let slots = all.entry(address);
+            Arc::clone(slots.or_insert_with(|| Arc::new(Semaphore::new(SLOTS_PER_ADDRESS))))
         };
         // Never `None`: the semaphore is never closed.
-        places.acquire_owned().await.ok()
+        slots.acquire_owned().await.ok()
     }
 }
 
@@ -69,28 +69,28 @@ impl Visitor {
 
     /// Waits for a slot. The client holds it until [`welcome`](Self::welcome) is called.
     pub(super) async fn enter(&self) {
-        let place = self.strangers.place(self.address).await;
-        *self.place.lock() = place;
+        let slot = self.unauthenticated.slot(self.address).await;
+        *self.slot.lock() = slot;
     }
 
     /// Releases the slot because the client has made an authorised request.
     pub fn welcome(&self) {
-        drop(self.place.lock().take());
+        drop(self.slot.lock().take());
     }
 
     /// Throttles failed authentication. Waits for a slot and keeps it occupied for a second. Call
     /// this before sending the rejection.
     pub async fn refused(&self) {
-        let place = self.strangers.place(self.address).await;
-        tokio::spawn(keep(place));
+        let slot = self.unauthenticated.slot(self.address).await;
+        tokio::spawn(release_after_penalty(slot));
     }
 
     /// Releases the slot after the connection has closed. If the client never made an authorised
     /// request, the slot is released after a delay.
     pub(super) async fn leave(&self) {
-        let place = self.place.lock().take();
-        if place.is_some() {
-            keep(place).await;
+        let slot = self.slot.lock().take();
+        if slot.is_some() {
+            release_after_penalty(slot).await;
         }
     }
 }
@@ -99,9 +99,9 @@ impl Visitor {
 impl RefUnwindSafe for Visitor {}
 
 /// Releases the slot of a failed client after a delay.
-async fn keep(place: Option<OwnedSemaphorePermit>) {
-    tokio::time::sleep(KEPT).await;
-    drop(place);
+async fn release_after_penalty(slot: Option<OwnedSemaphorePermit>) {
+    tokio::time::sleep(FAILURE_PENALTY).await;
+    drop(slot);
 }
 
 /// Maps an address to the unit that the limit applies to: an IPv4 address or an IPv6 /64 network
@@ -117,11 +117,11 @@ fn network(address: IpAddr) -> IpAddr {
 }
 
 /// The number of slots for strangers per address.
-const PLACES: usize = 256;
+const SLOTS_PER_ADDRESS: usize = 256;
 /// How long a failed stranger keeps its slot.
-const KEPT: Duration = Duration::from_secs(1);
+const FAILURE_PENALTY: Duration = Duration::from_secs(1);
 /// Once this many addresses are tracked, the addresses without strangers are evicted.
-const ADDRESSES_KEPT: usize = 4_096;
+const TRACKED_ADDRESSES_MAX: usize = 4_096;
 
 #[cfg(test)]
 mod tests;

@@ -21,7 +21,7 @@ pub type Certificate = watch::Receiver<Arc<ServerConfig>>;
 
 /// Marks a request that came without TLS although the node offers TLS.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Readable;
+pub(crate) struct Plaintext;
 
 /// A client's connection, with TLS or without.
 pub(super) type Stream = Either<Lingering, Box<TlsStream<Lingering>>>;

@@ -5,13 +5,13 @@ use norikv_placement::SHARD_COUNT;
 use norikv_types::{ErrorKind, GroupId, NodeId, ShardId};
 use tonic::{Request, Response, Status};
 
-use super::{Front, deadline, errors, meta};
+use super::{GrpcService, deadline, errors, meta};
 use crate::Service;
 use crate::v1::ShardInfo;
 use crate::v1::admin_server::Admin;
 
 #[tonic::async_trait]
-impl<S: Service> Admin for Front<S> {
+impl<S: Service> Admin for GrpcService<S> {
     async fn transfer_shard(
         &self,
         request: Request<ShardInfo>,
@@ -30,7 +30,7 @@ impl<S: Service> Admin for Front<S> {
     }
 }
 
-impl<S: Service> Front<S> {
+impl<S: Service> GrpcService<S> {
     /// Makes an admin call for the group that serves a shard.
     async fn ask(
         &self,

@@ -6,14 +6,14 @@ use norikv_api::{ErrorBody, cursor};
 use norikv_node::{Answer, Call, Change, Item, Page, StepAnswer, WatchEvent, WatchPage};
 use norikv_types::{Version, WallMs};
 
-use super::requests::{self, Ask};
+use super::requests::{self, UnaryRequest};
 use crate::v1::{
     self, DeleteRequest, DeleteResponse, GetRequest, GetResponse, IncrementRequest,
     IncrementResponse, PutRequest, PutResponse, ScanRequest, ScanResponse, TransactRequest,
     TransactResponse, WatchResponse,
 };
 
-impl Ask for PutRequest {
+impl UnaryRequest for PutRequest {
     type Response = PutResponse;
 
     fn into_call(self) -> Result<Call, String> {
@@ -31,7 +31,7 @@ impl Ask for PutRequest {
     }
 }
 
-impl Ask for GetRequest {
+impl UnaryRequest for GetRequest {
     type Response = GetResponse;
 
     fn into_call(self) -> Result<Call, String> {
@@ -57,7 +57,7 @@ impl Ask for GetRequest {
     }
 }
 
-impl Ask for DeleteRequest {
+impl UnaryRequest for DeleteRequest {
     type Response = DeleteResponse;
 
     fn into_call(self) -> Result<Call, String> {
@@ -75,7 +75,7 @@ impl Ask for DeleteRequest {
     }
 }
 
-impl Ask for IncrementRequest {
+impl UnaryRequest for IncrementRequest {
     type Response = IncrementResponse;
 
     fn into_call(self) -> Result<Call, String> {
@@ -93,7 +93,7 @@ impl Ask for IncrementRequest {
     }
 }
 
-impl Ask for TransactRequest {
+impl UnaryRequest for TransactRequest {
     type Response = TransactResponse;
 
     fn into_call(self) -> Result<Call, String> {
@@ -117,7 +117,7 @@ impl Ask for TransactRequest {
     }
 }
 
-impl Ask for ScanRequest {
+impl UnaryRequest for ScanRequest {
     type Response = ScanResponse;
 
     fn into_call(self) -> Result<Call, String> {

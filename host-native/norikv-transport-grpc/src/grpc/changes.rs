@@ -12,29 +12,29 @@ use super::errors;
 use crate::watch::Stopping;
 use crate::{Guarded, Service};
 
-/// Applies `look` to the node's status and yields the result immediately, then again whenever it
+/// Applies `project` to the node's status and yields the result immediately, then again whenever it
 /// changes. The stream ends when the server stops or the client loses access.
 pub(super) fn changes<S: Service, T>(
     node: Guarded<S>,
     stopping: Option<watch::Receiver<bool>>,
-    look: impl Fn(&NodeStatus) -> T + Send + 'static,
+    project: impl Fn(&NodeStatus) -> T + Send + 'static,
 ) -> impl Stream<Item = Result<T, Status>> + Send
 where
     T: Clone + PartialEq + Send + 'static,
 {
-    let state = Some((node, stopping, None::<T>, look));
+    let state = Some((node, stopping, None::<T>, project));
     stream::unfold(state, |state| async {
-        let (node, mut stopping, last, look) = state?;
+        let (node, mut stopping, last, project) = state?;
         loop {
             let seen = match status(&node).await {
-                Ok(status) => look(&status),
+                Ok(status) => project(&status),
                 Err(failure) => return Some((Err(errors::status(&failure)), None)),
             };
             if last.as_ref() != Some(&seen) {
-                let next = (node, stopping, Some(seen.clone()), look);
+                let next = (node, stopping, Some(seen.clone()), project);
                 return Some((Ok(seen), Some(next)));
             }
-            let next = tokio::time::sleep(LOOK_EVERY);
+            let next = tokio::time::sleep(POLL_INTERVAL);
             match &mut stopping {
                 Some(stopping) => tokio::select! {
                     () = next => {}
@@ -59,4 +59,4 @@ pub(super) fn stopping(extensions: &Extensions) -> Option<watch::Receiver<bool>>
     stopping.map(|Stopping(stopping)| stopping.clone())
 }
 
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);

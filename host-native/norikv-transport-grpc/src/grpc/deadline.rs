@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use tonic::metadata::MetadataMap;
 
-use crate::query::{PATIENCE, TIMEOUT_MS_MAX};
+use crate::query::{DEFAULT_TIMEOUT, TIMEOUT_MS_MAX};
 
 /// The timeout in `metadata`, at most a minute.
 pub(super) fn of(metadata: &MetadataMap) -> Duration {
     let timeout = metadata.get("grpc-timeout");
-    within(timeout.and_then(|timeout| parse(timeout.to_str().ok()?)))
+    clamp(timeout.and_then(|timeout| parse(timeout.to_str().ok()?)))
 }
 
 /// Caps `timeout` at one minute. Returns the default timeout for `None`.
-pub(super) fn within(timeout: Option<Duration>) -> Duration {
-    timeout.map_or(PATIENCE, |timeout| {
+pub(super) fn clamp(timeout: Option<Duration>) -> Duration {
+    timeout.map_or(DEFAULT_TIMEOUT, |timeout| {
         timeout.min(Duration::from_millis(TIMEOUT_MS_MAX))
     })
 }

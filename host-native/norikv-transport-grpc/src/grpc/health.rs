@@ -9,14 +9,14 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_server::Health;
 use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 
-use super::Front;
+use super::GrpcService;
 use super::changes::{changes, stopping};
 use crate::Service;
 use crate::v1::admin_server::AdminServer;
 use crate::v1::kv_server::KvServer;
 use crate::v1::meta_server::MetaServer;
 
-impl<S: Service> Front<S> {
+impl<S: Service> GrpcService<S> {
     /// Whether this server provides `service`. The empty name means the server as a whole.
     fn has(service: &str) -> bool {
         let names = [
@@ -30,7 +30,7 @@ impl<S: Service> Front<S> {
 }
 
 #[tonic::async_trait]
-impl<S: Service> Health for Front<S> {
+impl<S: Service> Health for GrpcService<S> {
     type WatchStream = BoxStream<'static, Result<HealthCheckResponse, Status>>;
 
     async fn check(
@@ -53,7 +53,7 @@ impl<S: Service> Health for Front<S> {
     ) -> Result<Response<Self::WatchStream>, Status> {
         let (_metadata, extensions, request) = request.into_parts();
         let is_known = Self::has(&request.service);
-        let look = move |status: &NodeStatus| {
+        let project = move |status: &NodeStatus| {
             if is_known {
                 response(status.ready)
             } else {
@@ -63,7 +63,7 @@ impl<S: Service> Health for Front<S> {
                 }
             }
         };
-        let seen = changes(self.node(&extensions), stopping(&extensions), look);
+        let seen = changes(self.node(&extensions), stopping(&extensions), project);
         Ok(Response::new(seen.boxed()))
     }
 }

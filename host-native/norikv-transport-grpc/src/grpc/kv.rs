@@ -9,8 +9,8 @@ use norikv_node::Failure;
 use norikv_types::ErrorKind;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::requests::{self, Ask};
-use super::{Front, changes, deadline, errors, operations};
+use super::requests::{self, UnaryRequest};
+use super::{GrpcService, changes, deadline, errors, operations};
 use crate::v1::kv_server::Kv;
 use crate::v1::{
     BatchRequest, BatchResponse, DeleteRequest, DeleteResponse, GetRequest, GetResponse,
@@ -20,12 +20,15 @@ use crate::v1::{
 use crate::watch::Pages;
 use crate::{Charge, Service, query};
 
-impl<S: Service> Front<S> {
+impl<S: Service> GrpcService<S> {
     /// Executes a request that maps to a single call to the node.
-    async fn one<A: Ask>(&self, request: Request<A>) -> Result<Response<A::Response>, Status> {
+    async fn unary<A: UnaryRequest>(
+        &self,
+        request: Request<A>,
+    ) -> Result<Response<A::Response>, Status> {
         let (metadata, extensions, request) = request.into_parts();
-        let patience = deadline::of(&metadata);
-        let response = requests::ask(&self.node(&extensions), request, patience).await;
+        let timeout = deadline::of(&metadata);
+        let response = requests::ask(&self.node(&extensions), request, timeout).await;
         response
             .map(Response::new)
             .map_err(|failure| errors::status(&failure))
@@ -33,37 +36,37 @@ impl<S: Service> Front<S> {
 }
 
 #[tonic::async_trait]
-impl<S: Service> Kv for Front<S> {
+impl<S: Service> Kv for GrpcService<S> {
     type WatchStream = BoxStream<'static, Result<WatchResponse, Status>>;
     type StreamStream = BoxStream<'static, Result<Outcome, Status>>;
 
     async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
-        self.one(request).await
+        self.unary(request).await
     }
 
     async fn get(&self, request: Request<GetRequest>) -> Result<Response<GetResponse>, Status> {
-        self.one(request).await
+        self.unary(request).await
     }
 
     async fn delete(
         &self,
         request: Request<DeleteRequest>,
     ) -> Result<Response<DeleteResponse>, Status> {
-        self.one(request).await
+        self.unary(request).await
     }
 
     async fn increment(
         &self,
         request: Request<IncrementRequest>,
     ) -> Result<Response<IncrementResponse>, Status> {
-        self.one(request).await
+        self.unary(request).await
     }
 
     async fn transact(
         &self,
         request: Request<TransactRequest>,
     ) -> Result<Response<TransactResponse>, Status> {
-        self.one(request).await
+        self.unary(request).await
     }
 
     async fn batch(
@@ -80,7 +83,7 @@ impl<S: Service> Kv for Front<S> {
     }
 
     async fn scan(&self, request: Request<ScanRequest>) -> Result<Response<ScanResponse>, Status> {
-        self.one(request).await
+        self.unary(request).await
     }
 
     async fn watch(
@@ -117,7 +120,7 @@ impl<S: Service> Kv for Front<S> {
         // This body never ends. A decoded operation has a charge of its own.
         let body = extensions.get::<Arc<Charge>>().cloned();
         let operations = operations.inspect(move |_| body.iter().for_each(|body| body.set(0)));
-        let outcomes = operations::carry_out(self.node(&extensions), stopping, operations);
+        let outcomes = operations::serve(self.node(&extensions), stopping, operations);
         Ok(Response::new(outcomes.boxed()))
     }
 }

@@ -9,14 +9,14 @@ use norikv_placement::Placement;
 use norikv_types::NodeId;
 use tonic::{Request, Response, Status};
 
-use super::Front;
+use super::GrpcService;
 use super::changes::{changes, stopping};
 use crate::v1::meta_server::Meta;
 use crate::v1::{ClusterNode, ClusterView, ShardInfo, ShardReplica};
 use crate::{Service, reply};
 
 #[tonic::async_trait]
-impl<S: Service> Meta for Front<S> {
+impl<S: Service> Meta for GrpcService<S> {
     type WatchClusterStream = BoxStream<'static, Result<ClusterView, Status>>;
 
     async fn watch_cluster(

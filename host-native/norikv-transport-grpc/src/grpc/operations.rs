@@ -14,7 +14,7 @@ use prost::Message;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use tonic::Status;
 
-use super::requests::{self, Ask};
+use super::requests::{self, UnaryRequest};
 use super::{deadline, errors};
 use crate::v1::outcome::Answer;
 use crate::v1::{Error, Operation, Outcome, operation};
@@ -22,7 +22,7 @@ use crate::{Guarded, Service};
 
 /// Executes `operations` and yields their outcomes in completion order. The stream ends after the
 /// last operation or when the server stops. In-flight operations are still answered.
-pub(super) fn carry_out<S: Service>(
+pub(super) fn serve<S: Service>(
     node: Guarded<S>,
     stopping: Option<watch::Receiver<bool>>,
     operations: impl Stream<Item = Result<Operation, Status>> + Send + 'static,
@@ -53,8 +53,8 @@ async fn execute<S: Service>(
     operations: impl Stream<Item = Result<Operation, Status>> + Send,
     outcomes: mpsc::UnboundedSender<(Result<Outcome, Status>, Option<OwnedSemaphorePermit>)>,
 ) {
-    let slots = &Arc::new(Semaphore::new(REQUESTS_UNDER_WAY_MAX));
-    let room = &Semaphore::new(BYTES_UNDER_WAY_MAX);
+    let slots = &Arc::new(Semaphore::new(IN_FLIGHT_REQUESTS_MAX));
+    let byte_budget = &Semaphore::new(IN_FLIGHT_BYTES_MAX);
     let stopped = async move {
         match stopping {
             Some(mut stopping) => drop(stopping.wait_for(|stop| *stop).await),
@@ -69,39 +69,39 @@ async fn execute<S: Service>(
             let charge = node.budget().map(|budget| budget.charge_request(bytes));
             // Neither semaphore is ever closed.
             let slot = Arc::clone(slots).acquire_owned().await.ok();
-            let room = room.acquire_many(u32::try_from(bytes).unwrap_or(u32::MAX));
-            (operation, slot, (room.await.ok(), charge))
+            let byte_budget = byte_budget.acquire_many(u32::try_from(bytes).unwrap_or(u32::MAX));
+            (operation, slot, (byte_budget.await.ok(), charge))
         });
     let calls = admitted.map(move |(operation, slot, held)| async move {
         let _held = held;
         match operation {
-            Ok(operation) => (Ok(one(node, operation).await), slot),
+            Ok(operation) => (Ok(execute_one(node, operation).await), slot),
             Err(status) => (Err(status), slot),
         }
     });
-    let mut calls = calls.buffer_unordered(REQUESTS_UNDER_WAY_MAX).boxed();
+    let mut calls = calls.buffer_unordered(IN_FLIGHT_REQUESTS_MAX).boxed();
     while let Some(outcome) = calls.next().await {
         let _client_gone = outcomes.send(outcome);
     }
 }
 
-async fn one<S: Service>(node: &Guarded<S>, operation: Operation) -> Outcome {
+async fn execute_one<S: Service>(node: &Guarded<S>, operation: Operation) -> Outcome {
     let timeout_ms = u64::from(operation.timeout_ms);
     let timeout = (timeout_ms > 0).then(|| Duration::from_millis(timeout_ms));
-    let patience = deadline::within(timeout);
+    let timeout = deadline::clamp(timeout);
     let answer = match operation.request {
-        Some(operation::Request::Put(put)) => ask(node, put, patience, Answer::Put).await,
-        Some(operation::Request::Get(get)) => ask(node, get, patience, Answer::Get).await,
+        Some(operation::Request::Put(put)) => ask(node, put, timeout, Answer::Put).await,
+        Some(operation::Request::Get(get)) => ask(node, get, timeout, Answer::Get).await,
         Some(operation::Request::Delete(delete)) => {
-            ask(node, delete, patience, Answer::Delete).await
+            ask(node, delete, timeout, Answer::Delete).await
         }
         Some(operation::Request::Increment(increment)) => {
-            ask(node, increment, patience, Answer::Increment).await
+            ask(node, increment, timeout, Answer::Increment).await
         }
         Some(operation::Request::Transact(transact)) => {
-            ask(node, transact, patience, Answer::Transact).await
+            ask(node, transact, timeout, Answer::Transact).await
         }
-        Some(operation::Request::Scan(scan)) => ask(node, scan, patience, Answer::Scan).await,
+        Some(operation::Request::Scan(scan)) => ask(node, scan, timeout, Answer::Scan).await,
         None => {
             let why = "the operation has no request that this version knows";
             let failure = Failure::refused(ErrorKind::Invalid, why);
@@ -114,26 +114,26 @@ async fn one<S: Service>(node: &Guarded<S>, operation: Operation) -> Outcome {
     }
 }
 
-async fn ask<S: Service, A: Ask>(
+async fn ask<S: Service, A: UnaryRequest>(
     node: &Guarded<S>,
     request: A,
-    patience: Duration,
+    timeout: Duration,
     answer: impl FnOnce(A::Response) -> Answer,
 ) -> Answer {
     if let Err(failure) = node.count_request() {
         return Answer::Error(Error::from(&failure));
     }
-    match requests::ask(node, request, patience).await {
+    match requests::ask(node, request, timeout).await {
         Ok(response) => answer(response),
         Err(failure) => Answer::Error(Error::from(&failure)),
     }
 }
 
 /// Maximum number of in-flight requests per stream.
-const REQUESTS_UNDER_WAY_MAX: usize = 1_024;
+const IN_FLIGHT_REQUESTS_MAX: usize = 1_024;
 /// Maximum total size of a stream's in-flight requests. It exceeds the maximum message size, so
 /// every message fits.
-const BYTES_UNDER_WAY_MAX: usize = 16 << 20;
+const IN_FLIGHT_BYTES_MAX: usize = 16 << 20;
 
 #[cfg(test)]
 mod tests;

@@ -18,7 +18,7 @@ use crate::v1::{
 use crate::{Guarded, Service, query};
 
 /// A request that maps to a single call to the node.
-pub(super) trait Ask {
+pub(super) trait UnaryRequest {
     /// The response message.
     type Response;
 
@@ -36,14 +36,14 @@ pub(super) trait Ask {
 ///
 /// # Errors
 /// Returns the node's [`Failure`], or an `invalid` failure if the request is malformed.
-pub(super) async fn ask<S: Service, A: Ask>(
+pub(super) async fn ask<S: Service, A: UnaryRequest>(
     node: &Guarded<S>,
     request: A,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<A::Response, Failure> {
     let call = request.into_call();
     let call = call.map_err(|why| Failure::refused(ErrorKind::Invalid, why))?;
-    let answer = node.call(call, patience).await?;
+    let answer = node.call(call, timeout).await?;
     A::response(answer).ok_or_else(|| {
         let why = "unexpected answer type";
         Failure::refused(ErrorKind::Internal, why)
@@ -58,7 +58,7 @@ pub(super) fn put(request: PutRequest) -> Result<Call, String> {
     };
     let (key, value) = (request.key, request.value);
     let idempotency = name(&request.idempotency_key);
-    let call = match (request.expires_at_ms, some(request.ttl_ms)) {
+    let call = match (request.expires_at_ms, nonzero(request.ttl_ms)) {
         (0, ttl_ms) => Call::Put {
             key,
             value,
@@ -78,7 +78,7 @@ pub(super) fn put(request: PutRequest) -> Result<Call, String> {
             return Err(why.to_owned());
         }
     };
-    Ok(aged(call, request.idempotency_key_age_ms))
+    Ok(with_key_age(call, request.idempotency_key_age_ms))
 }
 
 pub(super) fn get(request: GetRequest) -> Result<Call, String> {
@@ -94,7 +94,7 @@ pub(super) fn delete(request: DeleteRequest) -> Call {
         expect: expect(request.if_match),
         idempotency: name(&request.idempotency_key),
     };
-    aged(call, request.idempotency_key_age_ms)
+    with_key_age(call, request.idempotency_key_age_ms)
 }
 
 pub(super) fn increment(request: IncrementRequest) -> Call {
@@ -103,7 +103,7 @@ pub(super) fn increment(request: IncrementRequest) -> Call {
         by: request.by.unwrap_or(1),
         idempotency: name(&request.idempotency_key),
     };
-    aged(call, request.idempotency_key_age_ms)
+    with_key_age(call, request.idempotency_key_age_ms)
 }
 
 pub(super) fn transact(request: TransactRequest) -> Result<Call, String> {
@@ -135,10 +135,10 @@ pub(super) fn transact(request: TransactRequest) -> Result<Call, String> {
         transaction,
         idempotency: name(&request.idempotency_key),
     };
-    Ok(aged(call, request.idempotency_key_age_ms))
+    Ok(with_key_age(call, request.idempotency_key_age_ms))
 }
 
-pub(super) fn batch(request: v1::BatchRequest, patience: Duration) -> Result<Batch, String> {
+pub(super) fn batch(request: v1::BatchRequest, timeout: Duration) -> Result<Batch, String> {
     let write = |(nth, write): (usize, v1::Step)| {
         let step = write.step.map(step);
         let step = step.ok_or_else(|| "one of put and delete is needed".to_owned());
@@ -149,7 +149,7 @@ pub(super) fn batch(request: v1::BatchRequest, patience: Duration) -> Result<Bat
         writes: writes.collect::<Result<_, _>>()?,
         name: name(&request.idempotency_key),
         age_ms: request.idempotency_key_age_ms,
-        patience,
+        timeout,
     })
 }
 
@@ -171,7 +171,7 @@ fn step(step: v1::step::Step) -> Step {
         v1::step::Step::Put(put) => Step::Put {
             key: put.key,
             value: put.value,
-            ttl_ms: some(put.ttl_ms),
+            ttl_ms: nonzero(put.ttl_ms),
         },
         v1::step::Step::Delete(key) => Step::Delete { key },
         v1::step::Step::Get(key) => Step::Get { key },
@@ -200,13 +200,13 @@ fn name(text: &str) -> Option<Bytes> {
     (!text.is_empty()).then(|| idempotency::name(text.as_bytes()))
 }
 
-fn aged(write: Call, age_ms: Option<u64>) -> Call {
+fn with_key_age(write: Call, age_ms: Option<u64>) -> Call {
     let Some(age_ms) = age_ms else { return write };
     let write = Box::new(write);
     Call::Aged { write, age_ms }
 }
 
-fn some(number: u64) -> Option<u64> {
+fn nonzero(number: u64) -> Option<u64> {
     (number > 0).then_some(number)
 }
 

@@ -11,15 +11,15 @@ fn parameters_hold_any_bytes() {
 }
 
 #[test]
-fn nothing_given_means_the_defaults() {
+fn empty_query_uses_the_defaults() {
     let query = Query::parse(None, ALL).unwrap();
     assert_eq!(query.consistency(), Ok(Consistency::Linearizable));
-    assert_eq!((query.limit(), query.patience()), (LIMIT, PATIENCE));
+    assert_eq!((query.limit(), query.timeout()), (LIMIT, DEFAULT_TIMEOUT));
     assert!(query.prefix().is_empty() && query.cursor().is_none());
 }
 
 #[test]
-fn a_parameter_that_cannot_be_meant_is_refused_by_name() {
+fn invalid_parameter_is_refused_by_name() {
     for (raw, name) in [
         ("prefx=a", "prefx"),
         ("limit=0", "limit"),

@@ -15,11 +15,11 @@ use tower::ServiceExt;
 use crate::{Recorder, error_of, recorder, written};
 
 /// A node of a cluster that requires tokens.
-pub(crate) struct Closed(Arc<Recorder>, Arc<KnownAccess>);
+pub(crate) struct TokenRequired(Arc<Recorder>, Arc<KnownAccess>);
 
-impl Service for Closed {
-    async fn call(&self, call: Call, patience: Duration) -> Result<Answer, Failure> {
-        self.0.call(call, patience).await
+impl Service for TokenRequired {
+    async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
+        self.0.call(call, timeout).await
     }
 
     async fn status(&self) -> Option<NodeStatus> {
@@ -36,7 +36,7 @@ impl Service for Closed {
 }
 
 /// A closed cluster with one token per scope. The ids count from 0 in the order of the scopes.
-pub(crate) fn closed() -> Arc<Closed> {
+pub(crate) fn closed() -> Arc<TokenRequired> {
     let token = |(id, scope)| Token {
         id: TokenId(id),
         name: "ci".to_owned(),
@@ -52,7 +52,7 @@ pub(crate) fn closed() -> Arc<Closed> {
         tokens: (0..).zip(scopes).map(token).collect(),
     };
     let access = Arc::new(KnownAccess::Map(access));
-    Arc::new(Closed(recorder(written()), access))
+    Arc::new(TokenRequired(recorder(written()), access))
 }
 
 pub(crate) fn bearer(id: u32) -> BearerToken {
@@ -60,7 +60,7 @@ pub(crate) fn bearer(id: u32) -> BearerToken {
 }
 
 #[tokio::test]
-async fn every_route_asks_for_the_token_that_it_needs() {
+async fn every_route_requires_its_scope() {
     let change = r#"{"pause":true}"#;
     let leader = r#"{"node":1}"#;
     let transaction = r#"{"then":[{"op":"delete","key":"k"}]}"#;

@@ -31,7 +31,7 @@ fn grpc(steps: Vec<step::Step>) -> BatchRequest {
 }
 
 #[tokio::test]
-async fn a_batch_of_one_group_is_the_same_named_transaction_over_http_and_grpc() {
+async fn single_group_batch_is_the_same_idempotent_transaction_over_http_and_grpc() {
     let service = recorder(written());
     let put = json!({"op": "put", "key": "a", "value_b64": "/w==", "ttl_ms": 5});
     let response = ask(&service, post(&json!([put, {"op": "delete", "key": "b"}]))).await;

@@ -79,7 +79,7 @@ async fn a_full_node_closes_the_connection_with_the_largest_unfinished_request()
 }
 
 #[tokio::test]
-async fn a_watch_keeps_no_more_of_its_prefix_than_a_key_can_have() {
+async fn watch_truncates_a_prefix_longer_than_any_key() {
     let service = recorder(Ok(Answer::Watched(WatchPage::default())));
     let request = WatchRequest {
         prefix: vec![b'p'; MIB].into(),
@@ -92,7 +92,7 @@ async fn a_watch_keeps_no_more_of_its_prefix_than_a_key_can_have() {
 }
 
 #[tokio::test]
-async fn a_health_check_takes_no_large_request() {
+async fn oversized_health_check_is_refused() {
     let mut client = HealthClient::new(router(recorder(Ok(Answer::Absent))));
     let service = "s".repeat(MIB);
     let refused = client.check(HealthCheckRequest { service }).await;

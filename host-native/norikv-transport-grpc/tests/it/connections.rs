@@ -83,7 +83,7 @@ async fn rest(stream: &mut TcpStream) -> String {
 }
 
 #[tokio::test]
-async fn who_never_asks_and_who_stops_asking_is_let_go() {
+async fn silent_and_idle_connections_are_closed() {
     let mut limits = ConnectionLimits::of_open_files(u64::MAX);
     limits.first_request = Duration::from_millis(50);
     limits.idle = Duration::from_millis(100);
@@ -98,9 +98,9 @@ async fn who_never_asks_and_who_stops_asking_is_let_go() {
     );
     let server = Server::start(limits, router).await;
 
-    let mut under_way = server.connect().await;
+    let mut in_flight = server.connect().await;
     let slow = "GET /slow HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
-    under_way.write_all(slow.as_bytes()).await.unwrap();
+    in_flight.write_all(slow.as_bytes()).await.unwrap();
 
     let mut silent = server.connect().await;
     let mut never_ending = server.connect().await;
@@ -117,11 +117,11 @@ async fn who_never_asks_and_who_stops_asking_is_let_go() {
 
     // The first connection has now been silent for longer than the limit for idle connections.
     release.notify_one();
-    assert!(rest(&mut under_way).await.ends_with("at last"));
+    assert!(rest(&mut in_flight).await.ends_with("at last"));
 }
 
 #[tokio::test]
-async fn a_connection_beyond_the_limit_hears_why_even_if_it_sends_much() {
+async fn connection_over_the_limit_gets_503_even_with_a_large_body() {
     // Standard input, output and errors are open already.
     let limits = ConnectionLimits::of_open_files(3);
     let router = Router::new().route("/", put(|| async { "never" }));
@@ -149,24 +149,24 @@ async fn a_connection_beyond_the_limit_hears_why_even_if_it_sends_much() {
 }
 
 #[tokio::test]
-async fn clients_without_a_token_wait_once_many_were_refused_and_known_ones_do_not() {
+async fn failed_authentication_throttles_only_unauthenticated_clients() {
     let server = Server::of(&closed()).await;
     let head = "GET /kv/k HTTP/1.1\r\nhost: x\r\nconnection: close\r\n";
-    let begun = Instant::now();
-    let strangers = (0..300).map(|_| server.ask(format!("{head}\r\n")));
+    let started = Instant::now();
+    let unauthenticated = (0..300).map(|_| server.ask(format!("{head}\r\n")));
     let known = async {
         let token = bearer(0).reveal();
         let answer = server.ask(format!("{head}authorization: Bearer {token}\r\n\r\n"));
-        (answer.await, begun.elapsed())
+        (answer.await, started.elapsed())
     };
-    let (refused, (answer, took)) = futures::join!(join_all(strangers), known);
+    let (refused, (answer, took)) = futures::join!(join_all(unauthenticated), known);
     assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
     assert!(
         refused
             .iter()
             .all(|answer| answer.starts_with("HTTP/1.1 401"))
     );
-    let all_took = begun.elapsed();
+    let all_took = started.elapsed();
     assert!(all_took >= Duration::from_secs(1), "{all_took:?}");
     assert!(took < all_took, "{took:?}, {all_took:?}");
 }

@@ -17,7 +17,7 @@ async fn watch(server: &Server, headers: &str, end: &str) -> (String, String) {
 }
 
 #[tokio::test]
-async fn a_watch_is_a_stream_of_events_on_demand() {
+async fn watch_uses_server_sent_events_when_requested() {
     let position = vec![(GroupId(1), LogIndex(300))];
     let text = cursor::format(&position);
     let event = WatchEvent {
@@ -50,7 +50,7 @@ async fn a_watch_is_a_stream_of_events_on_demand() {
 }
 
 #[tokio::test]
-async fn proxies_neither_hold_a_watch_back_nor_keep_it() {
+async fn watch_disables_proxy_buffering_and_caching() {
     let service = recorder(Ok(Answer::Watched(WatchPage::default())));
     let server = Server::of(&service).await;
     let (head, _) = watch(&server, "accept: */*\r\n", "\"}\n").await;
@@ -65,7 +65,7 @@ async fn proxies_neither_hold_a_watch_back_nor_keep_it() {
 
 /// `EventSource` gives up on any answer but 200, and connects again after one that ends.
 #[tokio::test]
-async fn events_whose_past_is_gone_are_refused_like_lines() {
+async fn event_stream_with_compacted_cursor_is_410() {
     let failure = Failure::refused(ErrorKind::Compacted, "known from 9 on");
     let server = Server::of(&recorder(Err(failure))).await;
     let (head, body) = watch(&server, "accept: text/event-stream\r\n", "}").await;

@@ -7,7 +7,7 @@ use crate::{recorder, written};
 
 /// As `curl -C 7 -T file` sends it.
 #[tokio::test]
-async fn a_part_of_a_value_is_not_stored_as_the_whole() {
+async fn put_with_content_range_is_refused() {
     let service = recorder(written());
     let server = Server::of(&service).await;
     let put = "PUT /kv/k HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length: 3\r\n";
@@ -22,7 +22,7 @@ async fn a_part_of_a_value_is_not_stored_as_the_whole() {
 
 /// Python's `http.client` reads the answer once it has sent everything.
 #[tokio::test]
-async fn a_client_that_sends_too_much_hears_so_even_if_it_sends_all_of_it() {
+async fn oversized_body_gets_413_even_if_sent_in_full() {
     let service = recorder(written());
     let server = Server::of(&service).await;
     let size = 32 << 20;
@@ -42,7 +42,7 @@ async fn a_client_that_sends_too_much_hears_so_even_if_it_sends_all_of_it() {
 }
 
 #[tokio::test]
-async fn a_request_names_one_host_and_health_checks_of_http_1_0_none() {
+async fn request_needs_one_host_header_but_http_1_0_may_omit_it() {
     let server = Server::of(&recorder(written())).await;
     for (request, expected) in [
         (
@@ -64,7 +64,7 @@ async fn a_request_names_one_host_and_health_checks_of_http_1_0_none() {
 
 /// `new URL("http://h/kv/%2E%2E")` has the path `/`. A query stays as it is.
 #[tokio::test]
-async fn a_key_that_no_path_can_hold_stands_in_the_query() {
+async fn key_can_be_passed_in_the_query() {
     let service = recorder(written());
     let server = Server::of(&service).await;
     for (request, expected) in [

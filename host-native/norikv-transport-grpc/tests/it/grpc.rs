@@ -93,7 +93,7 @@ fn the_fields_of_the_public_schema_keep_their_numbers() {
 }
 
 #[tokio::test]
-async fn a_put_carries_value_condition_name_and_end() {
+async fn put_carries_value_condition_idempotency_key_and_expiry() {
     let service = recorder(written());
     let put = PutRequest {
         key: text("k"),
@@ -107,7 +107,7 @@ async fn a_put_carries_value_condition_name_and_end() {
         idempotency: None,
         ttl_ms: None,
     };
-    let named = PutRequest {
+    let idempotent = PutRequest {
         idempotency_key: "\"once\"".to_owned(),
         idempotency_key_age_ms: Some(7),
         if_match: Some(V1_VERSION),
@@ -121,7 +121,7 @@ async fn a_put_carries_value_condition_name_and_end() {
         idempotency: Some(text("once")),
         ttl_ms: Some(9),
     };
-    let aged = Call::Aged {
+    let with_key_age = Call::Aged {
         write: Box::new(write),
         age_ms: 7,
     };
@@ -137,7 +137,7 @@ async fn a_put_carries_value_condition_name_and_end() {
         idempotency: None,
         expires_at: WallMs(1_700_000_000_123),
     };
-    for (request, call) in [(put, plain), (named, aged), (until, put_until)] {
+    for (request, call) in [(put, plain), (idempotent, with_key_age), (until, put_until)] {
         let response = client(&service).put(request).await.unwrap();
         assert_eq!(response.into_inner().version, Some(V1_VERSION));
         assert_eq!(service.asked.lock().unwrap().pop(), Some(call));
@@ -145,7 +145,7 @@ async fn a_put_carries_value_condition_name_and_end() {
 }
 
 #[tokio::test]
-async fn an_absent_key_is_found_to_be_absent() {
+async fn get_distinguishes_absent_key_from_empty_value() {
     let get = |consistency: &str| GetRequest {
         key: text("k"),
         consistency: consistency.to_owned(),
@@ -171,7 +171,7 @@ async fn an_absent_key_is_found_to_be_absent() {
 }
 
 #[tokio::test]
-async fn an_increment_is_by_one_unless_it_says_otherwise() {
+async fn increment_defaults_to_one() {
     let service = recorder(Ok(Answer::Counted {
         version: VERSION,
         value: -4,
@@ -190,7 +190,7 @@ async fn an_increment_is_by_one_unless_it_says_otherwise() {
 }
 
 #[tokio::test]
-async fn a_transaction_is_taken_apart_and_answered_step_by_step() {
+async fn transaction_is_parsed_and_returns_a_result_per_step() {
     let value = StepAnswer::Value {
         value: text("v"),
         version: VERSION,
@@ -237,7 +237,7 @@ async fn a_transaction_is_taken_apart_and_answered_step_by_step() {
 }
 
 #[tokio::test]
-async fn a_page_names_where_the_next_one_and_a_watch_go_on() {
+async fn scan_passes_its_cursors_in_both_directions() {
     let positions = vec![(GroupId(0), LogIndex(5))];
     let service = recorder(Ok(Answer::Page(Page {
         items: vec![Item {
@@ -270,7 +270,7 @@ async fn a_page_names_where_the_next_one_and_a_watch_go_on() {
 }
 
 #[tokio::test]
-async fn a_watch_tells_events_and_goes_on_from_its_cursor() {
+async fn watch_streams_events_and_resumes_from_its_cursor() {
     let position = vec![(GroupId(1), LogIndex(300))];
     let service = recorder(Ok(Answer::Watched(WatchPage {
         events: vec![WatchEvent {

@@ -62,7 +62,7 @@ async fn requests_share_a_connection_and_a_refused_one_does_not_end_it() {
 
 /// curl 7.88 loses the answer when its stream is reset while it sends.
 #[tokio::test]
-async fn a_client_whose_request_is_refused_early_can_send_it_to_its_end() {
+async fn client_can_finish_sending_after_an_early_refusal() {
     let server = Server::of(&recorder(written())).await;
     let (mut sender, _ended) = connect(&server).await;
     let (mut rest, body) = mpsc::channel::<Result<Frame<Bytes>, Infallible>>(0);
@@ -78,7 +78,7 @@ async fn a_client_whose_request_is_refused_early_can_send_it_to_its_end() {
 }
 
 #[tokio::test]
-async fn a_connection_without_a_new_request_takes_none_and_ends_what_is_under_way() {
+async fn idle_connection_finishes_in_flight_requests_and_closes() {
     let mut limits = ConnectionLimits::of_open_files(u64::MAX);
     limits.idle = Duration::from_millis(50);
     limits.first_request = Duration::from_millis(50);

@@ -41,7 +41,7 @@ struct Recorder {
 }
 
 impl Service for Recorder {
-    async fn call(&self, call: Call, _patience: Duration) -> Result<Answer, Failure> {
+    async fn call(&self, call: Call, _timeout: Duration) -> Result<Answer, Failure> {
         self.asked.lock().unwrap().push(call);
         self.answer.clone()
     }
@@ -97,7 +97,7 @@ fn written() -> Result<Answer, Failure> {
 }
 
 #[tokio::test]
-async fn a_put_carries_raw_key_value_condition_and_name() {
+async fn put_carries_raw_key_value_condition_and_idempotency_key() {
     let service = recorder(written());
     let request = Request::put("/kv/a%2Fb%FF")
         .header("If-Match", "\"3-40\"")
@@ -125,7 +125,7 @@ async fn a_put_carries_raw_key_value_condition_and_name() {
 }
 
 #[tokio::test]
-async fn a_get_answers_the_raw_value_with_its_version_as_tag() {
+async fn get_returns_the_raw_value_with_its_version_as_etag() {
     let service = recorder(Ok(Answer::Value {
         value: Bytes::from_static(b"v"),
         version: VERSION,
@@ -187,7 +187,7 @@ async fn a_body_over_the_request_limit_never_reaches_the_node() {
 }
 
 #[tokio::test]
-async fn a_page_is_a_line_an_item_and_names_where_the_next_one_starts() {
+async fn scan_returns_one_line_per_item_and_the_next_cursor() {
     let item = |key: &'static [u8]| Item {
         key: Bytes::from_static(key),
         value: Bytes::from_static(b"\xff"),
@@ -216,7 +216,7 @@ async fn a_page_is_a_line_an_item_and_names_where_the_next_one_starts() {
 }
 
 #[tokio::test]
-async fn a_page_is_asked_for_with_the_cursors_of_the_page_before() {
+async fn scan_resumes_from_the_cursors_of_the_previous_page() {
     let service = recorder(Ok(Answer::Page(Page::default())));
     let request = |uri: &str| Request::get(uri).body(Body::empty()).unwrap();
     let uri = "/kv?prefix=b&cursor=b%FE&watch_cursor=AQIABQGsAg&consistency=follower";
@@ -262,7 +262,7 @@ async fn the_longest_cursor_fits_into_a_request_and_into_a_header() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_meant_is_400_and_never_reaches_the_node() {
+async fn invalid_request_is_400_and_never_reaches_the_node() {
     let service = recorder(written());
     let bad = [
         Request::put("/kv/%zz").body(Body::empty()).unwrap(),

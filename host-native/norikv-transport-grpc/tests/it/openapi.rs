@@ -72,7 +72,7 @@ async fn the_document_has_the_routes_and_methods_of_the_router() {
 }
 
 #[tokio::test]
-async fn the_document_has_the_largest_number_that_a_parameter_takes() {
+async fn the_document_has_the_maximum_of_numeric_parameters() {
     let document = document().await;
     for (name, method, path) in [
         ("limit", "GET", "/kv"),

@@ -14,7 +14,7 @@ use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId, WallMs};
 use crate::{VERSION, ask, error_of, recorder, written};
 
 #[tokio::test]
-async fn a_put_says_how_long_its_value_lives_and_a_get_how_long_it_still_does() {
+async fn put_sets_expiry_and_get_reports_remaining_ttl() {
     let service = recorder(written());
     let put = |uri| Request::put(uri).body(Body::from("v")).unwrap();
     let response = ask(&service, put("/kv/k?ttl=30s")).await;
@@ -55,7 +55,7 @@ async fn a_put_says_how_long_its_value_lives_and_a_get_how_long_it_still_does() 
 }
 
 #[tokio::test]
-async fn every_write_may_say_how_old_its_name_is() {
+async fn every_write_accepts_an_idempotency_key_age() {
     let transaction = r#"{"then":[{"op":"get","key":"k"}]}"#;
     for (method, uri, body) in [
         ("PUT", "/kv/k", "v"),
@@ -91,7 +91,7 @@ async fn every_write_may_say_how_old_its_name_is() {
 }
 
 #[tokio::test]
-async fn an_age_without_a_name_means_nothing() {
+async fn valid_age_without_idempotency_key_is_ignored() {
     for (age, asked) in [("3000", 1), ("3s", 0)] {
         let service = recorder(written());
         let request = Request::put("/kv/k").header("Idempotency-Key-Age", age);
@@ -103,7 +103,7 @@ async fn an_age_without_a_name_means_nothing() {
 }
 
 #[tokio::test]
-async fn an_increment_is_by_one_unless_it_says_otherwise() {
+async fn increment_defaults_to_one() {
     let service = recorder(Ok(Answer::Counted {
         version: VERSION,
         value: -4,
@@ -132,7 +132,7 @@ async fn an_increment_is_by_one_unless_it_says_otherwise() {
 }
 
 #[tokio::test]
-async fn a_transaction_is_taken_apart_and_answered_step_by_step() {
+async fn transaction_is_parsed_and_returns_a_result_per_step() {
     let service = recorder(Ok(Answer::Transacted {
         version: VERSION,
         succeeded: false,
@@ -167,7 +167,7 @@ async fn a_transaction_is_taken_apart_and_answered_step_by_step() {
 }
 
 #[tokio::test]
-async fn a_watch_gives_lines_and_goes_on_from_its_cursor() {
+async fn watch_streams_lines_and_resumes_from_its_cursor() {
     let position = vec![(GroupId(1), LogIndex(300))];
     let event = WatchEvent {
         group: GroupId(1),
@@ -204,7 +204,7 @@ async fn a_watch_gives_lines_and_goes_on_from_its_cursor() {
 }
 
 #[tokio::test]
-async fn a_watch_whose_past_is_gone_is_410_and_names_the_oldest_position() {
+async fn compacted_cursor_is_410_with_oldest_position() {
     let mut failure = Failure::refused(ErrorKind::Compacted, "known from 9 on");
     failure.oldest = Some((GroupId(4), LogIndex(9)));
     let request = |uri: &str| Request::get(uri).body(Body::empty()).unwrap();
@@ -219,7 +219,7 @@ async fn a_watch_whose_past_is_gone_is_410_and_names_the_oldest_position() {
 }
 
 #[tokio::test]
-async fn the_map_is_shown_and_changed_by_one_name() {
+async fn map_is_read_and_takes_one_change_per_request() {
     let map = ClusterMap::founding(&[NodeId(2)], 8, 3).unwrap();
     let service = recorder(Ok(Answer::Map(Box::new(map))));
     let request = Request::get("/admin/map").body(Body::empty()).unwrap();

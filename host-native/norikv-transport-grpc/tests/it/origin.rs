@@ -17,11 +17,11 @@ async fn status(server: &Server, request: &str, headers: &[&str]) -> String {
 }
 
 #[tokio::test]
-async fn a_page_of_another_origin_changes_nothing() {
+async fn cross_origin_write_is_refused() {
     let service = recorder(written());
     let server = Server::of(&service).await;
     let host = "host: 127.0.0.1:8001";
-    for marks in [
+    for browser_headers in [
         &[host, "origin: http://other.example"][..],
         &[host, "origin: http://127.0.0.1:9000"],
         &[host, "origin: null"],
@@ -39,15 +39,15 @@ async fn a_page_of_another_origin_changes_nothing() {
             "PUT /kv/k",
             "DELETE /kv/k",
         ] {
-            let status = status(&server, request, marks).await;
-            assert_eq!(status, "403", "{request} {marks:?}");
+            let status = status(&server, request, browser_headers).await;
+            assert_eq!(status, "403", "{request} {browser_headers:?}");
         }
     }
     assert!(service.asked.lock().unwrap().is_empty());
 }
 
 #[tokio::test]
-async fn programs_and_pages_of_the_node_change_what_they_want() {
+async fn non_browser_and_same_origin_writes_are_allowed() {
     let service = recorder(written());
     let server = Server::of(&service).await;
     for headers in [
@@ -84,7 +84,7 @@ async fn programs_and_pages_of_the_node_change_what_they_want() {
 
 /// If the name of a page's site resolves to this machine, the page has the same origin as the node.
 #[tokio::test]
-async fn a_browser_reads_only_under_a_name_of_the_node() {
+async fn browser_read_requires_a_known_host_name() {
     let service = recorder(written());
     let server = Server::of(&service).await;
     for (host, expected) in [

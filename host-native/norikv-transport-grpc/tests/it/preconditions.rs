@@ -19,7 +19,7 @@ struct Key {
 }
 
 impl Service for Key {
-    async fn call(&self, call: Call, _patience: Duration) -> Result<Answer, Failure> {
+    async fn call(&self, call: Call, _timeout: Duration) -> Result<Answer, Failure> {
         let mut indexes = self.indexes.lock().unwrap();
         let index = match indexes.len() {
             1 => indexes[0],
@@ -84,7 +84,7 @@ async fn ask(indexes: &[Option<u64>], request: &str, headers: &str) -> (String, 
 }
 
 #[tokio::test]
-async fn a_write_happens_only_if_its_conditions_hold_for_what_it_replaces() {
+async fn write_requires_its_conditions_to_hold_for_the_replaced_version() {
     let (old, new) = (Some(41), Some(42));
     for (headers, indexes, expected) in [
         ("if-match: *", &[old][..], "200"),
@@ -145,7 +145,7 @@ async fn a_read_of_a_known_version_is_304_without_the_value() {
 
 /// Without a lifetime in the answer, a cache chooses one and returns stale values.
 #[tokio::test]
-async fn caches_ask_the_node_each_time() {
+async fn reads_require_cache_revalidation() {
     for (headers, index, status) in [
         ("", Some(41), "200"),
         ("if-none-match: \"3-41\"", Some(41), "304"),
@@ -158,7 +158,7 @@ async fn caches_ask_the_node_each_time() {
 }
 
 #[tokio::test]
-async fn conditions_that_nothing_could_compare_are_not_ignored() {
+async fn conditional_headers_on_post_are_refused() {
     for request in ["POST /incr/n", "POST /txn", "POST /admin/map"] {
         for headers in ["if-match: \"9-9\"", "if-none-match: *"] {
             let (answer, written) = ask(&[None], request, headers).await;

@@ -19,7 +19,7 @@ fn passed(limit: &RateLimit, account: Account, now: Instant) -> usize {
 }
 
 #[test]
-fn a_client_gets_a_second_of_requests_at_once_and_then_the_rate() {
+fn client_gets_a_one_second_burst_then_the_steady_rate() {
     let (limit, start) = (limit(10), Instant::now());
     let at = |ms| passed(&limit, address(1), start + Duration::from_millis(ms));
     assert_eq!([0, 99, 100, 450].map(at), [10, 0, 1, 3]);
@@ -27,7 +27,7 @@ fn a_client_gets_a_second_of_requests_at_once_and_then_the_rate() {
 }
 
 #[test]
-fn a_rate_that_does_not_divide_a_second_is_kept() {
+fn burst_is_exact_when_the_rate_does_not_divide_a_second() {
     for per_second in [1, 3, 7, 99] {
         let passed = passed(&limit(per_second), address(1), Instant::now());
         assert_eq!(passed, per_second as usize);
@@ -35,7 +35,7 @@ fn a_rate_that_does_not_divide_a_second_is_kept() {
 }
 
 #[test]
-fn a_refusal_names_the_client_and_the_limit_and_spares_others() {
+fn refusal_names_client_and_limit_and_does_not_affect_others() {
     let (limit, now) = (limit(2), Instant::now());
     let token = Account::Token(TokenId(0x1f));
     assert_eq!(passed(&limit, token, now), 2);
@@ -55,7 +55,7 @@ fn a_flood_of_addresses_takes_bounded_memory_and_shares_one_allowance() {
     let (limit, now) = (limit(5), Instant::now());
     let flood = (0..2 * ACCOUNTS_MAX).map(|number| limit.count(address(number), now));
     assert_eq!(flood.filter(Result::is_ok).count(), ACCOUNTS_MAX + 5);
-    assert_eq!(limit.state.lock().whole_at.len(), ACCOUNTS_MAX + 1);
+    assert_eq!(limit.state.lock().replenished_at.len(), ACCOUNTS_MAX + 1);
     // Tokens, and addresses that are in the table, keep their own allowance.
     assert_eq!(passed(&limit, Account::Token(TokenId(1)), now), 5);
     assert_eq!(passed(&limit, address(0), now), 4);
@@ -64,5 +64,5 @@ fn a_flood_of_addresses_takes_bounded_memory_and_shares_one_allowance() {
     for number in [3 * ACCOUNTS_MAX, 4 * ACCOUNTS_MAX] {
         assert_eq!(passed(&limit, address(number), later), 5);
     }
-    assert_eq!(limit.state.lock().whole_at.len(), 2);
+    assert_eq!(limit.state.lock().replenished_at.len(), 2);
 }

@@ -3,7 +3,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout};
 
-use super::{KEPT, PLACES, Strangers, Visitor, network};
+use super::{FAILURE_PENALTY, SLOTS_PER_ADDRESS, UnauthenticatedSlots, Visitor, network};
 use crate::Budget;
 
 fn address(text: &str) -> IpAddr {
@@ -18,53 +18,53 @@ async fn enters(visitor: &Visitor) -> bool {
 }
 
 #[tokio::test]
-async fn an_address_has_so_many_strangers_at_once_and_others_are_not_held_up() {
-    let strangers = Strangers::default();
+async fn unauthenticated_clients_are_limited_per_address() {
+    let slots = UnauthenticatedSlots::default();
     let mut inside = Vec::new();
-    for _ in 0..PLACES {
-        let visitor = strangers.visitor(address("192.0.2.1"), Budget::default());
+    for _ in 0..SLOTS_PER_ADDRESS {
+        let visitor = slots.visitor(address("192.0.2.1"), Budget::default());
         assert!(enters(&visitor).await);
         inside.push(visitor);
     }
-    let late = strangers.visitor(address("192.0.2.1"), Budget::default());
+    let late = slots.visitor(address("192.0.2.1"), Budget::default());
     assert!(!enters(&late).await);
-    assert!(enters(&strangers.visitor(address("192.0.2.2"), Budget::default())).await);
+    assert!(enters(&slots.visitor(address("192.0.2.2"), Budget::default())).await);
 
     inside[0].welcome();
     assert!(enters(&late).await);
 }
 
 #[tokio::test]
-async fn a_stranger_that_fails_keeps_its_place_for_a_second() {
-    let strangers = Strangers::default();
-    let visitor = strangers.visitor(address("192.0.2.1"), Budget::default());
-    let begun = Instant::now();
-    for _ in 0..PLACES {
+async fn failed_authentication_holds_its_slot_for_a_second() {
+    let slots = UnauthenticatedSlots::default();
+    let visitor = slots.visitor(address("192.0.2.1"), Budget::default());
+    let started = Instant::now();
+    for _ in 0..SLOTS_PER_ADDRESS {
         visitor.refused().await;
     }
-    assert!(begun.elapsed() < KEPT);
+    assert!(started.elapsed() < FAILURE_PENALTY);
     visitor.refused().await;
-    assert!(begun.elapsed() >= KEPT);
+    assert!(started.elapsed() >= FAILURE_PENALTY);
 }
 
 #[tokio::test]
-async fn a_client_that_was_welcome_leaves_at_once() {
-    let strangers = Strangers::default();
-    let begun = Instant::now();
-    let known = strangers.visitor(address("192.0.2.1"), Budget::default());
+async fn only_an_authenticated_client_frees_its_slot_without_delay() {
+    let slots = UnauthenticatedSlots::default();
+    let started = Instant::now();
+    let known = slots.visitor(address("192.0.2.1"), Budget::default());
     known.enter().await;
     known.welcome();
     known.leave().await;
-    assert!(begun.elapsed() < KEPT);
+    assert!(started.elapsed() < FAILURE_PENALTY);
 
-    let unknown = strangers.visitor(address("192.0.2.1"), Budget::default());
+    let unknown = slots.visitor(address("192.0.2.1"), Budget::default());
     unknown.enter().await;
     unknown.leave().await;
-    assert!(begun.elapsed() >= KEPT);
+    assert!(started.elapsed() >= FAILURE_PENALTY);
 }
 
 #[test]
-fn a_network_of_ipv6_counts_as_one_address() {
+fn ipv6_network_counts_as_one_address() {
     let of = |text| network(address(text));
     assert_eq!(of("2001:db8:1:2::1"), of("2001:db8:1:2:ffff::9"));
     assert_ne!(of("2001:db8:1:2::1"), of("2001:db8:1:3::1"));

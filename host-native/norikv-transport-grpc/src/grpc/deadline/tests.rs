@@ -1,4 +1,4 @@
-use super::{parse, within};
+use super::{clamp, parse};
 use std::time::Duration;
 
 #[test]
@@ -16,6 +16,6 @@ fn a_timeout_has_up_to_eight_digits_and_a_unit() {
 
 #[test]
 fn no_call_waits_for_more_than_a_minute() {
-    assert_eq!(within(None), Duration::from_secs(5));
-    assert_eq!(within(Some(Duration::MAX)), Duration::from_secs(60));
+    assert_eq!(clamp(None), Duration::from_secs(5));
+    assert_eq!(clamp(Some(Duration::MAX)), Duration::from_secs(60));
 }

@@ -12,7 +12,7 @@ use crate::v1::PutRequest;
 struct Silent(AtomicUsize);
 
 impl Service for Silent {
-    async fn call(&self, _call: Call, _patience: Duration) -> Result<node::Answer, Failure> {
+    async fn call(&self, _call: Call, _timeout: Duration) -> Result<node::Answer, Failure> {
         self.0.fetch_add(1, Ordering::Relaxed);
         future::pending().await
     }
@@ -27,7 +27,7 @@ impl Service for Silent {
 }
 
 /// How many of 2,000 puts with values of `size` bytes reach a node that answers none.
-async fn under_way(size: usize) -> usize {
+async fn in_flight(size: usize) -> usize {
     let service = Arc::new(Silent::default());
     let node = Guarded::new(Arc::clone(&service), Caller::default());
     let value = Bytes::from(vec![0; size]);
@@ -42,7 +42,7 @@ async fn under_way(size: usize) -> usize {
             request: Some(operation::Request::Put(put)),
         })
     });
-    let _outcomes = carry_out(node, None, operations);
+    let _outcomes = serve(node, None, operations);
     // The stream's task runs on this thread, and starts at least one call in each turn.
     for _ in 0..2_000 {
         tokio::task::yield_now().await;
@@ -51,8 +51,8 @@ async fn under_way(size: usize) -> usize {
 }
 
 #[tokio::test]
-async fn one_stream_has_1024_requests_and_16_mib_under_way() {
-    assert_eq!(under_way(1).await, 1_024);
+async fn stream_has_at_most_1024_requests_and_16_mib_in_flight() {
+    assert_eq!(in_flight(1).await, 1_024);
     // With its frame, the sixteenth no longer fits.
-    assert_eq!(under_way(1 << 20).await, 15);
+    assert_eq!(in_flight(1 << 20).await, 15);
 }

@@ -39,7 +39,7 @@ impl Cluster {
 }
 
 impl Service for Cluster {
-    async fn call(&self, call: Call, _patience: Duration) -> Result<Answer, Failure> {
+    async fn call(&self, call: Call, _timeout: Duration) -> Result<Answer, Failure> {
         self.asked.lock().unwrap().push(call);
         Ok(Answer::Replicas(Replicas {
             voters: vec![NodeId(1), NodeId(2)],
@@ -82,7 +82,7 @@ impl Service for Cluster {
 }
 
 #[tokio::test]
-async fn a_view_comes_at_once_and_when_something_has_changed() {
+async fn cluster_view_is_sent_immediately_and_on_change() {
     let (cluster, routes) = Cluster::led_by(1);
     let known = ClusterView {
         epoch: 1 << 60,
@@ -118,7 +118,7 @@ async fn a_view_comes_at_once_and_when_something_has_changed() {
 }
 
 #[tokio::test]
-async fn a_transfer_moves_the_leader_of_the_shard_s_group() {
+async fn shard_transfer_moves_the_leader_of_its_group() {
     let (cluster, routes) = Cluster::led_by(1);
     let mut client = AdminClient::new(routes);
     let shard = |id, node: &str| ShardInfo {
@@ -162,7 +162,7 @@ async fn a_snapshot_of_a_shard_flushes_its_group() {
 }
 
 #[tokio::test]
-async fn health_is_readiness() {
+async fn health_check_reports_readiness() {
     let (cluster, routes) = Cluster::led_by(1);
     let mut client = HealthClient::new(routes);
     let of = |service: &str| HealthCheckRequest {

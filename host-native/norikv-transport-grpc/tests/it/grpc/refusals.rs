@@ -57,7 +57,7 @@ async fn a_failure_says_whether_it_was_applied_and_what_to_do() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_meant_is_refused_and_never_reaches_the_node() {
+async fn invalid_request_is_refused_and_never_reaches_the_node() {
     let service = recorder(written());
     let mut client = client(&service);
     let put = PutRequest {
@@ -108,7 +108,7 @@ async fn what_cannot_be_meant_is_refused_and_never_reaches_the_node() {
 }
 
 #[tokio::test]
-async fn a_web_page_of_another_origin_changes_nothing_by_grpc_either() {
+async fn cross_origin_grpc_write_is_refused() {
     let service = recorder(written());
     let mut request = Request::new(PutRequest::default());
     let metadata = request.metadata_mut();
@@ -131,7 +131,7 @@ async fn a_service_that_does_not_exist_is_unimplemented() {
 }
 
 #[tokio::test]
-async fn a_cluster_that_asks_for_tokens_judges_each_request() {
+async fn each_request_is_authorised_when_tokens_are_required() {
     let routes = router(closed());
     let mut kv = KvClient::new(routes.clone());
     let with = |id: Option<u32>| {

@@ -20,13 +20,13 @@ use super::text;
 use crate::connections::Server;
 use crate::recorder;
 
-const TOGETHER: usize = 1_000;
+const CONCURRENCY: usize = 1_000;
 
 /// Answers no call until as many are in progress as the barrier counts.
-struct Together(Barrier);
+struct BarrierNode(Barrier);
 
-impl Service for Together {
-    async fn call(&self, call: Call, _patience: Duration) -> Result<Answer, Failure> {
+impl Service for BarrierNode {
+    async fn call(&self, call: Call, _timeout: Duration) -> Result<Answer, Failure> {
         self.0.wait().await;
         match call {
             Call::Get { key, .. } if key == "7" => {
@@ -46,9 +46,9 @@ impl Service for Together {
 }
 
 #[tokio::test]
-async fn a_thousand_requests_of_one_stream_are_under_way_at_once() {
-    let service = Arc::new(Together(Barrier::new(TOGETHER)));
-    let gets = (0..TOGETHER as u64).map(|id| Operation {
+async fn stream_runs_a_thousand_requests_concurrently() {
+    let service = Arc::new(BarrierNode(Barrier::new(CONCURRENCY)));
+    let gets = (0..CONCURRENCY as u64).map(|id| Operation {
         id,
         timeout_ms: 0,
         request: Some(Request::Get(GetRequest {
@@ -76,7 +76,7 @@ async fn a_thousand_requests_of_one_stream_are_under_way_at_once() {
     while let Some(outcome) = outcomes.message().await.unwrap() {
         answers.insert(outcome.id, outcome.answer.unwrap());
     }
-    assert_eq!(answers.len(), TOGETHER + 2);
+    assert_eq!(answers.len(), CONCURRENCY + 2);
     assert_eq!(
         answers[&8],
         outcome::Answer::Get(v1::GetResponse::default())
@@ -92,7 +92,7 @@ async fn a_thousand_requests_of_one_stream_are_under_way_at_once() {
 }
 
 #[tokio::test]
-async fn a_server_that_stops_says_so_on_every_stream() {
+async fn shutdown_ends_every_stream_with_unavailable() {
     let service = recorder(Ok(Answer::Watched(WatchPage::default())));
     let server = Server::of(&service).await;
     let mut channel = Client::builder(TokioExecutor::new());
