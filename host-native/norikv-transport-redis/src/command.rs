@@ -7,9 +7,9 @@ use bytes::Bytes;
 use norikv_placement::shard_of;
 use norikv_types::ShardId;
 
-use crate::operation::{Ends, Operation, Remaining, Set, SetAnswer};
+use crate::operation::{Expiry, Operation, Remaining, Set, SetAnswer};
 use crate::reply::Reply;
-use arguments::{end, end_condition, integer, kept_end, page, set, syntax};
+use arguments::{expire_condition, integer, page, parse_expiry, positive_expiry, set, syntax};
 pub(crate) use table::{COMMANDS, Spec};
 
 /// A parsed client command.
@@ -42,12 +42,12 @@ pub(crate) enum Command {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Data {
     pub(crate) parts: Vec<(Bytes, Operation)>,
-    pub(crate) answer: Together,
+    pub(crate) answer: Aggregate,
 }
 
 /// How the replies of a command's operations are combined into one reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Together {
+pub(crate) enum Aggregate {
     /// There is only one reply.
     One,
     /// An array of all replies.
@@ -91,19 +91,19 @@ impl Command {
         let each =
             |operation: Operation, answer| Ok(Self::Data(Data::each(rest, &operation, answer)));
         let remaining = |seconds, absolute| Operation::Remaining(Remaining { seconds, absolute });
-        let stored = |value, ends, exists, answer| {
+        let stored = |value, expiry, exists, answer| {
             Operation::Set(Set {
                 value,
-                ends: Some(ends),
+                expiry: Some(expiry),
                 exists,
                 answer,
             })
         };
         let (word, number) = (SetAnswer::Word, SetAnswer::Number);
-        let ending = |unit: &[u8]| -> Result<Operation, Reply> {
-            let ends = end(spec.name, unit, &second)?;
-            let condition = end_condition(rest.get(2..).unwrap_or_default())?;
-            Ok(Operation::End { ends, condition })
+        let expire = |unit: &[u8]| -> Result<Operation, Reply> {
+            let expiry = parse_expiry(spec.name, unit, &second)?;
+            let condition = expire_condition(rest.get(2..).unwrap_or_default())?;
+            Ok(Operation::Expire { expiry, condition })
         };
         match spec.name {
             "get" => one(Operation::Get),
@@ -111,33 +111,33 @@ impl Command {
                 second,
                 rest.get(2..).unwrap_or_default(),
             )?)),
-            "setnx" => one(stored(second, Ends::Never, Some(false), number)),
+            "setnx" => one(stored(second, Expiry::Never, Some(false), number)),
             "setex" => one(stored(
                 third,
-                kept_end(spec.name, b"ex", &second)?,
+                positive_expiry(spec.name, b"ex", &second)?,
                 None,
                 word,
             )),
             "psetex" => one(stored(
                 third,
-                kept_end(spec.name, b"px", &second)?,
+                positive_expiry(spec.name, b"px", &second)?,
                 None,
                 word,
             )),
-            "getset" => one(stored(second, Ends::Never, None, SetAnswer::Before)),
+            "getset" => one(stored(second, Expiry::Never, None, SetAnswer::Before)),
             "getdel" => one(Operation::GetAndDelete),
             "getex" => one(match more {
                 [] => Operation::Get,
                 [option] if option.eq_ignore_ascii_case(b"persist") => {
-                    Operation::GetAndEnd(Ends::Never)
+                    Operation::GetAndExpire(Expiry::Never)
                 }
-                [unit, time] => Operation::GetAndEnd(kept_end(spec.name, unit, time)?),
+                [unit, time] => Operation::GetAndExpire(positive_expiry(spec.name, unit, time)?),
                 _ => return Err(syntax()),
             }),
-            "mget" => each(Operation::Get, Together::Each),
+            "mget" => each(Operation::Get, Aggregate::Each),
             "mset" => Data::pairs(rest).map(Self::Data),
-            "del" | "unlink" => each(Operation::Delete, Together::Sum),
-            "exists" | "touch" => each(Operation::Exists, Together::Sum),
+            "del" | "unlink" => each(Operation::Delete, Aggregate::Sum),
+            "exists" | "touch" => each(Operation::Exists, Aggregate::Sum),
             "strlen" => one(Operation::Length),
             "type" => one(Operation::Type),
             "append" => one(Operation::Append(second)),
@@ -148,10 +148,10 @@ impl Command {
                 Some(by) => one(Operation::Add(by)),
                 None => Err(Reply::error("decrement would overflow")),
             },
-            "expire" => one(ending(b"ex")?),
-            "pexpire" => one(ending(b"px")?),
-            "expireat" => one(ending(b"exat")?),
-            "pexpireat" => one(ending(b"pxat")?),
+            "expire" => one(expire(b"ex")?),
+            "pexpire" => one(expire(b"px")?),
+            "expireat" => one(expire(b"exat")?),
+            "pexpireat" => one(expire(b"pxat")?),
             "ttl" => one(remaining(true, false)),
             "pttl" => one(remaining(false, false)),
             "expiretime" => one(remaining(true, true)),
@@ -184,15 +184,15 @@ impl Command {
 }
 
 impl Data {
-    const fn new(parts: Vec<(Bytes, Operation)>, answer: Together) -> Self {
+    const fn new(parts: Vec<(Bytes, Operation)>, answer: Aggregate) -> Self {
         Self { parts, answer }
     }
 
     fn one(key: Bytes, operation: Operation) -> Self {
-        Self::new(vec![(key, operation)], Together::One)
+        Self::new(vec![(key, operation)], Aggregate::One)
     }
 
-    fn each(keys: &[Bytes], operation: &Operation, answer: Together) -> Self {
+    fn each(keys: &[Bytes], operation: &Operation, answer: Aggregate) -> Self {
         let parts = keys.iter().map(|key| (key.clone(), operation.clone()));
         Self::new(parts.collect(), answer)
     }
@@ -207,13 +207,13 @@ impl Data {
         let parts = values.into_iter().map(|(key, value)| {
             let set = Set {
                 value: value.clone(),
-                ends: Some(Ends::Never),
+                expiry: Some(Expiry::Never),
                 exists: None,
                 answer: SetAnswer::Word,
             };
             (key.clone(), Operation::Set(set))
         });
-        Ok(Self::new(parts.collect(), Together::Done))
+        Ok(Self::new(parts.collect(), Aggregate::Done))
     }
 
     /// The total size of the command's keys and values, in bytes.
@@ -244,11 +244,11 @@ impl Data {
             .iter()
             .position(|reply| matches!(reply, Reply::Error(_)));
         match (self.answer, failed) {
-            (Together::Each, None) => Reply::Array(replies),
-            (Together::One, _) => replies.pop().unwrap_or(Reply::Null),
+            (Aggregate::Each, None) => Reply::Array(replies),
+            (Aggregate::One, _) => replies.pop().unwrap_or(Reply::Null),
             (_, Some(failed)) => replies.swap_remove(failed),
-            (Together::Done, None) => Reply::OK,
-            (Together::Sum, None) => {
+            (Aggregate::Done, None) => Reply::OK,
+            (Aggregate::Sum, None) => {
                 let numbers = replies.iter().map(|reply| match reply {
                     Reply::Integer(number) => *number,
                     _ => 0,
@@ -263,7 +263,7 @@ impl Data {
 /// recognise, and adds a hint on how to list the commands.
 fn unknown(name: &[u8], rest: &[Bytes]) -> Reply {
     let shown = |text: &[u8]| {
-        text.get(..text.len().min(SHOWN_BYTES))
+        text.get(..text.len().min(QUOTED_BYTES_MAX))
             .unwrap_or_default()
             .escape_ascii()
             .to_string()
@@ -281,4 +281,4 @@ fn unknown(name: &[u8], rest: &[Bytes]) -> Reply {
 }
 
 /// The maximum number of bytes of a word that an error message quotes.
-const SHOWN_BYTES: usize = 64;
+const QUOTED_BYTES_MAX: usize = 64;

@@ -46,12 +46,12 @@ async fn execute<S: Service>(
     mut stopped: watch::Receiver<bool>,
 ) -> io::Result<()> {
     let mut decoder = Decoder::default();
-    let held = outbox.budget.charge_request(0);
+    let request_charge = outbox.budget.charge_request(0);
     let mut deadline = Instant::now() + limits.first_request;
     loop {
-        let (requests, malformed) = arrived(&mut decoder);
+        let (requests, malformed) = decode_buffered(&mut decoder);
         let complete: usize = requests.iter().map(|words| size_of_request(words)).sum();
-        held.set(complete + decoder.size() + session.size());
+        request_charge.set(complete + decoder.size() + session.size());
         if requests.is_empty() && malformed.is_none() {
             let read = tokio::select! {
                 read = timeout_at(deadline, reader.read_buf(decoder.buffer())) => read,
@@ -115,7 +115,7 @@ impl Outbox<'_> {
 }
 
 /// The complete requests in the buffer, and the error if malformed bytes follow them.
-fn arrived(decoder: &mut Decoder) -> (Vec<Vec<Bytes>>, Option<Malformed>) {
+fn decode_buffered(decoder: &mut Decoder) -> (Vec<Vec<Bytes>>, Option<Malformed>) {
     let mut requests = Vec::new();
     while requests.len() < PIPELINE_MAX {
         match decoder.next_request() {

@@ -14,12 +14,12 @@ use norikv_types::{ErrorKind, Version, WallMs};
 use tokio::time::Instant;
 
 use crate::command::Data;
-use crate::operation::{Change, Ends, Entry, Operation};
+use crate::operation::{Change, Entry, Expiry, Operation};
 use crate::reply::Reply;
 
 /// A key as it was read.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct KeyState {
     /// `None` if the key does not exist.
     pub(crate) version: Option<Version>,
     pub(crate) entry: Option<Entry>,
@@ -29,10 +29,10 @@ pub(crate) struct Seen {
 /// is not atomic.
 pub(crate) async fn run<S: Service>(node: &S, data: &Data) -> Reply {
     let (mut replies, mut size) = (Vec::new(), 0);
-    for parts in data.parts.chunks(AT_ONCE) {
+    for parts in data.parts.chunks(CONCURRENCY_MAX) {
         let parts = parts
             .iter()
-            .map(|(key, operation)| one(node, key, operation));
+            .map(|(key, operation)| run_one(node, key, operation));
         for reply in join_all(parts).await {
             let reply = reply.unwrap_or_else(Reply::from);
             size += reply.size();
@@ -46,17 +46,21 @@ pub(crate) async fn run<S: Service>(node: &S, data: &Data) -> Reply {
 }
 
 /// Carries out one operation.
-async fn one<S: Service>(node: &S, key: &Bytes, operation: &Operation) -> Result<Reply, Failure> {
-    let deadline = Instant::now() + PATIENCE;
+async fn run_one<S: Service>(
+    node: &S,
+    key: &Bytes,
+    operation: &Operation,
+) -> Result<Reply, Failure> {
+    let deadline = Instant::now() + COMMAND_TIMEOUT;
     if let Operation::Add(by) = operation {
         let call = Call::Increment {
             key: key.clone(),
             by: *by,
             idempotency: None,
         };
-        return match node.call(call, PATIENCE).await? {
+        return match node.call(call, COMMAND_TIMEOUT).await? {
             Answer::Counted { value, .. } => Ok(Reply::Integer(value)),
-            _ => Err(other_answer()),
+            _ => Err(unexpected_answer()),
         };
     }
     loop {
@@ -65,7 +69,7 @@ async fn one<S: Service>(node: &S, key: &Bytes, operation: &Operation) -> Result
             let expect = seen.version.map_or(Expect::Absent, Expect::Version);
             (seen, expect)
         } else {
-            (Seen::default(), Expect::Any)
+            (KeyState::default(), Expect::Any)
         };
         let (reply, change) = operation.apply(seen.entry.as_ref(), now());
         let Some(change) = change else {
@@ -86,32 +90,32 @@ async fn one<S: Service>(node: &S, key: &Bytes, operation: &Operation) -> Result
 pub(crate) async fn read<S: Service>(
     node: &S,
     key: &Bytes,
-    patience: Duration,
-) -> Result<Seen, Failure> {
+    timeout: Duration,
+) -> Result<KeyState, Failure> {
     let call = Call::Get {
         key: key.clone(),
         consistency: Consistency::Linearizable,
     };
-    match node.call(call, patience).await? {
+    match node.call(call, timeout).await? {
         Answer::Value {
             value,
             version,
             expires_at,
         } => {
-            let ends = expires_at.map_or(Ends::Never, Ends::At);
-            Ok(Seen {
+            let expiry = expires_at.map_or(Expiry::Never, Expiry::At);
+            Ok(KeyState {
                 version: Some(version),
-                entry: Some(Entry { value, ends }),
+                entry: Some(Entry { value, expiry }),
             })
         }
-        Answer::Absent => Ok(Seen::default()),
-        _ => Err(other_answer()),
+        Answer::Absent => Ok(KeyState::default()),
+        _ => Err(unexpected_answer()),
     }
 }
 
 fn write(key: Bytes, change: Change, expect: Expect) -> Call {
     let idempotency = None;
-    let Entry { value, ends } = match change {
+    let Entry { value, expiry } = match change {
         Change::Put(entry) => entry,
         Change::Delete => {
             return Call::Delete {
@@ -121,8 +125,8 @@ fn write(key: Bytes, change: Change, expect: Expect) -> Call {
             };
         }
     };
-    let ttl_ms = match ends {
-        Ends::At(expires_at) => {
+    let ttl_ms = match expiry {
+        Expiry::At(expires_at) => {
             return Call::PutUntil {
                 key,
                 value,
@@ -131,8 +135,8 @@ fn write(key: Bytes, change: Change, expect: Expect) -> Call {
                 expires_at,
             };
         }
-        Ends::In(ms) => Some(ms),
-        Ends::Never => None,
+        Expiry::In(ms) => Some(ms),
+        Expiry::Never => None,
     };
     Call::Put {
         key,
@@ -153,7 +157,7 @@ pub(crate) fn now() -> WallMs {
     SystemClock.wall()
 }
 
-pub(crate) fn other_answer() -> Failure {
+pub(crate) fn unexpected_answer() -> Failure {
     Failure::refused(ErrorKind::Internal, "unexpected answer type")
 }
 
@@ -164,10 +168,10 @@ pub(crate) fn too_long() -> Reply {
 }
 
 /// How long a command may take.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
+pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of keys of one command, or commands of one client, that are processed
 /// concurrently.
-pub(crate) const AT_ONCE: usize = 32;
+pub(crate) const CONCURRENCY_MAX: usize = 32;
 /// The approximate maximum size of a reply, in bytes.
 pub(crate) const REPLY_BYTES_MAX: usize = 32 << 20;
 

@@ -15,7 +15,7 @@ pub(crate) enum Operation {
     Get,
     GetAndDelete,
     /// Reads the value and changes its expiry time.
-    GetAndEnd(Ends),
+    GetAndExpire(Expiry),
     Exists,
     Length,
     Type,
@@ -24,9 +24,9 @@ pub(crate) enum Operation {
     Delete,
     Append(Bytes),
     Add(i64),
-    End {
-        ends: Ends,
-        condition: Option<EndCondition>,
+    Expire {
+        expiry: Expiry,
+        condition: Option<ExpireCondition>,
     },
     Persist,
     Set(Set),
@@ -37,7 +37,7 @@ pub(crate) enum Operation {
 pub(crate) struct Set {
     pub(crate) value: Bytes,
     /// `None`: the expiry time does not change.
-    pub(crate) ends: Option<Ends>,
+    pub(crate) expiry: Option<Expiry>,
     /// `Some(true)`: the key must exist. `Some(false)`: it must not.
     pub(crate) exists: Option<bool>,
     pub(crate) answer: SetAnswer,
@@ -56,7 +56,7 @@ pub(crate) enum SetAnswer {
 
 /// When a value expires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Ends {
+pub(crate) enum Expiry {
     Never,
     /// This many milliseconds after the value is stored.
     In(u64),
@@ -74,7 +74,7 @@ pub(crate) struct Remaining {
 
 /// The condition of `EXPIRE` on the current expiry time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum EndCondition {
+pub(crate) enum ExpireCondition {
     /// `NX`: the key has no expiry time.
     None,
     /// `XX`: the key has an expiry time.
@@ -89,7 +89,7 @@ pub(crate) enum EndCondition {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Entry {
     pub(crate) value: Bytes,
-    pub(crate) ends: Ends,
+    pub(crate) expiry: Expiry,
 }
 
 /// A change to a key.
@@ -105,7 +105,7 @@ impl Operation {
         !matches!(
             self,
             Self::Set(Set {
-                ends: Some(_),
+                expiry: Some(_),
                 exists: None,
                 answer: SetAnswer::Word,
                 ..
@@ -122,7 +122,9 @@ impl Operation {
         match self {
             Self::Get => (value(), None),
             Self::GetAndDelete => (value(), delete()),
-            Self::GetAndEnd(ends) => (value(), entry.map(|entry| entry.until(*ends, now))),
+            Self::GetAndExpire(expiry) => {
+                (value(), entry.map(|entry| entry.with_expiry(*expiry, now)))
+            }
             Self::Exists => (exists, None),
             Self::Length => (
                 Reply::count(entry.map_or(0, |entry| entry.value.len())),
@@ -132,32 +134,34 @@ impl Operation {
                 let word = if entry.is_some() { "string" } else { "none" };
                 (Reply::Simple(word), None)
             }
-            Self::Remaining(how) => (how.tell(entry, now), None),
+            Self::Remaining(how) => (how.to_reply(entry, now), None),
             Self::Delete => (exists, delete()),
             Self::Append(more) => {
                 let before = entry.map_or(&[][..], |entry| &entry.value);
                 let mut value = BytesMut::with_capacity(before.len() + more.len());
                 value.extend_from_slice(before);
                 value.extend_from_slice(more);
-                let ends = entry.map_or(Ends::Never, |entry| entry.ends);
+                let expiry = entry.map_or(Expiry::Never, |entry| entry.expiry);
                 let (length, value) = (value.len(), value.freeze());
                 (
                     Reply::count(length),
-                    Some(Change::Put(Entry { value, ends })),
+                    Some(Change::Put(Entry { value, expiry })),
                 )
             }
             Self::Add(by) => add(entry, *by),
-            Self::End { ends, condition } => {
-                let Some(entry) = entry.filter(|entry| holds(*condition, entry.ends, *ends, now))
+            Self::Expire { expiry, condition } => {
+                let Some(entry) =
+                    entry.filter(|entry| holds(*condition, entry.expiry, *expiry, now))
                 else {
                     return (Reply::Integer(0), None);
                 };
-                (Reply::Integer(1), Some(entry.until(*ends, now)))
+                (Reply::Integer(1), Some(entry.with_expiry(*expiry, now)))
             }
             Self::Persist => match entry {
-                Some(entry) if entry.ends != Ends::Never => {
-                    (Reply::Integer(1), Some(entry.until(Ends::Never, now)))
-                }
+                Some(entry) if entry.expiry != Expiry::Never => (
+                    Reply::Integer(1),
+                    Some(entry.with_expiry(Expiry::Never, now)),
+                ),
                 _ => (Reply::Integer(0), None),
             },
             Self::Set(set) => set.apply(entry, now),
@@ -176,12 +180,12 @@ impl Set {
             SetAnswer::Word if holds => Reply::OK,
             SetAnswer::Word => Reply::Null,
         };
-        let before = entry.map_or(Ends::Never, |entry| entry.ends);
+        let before = entry.map_or(Expiry::Never, |entry| entry.expiry);
         let entry = Entry {
             value: self.value.clone(),
-            ends: Ends::Never,
+            expiry: Expiry::Never,
         };
-        let change = entry.until(self.ends.unwrap_or(before), now);
+        let change = entry.with_expiry(self.expiry.unwrap_or(before), now);
         (reply, holds.then_some(change))
     }
 }
@@ -189,16 +193,16 @@ impl Set {
 impl Entry {
     /// Returns the change that gives this value a new expiry time. If that time has already passed,
     /// the change deletes the key.
-    fn until(&self, ends: Ends, now: WallMs) -> Change {
+    fn with_expiry(&self, expiry: Expiry, now: WallMs) -> Change {
         let value = self.value.clone();
-        match ends.at(now) {
+        match expiry.at(now) {
             Some(at) if at <= now => Change::Delete,
-            _ => Change::Put(Self { value, ends }),
+            _ => Change::Put(Self { value, expiry }),
         }
     }
 }
 
-impl Ends {
+impl Expiry {
     /// The absolute expiry time of a value that is stored at `now`.
     pub(crate) fn at(self, now: WallMs) -> Option<WallMs> {
         match self {
@@ -211,8 +215,8 @@ impl Ends {
 
 impl Remaining {
     /// Builds the reply. It is -2 if the key does not exist, and -1 if the key does not expire.
-    fn tell(self, entry: Option<&Entry>, now: WallMs) -> Reply {
-        let at = match entry.map(|entry| entry.ends.at(now)) {
+    fn to_reply(self, entry: Option<&Entry>, now: WallMs) -> Reply {
+        let at = match entry.map(|entry| entry.expiry.at(now)) {
             None => return Reply::Integer(-2),
             Some(None) => return Reply::Integer(-1),
             Some(Some(at)) => at,
@@ -223,25 +227,26 @@ impl Remaining {
             at.0.saturating_sub(now.0)
         };
         // Redis rounds to the nearest second.
-        let told = if self.seconds {
+        let rounded = if self.seconds {
             ms.saturating_add(500) / 1_000
         } else {
             ms
         };
-        Reply::Integer(i64::try_from(told).unwrap_or(i64::MAX))
+        Reply::Integer(i64::try_from(rounded).unwrap_or(i64::MAX))
     }
 }
 
-/// Whether `condition` allows changing a key's expiry time from `before` to `ends`.
-fn holds(condition: Option<EndCondition>, before: Ends, ends: Ends, now: WallMs) -> bool {
+/// Whether `condition` allows changing a key's expiry time from `before` to `expiry`.
+fn holds(condition: Option<ExpireCondition>, before: Expiry, expiry: Expiry, now: WallMs) -> bool {
     // Treat no expiry as the latest possible time.
-    let [before, ends] = [before, ends].map(|ends| ends.at(now).unwrap_or(WallMs(u64::MAX)));
+    let [before, expiry] =
+        [before, expiry].map(|expiry| expiry.at(now).unwrap_or(WallMs(u64::MAX)));
     match condition {
         None => true,
-        Some(EndCondition::None) => before == WallMs(u64::MAX),
-        Some(EndCondition::Some) => before != WallMs(u64::MAX),
-        Some(EndCondition::Earlier) => before < ends,
-        Some(EndCondition::Later) => before > ends,
+        Some(ExpireCondition::None) => before == WallMs(u64::MAX),
+        Some(ExpireCondition::Some) => before != WallMs(u64::MAX),
+        Some(ExpireCondition::Earlier) => before < expiry,
+        Some(ExpireCondition::Later) => before > expiry,
     }
 }
 
@@ -262,12 +267,12 @@ fn add(entry: Option<&Entry>, by: i64) -> (Reply, Option<Change>) {
     let Some(sum) = number.checked_add(by) else {
         return (Reply::error("increment or decrement would overflow"), None);
     };
-    let (value, ends) = (
+    let (value, expiry) = (
         sum.to_string().into(),
-        entry.map_or(Ends::Never, |entry| entry.ends),
+        entry.map_or(Expiry::Never, |entry| entry.expiry),
     );
     (
         Reply::Integer(sum),
-        Some(Change::Put(Entry { value, ends })),
+        Some(Change::Put(Entry { value, expiry })),
     )
 }

@@ -25,7 +25,7 @@ pub struct Decoder {
     /// The length of the next argument, once it is known.
     length: Option<usize>,
     /// The remaining byte budget for the arguments after the next one.
-    room: usize,
+    remaining_bytes: usize,
     /// Whether the buffer has grown for a long argument.
     has_grown: bool,
 }
@@ -60,7 +60,7 @@ impl Decoder {
     /// The memory of the bytes that are not a complete request yet.
     pub(crate) fn size(&self) -> usize {
         let taken = if self.missing > 0 {
-            REQUEST_BYTES_MAX - self.room - self.length.unwrap_or(0)
+            REQUEST_BYTES_MAX - self.remaining_bytes - self.length.unwrap_or(0)
         } else {
             0
         };
@@ -86,7 +86,7 @@ impl Decoder {
             let count = count.ok_or_else(|| protocol("invalid multibulk length"))?;
             // Redis ignores empty and null arrays.
             self.missing = usize::try_from(count).unwrap_or(0);
-            self.room = REQUEST_BYTES_MAX;
+            self.remaining_bytes = REQUEST_BYTES_MAX;
         }
         while self.missing > 0 {
             let Some(length) = self.next_length()? else {
@@ -122,12 +122,12 @@ impl Decoder {
             };
             let length = number(length).and_then(|length| usize::try_from(length).ok());
             let length = length.ok_or_else(|| protocol("invalid bulk length"))?;
-            let left = self.room.checked_sub(length).ok_or_else(|| {
+            let left = self.remaining_bytes.checked_sub(length).ok_or_else(|| {
                 protocol(format!(
                     "invalid bulk length: a request has at most {REQUEST_BYTES_MAX} bytes"
                 ))
             })?;
-            (self.room, self.length) = (left, Some(length));
+            (self.remaining_bytes, self.length) = (left, Some(length));
         }
         Ok(self.length)
     }

@@ -11,7 +11,7 @@ use norikv_transport_grpc::{Budget, Service};
 use norikv_types::ShardId;
 
 use crate::command::Page;
-use crate::execution::{PATIENCE, REPLY_BYTES_MAX, other_answer};
+use crate::execution::{COMMAND_TIMEOUT, REPLY_BYTES_MAX, unexpected_answer};
 use crate::glob::{self, Pattern};
 use crate::reply::Reply;
 
@@ -40,8 +40,8 @@ impl<S: Service> Walk<'_, S> {
             limit: self.limit,
             consistency: Consistency::Linearizable,
         };
-        let Answer::Page(page) = self.node.call(call, PATIENCE).await? else {
-            return Err(other_answer());
+        let Answer::Page(page) = self.node.call(call, COMMAND_TIMEOUT).await? else {
+            return Err(unexpected_answer());
         };
         let keys: Vec<_> = page.items.into_iter().map(|item| item.key).collect();
         match keys.last().filter(|_| page.more) {
@@ -68,22 +68,22 @@ fn walk<'a, S>(node: &'a S, groups: u32, pattern: &Bytes, shard: u16, limit: u32
 pub(crate) async fn page<S: Service>(
     node: &S,
     groups: u32,
-    asked: &Page,
+    request: &Page,
     budget: Option<&Budget>,
 ) -> Result<Reply, Reply> {
-    check(&asked.pattern)?;
-    let shard = u16::try_from(asked.cursor)
+    check(&request.pattern)?;
+    let shard = u16::try_from(request.cursor)
         .ok()
         .filter(|shard| *shard < SHARD_COUNT);
     let shard = shard.ok_or_else(|| Reply::error("invalid cursor"))?;
-    let limit = asked.count.saturating_mul(2).clamp(PAGE_MIN, PAGE_MAX);
-    let mut walk = walk(node, groups, &asked.pattern, shard, limit);
+    let limit = request.count.saturating_mul(2).clamp(PAGE_MIN, PAGE_MAX);
+    let mut walk = walk(node, groups, &request.pattern, shard, limit);
     let (mut keys, mut size, mut pages) = (Vec::new(), 0, 0);
-    let count = usize::try_from(asked.count).unwrap_or(usize::MAX);
-    let held = budget.map(|budget| budget.charge_answer(0));
+    let count = usize::try_from(request.count).unwrap_or(usize::MAX);
+    let charge = budget.map(|budget| budget.charge_answer(0));
     while let Some(found) = walk.next().await? {
         size += found.iter().map(Bytes::len).sum::<usize>();
-        held.iter().for_each(|held| held.set(size));
+        charge.iter().for_each(|charge| charge.set(size));
         if size > REPLY_BYTES_MAX {
             return Err(Reply::error(TOO_MANY));
         }
@@ -91,17 +91,17 @@ pub(crate) async fn page<S: Service>(
         pages += 1;
         // The keys of an unfinished shard are dropped below, so at least one shard has to be
         // complete.
-        let is_whole = walk.after.is_none() || walk.shard > shard;
-        if is_whole && (keys.len() >= count || pages >= PAGES_MAX) {
+        let has_complete_shard = walk.after.is_none() || walk.shard > shard;
+        if has_complete_shard && (keys.len() >= count || pages >= PAGES_MAX) {
             break;
         }
     }
     if walk.after.is_some() {
-        let whole = keys.iter().rposition(|key| shard_of(key).0 < walk.shard);
-        keys.truncate(whole.map_or(0, |last| last + 1));
+        let last_complete = keys.iter().rposition(|key| shard_of(key).0 < walk.shard);
+        keys.truncate(last_complete.map_or(0, |last| last + 1));
     }
-    keys.retain(|_| asked.strings);
-    let keys = matching(&Pattern::new(&asked.pattern), keys).await;
+    keys.retain(|_| request.strings);
+    let keys = matching(&Pattern::new(&request.pattern), keys).await;
     let keys = keys.into_iter().map(Reply::Bulk).collect();
     let next = walk.shard % SHARD_COUNT;
     Ok(Reply::Array(vec![
@@ -120,7 +120,7 @@ pub(crate) async fn keys<S: Service>(
     check(pattern)?;
     let mut walk = walk(node, groups, pattern, 0, PAGE_MAX);
     let (pattern, mut keys, mut size) = (Pattern::new(pattern), Vec::new(), 0);
-    let held = budget.map(|budget| budget.charge_answer(0));
+    let charge = budget.map(|budget| budget.charge_answer(0));
     while let Some(found) = walk.next().await? {
         let found = matching(&pattern, found).await;
         keys.extend(
@@ -129,7 +129,7 @@ pub(crate) async fn keys<S: Service>(
                 .map(Reply::Bulk)
                 .inspect(|key| size += key.size()),
         );
-        held.iter().for_each(|held| held.set(size));
+        charge.iter().for_each(|charge| charge.set(size));
         if size > REPLY_BYTES_MAX {
             return Err(Reply::error(
                 "there are too many keys for one answer; use SCAN",

@@ -13,7 +13,7 @@ use norikv_types::ErrorKind;
 use tokio::time::Instant;
 
 use crate::command::{Command, Data};
-use crate::execution::{AT_ONCE, PATIENCE, left, read, run};
+use crate::execution::{COMMAND_TIMEOUT, CONCURRENCY_MAX, left, read, run};
 use crate::reply::{Protocol, Reply};
 use crate::request::REQUEST_BYTES_MAX;
 use crate::transaction::{Watched, execute};
@@ -28,7 +28,7 @@ pub(crate) struct Session<S> {
     /// Limits the connections of clients that are not authorised.
     visitor: Option<Arc<Visitor>>,
     /// Whether the client connected without TLS although the node offers TLS.
-    is_readable: bool,
+    is_plaintext: bool,
     id: i64,
     name: Bytes,
     protocol: Protocol,
@@ -47,13 +47,13 @@ struct Queue {
 }
 
 impl<S: Service> Session<S> {
-    pub(crate) fn new(service: Arc<S>, groups: u32, is_readable: bool, id: i64) -> Self {
+    pub(crate) fn new(service: Arc<S>, groups: u32, is_plaintext: bool, id: i64) -> Self {
         Self {
             node: Guarded::new(Arc::clone(&service), Caller::Anybody),
             service,
             groups,
             visitor: None,
-            is_readable,
+            is_plaintext,
             id,
             name: Bytes::new(),
             protocol: Protocol::default(),
@@ -109,14 +109,14 @@ impl<S: Service> Session<S> {
                 Err(refusal) => self.refuse(refusal),
                 Ok(command) if self.queue.is_some() => self.enqueue(command).await,
                 Ok(Command::Data(first)) => {
-                    let together = gather(first, commands);
-                    let runs = together.iter().map(|data| self.run_counted(data));
+                    let batch = gather(first, commands);
+                    let runs = batch.iter().map(|data| self.run_counted(data));
                     for reply in join_all(runs).await {
                         self.encode(&reply, out);
                     }
                     continue;
                 }
-                Ok(command) => self.carry_out(command).await.unwrap_or_else(|error| error),
+                Ok(command) => self.dispatch(command).await.unwrap_or_else(|error| error),
             };
             self.encode(&reply, out);
             if is_last {
@@ -136,7 +136,7 @@ impl<S: Service> Session<S> {
 
     /// Returns `command`, unless the client must first use TLS or authenticate.
     async fn admit(&self, command: Command) -> Result<Command, Reply> {
-        if self.is_readable && !takes_readable(&self.service.access()) {
+        if self.is_plaintext && !takes_readable(&self.service.access()) {
             let why = "DENIED this cluster accepts requests only over TLS; connect with rediss:// or \
                        `redis-cli --tls --cacert FILE`, and trust the cluster's authority";
             return Err(Reply::Error(why.to_owned()));
@@ -212,7 +212,7 @@ impl<S: Service> Session<S> {
             }
             Command::Multi => Reply::error("MULTI calls can not be nested"),
             Command::Reset | Command::Quit => {
-                let done = self.carry_out(command).await;
+                let done = self.dispatch(command).await;
                 done.unwrap_or_else(|error| error)
             }
             _ => {
@@ -223,7 +223,7 @@ impl<S: Service> Session<S> {
     }
 
     /// Runs a command that is not queued for a transaction.
-    async fn carry_out(&mut self, command: Command) -> Result<Reply, Reply> {
+    async fn dispatch(&mut self, command: Command) -> Result<Reply, Reply> {
         if let Command::Scan(_) | Command::Keys(_) | Command::CountKeys | Command::Watch(_) =
             command
         {
@@ -264,7 +264,7 @@ impl<S: Service> Session<S> {
             Command::Client(words) => self.client(&words)?,
             Command::Reset => {
                 let service = Arc::clone(&self.service);
-                let fresh = Self::new(service, self.groups, self.is_readable, self.id);
+                let fresh = Self::new(service, self.groups, self.is_plaintext, self.id);
                 *self = match self.visitor.take() {
                     Some(visitor) => fresh.visited_by(visitor),
                     None => fresh,
@@ -280,7 +280,7 @@ impl<S: Service> Session<S> {
     }
 
     async fn watch(&mut self, keys: Vec<Bytes>) -> Result<Reply, Reply> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + COMMAND_TIMEOUT;
         for key in keys {
             if self.watched.len() >= QUEUE_MAX {
                 let why = format!("at most {QUEUE_MAX} keys can be watched");
@@ -382,17 +382,17 @@ fn gather(
     commands: &mut Peekable<impl Iterator<Item = Result<Command, Reply>>>,
 ) -> Vec<Data> {
     let mut shards = BTreeSet::from_iter(first.shard());
-    let mut together = vec![first];
+    let mut batch = vec![first];
     let mut fits = |command: &Result<Command, Reply>| match command {
-        Ok(Command::Data(next)) if (1..AT_ONCE).contains(&shards.len()) => {
+        Ok(Command::Data(next)) if (1..CONCURRENCY_MAX).contains(&shards.len()) => {
             next.shard().is_some_and(|shard| shards.insert(shard))
         }
         _ => false,
     };
     while let Some(Ok(Command::Data(next))) = commands.next_if(&mut fits) {
-        together.push(next);
+        batch.push(next);
     }
-    together
+    batch
 }
 
 /// Maximum number of operations in a transaction, and of watched keys. The node's own limit on the

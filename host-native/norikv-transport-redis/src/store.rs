@@ -26,7 +26,7 @@ pub(crate) struct State {
     keys: BTreeMap<Bytes, Stored>,
     index: u64,
     /// Key-value pairs that a simulated concurrent client stores just before the next write.
-    pub(crate) meanwhile: Vec<(&'static str, &'static str)>,
+    pub(crate) concurrent_writes: Vec<(&'static str, &'static str)>,
     /// The next write fails with this.
     pub(crate) failure: Option<Failure>,
     /// The names of the calls received so far.
@@ -98,14 +98,14 @@ impl State {
 
     fn answer(&mut self, call: Call) -> Result<Answer, Failure> {
         if call.is_write() {
-            for (key, value) in core::mem::take(&mut self.meanwhile) {
+            for (key, value) in core::mem::take(&mut self.concurrent_writes) {
                 self.put(key.into(), value.into(), None);
             }
             if let Some(failure) = self.failure.take() {
                 return Err(failure);
             }
         }
-        let ends = |ttl_ms: Option<u64>| ttl_ms.map(|ttl| WallMs(now().0 + ttl));
+        let expiry = |ttl_ms: Option<u64>| ttl_ms.map(|ttl| WallMs(now().0 + ttl));
         match call {
             Call::Get { key, .. } => {
                 self.calls.push("get");
@@ -127,7 +127,7 @@ impl State {
             } => {
                 self.calls.push("put");
                 self.expect(&key, expect)?;
-                let version = self.put(key, value, ends(ttl_ms));
+                let version = self.put(key, value, expiry(ttl_ms));
                 Ok(Answer::Written { version })
             }
             Call::PutUntil {
@@ -156,8 +156,8 @@ impl State {
                 let number = core::str::from_utf8(text).unwrap().parse::<i64>();
                 let refused = |_why| Failure::refused(ErrorKind::NotANumber, "no number");
                 let value = number.map_err(refused)? + by;
-                let ends = before.and_then(|stored| stored.expires_at);
-                let version = self.put(key, value.to_string().into(), ends);
+                let expiry = before.and_then(|stored| stored.expires_at);
+                let version = self.put(key, value.to_string().into(), expiry);
                 Ok(Answer::Counted { version, value })
             }
             Call::Transaction { transaction, .. } => {
@@ -186,7 +186,7 @@ impl State {
                 for step in steps {
                     match step {
                         Step::Put { key, value, ttl_ms } => {
-                            self.put(key, value, ends(ttl_ms));
+                            self.put(key, value, expiry(ttl_ms));
                         }
                         Step::Delete { key } => drop(self.keys.remove(&key)),
                         Step::Get { .. } => unreachable!("nobody asks for it"),
@@ -208,7 +208,7 @@ impl State {
             } => {
                 self.calls.push("scan");
                 let group = shard.0 / (SHARD_COUNT / 4);
-                let behind = |key: &Bytes| {
+                let is_after_cursor = |key: &Bytes| {
                     let own = shard_of(key);
                     let passed = after
                         .as_ref()
@@ -217,7 +217,7 @@ impl State {
                 };
                 let keys = self.keys.iter().filter(|(key, _)| key.starts_with(&prefix));
                 let mut items: Vec<_> = keys
-                    .filter(|(key, _)| behind(key))
+                    .filter(|(key, _)| is_after_cursor(key))
                     .map(|(key, stored)| Item {
                         key: key.clone(),
                         value: stored.value.clone(),
@@ -240,8 +240,8 @@ impl State {
 }
 
 impl Service for Store {
-    async fn call(&self, call: Call, patience: Duration) -> Result<Answer, Failure> {
-        if patience.is_zero() {
+    async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
+        if timeout.is_zero() {
             return Err(Failure::refused(ErrorKind::TimedOut, "no time is left"));
         }
         self.state().answer(call)

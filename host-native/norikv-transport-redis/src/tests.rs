@@ -36,7 +36,7 @@ pub(crate) async fn ask(client: &mut Session<Store>, lines: &[&str]) -> String {
 
 /// In each line of `expected`, a request stands before ` → ` and its answer after it. Sends the requests
 /// from one client and compares the answers.
-async fn hears(expected: &str) {
+async fn assert_transcript(expected: &str) {
     let store = Arc::new(Store::open());
     let mut client = client(&store);
     for line in expected
@@ -63,8 +63,8 @@ fn the_manual_lists_every_command_and_no_other() {
 }
 
 #[tokio::test]
-async fn values() {
-    hears(
+async fn string_commands_reply_as_in_redis() {
+    assert_transcript(
         "GET k → $-1
         SET k v → +OK
         get k → $1 v
@@ -93,8 +93,8 @@ async fn values() {
 }
 
 #[tokio::test]
-async fn numbers() {
-    hears(
+async fn counter_commands_reply_as_in_redis() {
+    assert_transcript(
         "INCR n → :1
         INCRBY n 10 → :11
         DECR n → :10
@@ -108,8 +108,8 @@ async fn numbers() {
 }
 
 #[tokio::test]
-async fn ends() {
-    hears(
+async fn expiry_commands_reply_as_in_redis() {
+    assert_transcript(
         "SET k v EX 100 → +OK
         TTL k → :100
         SET k w KEEPTTL → +OK
@@ -159,8 +159,8 @@ async fn ends() {
 }
 
 #[tokio::test]
-async fn what_is_malformed_is_refused_in_redis_words() {
-    hears(
+async fn malformed_command_gets_the_redis_error_message() {
+    assert_transcript(
         "GET → -ERR wrong number of arguments for 'get' command
         MSET a 1 b → -ERR wrong number of arguments for 'mset' command
         SET k v EX → -ERR syntax error
@@ -183,8 +183,8 @@ async fn what_is_malformed_is_refused_in_redis_words() {
 }
 
 #[tokio::test]
-async fn what_clients_ask_first() {
-    hears(
+async fn connection_setup_commands_are_served() {
+    assert_transcript(
         "PING → +PONG
         PING hello → $5 hello
         ECHO hello → $5 hello
@@ -208,7 +208,7 @@ async fn what_clients_ask_first() {
 }
 
 #[tokio::test]
-async fn commands_that_arrive_together_are_answered_in_their_order() {
+async fn pipelined_commands_are_answered_in_order() {
     let store = Arc::new(Store::open());
     let lines = [
         "SET a 1", "INCR a", "SET b 5", "GET a", "PING", "DEL a b", "GET b", "QUIT", "GET a",

@@ -14,7 +14,7 @@ use norikv_types::{ErrorKind, Version, WallMs};
 use tokio::time::Instant;
 
 use crate::command::Data;
-use crate::execution::{PATIENCE, REPLY_BYTES_MAX, Seen, left, now, read, too_long};
+use crate::execution::{COMMAND_TIMEOUT, KeyState, REPLY_BYTES_MAX, left, now, read, too_long};
 use crate::operation::{Change, Entry};
 use crate::reply::Reply;
 
@@ -29,14 +29,14 @@ struct View(BTreeMap<Bytes, Key>);
 #[derive(Debug, Default)]
 struct Key {
     /// The key as it was read. `None` if the key is only overwritten and was therefore not read.
-    seen: Option<Seen>,
+    seen: Option<KeyState>,
     entry: Option<Entry>,
     is_changed: bool,
 }
 
 /// Carries out `commands` unless a key in `watched` has another version now.
 pub(crate) async fn execute<S: Service>(node: &S, watched: &Watched, commands: &[Data]) -> Reply {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + COMMAND_TIMEOUT;
     loop {
         let mut view = match View::read(node, watched, commands, deadline).await {
             Ok(view) => view,
@@ -84,7 +84,7 @@ impl View {
         for (key, reads) in named.chain(watched.keys().map(|key| (key, true))) {
             let key = view.0.entry(key.clone()).or_default();
             if reads {
-                key.seen = Some(Seen::default());
+                key.seen = Some(KeyState::default());
             }
         }
         let count = view.0.values().filter(|key| key.seen.is_some()).count();
@@ -144,11 +144,11 @@ impl View {
                 continue;
             }
             transaction.then.push(match key.entry {
-                Some(Entry { value, ends }) => Step::Put {
+                Some(Entry { value, expiry }) => Step::Put {
                     key: name,
                     value,
                     // A value whose expiry time has just passed expires after 1 ms.
-                    ttl_ms: ends.at(now).map(|at| at.0.saturating_sub(now.0).max(1)),
+                    ttl_ms: expiry.at(now).map(|at| at.0.saturating_sub(now.0).max(1)),
                 },
                 None => Step::Delete { key: name },
             });

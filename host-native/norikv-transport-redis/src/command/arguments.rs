@@ -4,7 +4,7 @@ use bytes::Bytes;
 use norikv_types::WallMs;
 
 use super::Page;
-use crate::operation::{EndCondition, Ends, Set, SetAnswer};
+use crate::operation::{ExpireCondition, Expiry, Set, SetAnswer};
 use crate::reply::Reply;
 
 pub(super) fn syntax() -> Reply {
@@ -20,7 +20,7 @@ pub(super) fn integer(text: &[u8]) -> Result<i64, Reply> {
 
 /// Parses an expiry time in `unit`, which is `EX`, `PX`, `EXAT` or `PXAT`. A negative time is
 /// clamped to 0, which means already expired.
-pub(super) fn end(command: &str, unit: &[u8], time: &[u8]) -> Result<Ends, Reply> {
+pub(super) fn parse_expiry(command: &str, unit: &[u8], time: &[u8]) -> Result<Expiry, Reply> {
     let (factor, absolute) = match &unit.to_ascii_lowercase()[..] {
         b"ex" => (1_000, false),
         b"px" => (1, false),
@@ -30,30 +30,30 @@ pub(super) fn end(command: &str, unit: &[u8], time: &[u8]) -> Result<Ends, Reply
     };
     let ms = integer(time)?
         .checked_mul(factor)
-        .filter(|ms| *ms <= ENDS_MAX_MS);
-    let ms = ms.ok_or_else(|| invalid_end(command))?;
+        .filter(|ms| *ms <= EXPIRY_MS_MAX);
+    let ms = ms.ok_or_else(|| invalid_expiry(command))?;
     let ms = u64::try_from(ms).unwrap_or(0);
     Ok(if absolute {
-        Ends::At(WallMs(ms))
+        Expiry::At(WallMs(ms))
     } else {
-        Ends::In(ms)
+        Expiry::In(ms)
     })
 }
 
-/// Like `end`, but rejects 0 and negative times, as commands that store a value require.
-pub(super) fn kept_end(command: &str, unit: &[u8], time: &[u8]) -> Result<Ends, Reply> {
-    match end(command, unit, time)? {
-        Ends::In(0) | Ends::At(WallMs(0)) => Err(invalid_end(command)),
-        ends => Ok(ends),
+/// Like `parse_expiry`, but rejects 0 and negative times, as commands that store a value require.
+pub(super) fn positive_expiry(command: &str, unit: &[u8], time: &[u8]) -> Result<Expiry, Reply> {
+    match parse_expiry(command, unit, time)? {
+        Expiry::In(0) | Expiry::At(WallMs(0)) => Err(invalid_expiry(command)),
+        expiry => Ok(expiry),
     }
 }
 
-fn invalid_end(command: &str) -> Reply {
+fn invalid_expiry(command: &str) -> Reply {
     Reply::error(format_args!("invalid expire time in '{command}' command"))
 }
 
 /// Parses the options of `EXPIRE`.
-pub(super) fn end_condition(options: &[Bytes]) -> Result<Option<EndCondition>, Reply> {
+pub(super) fn expire_condition(options: &[Bytes]) -> Result<Option<ExpireCondition>, Reply> {
     let [option] = options else {
         return if options.is_empty() {
             Ok(None)
@@ -62,10 +62,10 @@ pub(super) fn end_condition(options: &[Bytes]) -> Result<Option<EndCondition>, R
         };
     };
     Ok(Some(match &option.to_ascii_lowercase()[..] {
-        b"nx" => EndCondition::None,
-        b"xx" => EndCondition::Some,
-        b"gt" => EndCondition::Earlier,
-        b"lt" => EndCondition::Later,
+        b"nx" => ExpireCondition::None,
+        b"xx" => ExpireCondition::Some,
+        b"gt" => ExpireCondition::Earlier,
+        b"lt" => ExpireCondition::Later,
         _ => {
             let option = option.escape_ascii();
             return Err(Reply::error(format_args!("Unsupported option {option}")));
@@ -75,7 +75,7 @@ pub(super) fn end_condition(options: &[Bytes]) -> Result<Option<EndCondition>, R
 
 /// Parses `SET` with its options. Options that exclude each other are an error.
 pub(super) fn set(value: Bytes, options: &[Bytes]) -> Result<Set, Reply> {
-    let mut ends = None;
+    let mut expiry = None;
     let mut exists = None;
     let mut answer = SetAnswer::Word;
     let mut options = options.iter();
@@ -84,17 +84,17 @@ pub(super) fn set(value: Bytes, options: &[Bytes]) -> Result<Set, Reply> {
             b"nx" if exists.is_none() => exists = Some(false),
             b"xx" if exists.is_none() => exists = Some(true),
             b"get" => answer = SetAnswer::Before,
-            b"keepttl" if ends.is_none() => ends = Some(None),
-            b"ex" | b"px" | b"exat" | b"pxat" if ends.is_none() => {
+            b"keepttl" if expiry.is_none() => expiry = Some(None),
+            b"ex" | b"px" | b"exat" | b"pxat" if expiry.is_none() => {
                 let time = options.next().ok_or_else(syntax)?;
-                ends = Some(Some(kept_end("set", option, time)?));
+                expiry = Some(Some(positive_expiry("set", option, time)?));
             }
             _ => return Err(syntax()),
         }
     }
     Ok(Set {
         value,
-        ends: ends.unwrap_or(Some(Ends::Never)),
+        expiry: expiry.unwrap_or(Some(Expiry::Never)),
         exists,
         answer,
     })
@@ -134,4 +134,4 @@ pub(super) fn page(cursor: &[u8], options: &[Bytes]) -> Result<Page, Reply> {
 
 /// The maximum expiry time. It is half of the node's limit of 2^63, because a relative time is
 /// later added to the current time.
-const ENDS_MAX_MS: i64 = i64::MAX >> 1;
+const EXPIRY_MS_MAX: i64 = i64::MAX >> 1;

@@ -4,7 +4,7 @@ use crate::store::{Store, unknown};
 use crate::tests::{ask, client};
 
 #[tokio::test]
-async fn a_write_that_depends_on_the_value_begins_anew_when_somebody_else_wrote() {
+async fn read_modify_write_retries_after_a_concurrent_write() {
     let store = Arc::new(Store::open());
     let mut client = client(&store);
     for (asked, before, answer, after) in [
@@ -18,14 +18,14 @@ async fn a_write_that_depends_on_the_value_begins_anew_when_somebody_else_wrote(
         if asked.contains("NX") {
             ask(&mut client, &["DEL k"]).await;
         }
-        store.state().meanwhile = vec![("k", before)];
+        store.state().concurrent_writes = vec![("k", before)];
         assert_eq!(ask(&mut client, &[asked]).await, answer, "{asked}");
         assert_eq!(store.value("k").as_deref(), after, "{asked}");
     }
 }
 
 #[tokio::test]
-async fn an_unknown_result_is_neither_success_nor_plain_failure() {
+async fn unknown_outcome_is_reported_as_unknown() {
     let store = Arc::new(Store::open());
     let mut client = client(&store);
     for asked in ["SET k v", "INCR k", "APPEND k v", "MSET k v j w"] {
@@ -39,7 +39,7 @@ async fn an_unknown_result_is_neither_success_nor_plain_failure() {
 }
 
 #[tokio::test]
-async fn what_needs_no_value_asks_the_node_once() {
+async fn simple_commands_make_a_single_call() {
     let store = Arc::new(Store::open());
     let mut client = client(&store);
     for (asked, calls) in [
@@ -55,7 +55,7 @@ async fn what_needs_no_value_asks_the_node_once() {
 }
 
 #[tokio::test]
-async fn an_answer_has_a_bound() {
+async fn oversized_reply_is_refused() {
     let store = Arc::new(Store::open());
     let value = bytes::Bytes::from(vec![b'x'; 1 << 20]);
     store.state().put("k".into(), value, None);

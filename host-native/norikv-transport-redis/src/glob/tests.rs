@@ -5,7 +5,7 @@ fn matches(pattern: &[u8], key: &[u8]) -> bool {
 }
 
 #[test]
-fn patterns_describe_what_redis_says_they_do() {
+fn patterns_match_as_in_redis() {
     for (pattern, fits, others) in [
         ("*", &["", "a", "a/b"][..], &[][..]),
         ("user:*", &["user:", "user:1"], &["user", "xuser:"]),
@@ -36,7 +36,7 @@ fn patterns_describe_what_redis_says_they_do() {
 }
 
 #[test]
-fn the_work_for_a_byte_is_bounded_for_any_pattern() {
+fn work_per_byte_is_bounded_for_any_pattern() {
     let long_class = [&b"*["[..], &[b'a'; 8_000], b"]b"].concat();
     let many_stars = [b"*a".repeat(1_000), b"b".to_vec()].concat();
     for (pattern, words) in [(long_class, 1), (many_stars, 16), (vec![b'?'; 8_000], 17)] {
@@ -58,7 +58,7 @@ fn a_match_crosses_the_words_of_a_long_pattern() {
 }
 
 #[test]
-fn the_prefix_ends_before_the_first_byte_that_stands_for_others() {
+fn prefix_ends_before_the_first_metacharacter() {
     for (pattern, expected) in [
         ("a*b", "a"),
         ("ab", "ab"),

@@ -11,7 +11,7 @@ fn encoded(reply: &Reply, protocol: Protocol) -> Vec<u8> {
 }
 
 #[test]
-fn replies_are_what_the_protocol_says() {
+fn replies_encode_as_resp2_and_resp3() {
     let map = Reply::Map(vec![("k", Reply::Null)]);
     for (reply, second, third) in [
         (Reply::OK, &b"+OK\r\n"[..], &b"+OK\r\n"[..]),
@@ -41,7 +41,7 @@ fn replies_are_what_the_protocol_says() {
 }
 
 #[test]
-fn failures_begin_with_the_words_that_clients_know() {
+fn failures_use_standard_error_prefixes() {
     for (kind, begins) in [
         (ErrorKind::Unauthenticated, "NOAUTH "),
         (ErrorKind::Forbidden, "NOPERM "),

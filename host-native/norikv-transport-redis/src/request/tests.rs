@@ -16,7 +16,7 @@ fn why(bytes: &[u8]) -> String {
 
 proptest! {
     #[test]
-    fn what_another_library_writes_is_read_however_it_arrives(
+    fn reference_encoding_decodes_in_any_chunk_size(
         requests in prop::collection::vec(
             prop::collection::vec(prop::collection::vec(any::<u8>(), 0..20), 1..5), 1..5),
         piece in 1_usize..40,
@@ -42,7 +42,7 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_make_it_panic_or_keep_more_than_they_are(bytes: Vec<u8>) {
+    fn arbitrary_input_neither_panics_nor_decodes_to_more_bytes(bytes: Vec<u8>) {
         let mut decoder = Decoder::default();
         decoder.buffer().extend_from_slice(&bytes);
         while let Ok(Some(request)) = decoder.next_request() {
@@ -52,7 +52,7 @@ proptest! {
 }
 
 #[test]
-fn a_line_of_words_is_a_request_too() {
+fn inline_command_is_decoded() {
     assert_eq!(decode(b"PING\r\n").unwrap().unwrap(), ["PING"]);
     assert_eq!(
         decode(b"\r\n\nset k \"a b\"\n").unwrap().unwrap(),
@@ -63,7 +63,7 @@ fn a_line_of_words_is_a_request_too() {
 }
 
 #[test]
-fn empty_and_absent_arrays_are_passed_over() {
+fn empty_and_null_arrays_are_skipped() {
     assert_eq!(
         decode(b"*0\r\n*-1\r\n*1\r\n$4\r\nPING\r\n")
             .unwrap()
@@ -73,7 +73,7 @@ fn empty_and_absent_arrays_are_passed_over() {
 }
 
 #[test]
-fn a_length_over_the_limit_is_refused_before_anything_of_it_arrives() {
+fn oversized_length_is_refused_before_its_data_arrives() {
     for (bytes, expected) in [
         (
             &b"*2\r\n$3\r\nGET\r\n$1073741824\r\n"[..],
@@ -101,7 +101,7 @@ fn a_length_over_the_limit_is_refused_before_anything_of_it_arrives() {
 }
 
 #[test]
-fn what_is_no_request_is_refused_by_name() {
+fn malformed_request_is_refused_with_the_reason() {
     assert_eq!(
         decode(b"GET / HTTP/1.1\r\nhost: x\r\n\r\n"),
         Err(Malformed::Http)

@@ -37,7 +37,7 @@ async fn scan_all(store: &Store, pattern: &'static str, count: u32) -> (Vec<Byte
 }
 
 #[tokio::test]
-async fn every_key_is_found_once_whatever_is_asked_for_at_once() {
+async fn scan_returns_every_key_once_for_any_count() {
     let store = Store::open();
     let mut names = BTreeSet::new();
     for number in 0..5_000 {
@@ -58,7 +58,7 @@ async fn every_key_is_found_once_whatever_is_asked_for_at_once() {
 }
 
 #[tokio::test]
-async fn the_keys_of_one_tag_come_in_one_answer() {
+async fn scan_returns_all_keys_of_one_hash_tag() {
     let store = Store::open();
     for number in 0..3_000 {
         store
@@ -70,7 +70,7 @@ async fn the_keys_of_one_tag_come_in_one_answer() {
 }
 
 #[tokio::test]
-async fn keys_and_their_number() {
+async fn dbsize_counts_keys_and_keys_and_scan_filter_them() {
     let store = Arc::new(Store::open());
     let mut client = client(&store);
     let lines = [
@@ -86,7 +86,7 @@ async fn keys_and_their_number() {
 }
 
 #[test]
-fn matching_many_keys_gives_other_tasks_their_turns() {
+fn matching_many_keys_yields_to_other_tasks() {
     use futures::FutureExt;
     let pattern = Pattern::new(b"*a*");
     let keys = |count| vec![Bytes::from(vec![b'a'; 1_024]); count];

@@ -29,7 +29,7 @@ fn closed() -> (Arc<Store>, String) {
 }
 
 #[tokio::test]
-async fn a_cluster_that_asks_for_tokens_takes_them_as_passwords() {
+async fn auth_accepts_a_token_as_password() {
     let (store, token) = closed();
     let mut client = client(&store);
     for asked in ["GET cart:1", "PING", "HELLO 3", "MULTI", "CONFIG GET *"] {
@@ -74,7 +74,7 @@ async fn a_cluster_that_asks_for_tokens_takes_them_as_passwords() {
 }
 
 #[tokio::test]
-async fn a_transaction_is_judged_as_its_commands_are() {
+async fn commands_in_a_transaction_are_authorised() {
     let (store, token) = closed();
     let auth = format!("AUTH {token}");
     let lines = [&auth[..], "MULTI", "SET order:1 v", "EXEC"];
@@ -84,15 +84,15 @@ async fn a_transaction_is_judged_as_its_commands_are() {
 }
 
 #[tokio::test]
-async fn a_token_that_others_may_read_is_not_taken() {
+async fn plaintext_connection_is_denied_when_tokens_are_required() {
     let (store, token) = closed();
-    let mut overheard = Session::new(Arc::clone(&store), GROUPS, true, 1);
+    let mut plaintext = Session::new(Arc::clone(&store), GROUPS, true, 1);
     for asked in [
         "PING".to_owned(),
         format!("AUTH {token}"),
         format!("HELLO 3 AUTH a {token}"),
     ] {
-        let answer = ask(&mut overheard, &[&asked]).await;
+        let answer = ask(&mut plaintext, &[&asked]).await;
         assert!(
             answer.starts_with("-DENIED ") && answer.contains("rediss://"),
             "{answer}"

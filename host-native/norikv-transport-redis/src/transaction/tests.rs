@@ -4,7 +4,7 @@ use crate::store::{Store, unknown};
 use crate::tests::{ask, client};
 
 #[tokio::test]
-async fn commands_between_multi_and_exec_happen_at_once_on_one_state() {
+async fn exec_applies_queued_commands_atomically() {
     let store = Arc::new(Store::open());
     let mut client = client(&store);
     ask(&mut client, &["SET {t}n 5"]).await;
@@ -22,7 +22,7 @@ async fn commands_between_multi_and_exec_happen_at_once_on_one_state() {
     ask(&mut client, &lines).await;
     assert_eq!(store.value("{t}a"), None, "nothing happens before EXEC");
     // Another client writes between the read and the write, so the transaction starts again.
-    store.state().meanwhile = vec![("{t}n", "8")];
+    store.state().concurrent_writes = vec![("{t}n", "8")];
     assert_eq!(
         ask(&mut client, &["EXEC"]).await,
         "*8 :9 +OK :2 $2 xy :100 :1 $-1 -ERR value is not an integer or out of range"
@@ -33,7 +33,7 @@ async fn commands_between_multi_and_exec_happen_at_once_on_one_state() {
 }
 
 #[tokio::test]
-async fn a_watched_key_that_changed_ends_the_transaction() {
+async fn changed_watched_key_aborts_the_transaction() {
     let store = Arc::new(Store::open());
     let mut client = client(&store);
     for (before, watched) in [("SET {t}k 1", "{t}k"), ("DEL {t}k", "{t}k")] {
@@ -42,7 +42,7 @@ async fn a_watched_key_that_changed_ends_the_transaction() {
             &[before, &format!("WATCH {watched}"), "MULTI", "SET {t}j 2"],
         )
         .await;
-        store.state().meanwhile = vec![("{t}k", "9")];
+        store.state().concurrent_writes = vec![("{t}k", "9")];
         assert_eq!(ask(&mut client, &["EXEC"]).await, "*-1", "{before}");
         assert_eq!(store.value("{t}j"), None);
     }
@@ -86,7 +86,7 @@ async fn a_refused_command_discards_the_transaction() {
 }
 
 #[tokio::test]
-async fn what_waits_for_exec_has_a_bound() {
+async fn transaction_queue_is_bounded() {
     let mut client = client(&Arc::new(Store::open()));
     let long = format!("SET {{t}}k {}", "x".repeat(900_000));
     let answers = ask(&mut client, &["MULTI", &long, &long, &long, "EXEC"]).await;
@@ -101,7 +101,7 @@ async fn what_waits_for_exec_has_a_bound() {
 }
 
 #[tokio::test]
-async fn keys_of_several_groups_are_refused_with_what_to_do() {
+async fn cross_group_transaction_is_refused_with_a_hint() {
     let mut client = client(&Arc::new(Store::open()));
     // These eight keys are in more than one of the four groups: a key's shard never changes.
     let keys = [
@@ -116,7 +116,7 @@ async fn keys_of_several_groups_are_refused_with_what_to_do() {
 }
 
 #[tokio::test]
-async fn an_unknown_result_of_exec_is_told() {
+async fn unknown_outcome_of_exec_is_reported() {
     let store = Arc::new(Store::open());
     store.state().failure = Some(unknown());
     let answers = ask(&mut client(&store), &["MULTI", "SET k v", "EXEC"]).await;
