@@ -40,5 +40,5 @@ pub(crate) trait Progress {
     fn keys(&self, more: u64);
 
     /// Reports that the scan of all keys has restarted.
-    fn begins_anew(&self);
+    fn restarted(&self);
 }

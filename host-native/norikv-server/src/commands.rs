@@ -72,10 +72,10 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
         Command::Lock(args) => lock::run(&lock_client(&target, args.ttl)?, args).await,
         Command::Watchdog => lock::watchdog::run().await,
         Command::Txn(args) => txn::txn(&client(&target)?, args, output).await,
-        Command::Watch(args) => txn::watch(&patient_client(&target)?, args, output).await,
-        Command::Import(args) => import::run(|| patient_client(&target), args, output).await,
-        Command::Export(args) => export::run(&patient_client(&target)?, args).await,
-        Command::Backup(args) => backup::run(|| patient_client(&target), args, output).await,
+        Command::Watch(args) => txn::watch(&long_timeout_client(&target)?, args, output).await,
+        Command::Import(args) => import::run(|| long_timeout_client(&target), args, output).await,
+        Command::Export(args) => export::run(&long_timeout_client(&target)?, args).await,
+        Command::Backup(args) => backup::run(|| long_timeout_client(&target), args, output).await,
         Command::Cluster(args) => cluster::run(&client(&target)?, args, &target, output).await,
         Command::Token(args) => tokens::run(&client(&target)?, args, output).await,
         Command::Shard(crate::cli::Shard::Locate { key, groups }) => {
@@ -85,15 +85,15 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
             shard::moves::list(&client(&target)?, output).await
         }
         Command::Shard(crate::cli::Shard::AddReplica(args)) => {
-            let client = patient_client(&target)?;
+            let client = long_timeout_client(&target)?;
             shard::moves::change(&client, args.group, &[args.node], &[], output).await
         }
         Command::Shard(crate::cli::Shard::RemoveReplica(args)) => {
-            let client = patient_client(&target)?;
+            let client = long_timeout_client(&target)?;
             shard::moves::change(&client, args.group, &[], &[args.node], output).await
         }
         Command::Shard(crate::cli::Shard::MoveReplica { group, from, to }) => {
-            let client = patient_client(&target)?;
+            let client = long_timeout_client(&target)?;
             shard::moves::change(&client, group, &[to], &[from], output).await
         }
         Command::Shard(crate::cli::Shard::Transfer(args)) => {
@@ -126,7 +126,7 @@ fn client(target: &Target) -> Result<Client> {
 }
 
 /// A client for long operations. Its timeout is long enough to outlast a leader election.
-fn patient_client(target: &Target) -> Result<Client> {
+fn long_timeout_client(target: &Target) -> Result<Client> {
     client_with(target, |config| {
         config.timeout = config.timeout.max(LONG_TIMEOUT);
     })

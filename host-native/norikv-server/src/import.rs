@@ -24,13 +24,13 @@ use norikv_client::Client;
 use tokio::sync::mpsc;
 
 use crate::records::Record;
-use checkpoint::{Checkpoint, Terms};
+use checkpoint::{Checkpoint, Settings};
 use chunk::Chunk;
 pub(crate) use form::{Columns, Shape};
 pub(crate) use source::Charset;
 use text::{Item, Text};
 use watermark::Watermark;
-use worker::{Ended, Run, Workers};
+use worker::{PartResult, Run, Workers};
 
 /// The input and options of an import.
 #[derive(Debug)]
@@ -79,7 +79,7 @@ pub(crate) struct Preview {
 }
 
 /// How often the progress file is updated.
-const CHECKPOINT_EVERY: Duration = Duration::from_millis(250);
+const CHECKPOINT_INTERVAL: Duration = Duration::from_millis(250);
 /// Maximum number of chunks (runs of consecutive records) in progress. A worker that has finished
 /// its part of one chunk continues with the next chunk.
 const CHUNKS_OPEN_MAX: usize = 3;
@@ -98,7 +98,7 @@ impl Import {
             match item {
                 Ok((line, _, record)) => {
                     let record = record.map(|mut record| {
-                        self.put_prefix(&mut record);
+                        self.add_prefix(&mut record);
                         record
                     });
                     records.push((line, record));
@@ -136,18 +136,18 @@ impl Import {
         let status = client.status().await?;
         let mut chunk = Chunk::new(status.groups.len());
         let terms = self.terms(status.cluster);
-        let mut checkpoint = Checkpoint::resume_or_begin(&self.file, identity, terms, observer)?;
+        let mut checkpoint = Checkpoint::resume_or_start(&self.file, identity, terms, observer)?;
 
-        let begins = checkpoint.place.unwrap_or(text.form.begins);
+        let begins = checkpoint.position.unwrap_or(text.form.begins);
         let mut items = text.records(Some(begins));
-        let (ended_in, mut ended) = mpsc::unbounded_channel();
+        let (results_tx, mut ended) = mpsc::unbounded_channel();
         let run = Run {
             client: client.clone(),
             name: checkpoint.run.clone(),
             ttl: self.ttl,
         };
-        let workers = Workers::start(&run, chunk.lanes(), self.in_flight, &ended_in);
-        drop(ended_in);
+        let workers = Workers::start(&run, chunk.lanes(), self.in_flight, &results_tx);
+        drop(results_tx);
 
         let mut watermark = Watermark::new(begins, checkpoint.counts);
         let mut saved = Instant::now();
@@ -171,7 +171,7 @@ impl Import {
                     Some(Err(why)) => (all_read, unreadable) = (true, Some(why)),
                     None => all_read = true,
                 },
-                Some(Ended { sequence, outcome }) = ended.recv(), if watermark.open() > 0 => {
+                Some(PartResult { sequence, outcome }) = ended.recv(), if watermark.open() > 0 => {
                     match outcome {
                         Ok(settled) => {
                             for (line, why) in &settled.refusals {
@@ -188,7 +188,7 @@ impl Import {
                 else => break,
             }
             observer.progress(read.load(Ordering::Relaxed), size, watermark.counts());
-            if saved.elapsed() >= CHECKPOINT_EVERY {
+            if saved.elapsed() >= CHECKPOINT_INTERVAL {
                 checkpoint.advance(identity, &watermark, observer);
                 saved = Instant::now();
             }
@@ -203,51 +203,51 @@ impl Import {
         Ok(watermark.counts())
     }
 
-    fn put_prefix(&self, record: &mut Record) {
+    fn add_prefix(&self, record: &mut Record) {
         if !self.prefix.is_empty() {
             record.key = [self.prefix.as_bytes(), &record.key].concat().into();
         }
     }
 
     fn add(&self, item: Item, chunk: &mut Chunk, observer: &mut impl Observer) {
-        let held = item
+        let buffered = item
             .record
             .inspect_err(|why| observer.refused(item.line, why));
-        let mut held = held.ok();
-        if let Some(held) = &mut held {
-            self.put_prefix(&mut held.record);
+        let mut buffered = buffered.ok();
+        if let Some(buffered) = &mut buffered {
+            self.add_prefix(&mut buffered.record);
         }
-        chunk.add(item.line, item.end, held);
+        chunk.add(item.line, item.end, buffered);
     }
 
     /// Returns the settings that a later run must match in order to resume this one.
-    fn terms(&self, cluster: String) -> Terms {
-        let mut terms = Terms::from([("cluster".to_owned(), cluster)]);
-        let mut tell = |name: &str, value: Option<String>| {
+    fn terms(&self, cluster: String) -> Settings {
+        let mut terms = Settings::from([("cluster".to_owned(), cluster)]);
+        let mut set_term = |name: &str, value: Option<String>| {
             terms.extend(value.map(|value| (name.to_owned(), value)));
         };
         let flag = |set: bool| set.then(|| "set".to_owned());
         let prefix = Some(self.prefix.clone());
-        tell("prefix", prefix.filter(|prefix| !prefix.is_empty()));
-        tell("ttl", self.ttl.map(|ttl| format!("{} ms", ttl.as_millis())));
-        tell("encoding", self.charset.name().map(str::to_owned));
+        set_term("prefix", prefix.filter(|prefix| !prefix.is_empty()));
+        set_term("ttl", self.ttl.map(|ttl| format!("{} ms", ttl.as_millis())));
+        set_term("encoding", self.charset.name().map(str::to_owned));
         let format = match &self.shape {
             Shape::Json { key } => {
-                tell("key", key.clone());
+                set_term("key", key.clone());
                 "ndjson"
             }
             Shape::Tsv => "tsv",
             Shape::Csv(columns) => {
-                tell("key", Some(columns.key.clone()));
-                tell("value", columns.value.clone());
+                set_term("key", Some(columns.key.clone()));
+                set_term("value", columns.value.clone());
                 let header_line = columns.header_line.map(|line| line.to_string());
-                tell("header-line", header_line);
-                tell("number-duplicates", flag(columns.number_duplicates));
-                tell("fill-rows", flag(columns.fill_rows));
+                set_term("header-line", header_line);
+                set_term("number-duplicates", flag(columns.number_duplicates));
+                set_term("fill-rows", flag(columns.fill_rows));
                 "csv"
             }
         };
-        tell("format", Some(format.to_owned()));
+        set_term("format", Some(format.to_owned()));
         terms
     }
 }
@@ -269,7 +269,7 @@ fn begin(chunk: Chunk, watermark: &mut Watermark, workers: &Workers) {
 
 /// Builds the message that explains where the import stopped and how to continue.
 fn stopped(checkpoint: &Checkpoint, watermark: &Watermark) -> String {
-    let line = watermark.place().line;
+    let line = watermark.position().line;
     if checkpoint.is_kept() {
         format!("stopped before line {line}; run the same command again to resume there")
     } else {
@@ -279,7 +279,7 @@ fn stopped(checkpoint: &Checkpoint, watermark: &Watermark) -> String {
 
 impl Record {
     /// Whether its value has expired by this machine's clock.
-    fn has_ended(&self) -> bool {
+    fn has_expired(&self) -> bool {
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         self.expires_at_ms
             .is_some_and(|at| u128::from(at) <= now.unwrap_or_default().as_millis())

@@ -99,7 +99,7 @@ impl Format {
     }
 
     /// Whether the format includes the expiry of a value.
-    pub(crate) const fn holds_ends(&self) -> bool {
+    pub(crate) const fn supports_expiry(&self) -> bool {
         matches!(self, Self::Ndjson)
     }
 }

@@ -28,10 +28,10 @@ pub(crate) fn word(bytes: &[u8]) -> Option<Cow<'_, str>> {
 
 /// Quotes the absolute form of `path` as one word of a shell.
 pub(crate) fn path(path: &Path) -> String {
-    let whole = std::path::absolute(path).unwrap_or_else(|_gone| path.to_path_buf());
-    let quoted = word(whole.as_os_str().as_bytes()).map(Cow::into_owned);
+    let absolute_path = std::path::absolute(path).unwrap_or_else(|_gone| path.to_path_buf());
+    let quoted = word(absolute_path.as_os_str().as_bytes()).map(Cow::into_owned);
     // No path holds a zero byte.
-    quoted.unwrap_or_else(|| whole.display().to_string())
+    quoted.unwrap_or_else(|| absolute_path.display().to_string())
 }
 
 /// The command that starts this binary: its name if it is found in `PATH`, else its path.

@@ -29,11 +29,11 @@ pub(crate) struct Telemetry {
     node: u64,
     placement: Placement,
     traces: Traces,
-    calls: Ring<Answered>,
+    calls: Ring<FinishedCall>,
 }
 
 /// A call in progress.
-pub(crate) struct Asked {
+pub(crate) struct StartedCall {
     name: &'static str,
     /// The group that it writes to.
     group: Option<GroupId>,
@@ -50,8 +50,8 @@ struct Arrival {
 }
 
 /// A call that was answered.
-struct Answered {
-    asked: Asked,
+struct FinishedCall {
+    started: StartedCall,
     /// The group and version of the call's write, if the write is traced.
     write: Option<(GroupId, Version)>,
     /// Whether another node leads the group.
@@ -110,11 +110,11 @@ impl Telemetry {
     }
 
     /// Records the beginning of a call.
-    pub(crate) fn asked(&self, call: &Call) -> Asked {
+    pub(crate) fn started(&self, call: &Call) -> StartedCall {
         let (name, written) = describe(call);
         let at = SystemClock.now();
         let unknown = Arrival { at, client: None };
-        Asked {
+        StartedCall {
             name,
             group: written.map(|key| self.placement.group_of(shard_of(key))),
             arrival: ARRIVAL.try_with(|arrival| *arrival).unwrap_or(unknown),
@@ -123,7 +123,7 @@ impl Telemetry {
     }
 
     /// Records the answer to a call, if the write or the client's request is traced.
-    pub(crate) fn answered(&self, asked: Asked, result: &Result<Answer, Failure>) {
+    pub(crate) fn finished(&self, started: StartedCall, result: &Result<Answer, Failure>) {
         let version = match result {
             Ok(
                 Answer::Written { version }
@@ -133,16 +133,16 @@ impl Telemetry {
             _ => None,
         };
         let version = version.filter(|version| self.traces.has(*version));
-        let write = asked.group.zip(version);
-        if write.is_some() || asked.arrival.client.is_some() {
+        let write = started.group.zip(version);
+        if write.is_some() || started.arrival.client.is_some() {
             let failure = result.as_ref().err();
-            let answered = Answered {
-                asked,
+            let finished = FinishedCall {
+                started,
                 write,
                 forwarded: write.is_some_and(|(group, _)| !self.traces.leads(group)),
                 failure: failure.map(|it| format!("{}: {}", it.kind.code(), it.message)),
             };
-            self.calls.emit(SystemClock.now(), answered);
+            self.calls.emit(SystemClock.now(), finished);
         }
     }
 
@@ -232,13 +232,13 @@ impl Telemetry {
     /// The spans of a call, in the write's own trace and in the client's.
     fn spans_of_call(
         &self,
-        call: &Answered,
+        call: &FinishedCall,
         end: Mono,
         unix_ns: impl Fn(Mono) -> u64,
     ) -> Vec<Span> {
-        let Asked {
+        let StartedCall {
             name, arrival, at, ..
-        } = call.asked;
+        } = call.started;
         let root = call.write.map(|write| self.root(write));
         let request = |context, parent, link| Span {
             context,

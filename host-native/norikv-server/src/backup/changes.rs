@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 use anyhow::{Result, anyhow};
 use bytes::Bytes;
 use norikv_api::cursor;
-use norikv_client::{Change as Happened, Client, Error, Watch, WatchEvent};
+use norikv_client::{Change as EventChange, Client, Error, Watch, WatchEvent};
 use norikv_types::{GroupId, LogIndex};
 
 use super::Store;
 use super::manifest::Object;
-use super::run::{Names, RunWriter};
+use super::run::{ObjectNames, RunWriter};
 use super::seen::Seen;
 use crate::records::Change;
 
@@ -25,7 +25,7 @@ pub(super) type Positions = Vec<(GroupId, LogIndex)>;
 #[derive(Debug)]
 pub(super) struct Changes {
     store: Store,
-    names: Names,
+    names: ObjectNames,
     watch: Watch,
     cursor: String,
     /// The latest change of each key; `bytes` is their total size.
@@ -40,7 +40,7 @@ impl Changes {
     pub(super) fn since(
         client: &Client,
         store: &Store,
-        names: &Names,
+        names: &ObjectNames,
         cursor: &str,
         seen: Seen,
     ) -> Self {
@@ -70,8 +70,8 @@ impl Changes {
     fn add(&mut self, event: WatchEvent) {
         self.seen.version(event.version);
         let (value, expires_at) = match event.change {
-            Happened::Put { value, expires_at } => (Some(value), expires_at),
-            Happened::Delete => (None, None),
+            EventChange::Put { value, expires_at } => (Some(value), expires_at),
+            EventChange::Delete => (None, None),
         };
         if let Some(end) = expires_at {
             self.seen.end(&event.key, event.version, end);
@@ -102,14 +102,14 @@ impl Changes {
     pub(super) async fn catch_up(&mut self, target: &[(GroupId, LogIndex)]) -> Result<()> {
         while !self.has_reached(target)? {
             self.next().await?;
-            self.make_room().await?;
+            self.spill_if_full().await?;
         }
         Ok(())
     }
 
     /// Writes the collected changes as a run if they take too much memory.
-    pub(super) async fn make_room(&mut self) -> Result<()> {
-        if self.bytes >= GATHERED_BYTES_MAX {
+    pub(super) async fn spill_if_full(&mut self) -> Result<()> {
+        if self.bytes >= BUFFERED_BYTES_MAX {
             self.write().await
         } else {
             Ok(())
@@ -129,7 +129,7 @@ impl Changes {
 
     /// Inserts `run` before all others, so that it has the lowest precedence. `seen` describes the
     /// versions and expiry times in the run.
-    pub(super) fn put_first(&mut self, run: Vec<Object>, seen: Seen) {
+    pub(super) fn prepend_run(&mut self, run: Vec<Object>, seen: Seen) {
         self.runs
             .splice(0..0, Some(run).filter(|run| !run.is_empty()));
         self.seen.add(seen);
@@ -145,6 +145,6 @@ impl Changes {
 }
 
 /// Size in bytes at which the changes in memory are written as a run.
-const GATHERED_BYTES_MAX: usize = 64 << 20;
+const BUFFERED_BYTES_MAX: usize = 64 << 20;
 /// Approximate memory overhead of a change, excluding its key and value.
 const CHANGE_BYTES: usize = 160;

@@ -8,9 +8,9 @@ use norikv_types::Term;
 use tokio::time::Instant;
 
 use super::changes::Changes;
-use super::gather::{changes, everything_patiently, is_compacted, positions, read_position};
+use super::gather::{changes, full_scan_with_retries, is_compacted, positions, read_position};
 use super::manifest::{FORMAT, Manifest};
-use super::run::Names;
+use super::run::ObjectNames;
 use super::{Progress, Store};
 
 /// A newly created backup.
@@ -18,7 +18,7 @@ use super::{Progress, Store};
 pub(crate) struct Created {
     pub(crate) manifest: Manifest,
     /// The reason for making a full backup even though an earlier backup exists.
-    pub(crate) whole_because: Option<&'static str>,
+    pub(crate) full_because: Option<&'static str>,
 }
 
 /// A series of backups of one cluster, each with the changes since the previous backup. The series
@@ -33,7 +33,7 @@ pub(crate) struct Series {
 
 impl Series {
     /// Creates the first backup of the series, normally as an increment on the last backup in the
-    /// store. Makes a full backup instead if the store is empty, if `whole` is set, or if the
+    /// store. Makes a full backup instead if the store is empty, if `full` is set, or if the
     /// cluster no longer has all changes.
     ///
     /// # Errors
@@ -41,22 +41,22 @@ impl Series {
     pub(crate) async fn begin(
         client: &Client,
         store: &Store,
-        whole: bool,
+        full: bool,
         progress: &impl Progress,
     ) -> Result<(Self, Created)> {
         let backups = store.backups().await?;
         let last = backups.last_key_value().map(|(_, last)| last);
-        let names = Names::draw()?;
-        let mut whole_because = None;
-        let mut base = last.filter(|_| !whole);
+        let names = ObjectNames::draw()?;
+        let mut full_because = None;
+        let mut base = last.filter(|_| !full);
         let mut changed = None;
         if let Some(last) = base {
             if last.cluster != client.status().await?.cluster {
-                whole_because = Some("the last backup belongs to another cluster");
+                full_because = Some("the last backup belongs to another cluster");
             } else {
                 changed = changes(client, store, &names, last).await?;
                 if changed.is_none() {
-                    whole_because =
+                    full_because =
                         Some("the cluster no longer has all changes since the last backup");
                 }
             }
@@ -65,7 +65,7 @@ impl Series {
             Some(changes) => changes,
             None => {
                 base = None;
-                everything_patiently(client, store, &names, progress).await?
+                full_scan_with_retries(client, store, &names, progress).await?
             }
         };
         let next = last.map_or(1, |last| last.number + 1);
@@ -78,7 +78,7 @@ impl Series {
         };
         let created = Created {
             manifest,
-            whole_because,
+            full_because,
         };
         Ok((series, created))
     }
@@ -109,9 +109,9 @@ impl Series {
         loop {
             tokio::select! {
                 () = tokio::time::sleep_until(until) => break,
-                happened = self.changes.next() => happened?,
+                received = self.changes.next() => received?,
             }
-            self.changes.make_room().await?;
+            self.changes.spill_if_full().await?;
         }
         let now = read_position(&self.client).await?;
         self.changes.catch_up(&now).await
@@ -154,7 +154,7 @@ async fn publish(
     if let Some(base) = base
         && !store.has(base.number).await?
     {
-        store.withdraw(manifest.number).await?;
+        store.delete_manifest(manifest.number).await?;
         return Err(anyhow!(
             "backup {} was removed while its changes were backed up; run the command again",
             base.number

@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 
 use super::changes::{Changes, Positions};
 use super::manifest::{Manifest, Object};
-use super::run::{Names, RunWriter};
+use super::run::{ObjectNames, RunWriter};
 use super::seen::Seen;
 use super::{Progress, Store};
 use crate::records::Change;
@@ -17,7 +17,7 @@ use crate::records::Change;
 pub(super) async fn changes(
     client: &Client,
     store: &Store,
-    names: &Names,
+    names: &ObjectNames,
     base: &Manifest,
 ) -> Result<Option<Changes>> {
     let target = read_position(client).await?;
@@ -26,7 +26,7 @@ pub(super) async fn changes(
         // A group's log has shrunk, because the group was recovered after losing its majority.
         return Ok(None);
     }
-    let seen = Seen::nothing(target.len())?;
+    let seen = Seen::empty(target.len())?;
     let mut changes = Changes::since(client, store, names, &base.cursor, seen);
     match changes.catch_up(&target).await {
         Err(error) if is_compacted(&error) => Ok(None),
@@ -36,19 +36,19 @@ pub(super) async fn changes(
 
 /// Reads every key. Starts over if the changes that the watch needs are no longer available, for
 /// example because a node restarted.
-pub(super) async fn everything_patiently(
+pub(super) async fn full_scan_with_retries(
     client: &Client,
     store: &Store,
-    names: &Names,
+    names: &ObjectNames,
     progress: &impl Progress,
 ) -> Result<Changes> {
     for _ in 1..ATTEMPTS {
-        match everything(client, store, names, progress).await {
-            Err(error) if is_compacted(&error) => progress.begins_anew(),
+        match full_scan(client, store, names, progress).await {
+            Err(error) if is_compacted(&error) => progress.restarted(),
             done => return done,
         }
     }
-    let last = everything(client, store, names, progress).await;
+    let last = full_scan(client, store, names, progress).await;
     last.map_err(|error| if is_compacted(&error) {
 error.context(
             "the nodes cannot retain all changes made during the backup; run the command again under a lower write load",
@@ -59,14 +59,14 @@ error
 }
 
 /// Reads every key with a scan, and collects the changes made during the scan.
-async fn everything(
+async fn full_scan(
     client: &Client,
     store: &Store,
-    names: &Names,
+    names: &ObjectNames,
     progress: &impl Progress,
 ) -> Result<Changes> {
     let begin = read_position(client).await?;
-    let seen = Seen::nothing(begin.len())?;
+    let seen = Seen::empty(begin.len())?;
     let (scanned, mut until) = oneshot::channel::<Positions>();
     let mut changes = Changes::since(client, store, names, &cursor::format(&begin), seen.clone());
     let follow = async {
@@ -78,10 +78,10 @@ async fn everything(
                 return Ok::<_, anyhow::Error>(changes);
             }
             tokio::select! {
-                told = &mut until, if target.is_none() => target = Some(told?),
-                happened = changes.next() => {
-                    happened?;
-                    changes.make_room().await?;
+                read_positions = &mut until, if target.is_none() => target = Some(read_positions?),
+                received = changes.next() => {
+                    received?;
+                    changes.spill_if_full().await?;
                 }
             }
         }
@@ -92,7 +92,7 @@ async fn everything(
         Ok::<_, anyhow::Error>((run, seen))
     };
     let ((run, seen), mut changes) = tokio::try_join!(scan, follow)?;
-    changes.put_first(run, seen);
+    changes.prepend_run(run, seen);
     Ok(changes)
 }
 
@@ -100,7 +100,7 @@ async fn everything(
 async fn scan(
     client: &Client,
     store: &Store,
-    names: &Names,
+    names: &ObjectNames,
     mut read_at: Positions,
     mut seen: Seen,
     progress: &impl Progress,

@@ -21,7 +21,7 @@ pub(super) struct Connector;
 struct Service(Client<HttpsConnector<Tcp>, HttpRequestBody>);
 
 /// Timeout for the start of the store's response.
-const PATIENCE: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl HttpConnector for Connector {
     fn connect(&self, _options: &ClientOptions) -> object_store::Result<HttpClient> {
@@ -43,7 +43,7 @@ impl HttpConnector for Connector {
 #[async_trait::async_trait]
 impl HttpService for Service {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let answer = tokio::time::timeout(PATIENCE, self.0.request(request)).await;
+        let answer = tokio::time::timeout(RESPONSE_TIMEOUT, self.0.request(request)).await;
         let answer = answer
             .map_err(|late| HttpError::new(HttpErrorKind::Timeout, late))?
             .map_err(|why| HttpError::new(kind(&why), why))?;

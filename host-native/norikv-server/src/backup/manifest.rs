@@ -76,8 +76,8 @@ impl Manifest {
             begin.index = begin.index.max(backup.highest.index);
             begin.time_ms = begin.time_ms.max(backup.time_ms);
         }
-        begin.term += TERMS_AFTER;
-        begin.index += INDEXES_AFTER;
+        begin.term += TERM_MARGIN;
+        begin.index += INDEX_MARGIN;
         begin
     }
 
@@ -95,10 +95,13 @@ impl Manifest {
     /// When the file is damaged, or was written in another format.
     pub(super) fn decode(bytes: &[u8]) -> Result<Self> {
         let mut lines = bytes.split(|byte| *byte == b'\n');
-        let (Some(text), Some(told)) = (lines.next(), lines.next()) else {
+        let (Some(text), Some(stored_hash)) = (lines.next(), lines.next()) else {
             bail!("it is not a backup manifest");
         };
-        ensure!(hash(text).as_bytes() == told, "its checksum does not match");
+        ensure!(
+            hash(text).as_bytes() == stored_hash,
+            "its checksum does not match"
+        );
         #[derive(Deserialize)]
         struct Versioned {
             format: u32,
@@ -120,9 +123,9 @@ pub(super) fn hash(bytes: &[u8]) -> String {
 
 pub(super) const FORMAT: u32 = 1;
 /// Margin for elections of a group after its last backup.
-const TERMS_AFTER: u64 = 1 << 20;
+const TERM_MARGIN: u64 = 1 << 20;
 /// Margin for writes to a group after its last backup.
-const INDEXES_AFTER: u64 = 1 << 32;
+const INDEX_MARGIN: u64 = 1 << 32;
 
 #[cfg(test)]
 mod tests;

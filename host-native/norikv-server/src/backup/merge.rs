@@ -31,7 +31,7 @@ impl<'a> Merged<'a> {
             next: BinaryHeap::new(),
         };
         for nth in 0..merged.runs.len() {
-            merged.look(nth).await?;
+            merged.push_next_key(nth).await?;
         }
         Ok(merged)
     }
@@ -40,14 +40,14 @@ impl<'a> Merged<'a> {
     pub(super) async fn next(&mut self) -> Result<Option<Record>> {
         while let Some(Reverse((key, Reverse(newest)))) = self.next.pop() {
             let change = self.runs[newest].take();
-            self.look(newest).await?;
+            self.push_next_key(newest).await?;
             while let Some(Reverse((other, Reverse(older)))) = self.next.peek()
                 && *other == key
             {
                 let older = *older;
                 self.next.pop();
                 let _outdated = self.runs[older].take();
-                self.look(older).await?;
+                self.push_next_key(older).await?;
             }
             if let Some(change) = change
                 && let Some(value) = change.value
@@ -62,7 +62,7 @@ impl<'a> Merged<'a> {
         Ok(None)
     }
 
-    async fn look(&mut self, nth: usize) -> Result<()> {
+    async fn push_next_key(&mut self, nth: usize) -> Result<()> {
         if let Some(key) = self.runs[nth].peek().await? {
             self.next.push(Reverse((key.clone(), Reverse(nth))));
         }

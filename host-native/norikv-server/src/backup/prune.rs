@@ -15,7 +15,7 @@ use anyhow::Result;
 use serde::Serialize;
 
 use super::Store;
-use super::run::{Names, is_abandoned_part};
+use super::run::{ObjectNames, is_abandoned_part};
 use super::store::{DATA, Listed, chain};
 
 /// The backups that were removed, and those that were kept.
@@ -33,7 +33,7 @@ pub(crate) struct Pruned {
 /// # Errors
 /// When there is no backup, or the store fails; some backups may then already be removed.
 pub(crate) async fn prune(store: &Store, keep: usize) -> Result<Pruned> {
-    let backups = store.some_backups().await?;
+    let backups = store.require_backups().await?;
     let mut kept = BTreeSet::new();
     for number in backups.keys().rev().take(keep) {
         kept.extend(chain(&backups, *number)?.iter().map(|part| part.number));
@@ -44,11 +44,11 @@ pub(crate) async fn prune(store: &Store, keep: usize) -> Result<Pruned> {
         .filter(|it| !kept.contains(it))
         .collect();
     for number in removed.iter().rev() {
-        store.withdraw(*number).await?;
+        store.delete_manifest(*number).await?;
     }
     // List again, since new backups may have been created meanwhile.
     let left = store.backups().await?;
-    let named: BTreeSet<&str> = left
+    let referenced: BTreeSet<&str> = left
         .values()
         .flat_map(|it| it.objects())
         .map(|it| &*it.name)
@@ -62,7 +62,7 @@ pub(crate) async fn prune(store: &Store, keep: usize) -> Result<Pruned> {
         .collect();
     let mut folders: BTreeMap<String, Vec<Listed>> = BTreeMap::new();
     let listed = store.list(DATA).await?.into_iter();
-    for object in listed.filter(|object| Names::is_part(&object.name)) {
+    for object in listed.filter(|object| ObjectNames::is_part(&object.name)) {
         let folder = object
             .name
             .rsplit_once('/')
@@ -73,10 +73,10 @@ pub(crate) async fn prune(store: &Store, keep: usize) -> Result<Pruned> {
     for objects in folders.into_values() {
         // Neither a running backup nor an interrupted one has a manifest. An interrupted backup is
         // recognised by the age of its objects, because it has stopped writing.
-        let is_old = objects.iter().all(|object| object.age > UNFINISHED_FOR);
+        let is_old = objects.iter().all(|object| object.age > ABANDONED_AFTER);
         for object in objects {
             let name = object.name.as_str();
-            if named.contains(name) {
+            if referenced.contains(name) {
                 continue;
             }
             if gone.contains(name) || is_old && is_abandoned_part(store, &object, &hashes).await? {
@@ -93,4 +93,4 @@ pub(crate) async fn prune(store: &Store, keep: usize) -> Result<Pruned> {
 }
 
 /// An unfinished backup is considered interrupted if it has written nothing for this long.
-const UNFINISHED_FOR: Duration = Duration::from_secs(24 * 3_600);
+const ABANDONED_AFTER: Duration = Duration::from_secs(24 * 3_600);

@@ -42,7 +42,7 @@ pub(crate) async fn restore(
     number: Option<u64>,
     progress: &impl Progress,
 ) -> Result<Restored> {
-    let backups = store.some_backups().await?;
+    let backups = store.require_backups().await?;
     let newest = backups.last_key_value().map_or(0, |(number, _)| *number);
     let number = number.unwrap_or(newest);
     let chain = chain(&backups, number)?;
@@ -60,12 +60,12 @@ pub(crate) async fn restore(
         found = compare(client, store, &chain).await?;
     }
     let mut writers = Writers::new(client, placement(page.cursor.len())?, highest.into());
-    let mut there = There::of(client, found > 0).await?;
+    let mut existing = ExistingKeys::of(client, found > 0).await?;
     let mut records = Merged::open(store, &chain).await?;
     let mut written = 0;
     while let Some(record) = records.next().await? {
         progress.keys(1);
-        if !there.has(&record).await? {
+        if !existing.has(&record).await? {
             writers.write(record).await?;
             written += 1;
         }
@@ -80,37 +80,37 @@ pub(crate) async fn restore(
 
 /// Counts the keys of the cluster. Fails if any record differs from the backup or is not in it.
 async fn compare(client: &Client, store: &Store, chain: &[&Manifest]) -> Result<u64> {
-    let mut there = There::of(client, true).await?;
+    let mut existing = ExistingKeys::of(client, true).await?;
     let mut records = Merged::open(store, chain).await?;
     let mut found = 0;
     while let Some(record) = records.next().await? {
-        found += u64::from(there.has(&record).await?);
+        found += u64::from(existing.has(&record).await?);
     }
-    match there.next {
-        Some(item) => Err(foreign(&item)),
+    match existing.next {
+        Some(item) => Err(mismatch(&item)),
         None => Ok(found),
     }
 }
 
 /// A cursor over the records that the cluster already holds, in key order.
-struct There {
+struct ExistingKeys {
     scan: Scan,
     page: std::vec::IntoIter<Item>,
     next: Option<Item>,
 }
 
-impl There {
+impl ExistingKeys {
     /// Opens a cursor over the cluster's keys. The cursor is empty if `any` is false.
     async fn of(client: &Client, any: bool) -> Result<Self> {
-        let mut there = Self {
+        let mut existing = Self {
             scan: client.scan_all(b"", Consistency::Linearizable),
             page: Vec::new().into_iter(),
             next: None,
         };
         if any {
-            there.step().await?;
+            existing.step().await?;
         }
-        Ok(there)
+        Ok(existing)
     }
 
     async fn step(&mut self) -> Result<()> {
@@ -127,9 +127,9 @@ impl There {
     /// Whether the cluster holds `record`. Must be called in byte order of the keys.
     async fn has(&mut self, record: &Record) -> Result<bool> {
         match &self.next {
-            Some(item) if item.key < record.key => Err(foreign(item)),
+            Some(item) if item.key < record.key => Err(mismatch(item)),
             Some(item) if item.key == record.key => {
-                ensure!(item.value == record.value, foreign(item));
+                ensure!(item.value == record.value, mismatch(item));
                 self.step().await?;
                 Ok(true)
             }
@@ -138,7 +138,7 @@ impl There {
     }
 }
 
-fn foreign(item: &Item) -> anyhow::Error {
+fn mismatch(item: &Item) -> anyhow::Error {
     anyhow::anyhow!(
         "the cluster holds {}, which does not match the backup; restore into a new cluster",
         output::excerpt(&item.key)

@@ -18,7 +18,7 @@ use crate::records::Change;
 
 /// Names the objects of one backup.
 #[derive(Debug, Clone)]
-pub(super) struct Names {
+pub(super) struct ObjectNames {
     folder: String,
     next: Arc<AtomicU64>,
 }
@@ -27,7 +27,7 @@ pub(super) struct Names {
 #[derive(Debug)]
 pub(super) struct RunWriter<'a> {
     store: &'a Store,
-    names: &'a Names,
+    names: &'a ObjectNames,
     objects: Vec<Object>,
     lines: Vec<u8>,
     keys: u64,
@@ -41,7 +41,7 @@ pub(super) struct RunReader<'a> {
     changes: VecDeque<Change>,
 }
 
-impl Names {
+impl ObjectNames {
     /// Creates the names for a new backup, in a folder with a random name.
     pub(super) fn draw() -> Result<Self> {
         Ok(Self {
@@ -71,7 +71,7 @@ impl Names {
 }
 
 impl<'a> RunWriter<'a> {
-    pub(super) const fn new(store: &'a Store, names: &'a Names) -> Self {
+    pub(super) const fn new(store: &'a Store, names: &'a ObjectNames) -> Self {
         Self {
             store,
             names,
@@ -101,10 +101,10 @@ impl<'a> RunWriter<'a> {
 
     async fn flush(&mut self) -> Result<()> {
         let lines = core::mem::take(&mut self.lines);
-        let packed = tokio::task::spawn_blocking(move || zstd::encode_all(&lines[..], LEVEL));
-        let packed = packed.await?.context("compressing")?;
+        let compressed = tokio::task::spawn_blocking(move || zstd::encode_all(&lines[..], LEVEL));
+        let compressed = compressed.await?.context("compressing")?;
         let keys = core::mem::take(&mut self.keys);
-        let object = self.store.put(self.names.take(), packed, keys).await?;
+        let object = self.store.put(self.names.take(), compressed, keys).await?;
         self.objects.push(object);
         Ok(())
     }
@@ -137,10 +137,10 @@ impl<'a> RunReader<'a> {
 
 /// Reads an object and verifies every byte.
 pub(super) async fn read(store: &Store, object: &Object) -> Result<Vec<Change>> {
-    let packed = store.get_whole(object).await?;
+    let compressed = store.get_verified(object).await?;
     let keys = object.keys;
     let read = move || -> Result<Vec<Change>> {
-        let lines = zstd::decode_all(&packed[..])?;
+        let lines = zstd::decode_all(&compressed[..])?;
         let lines = lines.split(|byte| *byte == b'\n');
         let lines = lines.filter(|line| !line.is_empty());
         let changes: Result<Vec<Change>, String> = lines.map(Change::read).collect();
@@ -169,11 +169,13 @@ pub(super) async fn is_abandoned_part(
     if object.bytes > PART_BYTES_MAX {
         return Ok(false);
     }
-    let packed = store.get(&object.name).await?;
+    let compressed = store.get(&object.name).await?;
     let mut line = Vec::new();
-    let text = zstd::Decoder::new(&packed[..])?.take(PART_BYTES_MAX);
+    let text = zstd::Decoder::new(&compressed[..])?.take(PART_BYTES_MAX);
     let is_text = BufReader::new(text).read_until(b'\n', &mut line).is_ok();
-    Ok(is_text && Change::read(line.trim_ascii_end()).is_ok() && !kept.contains(&*hash(&packed)))
+    Ok(is_text
+        && Change::read(line.trim_ascii_end()).is_ok()
+        && !kept.contains(&*hash(&compressed)))
 }
 
 fn file_name(number: u64) -> String {

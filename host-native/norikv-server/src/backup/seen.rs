@@ -15,16 +15,16 @@ pub(super) struct Seen {
     /// The highest term and the highest index of all versions.
     pub(super) highest: Version,
     /// For each group, the expiry time, key and version of the value that expires last.
-    ending: BTreeMap<GroupId, (WallMs, Bytes, Version)>,
+    latest_expiry: BTreeMap<GroupId, (WallMs, Bytes, Version)>,
 }
 
 impl Seen {
     /// Creates an empty record for a cluster with this many groups.
-    pub(super) fn nothing(groups: usize) -> Result<Self> {
+    pub(super) fn empty(groups: usize) -> Result<Self> {
         Ok(Self {
             placement: placement(groups)?,
             highest: Version::default(),
-            ending: BTreeMap::new(),
+            latest_expiry: BTreeMap::new(),
         })
     }
 
@@ -44,15 +44,16 @@ impl Seen {
     /// Records that the value of `key` expires at `end`.
     pub(super) fn end(&mut self, key: &Bytes, version: Version, end: WallMs) {
         let group = self.placement.group_of(shard_of(key));
-        let last = self.ending.get(&group);
+        let last = self.latest_expiry.get(&group);
         if last.is_none_or(|(last, ..)| *last <= end) {
-            self.ending.insert(group, (end, key.clone(), version));
+            self.latest_expiry
+                .insert(group, (end, key.clone(), version));
         }
     }
 
     pub(super) fn add(&mut self, other: Self) {
         self.version(other.highest);
-        for (end, key, version) in other.ending.into_values() {
+        for (end, key, version) in other.latest_expiry.into_values() {
             self.end(&key, version, end);
         }
     }
@@ -62,10 +63,10 @@ impl Seen {
     /// value's expiry time minus its remaining TTL.
     pub(super) async fn replicated_time(&self, client: &Client) -> Result<u64> {
         let mut time = 0;
-        for (end, key, version) in self.ending.values() {
-            let held = client.read(key, Consistency::Linearizable).await?;
-            let held = held.filter(|held| held.version == *version);
-            if let Some(left) = held.and_then(|held| held.ttl) {
+        for (end, key, version) in self.latest_expiry.values() {
+            let current = client.read(key, Consistency::Linearizable).await?;
+            let current = current.filter(|current| current.version == *version);
+            if let Some(left) = current.and_then(|current| current.ttl) {
                 let left = u64::try_from(left.as_millis()).unwrap_or(u64::MAX);
                 time = time.max(end.0.saturating_sub(left));
             }

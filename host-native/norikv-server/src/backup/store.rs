@@ -74,7 +74,7 @@ impl Store {
     ///
     /// # Errors
     /// As [`backups`](Self::backups), and when there is none.
-    pub(crate) async fn some_backups(&self) -> Result<BTreeMap<u64, Manifest>> {
+    pub(crate) async fn require_backups(&self) -> Result<BTreeMap<u64, Manifest>> {
         let backups = self.backups().await?;
         ensure!(
             !backups.is_empty(),
@@ -110,7 +110,7 @@ impl Store {
     }
 
     /// Removes a backup by deleting its manifest.
-    pub(super) async fn withdraw(&self, number: u64) -> Result<()> {
+    pub(super) async fn delete_manifest(&self, number: u64) -> Result<()> {
         self.delete(&manifest_name(number)).await
     }
 
@@ -133,7 +133,7 @@ impl Store {
     ///
     /// # Errors
     /// When the object is missing or damaged. The error names the object.
-    pub(super) async fn get_whole(&self, object: &Object) -> Result<Bytes> {
+    pub(super) async fn get_verified(&self, object: &Object) -> Result<Bytes> {
         let bytes = self.get(&object.name).await?;
         if bytes.len() as u64 != object.bytes || hash(&bytes) != object.hash {
             bail!(

@@ -31,7 +31,7 @@ pub(crate) struct Finding {
 /// # Errors
 /// When there is no backup, or a manifest cannot be read.
 pub(crate) async fn verify(store: &Store, progress: &impl Progress) -> Result<Verified> {
-    let backups = store.some_backups().await?;
+    let backups = store.require_backups().await?;
     let mut verified = Verified {
         backups: backups.len() as u64,
         ..Verified::default()

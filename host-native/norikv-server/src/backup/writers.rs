@@ -24,8 +24,8 @@ pub(super) struct Writers {
     /// For each group, the records that are buffered for its next transaction.
     batches: BTreeMap<GroupId, Batch>,
     /// Bytes in `batches`.
-    waiting: usize,
-    under_way: JoinSet<Result<Version>>,
+    buffered_bytes: usize,
+    in_flight: JoinSet<Result<Version>>,
 }
 
 #[derive(Debug, Default)]
@@ -41,8 +41,8 @@ impl Writers {
             placement,
             highest,
             batches: BTreeMap::new(),
-            waiting: 0,
-            under_way: JoinSet::new(),
+            buffered_bytes: 0,
+            in_flight: JoinSet::new(),
         }
     }
 
@@ -54,22 +54,22 @@ impl Writers {
         // Each key is in the transaction twice: it is compared and written.
         let bytes = 2 * record.key.len() + record.value.len();
         // Transactions do not support an absolute expiry.
-        if record.expires_at_ms.is_some() || bytes > TOGETHER_BYTES_MAX {
-            self.make_room().await?;
+        if record.expires_at_ms.is_some() || bytes > BATCHED_RECORD_BYTES_MAX {
+            self.wait_for_capacity().await?;
             let client = self.client.clone();
-            self.under_way.spawn(write_alone(client, record));
+            self.in_flight.spawn(write_single(client, record));
             return Ok(());
         }
         let group = self.placement.group_of(shard_of(&record.key));
         let batch = self.batches.entry(group).or_default();
         batch.bytes += bytes;
         batch.records.push(record);
-        self.waiting += bytes;
+        self.buffered_bytes += bytes;
         if batch.records.len() >= KEYS_MAX || batch.bytes >= BYTES_MAX {
             let batch = core::mem::take(batch);
             self.send(batch).await?;
         }
-        if self.waiting >= WAITING_BYTES_MAX {
+        if self.buffered_bytes >= BUFFERED_BYTES_MAX {
             self.send_all().await
         } else {
             Ok(())
@@ -79,7 +79,7 @@ impl Writers {
     /// Waits until everything is written.
     pub(super) async fn finish(mut self) -> Result<()> {
         self.send_all().await?;
-        while !self.under_way.is_empty() {
+        while !self.in_flight.is_empty() {
             self.wait().await?;
         }
         Ok(())
@@ -93,25 +93,25 @@ impl Writers {
     }
 
     async fn send(&mut self, batch: Batch) -> Result<()> {
-        self.waiting -= batch.bytes;
+        self.buffered_bytes -= batch.bytes;
         if batch.records.is_empty() {
             return Ok(());
         }
-        self.make_room().await?;
+        self.wait_for_capacity().await?;
         let client = self.client.clone();
-        self.under_way.spawn(write_together(client, batch.records));
+        self.in_flight.spawn(write_batch(client, batch.records));
         Ok(())
     }
 
-    async fn make_room(&mut self) -> Result<()> {
-        while self.under_way.len() >= UNDER_WAY_MAX {
+    async fn wait_for_capacity(&mut self) -> Result<()> {
+        while self.in_flight.len() >= IN_FLIGHT_MAX {
             self.wait().await?;
         }
         Ok(())
     }
 
     async fn wait(&mut self) -> Result<()> {
-        if let Some(written) = self.under_way.join_next().await {
+        if let Some(written) = self.in_flight.join_next().await {
             let version = written??;
             ensure!(
                 version.term > self.highest.term && version.index > self.highest.index,
@@ -124,7 +124,7 @@ impl Writers {
 }
 
 /// Writes records of one group in one transaction.
-async fn write_together(client: Client, records: Vec<Record>) -> Result<Version> {
+async fn write_batch(client: Client, records: Vec<Record>) -> Result<Version> {
     let mut transaction = Transaction::default();
     for record in &records {
         transaction.compares.push(Compare {
@@ -141,7 +141,7 @@ async fn write_together(client: Client, records: Vec<Record>) -> Result<Version>
     let mut version = done.version;
     if !done.succeeded {
         for record in records {
-            version = write_alone(client.clone(), record).await?;
+            version = write_single(client.clone(), record).await?;
         }
     }
     Ok(version)
@@ -149,18 +149,18 @@ async fn write_together(client: Client, records: Vec<Record>) -> Result<Version>
 
 /// Writes a record unless it already exists. It may exist because the writes of an interrupted
 /// restore can arrive late.
-async fn write_alone(client: Client, record: Record) -> Result<Version> {
+async fn write_single(client: Client, record: Record) -> Result<Version> {
     let Record { key, value, .. } = &record;
     let end = record.expires_at_ms.map(Duration::from_millis);
     let expiry = end.map_or(Expiry::Never, |end| {
         Expiry::At(SystemTime::UNIX_EPOCH + end)
     });
-    let name = format!("restore-{:016x}{:016x}", config::draw()?, config::draw()?);
-    let put = client.put_expiring(key, value.clone(), Expect::Absent, expiry, &name);
+    let idempotency_key = format!("restore-{:016x}{:016x}", config::draw()?, config::draw()?);
+    let put = client.put_expiring(key, value.clone(), Expect::Absent, expiry, &idempotency_key);
     match put.await {
         Err(Error::Refused(body)) if body.code == ErrorKind::PreconditionFailed => {
             match client.get(key, Consistency::Linearizable).await? {
-                Some((there, version)) if there == *value => Ok(version),
+                Some((existing, version)) if existing == *value => Ok(version),
                 _ => bail!(
                     "somebody else writes to this cluster; restore the backup before clients use it"
                 ),
@@ -172,13 +172,13 @@ async fn write_alone(client: Client, record: Record) -> Result<Version> {
 
 /// Records larger than this are written individually, because JSON escaping can make them six times
 /// as large in a transaction.
-const TOGETHER_BYTES_MAX: usize = 32 << 10;
+const BATCHED_RECORD_BYTES_MAX: usize = 32 << 10;
 /// Maximum number of keys in a transaction. A transaction allows 128 operations, and each key needs
 /// a comparison and a write.
 const KEYS_MAX: usize = 64;
 /// Size at which a batch is sent. At this size, the transaction's JSON always fits into a request.
 const BYTES_MAX: usize = 256 << 10;
 /// Total size of the buffered records at which all batches are sent.
-const WAITING_BYTES_MAX: usize = 64 << 20;
+const BUFFERED_BYTES_MAX: usize = 64 << 20;
 /// Maximum number of concurrent writes.
-const UNDER_WAY_MAX: usize = 64;
+const IN_FLIGHT_MAX: usize = 64;

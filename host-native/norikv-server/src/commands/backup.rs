@@ -49,7 +49,7 @@ pub(super) async fn run(
             }
         }
         Backup::List { store } => {
-            let backups = Store::open(&store.store, false)?.some_backups().await?;
+            let backups = Store::open(&store.store, false)?.require_backups().await?;
             list(backups.values(), output)?;
         }
         Backup::Verify { store } => {
@@ -81,7 +81,7 @@ pub(super) async fn begin_after(store: Option<&str>) -> Result<Option<Begin>> {
     let Some(store) = store else {
         return Ok(None);
     };
-    let backups = Store::open(store, false)?.some_backups().await?;
+    let backups = Store::open(store, false)?.require_backups().await?;
     Ok(Some(Manifest::begin_after(backups.values())))
 }
 
@@ -94,10 +94,10 @@ async fn begin(client: &Client, store: &Store, full: bool, output: Output) -> Re
         series,
         Created {
             manifest,
-            whole_because,
+            full_because,
         },
     ) = made?;
-    if let Some(why) = whole_because {
+    if let Some(why) = full_because {
         output::note(format!("{why}: this one has every key"));
     }
     created(&manifest, output)?;
@@ -256,7 +256,7 @@ impl Progress for Bar {
         self.0.inc(more);
     }
 
-    fn begins_anew(&self) {
+    fn restarted(&self) {
         self.0.set_position(0);
         self.0.suspend(|| {
             output::note("the cluster no longer has the changes made during the scan; the backup starts over");

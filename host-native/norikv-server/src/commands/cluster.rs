@@ -164,7 +164,7 @@ fn table(rows: &[Row]) -> comfy_table::Table {
                 row.ready
                     .map(|ready| if ready { "yes" } else { "no" }.to_owned()),
             ),
-            led(&row.groups_led),
+            format_groups(&row.groups_led),
             or_dash(row.term.map(|term| term.to_string())),
             or_dash(row.applied.map(|applied| applied.to_string())),
             or_dash(row.role.clone()),
@@ -176,7 +176,7 @@ fn table(rows: &[Row]) -> comfy_table::Table {
 
 /// Formats group numbers for a table cell. Three or more consecutive groups are shown as
 /// `first-last`. If there are more than `RUNS_MAX` ranges, only the number of groups is shown.
-pub(super) fn led(groups: &[u32]) -> String {
+pub(super) fn format_groups(groups: &[u32]) -> String {
     let mut runs: Vec<(u32, u32)> = Vec::new();
     for &group in groups {
         match runs.last_mut() {

@@ -66,14 +66,14 @@ async fn keep_running(
     output: Output,
 ) -> Result<ExitCode> {
     let mut nodes = Nodes::start(layout, restart)?;
-    let outcome = watch_over(&mut nodes, layout, stop, restart, what, output).await;
+    let outcome = supervise(&mut nodes, layout, stop, restart, what, output).await;
     // Stop the nodes even after an error, such as a closed standard output.
     nodes.stop().await;
     outcome.map(|()| ExitCode::SUCCESS)
 }
 
 /// Reports on the nodes until a stop is requested or they fail to get ready.
-async fn watch_over(
+async fn supervise(
     nodes: &mut Nodes,
     layout: &Layout,
     stop: &mut Stop,
@@ -85,7 +85,7 @@ async fn watch_over(
     tokio::select! {
         ready = wait_until_ready(layout) => ready?,
         died = nodes.next_death() => return Err(died.into_error()),
-        () = stop.asked() => return Ok(()),
+        () = stop.requested() => return Ok(()),
     }
     match output {
         Output::Json => output::json(&serde_json::json!({ "ready": true }))?,
@@ -97,14 +97,14 @@ async fn watch_over(
     }
     loop {
         tokio::select! {
-            () = stop.asked() => return Ok(()),
+            () = stop.requested() => return Ok(()),
             death = nodes.next_death() => {
                 match output {
                     Output::Json => output::json(&death)?,
                     Output::Table => output::line(death.to_string())?,
                 }
                 if restart {
-                    nodes.start_again(layout, death.node).await?;
+                    nodes.restart_node(layout, death.node).await?;
                 }
             }
         }
@@ -151,8 +151,8 @@ fn report_nodes(nodes: &Nodes, layout: &Layout, output: Output) -> Result<()> {
 
 /// Waits until every node reports that it is ready.
 async fn wait_until_ready(layout: &Layout) -> Result<()> {
-    const LOOK_EVERY: Duration = Duration::from_millis(10);
-    const PATIENCE: Duration = Duration::from_secs(60);
+    const POLL_INTERVAL: Duration = Duration::from_millis(10);
+    const READY_TIMEOUT: Duration = Duration::from_secs(60);
     let everyone = async {
         for node in &layout.nodes {
             let endpoint = node.file.http.to_string();
@@ -163,14 +163,14 @@ async fn wait_until_ready(layout: &Layout) -> Result<()> {
                 if client.is_ready(&endpoint).await {
                     break;
                 }
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         }
     };
-    if tokio::time::timeout(PATIENCE, everyone).await.is_err() {
+    if tokio::time::timeout(READY_TIMEOUT, everyone).await.is_err() {
         bail!(
             "the cluster is not ready after {} s; the nodes' logs are in {}",
-            PATIENCE.as_secs(),
+            READY_TIMEOUT.as_secs(),
             layout.data_dir.join("node-*/log").display()
         );
     }
@@ -207,7 +207,7 @@ impl Stop {
         })
     }
 
-    async fn asked(&mut self) {
+    async fn requested(&mut self) {
         tokio::select! {
             _ = self.interrupt.recv() => {}
             _ = self.terminate.recv() => {}

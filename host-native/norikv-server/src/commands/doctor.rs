@@ -36,7 +36,7 @@ struct Finding {
 
 impl Finding {
     /// A result without a problem.
-    fn well(check: &'static str, place: impl ToString, found: impl Into<String>) -> Self {
+    fn healthy(check: &'static str, place: impl ToString, found: impl Into<String>) -> Self {
         Self {
             check,
             place: place.to_string(),
@@ -46,7 +46,7 @@ impl Finding {
     }
 
     /// A problem with its remedy.
-    fn bad(
+    fn problem(
         check: &'static str,
         place: impl ToString,
         found: impl Into<String>,
@@ -54,7 +54,7 @@ impl Finding {
     ) -> Self {
         Self {
             remedy: Some(remedy.into()),
-            ..Self::well(check, place, found)
+            ..Self::healthy(check, place, found)
         }
     }
 }
@@ -90,7 +90,7 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
                 findings.push(versions::check(&survey));
                 findings.extend(groups::check(&survey));
             }
-            Err(why) => findings.push(Finding::bad(
+            Err(why) => findings.push(Finding::problem(
                 "nodes",
                 client.endpoints().join(", "),
                 format!("no node answers: {why}"),
@@ -104,7 +104,7 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
 }
 
 fn report(findings: &[Finding], output: Output) -> Result<ExitCode> {
-    let bad = findings.iter().filter(|it| it.remedy.is_some()).count();
+    let problems = findings.iter().filter(|it| it.remedy.is_some()).count();
     match output {
         Output::Json => findings.iter().try_for_each(output::json)?,
         Output::Table => {
@@ -113,15 +113,15 @@ fn report(findings: &[Finding], output: Output) -> Result<ExitCode> {
                 let remedy = finding.remedy.as_deref().unwrap_or("-");
                 table.add_row([&finding.place, &finding.found, remedy]);
             }
-            let verdict = match bad {
+            let verdict = match problems {
                 0 => "all is well".to_owned(),
                 1 => "1 finding needs attention".to_owned(),
-                bad => format!("{bad} findings need attention"),
+                problems => format!("{problems} findings need attention"),
             };
             output::line(format!("{table}\n\n{verdict}"))?;
         }
     }
-    Ok(match bad {
+    Ok(match problems {
         0 => ExitCode::SUCCESS,
         _ => ExitCode::FAILURE,
     })

@@ -22,12 +22,12 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
     bar.set_style(ProgressStyle::with_template(
         "{spinner} {pos} records {per_sec}",
     )?);
-    let ends_left_out = write_all(client, &args, &format, &bar).await;
+    let omitted_expiries = write_all(client, &args, &format, &bar).await;
     bar.finish_and_clear();
-    let ends_left_out = ends_left_out?;
-    if ends_left_out > 0 {
+    let omitted_expiries = omitted_expiries?;
+    if omitted_expiries > 0 {
         output::note(format!(
-            "values whose expiry time is left out: {ends_left_out}; \
+            "values whose expiry time is left out: {omitted_expiries}; \
              --format ndjson without --key keeps it"
         ));
     }
@@ -61,7 +61,7 @@ async fn write_all(
     let mut out: Option<Box<dyn Write + Send>> = None;
     let mut after: Option<Bytes> = None;
     let mut lines = Vec::new();
-    let mut ends_left_out = 0;
+    let mut omitted_expiries = 0;
     loop {
         let page = client
             .scan(prefix, after.as_deref(), PAGE, Consistency::Linearizable)
@@ -69,11 +69,11 @@ async fn write_all(
         lines.clear();
         let count = page.items.len() as u64;
         for item in page.items {
-            ends_left_out += u64::from(item.expires_at.is_some() && !format.holds_ends());
+            omitted_expiries += u64::from(item.expires_at.is_some() && !format.supports_expiry());
             after = Some(item.key.clone());
             let record = Record {
                 key: if args.strip_prefix {
-                    behind(prefix, &item.key)?
+                    without_prefix(prefix, &item.key)?
                 } else {
                     item.key
                 },
@@ -89,14 +89,14 @@ async fn write_all(
             Some(out) => out,
             None => out.insert(open(args)?),
         };
-        let mut whole = BufWriter::new(out);
-        whole
+        let mut writer = BufWriter::new(out);
+        writer
             .write_all(&lines)
-            .and_then(|()| whole.flush())
+            .and_then(|()| writer.flush())
             .context("writing the export")?;
         bar.inc(count);
         if !page.more {
-            return Ok(ends_left_out);
+            return Ok(omitted_expiries);
         }
     }
 }
@@ -111,7 +111,7 @@ fn open(args: &ExportArgs) -> Result<Box<dyn Write + Send>> {
 }
 
 /// The key without the prefix.
-fn behind(prefix: &[u8], key: &Bytes) -> Result<Bytes> {
+fn without_prefix(prefix: &[u8], key: &Bytes) -> Result<Bytes> {
     if key.len() <= prefix.len() {
         bail!(
             "nothing is left of the key {} without the prefix; export without --strip-prefix",

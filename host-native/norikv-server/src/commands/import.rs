@@ -193,7 +193,7 @@ struct Bar(ProgressBar);
 
 impl Bar {
     /// Prints above the bar, or to standard error if there is no terminal.
-    fn tell(&self, line: &str) {
+    fn print_line(&self, line: &str) {
         if self.0.is_hidden() {
             // The import continues even if standard error is closed.
             output::note(line);
@@ -205,11 +205,11 @@ impl Bar {
 
 impl Observer for Bar {
     fn refused(&mut self, number: u64, why: &str) {
-        self.tell(&format!("line {number}: {why}"));
+        self.print_line(&format!("line {number}: {why}"));
     }
 
     fn note(&mut self, what: &str) {
-        self.tell(what);
+        self.print_line(what);
     }
 
     fn progress(&mut self, read: u64, size: Option<u64>, counts: Counts) {

@@ -65,7 +65,7 @@ pub(super) async fn get(
                 key,
                 value,
                 version,
-                expires_at: ttl.map(ends_at),
+                expires_at: ttl.map(expiry_from_ttl),
             }))?;
         }
     }
@@ -146,7 +146,7 @@ pub(super) async fn scan(client: &Client, args: Scan, output: Output) -> Result<
 }
 
 /// When a value with the remaining time `ttl` expires, by this machine's clock.
-fn ends_at(ttl: Duration) -> WallMs {
+fn expiry_from_ttl(ttl: Duration) -> WallMs {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
     let at = since.unwrap_or_default() + ttl;
     WallMs(u64::try_from(at.as_millis()).unwrap_or(u64::MAX))

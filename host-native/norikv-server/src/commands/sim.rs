@@ -31,8 +31,8 @@ pub(super) fn run(args: &Sim, output: Output) -> Result<ExitCode> {
     if let Some(path) = &args.summary {
         write(path, swarm.summary.to_string().as_bytes())?;
     }
-    if let Some(broken) = &swarm.first_broken {
-        if broken.is_whole()
+    if let Some(broken) = &swarm.first_failure {
+        if broken.completed_without_panic()
             && let Some(config) = case.config(broken.seed)
         {
             explain(&case, &config, args, output)?;

@@ -40,17 +40,17 @@ use crate::log;
 use crate::telemetry::Telemetry;
 
 /// Logged if the configuration does not say how others reach the node.
-const UNREACHED: &str = "this node listens on every address of its machine and cannot tell which address others \
+const NO_ADVERTISED_ADDRESS: &str = "this node listens on every address of its machine and cannot tell which address others \
     reach it by: write `http` and `quic` under [advertise] in its norikv.toml";
 
 /// Maximum time for transferring leadership to other nodes before a stop.
-const HAND_OVER: Duration = Duration::from_secs(2);
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long a stopping node waits for in-flight requests.
-const DRAIN: Duration = Duration::from_secs(5);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long the last push of telemetry may take.
-const LAST_PUSH: Duration = Duration::from_secs(1);
+const FINAL_PUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs the node of a configuration file.
 ///
@@ -80,7 +80,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     let address = address.with_context(|| format!("in {}", path.display()))?;
     let advertised = address.as_ref().map(NodeAddress::to_string);
     if advertised.is_none() && !file.peers.is_empty() {
-        tracing::warn!(node, "{UNREACHED}");
+        tracing::warn!(node, "{NO_ADVERTISED_ADDRESS}");
     }
     let open_files = open_files::raise().with_context(|| format!("node {node} cannot start"))?;
     let limits = tuning::connection_limits(&file.tuning, open_files);
@@ -128,11 +128,11 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         let mut stopping = stop.subscribe();
         async move { drop(stopping.wait_for(|stop| *stop).await) }
     };
-    let stops = Arc::new(AtomicBool::new(false));
+    let is_stopping = Arc::new(AtomicBool::new(false));
     let rate = file.tuning.client_requests_per_second;
     let service = Node {
         handle: handle.clone(),
-        stops: Arc::clone(&stops),
+        is_stopping: Arc::clone(&is_stopping),
         founders: file.founders(),
         names: file.names(),
         rate_limit: rate.and_then(NonZeroU32::new).map(RateLimit::new),
@@ -160,15 +160,15 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         tokio::spawn(served)
     });
     let clients = threads.spawn(connections.serve(listener, routes, stopped()));
-    service_manager::tell(node, NotifyState::Ready);
+    service_manager::notify(node, NotifyState::Ready);
     let failed = tokio::select! {
-        () = asked_to_stop(args.until_stdin_ends) => None,
+        () = shutdown_requested(args.until_stdin_ends) => None,
         why = handle.failed() => Some(why),
     };
     tracing::info!(node, "stopping");
-    service_manager::tell(node, NotifyState::Stopping);
-    stops.store(true, Ordering::Relaxed);
-    if failed.is_none() && !handle.hand_over(HAND_OVER).await {
+    service_manager::notify(node, NotifyState::Stopping);
+    is_stopping.store(true, Ordering::Relaxed);
+    if failed.is_none() && !handle.hand_over(HANDOVER_TIMEOUT).await {
         tracing::warn!(
             node,
             "could not transfer the leadership of all groups in time"
@@ -184,15 +184,15 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
             let _ended = redis.await;
         }
     };
-    if tokio::time::timeout(DRAIN, served).await.is_err() {
+    if tokio::time::timeout(DRAIN_TIMEOUT, served).await.is_err() {
         tracing::warn!(
             node,
             "requests under way were cut off after {} s",
-            DRAIN.as_secs()
+            DRAIN_TIMEOUT.as_secs()
         );
     }
     if let Some(pushes) = pushes {
-        let _late = tokio::time::timeout(LAST_PUSH, pushes).await;
+        let _late = tokio::time::timeout(FINAL_PUSH_TIMEOUT, pushes).await;
     }
     let closed = runtime.shutdown().await;
     // The first failure is the cause; others follow from it.
@@ -243,7 +243,7 @@ fn runtime_config(
 
 /// Waits until the node is told to stop: by Ctrl-C, SIGTERM or, if requested, the end of standard
 /// input.
-async fn asked_to_stop(until_stdin_ends: bool) {
+async fn shutdown_requested(until_stdin_ends: bool) {
     let signalled = async {
         let (Ok(mut interrupt), Ok(mut terminate)) = (
             signal(SignalKind::interrupt()),
@@ -274,7 +274,7 @@ async fn asked_to_stop(until_stdin_ends: bool) {
 struct Node {
     handle: RuntimeHandle,
     /// Whether it was told to stop.
-    stops: Arc<AtomicBool>,
+    is_stopping: Arc<AtomicBool>,
     founders: Vec<NodeId>,
     names: Vec<String>,
     rate_limit: Option<RateLimit>,
@@ -282,13 +282,13 @@ struct Node {
 }
 
 impl Service for Node {
-    async fn call(&self, call: Call, patience: Duration) -> Result<Answer, Failure> {
+    async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
         let Some(telemetry) = &self.telemetry else {
-            return self.handle.call(call, patience).await;
+            return self.handle.call(call, timeout).await;
         };
-        let asked = telemetry.asked(&call);
-        let result = self.handle.call(call, patience).await;
-        telemetry.answered(asked, &result);
+        let started = telemetry.started(&call);
+        let result = self.handle.call(call, timeout).await;
+        telemetry.finished(started, &result);
         result
     }
 
@@ -296,7 +296,7 @@ impl Service for Node {
         let mut status = self.handle.status().await?;
         status.halted |= self.handle.failure().is_some();
         let is_known = *self.handle.access() != KnownAccess::Unknown;
-        status.ready &= !status.halted && is_known && !self.stops.load(Ordering::Relaxed);
+        status.ready &= !status.halted && is_known && !self.is_stopping.load(Ordering::Relaxed);
         Some(status)
     }
 

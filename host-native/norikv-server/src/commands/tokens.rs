@@ -81,14 +81,16 @@ fn list(tokens: &[TokenBody], output: Output) -> Result<()> {
             token.name.clone(),
             token.scope.word().to_owned(),
             prefixes,
-            token.expires_ms.map_or_else(|| "-".to_owned(), ends),
+            token
+                .expires_ms
+                .map_or_else(|| "-".to_owned(), format_expiry),
         ]);
     }
     output::line(table.to_string())
 }
 
 /// The remaining time until `at_ms`.
-fn ends(at_ms: u64) -> String {
+fn format_expiry(at_ms: u64) -> String {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let left = Duration::from_millis(at_ms).saturating_sub(now.unwrap_or_default());
     match left.as_secs() / 60 {

@@ -121,17 +121,17 @@ fn parts(dir: &Path) -> Result<Vec<Part>> {
         return Ok(stores.flat_map(|store| parts_of_node(&store)).collect());
     }
     let store = dir.join(STORE);
-    if dir.join(FILE_NAME).exists() || is_of_node(&store) {
+    if dir.join(FILE_NAME).exists() || is_node_store(&store) {
         return Ok(parts_of_node(&store).into());
     }
-    if is_of_node(dir) {
+    if is_node_store(dir) {
         return Ok(parts_of_node(dir).into());
     }
-    let whole = dir
+    let canonical = dir
         .canonicalize()
         .with_context(|| format!("reading {}", dir.display()))?;
-    let name = whole.file_name().and_then(|name| name.to_str());
-    let part = match name.filter(|_| whole.parent().is_some_and(is_of_node)) {
+    let name = canonical.file_name().and_then(|name| name.to_str());
+    let part = match name.filter(|_| canonical.parent().is_some_and(is_node_store)) {
         Some(DATA) => Part::Data,
         Some(LOG) => Part::Log,
         _ => Part::Store,
@@ -143,7 +143,7 @@ fn parts_of_node(store: &Path) -> [Part; 2] {
     [Part::Data(store.join(DATA)), Part::Log(store.join(LOG))]
 }
 
-fn is_of_node(dir: &Path) -> bool {
+fn is_node_store(dir: &Path) -> bool {
     dir.join(LOG).is_dir() && dir.join(DATA).is_dir()
 }
 

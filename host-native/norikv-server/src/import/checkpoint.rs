@@ -14,25 +14,25 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::frame::Place;
+use super::frame::Position;
 use super::source::Identity;
 use super::{Counts, Observer, Watermark};
 
 /// The settings of an import, by name.
-pub(super) type Terms = BTreeMap<String, String>;
+pub(super) type Settings = BTreeMap<String, String>;
 
 /// The progress of a run.
 #[derive(Debug)]
 pub(super) struct Checkpoint {
     /// The progress file; `None` if no progress is saved.
     path: Option<PathBuf>,
-    terms: Terms,
+    terms: Settings,
     /// The name of the run, which is part of the idempotency key of each write.
     pub(super) run: String,
     /// Every record before this position has been acknowledged or refused. `None` if the run has
     /// just started.
-    pub(super) place: Option<Place>,
-    /// The results of the records before `place`.
+    pub(super) position: Option<Position>,
+    /// The results of the records before `position`.
     pub(super) counts: Counts,
 }
 
@@ -48,7 +48,7 @@ struct OnDisk {
     /// The number of the line that begins at `offset`.
     line: u64,
     run: String,
-    terms: Terms,
+    terms: Settings,
 }
 
 impl Checkpoint {
@@ -57,17 +57,17 @@ impl Checkpoint {
     ///
     /// # Errors
     /// When the system has no random bytes to name the run.
-    pub(super) fn resume_or_begin(
+    pub(super) fn resume_or_start(
         file: &Path,
         identity: Option<&Identity>,
-        terms: Terms,
+        terms: Settings,
         observer: &mut impl Observer,
     ) -> Result<Self> {
         let mut checkpoint = Self {
             path: None,
             terms,
             run: format!("{:016x}{:016x}", getrandom::u64()?, getrandom::u64()?),
-            place: None,
+            position: None,
             counts: Counts::default(),
         };
         let Some(identity) = identity else {
@@ -79,8 +79,8 @@ impl Checkpoint {
                 .note("another import of this file is under way, so this one keeps no progress");
             return Ok(checkpoint);
         }
-        let places = places(file, identity);
-        let left = places.iter().find_map(|path| {
+        let candidate_paths = candidate_paths(file, identity);
+        let left = candidate_paths.iter().find_map(|path| {
             let text = fs::read(path).ok()?;
             Some((path, text))
         });
@@ -98,7 +98,7 @@ impl Checkpoint {
             }
         }
         let mut refused = None;
-        for path in places {
+        for path in candidate_paths {
             match checkpoint.write(&path, identity.hash) {
                 Ok(()) => {
                     checkpoint.path = Some(path);
@@ -133,7 +133,7 @@ impl Checkpoint {
         }
         self.run = left.run;
         if left.offset > 0 {
-            self.place = Some(Place {
+            self.position = Some(Position {
                 offset: left.offset,
                 line: left.line,
             });
@@ -154,7 +154,7 @@ impl Checkpoint {
         watermark: &Watermark,
         observer: &mut impl Observer,
     ) {
-        self.place = Some(watermark.place());
+        self.position = Some(watermark.position());
         self.counts = watermark.counts();
         let (Some(path), Some(identity)) = (&self.path, identity) else {
             return;
@@ -183,14 +183,14 @@ impl Checkpoint {
     }
 
     fn write(&self, path: &Path, file_hash: u64) -> io::Result<()> {
-        let place = self.place.unwrap_or(Place { offset: 0, line: 1 });
+        let position = self.position.unwrap_or(Position { offset: 0, line: 1 });
         let on_disk = OnDisk {
             file_hash: format!("{file_hash:016x}"),
-            offset: place.offset,
+            offset: position.offset,
             written: self.counts.written,
             refused: self.counts.refused,
             ended: self.counts.ended,
-            line: place.line,
+            line: position.line,
             run: self.run.clone(),
             terms: self.terms.clone(),
         };
@@ -201,7 +201,7 @@ impl Checkpoint {
 }
 
 /// Possible progress files of an import, the preferred one first.
-fn places(file: &Path, identity: &Identity) -> Vec<PathBuf> {
+fn candidate_paths(file: &Path, identity: &Identity) -> Vec<PathBuf> {
     let mut beside = file.as_os_str().to_owned();
     beside.push(".progress");
     let state = match std::env::var_os("XDG_STATE_HOME") {

@@ -12,31 +12,31 @@ use norikv_api::batch::group_of;
 use norikv_placement::shard_of;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::frame::Place;
-use super::text::Held;
+use super::frame::Position;
+use super::text::BufferedRecord;
 
 /// Consecutive records.
 #[derive(Debug)]
 pub(super) struct Chunk {
     groups: usize,
     /// The records of each lane, in their order.
-    pub(super) parts: BTreeMap<usize, Vec<Placed>>,
+    pub(super) parts: BTreeMap<usize, Vec<PositionedRecord>>,
     /// Records that could not be read.
     pub(super) unreadable: u64,
     /// The position after the last record. `None` while the chunk is empty.
-    pub(super) end: Option<Place>,
+    pub(super) end: Option<Position>,
     records: usize,
     bytes: usize,
 }
 
 /// A record, and where it is in the text.
 #[derive(Debug)]
-pub(super) struct Placed {
+pub(super) struct PositionedRecord {
     /// The line in which it begins.
     pub(super) line: u64,
     /// The byte offset of the record's end, which identifies the record within a run.
     pub(super) offset: u64,
-    pub(super) held: Held,
+    pub(super) buffered: BufferedRecord,
 }
 
 impl Chunk {
@@ -52,22 +52,26 @@ impl Chunk {
         }
     }
 
-    /// Adds the record that begins in `line` and ends before `end`. `held` is `None` if the record
+    /// Adds the record that begins in `line` and ends before `end`. `buffered` is `None` if the record
     /// is unreadable.
-    pub(super) fn add(&mut self, line: u64, end: Place, held: Option<Held>) {
+    pub(super) fn add(&mut self, line: u64, end: Position, buffered: Option<BufferedRecord>) {
         self.end = Some(end);
         self.records += 1;
-        let Some(held) = held else {
+        let Some(buffered) = buffered else {
             self.unreadable += 1;
             return;
         };
-        let (key, offset) = (&held.record.key, end.offset);
-        self.bytes += key.len() + held.record.value.len();
+        let (key, offset) = (&buffered.record.key, end.offset);
+        self.bytes += key.len() + buffered.record.value.len();
         let each = self.lanes() / self.groups;
         let own = usize::try_from(xxh3_64(key) % each as u64).unwrap_or(0);
         let lane = group_of(shard_of(key), self.groups) * each + own;
         let part = self.parts.entry(lane).or_default();
-        part.push(Placed { line, offset, held });
+        part.push(PositionedRecord {
+            line,
+            offset,
+            buffered,
+        });
     }
 
     /// Returns the records so far, and begins the next chunk.
@@ -77,7 +81,7 @@ impl Chunk {
 
     /// Whether the next record belongs to the next chunk.
     pub(super) fn is_full(&self) -> bool {
-        self.records >= self.lanes() * RECORDS_A_LANE || self.bytes >= BYTES
+        self.records >= self.lanes() * RECORDS_PER_LANE || self.bytes >= BYTES
     }
 
     /// The total number of lanes. Every group has the same number of lanes.
@@ -91,7 +95,7 @@ impl Chunk {
 const LANES_MIN: usize = 64;
 /// Average number of records per lane in a full chunk. Parts vary in size, but nearly all stay
 /// within the limit of 128 writes per log entry.
-const RECORDS_A_LANE: usize = 100;
+const RECORDS_PER_LANE: usize = 100;
 /// Total size of keys and values at which a chunk is full. This size plus the longest record must
 /// stay far below the reader's memory limit. Otherwise the reader would wait for memory while the
 /// chunk waits for more records, which is a deadlock.

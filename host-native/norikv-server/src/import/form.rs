@@ -10,7 +10,7 @@ mod json;
 
 use std::io::Cursor;
 
-use super::frame::{Frames, Framing, Place, Rows};
+use super::frame::{Frames, Framing, Position, Rows};
 use crate::records::Reading;
 
 /// The part of a text that determines its format.
@@ -18,9 +18,9 @@ use crate::records::Reading;
 pub(super) struct Sample<'a> {
     pub(super) text: &'a [u8],
     /// Whether this is the whole text.
-    pub(super) whole: bool,
+    pub(super) is_complete: bool,
     /// Whether its encoding is unknown.
-    pub(super) unnamed_encoding: bool,
+    pub(super) encoding_unknown: bool,
 }
 
 /// The requested format and its options.
@@ -57,7 +57,7 @@ pub(super) struct Form {
     pub(super) line_end: u8,
     pub(super) reading: Reading,
     /// Where to look for the first record.
-    pub(super) begins: Place,
+    pub(super) begins: Position,
     /// Messages for the user.
     pub(super) notes: Vec<String>,
 }
@@ -68,8 +68,8 @@ impl Form {
     /// # Errors
     /// When the text does not have this format. The message guesses the actual format and suggests
     /// a fix.
-    pub(super) fn judge(shape: &Shape, sample: Sample<'_>) -> Result<Self, String> {
-        if sample.unnamed_encoding {
+    pub(super) fn detect(shape: &Shape, sample: Sample<'_>) -> Result<Self, String> {
+        if sample.encoding_unknown {
             guess::refuse_other_encoding(sample)?;
         }
         let line_end = if sample.text.contains(&b'\n') || !sample.text.contains(&b'\r') {
@@ -81,7 +81,7 @@ impl Form {
             framing,
             line_end,
             reading,
-            begins: Place::START,
+            begins: Position::START,
             notes: Vec::new(),
         };
         let mut form = match shape {
@@ -106,7 +106,7 @@ impl Form {
                 }
             }
         };
-        form.try_on(shape, sample)?;
+        form.check_sample(shape, sample)?;
         if *shape == Shape::Tsv && guess::is_all_quoted(sample, line_end) {
             form.notes.push(
                 "every field is in quotes, which tsv takes as part of the data; \
@@ -118,18 +118,18 @@ impl Form {
     }
 
     /// Splits a text into records, starting at the position `at`.
-    pub(super) fn frames<R: std::io::BufRead>(&self, input: R, at: Place) -> Frames<R> {
+    pub(super) fn frames<R: std::io::BufRead>(&self, input: R, at: Position) -> Frames<R> {
         Frames::new(input, self.framing.clone(), self.line_end, at)
     }
 
     /// Refuses the text when none of the records in the sample can be read.
-    fn try_on(&self, shape: &Shape, sample: Sample<'_>) -> Result<(), String> {
+    fn check_sample(&self, shape: &Shape, sample: Sample<'_>) -> Result<(), String> {
         let begins = usize::try_from(self.begins.offset).unwrap_or(usize::MAX);
         let text = sample.text.get(begins..).unwrap_or_default();
         let mut frames = self.frames(Cursor::new(text), self.begins);
         let mut first = None;
         while let Ok(Some(frame)) = frames.next() {
-            if !sample.whole && frame.end.offset >= sample.text.len() as u64 {
+            if !sample.is_complete && frame.end.offset >= sample.text.len() as u64 {
                 // The record may continue after the sample.
                 break;
             }

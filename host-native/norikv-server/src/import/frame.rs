@@ -17,7 +17,7 @@ pub(super) const RECORD_BYTES_MAX: usize = 8 << 20;
 
 /// A position in the text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct Position {
     /// The byte offset from the start of the text.
     pub(super) offset: u64,
     /// The line number, starting at 1.
@@ -30,7 +30,7 @@ pub(super) struct Frame {
     /// The line in which it begins.
     pub(super) line: u64,
     /// The position after the record and its terminator.
-    pub(super) end: Place,
+    pub(super) end: Position,
     /// Its bytes without the terminator; `None` if it is too long.
     pub(super) bytes: Option<Vec<u8>>,
 }
@@ -53,7 +53,7 @@ pub(super) struct Frames<R> {
     framing: Framing,
     /// The byte that ends a line.
     line_end: u8,
-    at: Place,
+    at: Position,
 }
 
 /// The role of a byte in a framing.
@@ -69,7 +69,7 @@ enum Step {
     DropAndEnd,
 }
 
-impl Place {
+impl Position {
     /// The beginning of a text.
     pub(super) const START: Self = Self { offset: 0, line: 1 };
 }
@@ -77,7 +77,7 @@ impl Place {
 impl<R: BufRead> Frames<R> {
     /// Creates a reader of the records in `input`. `input` must be at the position `at`, which must
     /// be a record boundary.
-    pub(super) const fn new(input: R, framing: Framing, line_end: u8, at: Place) -> Self {
+    pub(super) const fn new(input: R, framing: Framing, line_end: u8, at: Position) -> Self {
         Self {
             input,
             framing,
@@ -105,16 +105,16 @@ impl<R: BufRead> Frames<R> {
     fn line(&mut self) -> io::Result<Option<Frame>> {
         loop {
             let mut bytes = Vec::new();
-            let room = RECORD_BYTES_MAX as u64 + 1;
-            let mut input = (&mut self.input).take(room);
+            let limit = RECORD_BYTES_MAX as u64 + 1;
+            let mut input = (&mut self.input).take(limit);
             let mut read = input.read_until(self.line_end, &mut bytes)? as u64;
             if read == 0 {
                 return Ok(None);
             }
             let line = self.at.line;
             let ended = bytes.last() == Some(&self.line_end);
-            let whole = ended || read < room;
-            if !whole {
+            let fits = ended || read < limit;
+            if !fits {
                 read += self.input.skip_until(self.line_end)? as u64;
             }
             self.at.offset += read;
@@ -125,11 +125,11 @@ impl<R: BufRead> Frames<R> {
             if bytes.last() == Some(&b'\r') {
                 bytes.pop();
             }
-            if !whole || !bytes.is_empty() {
+            if !fits || !bytes.is_empty() {
                 return Ok(Some(Frame {
                     line,
                     end: self.at,
-                    bytes: whole.then_some(bytes),
+                    bytes: fits.then_some(bytes),
                 }));
             }
         }

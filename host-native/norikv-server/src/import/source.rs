@@ -72,7 +72,7 @@ impl Source {
             read: read.clone(),
         });
         let mut found = Vec::new();
-        let (text, encoding) = compression::undo(input, &mut found)
+        let (text, encoding) = compression::decompress(input, &mut found)
             .and_then(|plain| encoding::to_utf8(plain, charset))
             .with_context(|| format!("reading {}", name(path)))?;
         found.extend(encoding.map(str::to_owned));
@@ -97,7 +97,7 @@ impl std::fmt::Debug for Source {
 
 impl Identity {
     fn of(path: &Path, file: &File) -> Result<Self> {
-        let whole = || -> io::Result<Self> {
+        let identify = || -> io::Result<Self> {
             let mut file = file.try_clone()?;
             let mut hash = Xxh3::new();
             let mut buffer = vec![0; 1 << 16];
@@ -124,7 +124,7 @@ impl Identity {
                 lock,
             })
         };
-        whole().with_context(|| format!("reading {}", path.display()))
+        identify().with_context(|| format!("reading {}", path.display()))
     }
 }
 

@@ -9,7 +9,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use super::form::{Form, Sample, Shape};
-use super::frame::{Frame, Place, RECORD_BYTES_MAX};
+use super::frame::{Frame, Position, RECORD_BYTES_MAX};
 use super::source::{self, Charset, Source};
 use crate::records::Record;
 
@@ -29,22 +29,22 @@ pub(super) struct Item {
     /// The line in which it begins.
     pub(super) line: u64,
     /// The position after the record.
-    pub(super) end: Place,
+    pub(super) end: Position,
     /// The record, or why it is refused.
-    pub(super) record: Result<Held, String>,
+    pub(super) record: Result<BufferedRecord, String>,
 }
 
 /// A record that counts towards the read-ahead memory limit until it is dropped.
 #[derive(Debug)]
-pub(super) struct Held {
+pub(super) struct BufferedRecord {
     pub(super) record: Record,
-    _room: Option<OwnedSemaphorePermit>,
+    _permit: Option<OwnedSemaphorePermit>,
 }
 
 /// Length of the sample that determines the format.
 const SAMPLE_BYTES: usize = 64 << 10;
 /// Maximum bytes of records that are read ahead.
-const HELD_BYTES_MAX: u32 = 64 << 20;
+const BUFFERED_BYTES_MAX: u32 = 64 << 20;
 /// Maximum number of records that are read ahead. This exceeds the size of a typical chunk, so the
 /// import can fill a chunk without waking the reader for each record.
 const READ_AHEAD: usize = 8_192;
@@ -61,12 +61,12 @@ impl Text {
             .take(SAMPLE_BYTES as u64)
             .read_to_end(&mut sample)
             .map_err(|why| anyhow!("reading {}: {why}", source::name(path)))?;
-        let judged = Sample {
+        let head = Sample {
             text: &sample,
-            whole: sample.len() < SAMPLE_BYTES,
-            unnamed_encoding: charset == Charset::Marked && !source.is_decoded,
+            is_complete: sample.len() < SAMPLE_BYTES,
+            encoding_unknown: charset == Charset::Marked && !source.is_decoded,
         };
-        let form = Form::judge(shape, judged)
+        let form = Form::detect(shape, head)
             .map_err(|why| anyhow!("{}: {why}; nothing was written", source::name(path)))?;
         Ok(Self {
             source,
@@ -77,19 +77,19 @@ impl Text {
     }
 
     /// Streams the records starting at `at`, which must be a record boundary.
-    pub(super) fn records(self, at: Option<Place>) -> mpsc::Receiver<io::Result<Item>> {
+    pub(super) fn records(self, at: Option<Position>) -> mpsc::Receiver<io::Result<Item>> {
         let (sender, receiver) = mpsc::channel(READ_AHEAD);
-        let room = Arc::new(Semaphore::new(HELD_BYTES_MAX as usize));
+        let permits = Arc::new(Semaphore::new(BUFFERED_BYTES_MAX as usize));
         let runtime = Handle::current();
         tokio::task::spawn_blocking(move || {
             let hold = |record: Record| {
                 let size = record.key.len() + record.value.len();
-                let size =
-                    u32::try_from(size).map_or(HELD_BYTES_MAX, |size| size.min(HELD_BYTES_MAX));
-                let room = runtime.block_on(room.clone().acquire_many_owned(size));
-                Held {
+                let size = u32::try_from(size)
+                    .map_or(BUFFERED_BYTES_MAX, |size| size.min(BUFFERED_BYTES_MAX));
+                let permits = runtime.block_on(permits.clone().acquire_many_owned(size));
+                BufferedRecord {
                     record,
-                    _room: room.ok(),
+                    _permit: permits.ok(),
                 }
             };
             // Sending fails once the import has ended, which stops the loop.
@@ -109,8 +109,8 @@ impl Text {
     /// returns false.
     pub(super) fn each(
         self,
-        at: Option<Place>,
-        mut take: impl FnMut(io::Result<(u64, Place, Result<Record, String>)>) -> bool,
+        at: Option<Position>,
+        mut take: impl FnMut(io::Result<(u64, Position, Result<Record, String>)>) -> bool,
     ) {
         let at = at.unwrap_or(self.form.begins);
         let (form, charset) = (self.form, self.charset);

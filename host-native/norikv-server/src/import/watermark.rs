@@ -1,11 +1,11 @@
 //! Tracks which chunks are finished, since their parts complete in any order.
 //!
-//! **Invariant: `place` and `counts` cover exactly the chunks before the first unfinished chunk.**
+//! **Invariant: `position` and `counts` cover exactly the chunks before the first unfinished chunk.**
 
 use std::collections::VecDeque;
 
 use super::Counts;
-use super::frame::Place;
+use super::frame::Position;
 
 /// A window of chunks, the oldest first.
 #[derive(Debug)]
@@ -13,14 +13,14 @@ pub(super) struct Watermark {
     /// Sequence number of the oldest chunk in the window.
     base: u64,
     window: VecDeque<Slot>,
-    place: Place,
+    position: Position,
     counts: Counts,
 }
 
 #[derive(Debug)]
 struct Slot {
     /// The position after the chunk.
-    end: Place,
+    end: Position,
     /// Number of unfinished parts.
     open: usize,
     /// The results of the finished parts.
@@ -28,19 +28,19 @@ struct Slot {
 }
 
 impl Watermark {
-    /// Creates a watermark at `place`. `counts` holds the results of the records before it.
-    pub(super) fn new(place: Place, counts: Counts) -> Self {
+    /// Creates a watermark at `position`. `counts` holds the results of the records before it.
+    pub(super) fn new(position: Position, counts: Counts) -> Self {
         Self {
             base: 0,
             window: VecDeque::new(),
-            place,
+            position,
             counts,
         }
     }
 
     /// Adds the next chunk, which ends before `end` and has `parts` parts, at least one. Returns
     /// its sequence number.
-    pub(super) fn begin(&mut self, end: Place, parts: usize) -> u64 {
+    pub(super) fn begin(&mut self, end: Position, parts: usize) -> u64 {
         self.window.push_back(Slot {
             end,
             open: parts,
@@ -60,7 +60,7 @@ impl Watermark {
         slot.open -= 1;
         slot.counts += counts;
         while let Some(slot) = self.window.pop_front_if(|slot| slot.open == 0) {
-            self.place = slot.end;
+            self.position = slot.end;
             self.counts += slot.counts;
             self.base += 1;
         }
@@ -72,11 +72,11 @@ impl Watermark {
     }
 
     /// All records before this position are finished.
-    pub(super) const fn place(&self) -> Place {
-        self.place
+    pub(super) const fn position(&self) -> Position {
+        self.position
     }
 
-    /// The results of the records before [`place`](Self::place).
+    /// The results of the records before [`position`](Self::place).
     pub(super) const fn counts(&self) -> Counts {
         self.counts
     }

@@ -9,20 +9,20 @@ use norikv_types::{Remedy, Version};
 use tokio::sync::{Semaphore, mpsc};
 
 use super::Counts;
-use super::chunk::Placed;
+use super::chunk::PositionedRecord;
 
 /// The outcome of a part that was passed to [`Workers::write`].
 #[derive(Debug)]
-pub(super) struct Ended {
+pub(super) struct PartResult {
     /// The number of its chunk.
     pub(super) sequence: u64,
     /// An error if the cluster cannot be written to.
-    pub(super) outcome: Result<Settled, Error>,
+    pub(super) outcome: Result<PartSummary, Error>,
 }
 
 /// The results of the records of a part.
 #[derive(Debug, Default)]
-pub(super) struct Settled {
+pub(super) struct PartSummary {
     pub(super) counts: Counts,
     /// The line of each record that was refused for good, and the reason.
     pub(super) refusals: Vec<(u64, String)>,
@@ -41,7 +41,7 @@ pub(super) struct Run {
 
 /// One worker for each lane, with its queue.
 #[derive(Debug)]
-pub(super) struct Workers(Vec<mpsc::UnboundedSender<(u64, Vec<Placed>)>>);
+pub(super) struct Workers(Vec<mpsc::UnboundedSender<(u64, Vec<PositionedRecord>)>>);
 
 impl Workers {
     /// Starts `lanes` workers, of which at most `in_flight` write concurrently. The workers exit
@@ -50,7 +50,7 @@ impl Workers {
         run: &Run,
         lanes: usize,
         in_flight: u16,
-        ended: &mpsc::UnboundedSender<Ended>,
+        ended: &mpsc::UnboundedSender<PartResult>,
     ) -> Self {
         let turns = Arc::new(Semaphore::new(in_flight.max(1).into()));
         let start = |_| {
@@ -62,7 +62,7 @@ impl Workers {
     }
 
     /// Queues a part of the chunk `sequence` after the earlier parts of its lane.
-    pub(super) fn write(&self, lane: usize, sequence: u64, part: Vec<Placed>) {
+    pub(super) fn write(&self, lane: usize, sequence: u64, part: Vec<PositionedRecord>) {
         // A worker ends early only after reporting a failure, which ends the import.
         let _gone = self.0[lane].send((sequence, part));
     }
@@ -70,15 +70,15 @@ impl Workers {
 
 async fn work(
     run: Run,
-    mut parts: mpsc::UnboundedReceiver<(u64, Vec<Placed>)>,
+    mut parts: mpsc::UnboundedReceiver<(u64, Vec<PositionedRecord>)>,
     turns: Arc<Semaphore>,
-    ended: mpsc::UnboundedSender<Ended>,
+    ended: mpsc::UnboundedSender<PartResult>,
 ) {
     while let Some((sequence, part)) = parts.recv().await {
         let _turn = turns.acquire().await;
         let outcome = run.write(&part).await;
         let failed = outcome.is_err();
-        if ended.send(Ended { sequence, outcome }).is_err() || failed {
+        if ended.send(PartResult { sequence, outcome }).is_err() || failed {
             return;
         }
     }
@@ -87,40 +87,47 @@ async fn work(
 impl Run {
     /// Writes a part as one batch. Records with an absolute expiry time are written individually,
     /// because batches do not support them.
-    async fn write(&self, part: &[Placed]) -> Result<Settled, Error> {
-        let mut settled = Settled::default();
-        let mut batch: Vec<&Placed> = Vec::new();
-        for placed in part {
-            let record = &placed.held.record;
+    async fn write(&self, part: &[PositionedRecord]) -> Result<PartSummary, Error> {
+        let mut summary = PartSummary::default();
+        let mut batch: Vec<&PositionedRecord> = Vec::new();
+        for positioned in part {
+            let record = &positioned.buffered.record;
             let Some(at_ms) = record.expires_at_ms else {
-                batch.push(placed);
+                batch.push(positioned);
                 continue;
             };
             // Flush earlier writes of the same key first. Do so even if this record has expired,
             // because batch boundaries must not depend on the clock.
-            if batch.iter().any(|own| own.held.record.key == record.key) {
-                self.write_batch(&batch, &mut settled).await?;
+            if batch
+                .iter()
+                .any(|own| own.buffered.record.key == record.key)
+            {
+                self.write_batch(&batch, &mut summary).await?;
                 batch.clear();
             }
-            if record.has_ended() {
-                settled.counts.ended += 1;
+            if record.has_expired() {
+                summary.counts.ended += 1;
             } else {
-                self.write_expiring(placed, at_ms, &mut settled).await?;
+                self.write_expiring(positioned, at_ms, &mut summary).await?;
             }
         }
-        self.write_batch(&batch, &mut settled).await?;
-        Ok(settled)
+        self.write_batch(&batch, &mut summary).await?;
+        Ok(summary)
     }
 
-    async fn write_batch(&self, batch: &[&Placed], settled: &mut Settled) -> Result<(), Error> {
+    async fn write_batch(
+        &self,
+        batch: &[&PositionedRecord],
+        summary: &mut PartSummary,
+    ) -> Result<(), Error> {
         let (Some(first), Some(last)) = (batch.first(), batch.last()) else {
             return Ok(());
         };
         let name = format!("import-{}-{}-{}", self.name, first.offset, last.offset);
         let ttl_ms = (self.ttl).map(|ttl| u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX));
         let mut writes = Vec::with_capacity(batch.len());
-        for placed in batch {
-            let record = &placed.held.record;
+        for positioned in batch {
+            let record = &positioned.buffered.record;
             let (key, value) = (record.key.clone(), record.value.clone());
             writes.push(match ttl_ms {
                 Some(ttl_ms) => Write::put_for(key, value, ttl_ms),
@@ -129,33 +136,39 @@ impl Run {
         }
         let answers = self.client.batch_named(writes, &name).await?;
         let mut answers = batch.iter().zip(answers);
-        answers.try_for_each(|(placed, answer)| settled.count(placed.line, answer))
+        answers.try_for_each(|(positioned, answer)| summary.count(positioned.line, answer))
     }
 
     async fn write_expiring(
         &self,
-        placed: &Placed,
+        positioned: &PositionedRecord,
         at_ms: u64,
-        settled: &mut Settled,
+        summary: &mut PartSummary,
     ) -> Result<(), Error> {
-        let (key, value) = (&placed.held.record.key, &placed.held.record.value);
+        let (key, value) = (
+            &positioned.buffered.record.key,
+            &positioned.buffered.record.value,
+        );
         for (what, size, limit) in [
             ("key", key.len(), KEY_BYTES_MAX),
             ("value", value.len(), VALUE_BYTES_MAX),
         ] {
             if size > limit {
-                settled.refuse(placed.line, format!("a {what} of {size} bytes is too long"));
+                summary.refuse(
+                    positioned.line,
+                    format!("a {what} of {size} bytes is too long"),
+                );
                 return Ok(());
             }
         }
         let expiry = Expiry::At(SystemTime::UNIX_EPOCH + Duration::from_millis(at_ms));
-        let name = format!("import-{}-{}", self.name, placed.offset);
+        let name = format!("import-{}-{}", self.name, positioned.offset);
         let put = (self.client).put_expiring(key, value.clone(), Expect::Any, expiry, &name);
-        settled.count(placed.line, put.await)
+        summary.count(positioned.line, put.await)
     }
 }
 
-impl Settled {
+impl PartSummary {
     /// Counts the answer to the record in `line`, or returns an error that ends the import.
     fn count(&mut self, line: u64, answer: Result<Version, Error>) -> Result<(), Error> {
         match answer {

@@ -24,7 +24,7 @@ fn invitation(node: u64) -> Invitation {
 }
 
 #[test]
-fn an_invitation_is_one_line_that_is_read_as_it_was_written() {
+fn invitation_round_trips_as_one_line() {
     let written = invitation(4);
     let line = written.encode().unwrap();
     assert!(line.bytes().all(|byte| byte.is_ascii_graphic()), "{line}");
@@ -32,7 +32,7 @@ fn an_invitation_is_one_line_that_is_read_as_it_was_written() {
 }
 
 #[test]
-fn half_an_invitation_and_other_text_are_told_apart() {
+fn truncated_invitation_and_other_text_get_different_errors() {
     let line = invitation(4).encode().unwrap();
     let refused = |text: &str| match Invitation::decode(text) {
         Ok(_) => panic!("{text} was taken"),

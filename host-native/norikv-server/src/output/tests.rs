@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn bytes_are_one_line_that_commands_no_terminal() {
+fn control_characters_and_invalid_utf8_are_escaped() {
     for (bytes, shown) in [
         (&b"user:1"[..], "user:1"),
         ("ключ \\ \"x\"".as_bytes(), "ключ \\ \"x\""),
@@ -14,7 +14,7 @@ fn bytes_are_one_line_that_commands_no_terminal() {
 }
 
 #[test]
-fn an_excerpt_says_that_it_is_one() {
+fn truncated_excerpt_ends_with_an_ellipsis() {
     assert_eq!(excerpt(b"two\nlines"), "two\\nlines");
     assert_eq!(excerpt("ж".repeat(60).as_bytes()), "ж".repeat(60));
     assert_eq!(excerpt("ж".repeat(61).as_bytes()), "ж".repeat(60) + "…");

@@ -30,8 +30,8 @@ pub(super) fn write(
              export without --key, or as tsv"
         ));
     };
-    let behind = record.key.strip_prefix(prefix.as_bytes());
-    if record.key != field.as_bytes() && behind != Some(field.as_bytes()) {
+    let unprefixed = record.key.strip_prefix(prefix.as_bytes());
+    if record.key != field.as_bytes() && unprefixed != Some(field.as_bytes()) {
         return Err(match shown.strip_suffix(&field) {
             Some(before) => format!(
                 "field {name} of the value of {shown} is {field}; \
@@ -87,10 +87,10 @@ fn key_of(text: &[u8], name: &str) -> Result<String, String> {
 /// object in `a`.
 fn find<'a>(object: &'a str, name: &str) -> serde_json::Result<Option<&'a RawValue>> {
     let mut json = serde_json::Deserializer::from_str(object);
-    let whole = Field(name).deserialize(&mut json)?;
+    let exact = Field(name).deserialize(&mut json)?;
     json.end()?;
-    if whole.is_some() {
-        return Ok(whole);
+    if exact.is_some() {
+        return Ok(exact);
     }
     for (dot, _) in name.rmatch_indices('.') {
         let mut json = serde_json::Deserializer::from_str(object);

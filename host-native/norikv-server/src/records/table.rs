@@ -113,9 +113,9 @@ impl Table {
             if object.len() > 1 {
                 object.push(',');
             }
-            for (text, behind) in [(name, ":"), (cell, "")] {
+            for (text, suffix) in [(name, ":"), (cell, "")] {
                 object.push_str(&serde_json::to_string(text).map_err(|why| why.to_string())?);
-                object.push_str(behind);
+                object.push_str(suffix);
             }
         }
         object.push('}');

@@ -31,7 +31,7 @@ fn record(key: &str, value: &str) -> Record {
 
 proptest! {
     #[test]
-    fn any_record_comes_back_from_any_format_that_takes_it(
+    fn record_round_trips_in_every_format_that_accepts_it(
         key in vec(any::<u8>(), 1..40),
         value in vec(any::<u8>(), 0..80),
         expires_at_ms: Option<u64>,
@@ -63,7 +63,7 @@ proptest! {
 }
 
 #[test]
-fn a_byte_order_mark_in_a_key_is_no_mark_of_the_file() {
+fn leading_bom_in_a_key_is_escaped() {
     let record = record("\u{feff}a", "\u{feff}b");
     let mut line = Vec::new();
     Format::Tsv.write(&record, &mut line).unwrap();
@@ -83,7 +83,7 @@ fn a_line_with_a_key_field_is_its_own_value() {
 }
 
 #[test]
-fn a_number_that_is_a_key_keeps_its_digits() {
+fn numeric_key_keeps_its_digits() {
     for digits in ["340282366920938463463374607431768211455", "-0.10", "1e3"] {
         let line = format!("{{\"id\":{digits}}}");
         let read = field("id").1.read(line.as_bytes());
@@ -92,7 +92,7 @@ fn a_number_that_is_a_key_keeps_its_digits() {
 }
 
 #[test]
-fn a_path_reaches_into_objects_and_a_field_of_its_name_comes_first() {
+fn dotted_path_selects_a_nested_field_unless_a_literal_field_exists() {
     for (line, key) in [
         (r#"{"user":{"id":"a"}}"#, "a"),
         (r#"{"user":{"id":"a"},"user.id":"b"}"#, "b"),
@@ -106,7 +106,7 @@ fn a_path_reaches_into_objects_and_a_field_of_its_name_comes_first() {
 }
 
 #[test]
-fn a_value_of_several_lines_is_exported_on_one() {
+fn multiline_value_is_exported_on_one_line() {
     let (format, _) = field("id");
     let value = "{\r\n  \"id\": \"a\",\n\t\"text\": \"x  \\\" y\" }";
     for key in ["a", "p:a"] {
@@ -122,7 +122,7 @@ fn a_value_of_several_lines_is_exported_on_one() {
 }
 
 #[test]
-fn a_line_that_holds_no_record_says_why() {
+fn invalid_line_is_refused_with_the_reason() {
     for (reading, line, why) in [
         (TSV, &b"no tab"[..], "no tab"),
         (TSV, b"a\tb\tc", "more than one tab"),

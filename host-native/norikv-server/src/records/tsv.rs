@@ -34,7 +34,7 @@ pub(super) fn read(line: &[u8], empty_columns: usize) -> Result<Option<Record>, 
 
 pub(super) fn write(record: &Record, out: &mut Vec<u8>) {
     // At the beginning of a file, these bytes would be read as a byte-order mark.
-    let key = match record.key.strip_prefix(MARK) {
+    let key = match record.key.strip_prefix(BOM) {
         Some(rest) => {
             out.extend_from_slice(b"\\xef\\xbb\\xbf");
             rest
@@ -48,4 +48,4 @@ pub(super) fn write(record: &Record, out: &mut Vec<u8>) {
 }
 
 /// A byte-order mark in UTF-8.
-const MARK: &[u8] = b"\xef\xbb\xbf";
+const BOM: &[u8] = b"\xef\xbb\xbf";

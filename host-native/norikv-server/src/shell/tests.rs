@@ -33,9 +33,13 @@ fn a_shell_reads_back_what_was_quoted() {
 }
 
 #[test]
-fn a_path_is_printed_from_the_root_on() {
+fn path_is_printed_as_absolute() {
     let relative = Path::new(OsStr::from_bytes(b"my data"));
-    let whole = env::current_dir().unwrap().join(relative);
+    let absolute_path = env::current_dir().unwrap().join(relative);
     let quoted = path(relative);
-    assert_eq!(read_back(&quoted), whole.as_os_str().as_bytes(), "{quoted}");
+    assert_eq!(
+        read_back(&quoted),
+        absolute_path.as_os_str().as_bytes(),
+        "{quoted}"
+    );
 }

@@ -14,10 +14,10 @@ use tempfile::TempDir;
 
 use crate::cluster::{Cluster, Started, start};
 use crate::members::address;
-use crate::{http, norikv, said, wait_for};
+use crate::{http, norikv, output_text, wait_for};
 
 /// A cluster of one node that `norikv init` made, and the operator's folder.
-pub(crate) struct Closed {
+pub(crate) struct SecuredCluster {
     folder: TempDir,
     pub(crate) http: String,
     /// Where the operator's commands go.
@@ -25,7 +25,7 @@ pub(crate) struct Closed {
     _node: Started,
 }
 
-impl Closed {
+impl SecuredCluster {
     pub(crate) fn start(host: u8) -> Self {
         Self::start_with(host, |text| text)
     }
@@ -38,7 +38,7 @@ impl Closed {
             .arg(folder.path().join("cluster"))
             .output()
             .unwrap();
-        assert!(made.status.success(), "{}", said(&made));
+        assert!(made.status.success(), "{}", output_text(&made));
         let config = folder.path().join("cluster/node-1/norikv.toml");
         let text = edit(fs::read_to_string(&config).unwrap());
         let redis = http.replace(":7000", ":6379");
@@ -113,7 +113,7 @@ impl Closed {
 
     pub(crate) fn create(&self, args: &[&str]) -> String {
         let made = self.run(&[&["token", "create"], args].concat());
-        assert!(made.status.success(), "{}", said(&made));
+        assert!(made.status.success(), "{}", output_text(&made));
         String::from_utf8(made.stdout).unwrap().trim().to_owned()
     }
 }
@@ -144,8 +144,8 @@ pub(crate) fn status_at(origin: &str, request: &str, token: Option<&str>) -> u16
     if let Some(body) = parts.next() {
         curl.args(["--data-binary", body]);
     }
-    let told = curl.arg(format!("{origin}{path}")).output();
-    String::from_utf8(told.unwrap().stdout)
+    let curl_output = curl.arg(format!("{origin}{path}")).output();
+    String::from_utf8(curl_output.unwrap().stdout)
         .unwrap()
         .parse()
         .unwrap()
@@ -153,20 +153,20 @@ pub(crate) fn status_at(origin: &str, request: &str, token: Option<&str>) -> u16
 
 #[test]
 #[ignore = "needs curl"]
-fn a_new_cluster_serves_only_clients_with_a_fitting_token() {
-    let cluster = Closed::start(111);
+fn new_cluster_serves_only_clients_with_an_authorised_token() {
+    let cluster = SecuredCluster::start(111);
     let own = fs::metadata(cluster.operator().join("token")).unwrap();
     assert_eq!(own.permissions().mode() & 0o777, 0o600);
     assert!(cluster.run(&["put", "cart:1", "a"]).status.success());
-    let stranger = cluster.run_as("", &["get", "cart:1"]);
+    let unauthenticated = cluster.run_as("", &["get", "cart:1"]);
     assert!(
-        said(&stranger).contains("--token-file"),
+        output_text(&unauthenticated).contains("--token-file"),
         "{}",
-        said(&stranger)
+        output_text(&unauthenticated)
     );
     let key = format!("https://{}/kv/cart:1", cluster.http);
     let challenge = Command::new("curl").args(["-s", "-k", "-i", &key]).output();
-    let challenge = said(&challenge.unwrap()).to_lowercase();
+    let challenge = output_text(&challenge.unwrap()).to_lowercase();
     assert!(
         challenge.contains("www-authenticate: bearer"),
         "{challenge}"
@@ -182,18 +182,18 @@ fn a_new_cluster_serves_only_clients_with_a_fitting_token() {
             .status
             .success()
     );
-    let refused = said(&cluster.run_as(&shop, &["put", "order:1", "b"]));
+    let refused = output_text(&cluster.run_as(&shop, &["put", "order:1", "b"]));
     assert!(
         refused.contains("norikv token create NAME --scope write --prefix"),
         "{refused}"
     );
-    let refused = said(&cluster.run_as(&shop, &["cluster", "pause"]));
+    let refused = output_text(&cluster.run_as(&shop, &["cluster", "pause"]));
     assert!(
         refused.contains("norikv token create NAME --scope admin"),
         "{refused}"
     );
 
-    let list = said(&cluster.run(&["token", "list"]));
+    let list = output_text(&cluster.run(&["token", "list"]));
     let row = list.lines().find(|line| line.contains("shop")).unwrap();
     assert!(
         row.contains("write") && row.contains("cart:") && row.contains("in 47 hours"),
@@ -201,21 +201,21 @@ fn a_new_cluster_serves_only_clients_with_a_fitting_token() {
     );
     let id = row.split_whitespace().next().unwrap();
     assert!(cluster.run(&["token", "revoke", id]).status.success());
-    let revoked = said(&cluster.run_as(&shop, &["get", "cart:1"]));
+    let revoked = output_text(&cluster.run_as(&shop, &["get", "cart:1"]));
     assert!(revoked.contains("unauthenticated"), "{revoked}");
-    let again = said(&cluster.run(&["token", "revoke", id]));
+    let again = output_text(&cluster.run(&["token", "revoke", id]));
     assert!(again.contains("norikv token list"), "{again}");
 
     let operator = list.lines().find(|line| line.contains("operator")).unwrap();
     let id = operator.split_whitespace().next().unwrap();
-    let last = said(&cluster.run(&["token", "revoke", id]));
+    let last = output_text(&cluster.run(&["token", "revoke", id]));
     assert!(last.contains("admin token without an end"), "{last}");
 }
 
 #[test]
 #[ignore = "needs curl"]
-fn a_node_knows_tokens_right_after_its_start_and_keeps_no_secret() {
-    let mut cluster = Closed::start(112);
+fn node_knows_tokens_right_after_restart_and_stores_no_secret() {
+    let mut cluster = SecuredCluster::start(112);
     let token = cluster.create(&["ci", "--scope", "read"]);
     let config = cluster.operator().join("node-1/norikv.toml");
     cluster._node.0.kill().unwrap();
@@ -228,14 +228,14 @@ fn a_node_knows_tokens_right_after_its_start_and_keeps_no_secret() {
     for token in [token, own.trim().to_owned()] {
         let (_, secret) = token.split_at(16);
         assert_eq!(
-            holding(&cluster.operator().join("node-1"), secret),
+            files_containing(&cluster.operator().join("node-1"), secret),
             Vec::<String>::new()
         );
     }
 }
 
 /// The files in a folder that hold `text`.
-fn holding(folder: &Path, text: &str) -> Vec<String> {
+fn files_containing(folder: &Path, text: &str) -> Vec<String> {
     let found = Command::new("grep")
         .args(["-rlF", text])
         .arg(folder)
@@ -247,13 +247,13 @@ fn holding(folder: &Path, text: &str) -> Vec<String> {
 
 #[test]
 #[ignore = "needs curl"]
-fn a_running_cluster_is_closed_without_a_stop() {
+fn tokens_can_be_made_required_without_downtime() {
     let cluster = Cluster::start();
     let set = |mode| cluster.run(&["cluster", "set", "access", mode]);
     wait_for("a map", || {
         (http::get(&cluster.nodes[0].http, "/admin/map")?.status == 200).then_some(())
     });
-    let early = said(&set("required"));
+    let early = output_text(&set("required"));
     assert!(
         early.contains("norikv token create NAME --scope admin"),
         "{early}"
@@ -261,7 +261,11 @@ fn a_running_cluster_is_closed_without_a_stop() {
     let token = cluster.folder.path().join("token");
     let create = ["token", "create", "operator", "--scope", "admin", "--out"];
     let made = cluster.run(&[&create[..], &[token.to_str().unwrap()]].concat());
-    assert!(!said(&made).contains("norikv_"), "{}", said(&made));
+    assert!(
+        !output_text(&made).contains("norikv_"),
+        "{}",
+        output_text(&made)
+    );
     let mode = fs::metadata(&token).unwrap().permissions().mode();
     assert_eq!(mode & 0o777, 0o600);
 
@@ -272,12 +276,12 @@ fn a_running_cluster_is_closed_without_a_stop() {
             let mut writes = 0;
             while !closed.load(Ordering::Relaxed) {
                 let put = cluster.run(&["put", "k", &writes.to_string()]);
-                assert!(put.status.success(), "{}", said(&put));
+                assert!(put.status.success(), "{}", output_text(&put));
                 writes += 1;
             }
             writes
         });
-        let every = |token: Option<&str>, expected| {
+        let expect_on_all_nodes = |token: Option<&str>, expected| {
             wait_for("the same answer of every node", || {
                 let mut nodes = cluster.nodes.iter();
                 nodes
@@ -286,18 +290,18 @@ fn a_running_cluster_is_closed_without_a_stop() {
             });
         };
         let wrong = "norikv_00000001_AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
-        every(Some(wrong), 200);
+        expect_on_all_nodes(Some(wrong), 200);
         assert!(set("optional").status.success());
-        every(Some(wrong), 401);
-        every(None, 200);
+        expect_on_all_nodes(Some(wrong), 401);
+        expect_on_all_nodes(None, 200);
         assert!(set("required").status.success());
-        every(None, 401);
+        expect_on_all_nodes(None, 401);
         closed.store(true, Ordering::Relaxed);
         assert!(client.join().unwrap() > 0);
     });
     let cluster = Cluster::start_with(cluster.stop(), &[]);
     assert_eq!(
-        said(&cluster.run(&["cluster", "set", "access", "off"]))
+        output_text(&cluster.run(&["cluster", "set", "access", "off"]))
             .lines()
             .count(),
         1

@@ -33,10 +33,10 @@ fn nodes_find_each_other_by_name_and_advertise_theirs() {
         wait_for("a node to know the names of all", || {
             let seen = http::get(&node.http, "/meta/cluster")?.json();
             let members = seen["members"].as_array()?.iter();
-            let told: Vec<_> = members
+            let advertised: Vec<_> = members
                 .filter_map(|member| member["http"].as_str())
                 .collect();
-            (told == names).then_some(())
+            (advertised == names).then_some(())
         });
     }
     // The command connects to each node by its name.

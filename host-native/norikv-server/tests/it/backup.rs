@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::cluster::Cluster;
-use crate::{http, norikv, said};
+use crate::{http, norikv, output_text};
 
 const PAIRS: u64 = 20;
 
@@ -29,8 +29,8 @@ fn backup(cluster: Option<&Cluster>, store: &Path, args: &[&str]) -> Output {
 }
 
 /// The lines of JSON that a command printed, which must have succeeded.
-fn told(output: &Output) -> Vec<Value> {
-    assert!(output.status.success(), "{}", said(output));
+fn json_lines(output: &Output) -> Vec<Value> {
+    assert!(output.status.success(), "{}", output_text(output));
     let lines = output.stdout.split(|byte| *byte == b'\n');
     let lines = lines.filter(|line| !line.is_empty());
     lines
@@ -39,7 +39,7 @@ fn told(output: &Output) -> Vec<Value> {
 }
 
 /// Starts a new cluster with `--after-backup`, so that the backups in `store` can be restored.
-fn cluster_behind(store: &Path, nodes: &str, groups: &str) -> Cluster {
+fn cluster_after_backup(store: &Path, nodes: &str, groups: &str) -> Cluster {
     let store = store.to_str().unwrap();
     let flags = [
         "--nodes",
@@ -52,9 +52,9 @@ fn cluster_behind(store: &Path, nodes: &str, groups: &str) -> Cluster {
     Cluster::start_with(tempfile::tempdir().unwrap(), &flags)
 }
 
-fn everything(cluster: &Cluster) -> Vec<u8> {
+fn export_all(cluster: &Cluster) -> Vec<u8> {
     let output = cluster.run(&["export", "--format", "ndjson"]);
-    assert!(output.status.success(), "{}", said(&output));
+    assert!(output.status.success(), "{}", output_text(&output));
     output.stdout
 }
 
@@ -90,8 +90,8 @@ fn write_pairs(address: &str, stop: &AtomicBool, written: &AtomicU64) {
     }
 }
 
-fn expect_whole_pairs(cluster: &Cluster) {
-    let text = String::from_utf8(everything(cluster)).unwrap();
+fn expect_consistent_pairs(cluster: &Cluster) {
+    let text = String::from_utf8(export_all(cluster)).unwrap();
     let mut values = std::collections::BTreeMap::new();
     for line in text.lines() {
         let line: Value = serde_json::from_str(line).unwrap();
@@ -106,7 +106,7 @@ fn expect_whole_pairs(cluster: &Cluster) {
 }
 
 #[test]
-fn a_backup_under_load_is_consistent_and_goes_into_clusters_of_another_size() {
+fn backup_under_load_is_consistent_and_restores_into_any_cluster_size() {
     let old = Cluster::start();
     let folder = TempDir::new().unwrap();
     let store = folder.path().join("backups");
@@ -116,7 +116,7 @@ fn a_backup_under_load_is_consistent_and_goes_into_clusters_of_another_size() {
     let file = old.folder.path().join("table.tsv");
     fs::write(&file, table).unwrap();
     let imported = old.run(&["import", file.to_str().unwrap(), "--format", "tsv"]);
-    assert!(imported.status.success(), "{}", said(&imported));
+    assert!(imported.status.success(), "{}", output_text(&imported));
     assert!(
         old.run(&["put", "ends", "late", "--ttl", "1h"])
             .status
@@ -143,10 +143,10 @@ fn a_backup_under_load_is_consistent_and_goes_into_clusters_of_another_size() {
         crate::wait_for("every pair", || {
             (written.load(Ordering::Relaxed) > 3 * PAIRS).then_some(())
         });
-        let whole = told(&backup(Some(&old), &store, &["create"]));
-        assert!(whole[0]["changes_since"].is_null(), "{whole:?}");
-        assert!(whole[0]["keys"].as_u64().unwrap() > 30_000, "{whole:?}");
-        let changes = told(&backup(Some(&old), &store, &["create"]));
+        let full = json_lines(&backup(Some(&old), &store, &["create"]));
+        assert!(full[0]["changes_since"].is_null(), "{full:?}");
+        assert!(full[0]["keys"].as_u64().unwrap() > 30_000, "{full:?}");
+        let changes = json_lines(&backup(Some(&old), &store, &["create"]));
         assert_eq!(changes[0]["changes_since"], 1, "{changes:?}");
         assert!(
             changes[0]["keys"].as_u64().unwrap() <= 2 * PAIRS,
@@ -157,36 +157,39 @@ fn a_backup_under_load_is_consistent_and_goes_into_clusters_of_another_size() {
         assert!(old.run(&["del", key]).status.success());
     }
     assert!(old.run(&["put", "key-8", "again"]).status.success());
-    let last = told(&backup(Some(&old), &store, &["create"]));
+    let last = json_lines(&backup(Some(&old), &store, &["create"]));
     assert_eq!(last[0]["changes_since"], 2, "{last:?}");
-    assert_eq!(told(&backup(None, &store, &["list"])).len(), 3);
-    assert_eq!(told(&backup(None, &store, &["verify"]))[0]["backups"], 3);
+    assert_eq!(json_lines(&backup(None, &store, &["list"])).len(), 3);
+    assert_eq!(
+        json_lines(&backup(None, &store, &["verify"]))[0]["backups"],
+        3
+    );
 
     for number in ["1", "2"] {
-        let new = cluster_behind(&store, "1", "32");
-        told(&backup(
+        let new = cluster_after_backup(&store, "1", "32");
+        json_lines(&backup(
             Some(&new),
             &store,
             &["restore", "--backup", number],
         ));
-        expect_whole_pairs(&new);
+        expect_consistent_pairs(&new);
     }
-    let new = cluster_behind(&store, "4", "2");
-    let restored = told(&backup(Some(&new), &store, &["restore"]));
+    let new = cluster_after_backup(&store, "4", "2");
+    let restored = json_lines(&backup(Some(&new), &store, &["restore"]));
     assert_eq!(restored[0]["found"], 0, "{restored:?}");
-    assert!(everything(&new) == everything(&old), "the clusters differ");
-    let again = told(&backup(Some(&new), &store, &["restore"]));
+    assert!(export_all(&new) == export_all(&old), "the clusters differ");
+    let again = json_lines(&backup(Some(&new), &store, &["restore"]));
     assert_eq!(again[0]["written"], 0, "{again:?}");
     assert_eq!(again[0]["found"], restored[0]["written"], "{again:?}");
 
     // Backups of the new cluster go into the same store, and begin with every key.
-    let next = told(&backup(Some(&new), &store, &["create"]));
+    let next = json_lines(&backup(Some(&new), &store, &["create"]));
     assert!(next[0]["changes_since"].is_null(), "{next:?}");
     assert_eq!(next[0]["backup"], 4, "{next:?}");
 }
 
 #[test]
-fn nothing_that_clients_remember_of_the_old_cluster_is_true_of_the_new_one() {
+fn old_versions_and_cursors_are_invalid_after_restore() {
     let old = Cluster::start();
     let folder = TempDir::new().unwrap();
     let store = folder.path();
@@ -199,11 +202,11 @@ fn nothing_that_clients_remember_of_the_old_cluster_is_true_of_the_new_one() {
     let version = version.header("etag").unwrap().to_owned();
     let scanned = http::get(address, "/kv?prefix=").unwrap();
     let cursor = scanned.header("norikv-watch-cursor").unwrap().to_owned();
-    told(&backup(Some(&old), store, &["create"]));
+    json_lines(&backup(Some(&old), store, &["create"]));
     drop(old);
 
-    let new = cluster_behind(store, "3", "8");
-    told(&backup(Some(&new), store, &["restore"]));
+    let new = cluster_after_backup(store, "3", "8");
+    json_lines(&backup(Some(&new), store, &["restore"]));
     let address = &new.nodes[1].http;
     let write = |tag: &str| {
         let headers = [("if-match", tag)];
@@ -214,8 +217,8 @@ fn nothing_that_clients_remember_of_the_old_cluster_is_true_of_the_new_one() {
     let read = http::get(address, "/kv/hello").unwrap();
     assert_eq!((read.status, &read.body[..]), (200, &b"world"[..]));
     let watch = http::get(address, &format!("/watch?cursor={cursor}")).unwrap();
-    let said = String::from_utf8_lossy(&watch.body);
-    assert!(said.contains("compacted"), "{said}");
+    let output_text = String::from_utf8_lossy(&watch.body);
+    assert!(output_text.contains("compacted"), "{output_text}");
     assert_eq!(write(read.header("etag").unwrap()), 200);
     // The new value survives a restart of all nodes.
     let new = Cluster::start_with(new.kill_all(), &[]);

@@ -5,10 +5,10 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use crate::cluster::{Cluster, start};
-use crate::{http, norikv, said, wait_for};
+use crate::{http, norikv, output_text, wait_for};
 
 #[test]
-fn a_key_over_1024_bytes_is_refused_by_its_limit() {
+fn key_over_1024_bytes_is_refused_with_the_limit() {
     let cluster = Cluster::start();
     let address = &cluster.nodes[0].http;
     let longest = format!("/kv/{}", "k".repeat(1_024));
@@ -22,7 +22,7 @@ fn a_key_over_1024_bytes_is_refused_by_its_limit() {
 }
 
 #[test]
-fn a_value_over_1_mib_is_refused_by_its_limit() {
+fn value_over_1_mib_is_refused_as_too_large() {
     let cluster = Cluster::start();
     let address = &cluster.nodes[0].http;
     assert_eq!(
@@ -47,7 +47,7 @@ fn a_value_over_1_mib_is_refused_by_its_limit() {
 }
 
 #[test]
-fn a_malformed_import_line_is_named_and_the_rest_goes_on() {
+fn malformed_import_line_is_reported_and_import_continues() {
     let cluster = Cluster::start();
     let file = cluster.folder.path().join("records.tsv");
     let long = "k".repeat(1_025);
@@ -64,14 +64,17 @@ fn a_malformed_import_line_is_named_and_the_rest_goes_on() {
         "--output",
         "json",
     ]);
-    assert_eq!(output.status.code(), Some(3), "{}", said(&output));
-    let said = said(&output);
+    assert_eq!(output.status.code(), Some(3), "{}", output_text(&output));
+    let output_text = output_text(&output);
     for line in ["line 2:", "line 4:", "line 5:"] {
-        assert!(said.contains(line), "{line} is not named in:\n{said}");
+        assert!(
+            output_text.contains(line),
+            "{line} is not named in:\n{output_text}"
+        );
     }
     assert!(
-        said.contains(r#"{"lines":6,"written":3,"refused":3}"#),
-        "{said}"
+        output_text.contains(r#"{"lines":6,"written":3,"refused":3}"#),
+        "{output_text}"
     );
     let exported = cluster.run(&["export", "--format", "tsv"]);
     assert_eq!(
@@ -96,7 +99,11 @@ fn a_certificate_of_another_authority_or_node_is_refused() {
         .output()
         .unwrap();
     assert_eq!(refused.status.code(), Some(1));
-    assert!(said(&refused).contains("certificate"), "{}", said(&refused));
+    assert!(
+        output_text(&refused).contains("certificate"),
+        "{}",
+        output_text(&refused)
+    );
 
     let elsewhere = tempfile::tempdir().unwrap();
     let authority = elsewhere.path().join("authority");
@@ -111,7 +118,7 @@ fn a_certificate_of_another_authority_or_node_is_refused() {
         "2",
     ]);
     copy_folder(&issued, &second_tls);
-    let _foreign = second.start_again();
+    let _foreign = second.restart();
     let log = first.folder.join("log/norikv.log");
     wait_for("the refusal in the log of a node", || {
         let text = fs::read_to_string(&log).unwrap();
@@ -134,9 +141,12 @@ fn a_taken_port_is_named_with_its_node() {
         .arg(folder.path())
         .output()
         .unwrap();
-    let said = said(&refused);
+    let output_text = output_text(&refused);
     assert_eq!(refused.status.code(), Some(1));
-    assert!(said.contains("node 2") && said.contains(&taken), "{said}");
+    assert!(
+        output_text.contains("node 2") && output_text.contains(&taken),
+        "{output_text}"
+    );
 }
 
 #[test]
@@ -157,7 +167,11 @@ fn a_data_directory_of_another_cluster_is_refused() {
         .output()
         .unwrap();
     assert_eq!(refused.status.code(), Some(1));
-    assert!(said(&refused).contains("cluster"), "{}", said(&refused));
+    assert!(
+        output_text(&refused).contains("cluster"),
+        "{}",
+        output_text(&refused)
+    );
 }
 
 #[test]
@@ -180,21 +194,21 @@ fn a_data_directory_in_use_is_locked() {
         .arg(&beside)
         .output()
         .unwrap();
-    assert_eq!(refused.status.code(), Some(1), "{}", said(&refused));
+    assert_eq!(refused.status.code(), Some(1), "{}", output_text(&refused));
     let second_dev = norikv()
         .args(["dev", "--data-dir"])
         .arg(cluster.folder.path())
         .output()
         .unwrap();
     assert!(
-        said(&second_dev).contains("another `norikv dev`"),
+        output_text(&second_dev).contains("another `norikv dev`"),
         "{}",
-        said(&second_dev)
+        output_text(&second_dev)
     );
 }
 
 #[test]
-fn a_corrupted_file_is_named_and_never_read_as_something_else() {
+fn corrupt_file_is_reported_and_never_misread() {
     let cluster = Cluster::start();
     for key in 0..50 {
         let path = format!("/kv/key-{key}");
@@ -228,8 +242,8 @@ fn a_corrupted_file_is_named_and_never_read_as_something_else() {
     let alone = start(&config);
     wait_for("the damage to be named", || {
         let log = fs::read_to_string(node.join("log/norikv.log")).ok()?;
-        let tells = |line: &str| line.contains("corrupt") && line.contains(&name);
-        log.lines().any(tells).then_some(())
+        let reports_damage = |line: &str| line.contains("corrupt") && line.contains(&name);
+        log.lines().any(reports_damage).then_some(())
     });
     // Opening writes a new manifest. Until the node answers, the newest one may not be in force, and
     // damage to it would rightly be ignored.
@@ -249,7 +263,7 @@ fn a_corrupted_file_is_named_and_never_read_as_something_else() {
         Some(1),
         "a damaged manifest was taken"
     );
-    let words = said(&refused);
+    let words = output_text(&refused);
     assert!(words.contains(&name), "{name} is not named: {words}");
     fs::write(&manifest, &sound).unwrap();
     let cluster = Cluster::start_with(folder, &[]);
@@ -268,7 +282,7 @@ fn a_corrupted_file_is_named_and_never_read_as_something_else() {
 }
 
 #[test]
-fn nonsense_on_the_command_line_is_refused_with_code_2() {
+fn usage_errors_exit_with_2_and_other_failures_with_1() {
     for args in [
         &["put"][..],
         &["shard", "locate"],
@@ -286,7 +300,11 @@ fn nonsense_on_the_command_line_is_refused_with_code_2() {
         .output()
         .unwrap();
     assert_eq!(nobody.status.code(), Some(1));
-    assert!(said(&nobody).contains("norikv dev"), "{}", said(&nobody));
+    assert!(
+        output_text(&nobody).contains("norikv dev"),
+        "{}",
+        output_text(&nobody)
+    );
     let empty = tempfile::tempdir().unwrap();
     let output = norikv()
         .arg("--data-dir")
@@ -295,9 +313,9 @@ fn nonsense_on_the_command_line_is_refused_with_code_2() {
         .output()
         .unwrap();
     assert!(
-        said(&output).contains("there is no cluster in"),
+        output_text(&output).contains("there is no cluster in"),
         "{}",
-        said(&output)
+        output_text(&output)
     );
     assert_eq!(
         start(&empty.path().join("absent.toml"))

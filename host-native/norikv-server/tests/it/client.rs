@@ -11,17 +11,19 @@ use norikv_api::batch::group_of;
 use norikv_client::{BearerToken, Client, Config, Consistency, Error, Expect, Expiry, Security};
 use norikv_placement::shard_of;
 
-use crate::access::Closed;
+use crate::access::SecuredCluster;
 use crate::cluster::{Cluster, Node};
 use crate::http;
 
 /// A client that knows only `nodes`.
 fn client_of(nodes: &[&Node]) -> Client {
-    Client::new(patient(nodes.iter().map(|node| node.http.clone())))
+    Client::new(long_timeout_config(
+        nodes.iter().map(|node| node.http.clone()),
+    ))
 }
 
 /// A configuration with which no attempt times out within a test.
-fn patient(endpoints: impl IntoIterator<Item = String>) -> Config {
+fn long_timeout_config(endpoints: impl IntoIterator<Item = String>) -> Config {
     let mut config = Config::new(endpoints);
     config.timeout = Duration::from_secs(600);
     config.attempt_timeout = config.timeout;
@@ -29,12 +31,12 @@ fn patient(endpoints: impl IntoIterator<Item = String>) -> Config {
 }
 
 /// A client with TLS, whose token may write the keys that begin with `cart:`.
-fn shop(cluster: &Closed) -> Client {
+fn shop(cluster: &SecuredCluster) -> Client {
     let token = cluster.create(&["shop", "--scope", "write", "--prefix", "cart:"]);
     let authority = fs::read_to_string(cluster.operator().join("authority/ca.crt")).unwrap();
     let security = Security::trusting(&authority).unwrap();
     let security = security.with_token(BearerToken::parse(&token).unwrap());
-    Client::secured(patient([cluster.http.clone()]), security)
+    Client::secured(long_timeout_config([cluster.http.clone()]), security)
 }
 
 /// The sum of a metric over its labels, in the text of `/metrics`.
@@ -99,8 +101,8 @@ async fn edge_cases(client: &Client, tag: &str) -> Vec<String> {
     let key = format!("{{edge}}{tag}");
     let key = key.as_bytes();
     let first = client.put(key, "1", Expect::Absent).await.unwrap();
-    let mut told = Vec::new();
-    let mut tell = async |answer: Result<_, Error>| {
+    let mut outcomes = Vec::new();
+    let mut record = async |answer: Result<_, Error>| {
         let answer = match answer {
             Ok(version) => format!("written: {}", version > first),
             Err(Error::Refused(why)) => {
@@ -114,34 +116,34 @@ async fn edge_cases(client: &Client, tag: &str) -> Vec<String> {
         assert_eq!(got, held.clone().map(|held| (held.value, held.version)));
         let hours = |ttl: Duration| ttl.as_secs().div_ceil(3_601);
         let held = held.map(|held| (held.value.len(), held.ttl.map(hours)));
-        told.push(format!("{answer}; {held:?}"));
+        outcomes.push(format!("{answer}; {held:?}"));
     };
     let (hour, any) = (Duration::from_secs(3_600), Expect::Any);
-    tell(client.put(key, "2", Expect::Absent).await).await;
-    tell(client.delete(key, Expect::Absent).await).await;
-    tell(client.put_for(key, "2", any, Duration::ZERO).await).await;
-    tell(client.put_named(key, "2", any, "").await).await;
-    tell(client.put(b"", "2", any).await).await;
-    tell(client.put(&[b'k'; 1_025], "2", any).await).await;
-    tell(client.put(key, "", Expect::Version(first)).await).await;
-    tell(client.put(key, "2", Expect::Version(first)).await).await;
-    tell(client.delete(key, Expect::Version(first)).await).await;
-    tell(client.put_for(key, "22", any, hour).await).await;
+    record(client.put(key, "2", Expect::Absent).await).await;
+    record(client.delete(key, Expect::Absent).await).await;
+    record(client.put_for(key, "2", any, Duration::ZERO).await).await;
+    record(client.put_named(key, "2", any, "").await).await;
+    record(client.put(b"", "2", any).await).await;
+    record(client.put(&[b'k'; 1_025], "2", any).await).await;
+    record(client.put(key, "", Expect::Version(first)).await).await;
+    record(client.put(key, "2", Expect::Version(first)).await).await;
+    record(client.delete(key, Expect::Version(first)).await).await;
+    record(client.put_for(key, "22", any, hour).await).await;
     for at in [SystemTime::now() + 2 * hour, SystemTime::UNIX_EPOCH] {
         let name = format!("{tag}{}", at > SystemTime::now());
-        tell(
+        record(
             client
                 .put_expiring(key, "3", any, Expiry::At(at), &name)
                 .await,
         )
         .await;
     }
-    tell(client.put_named(key, "4", any, tag).await).await;
-    tell(client.put_named(key, "44", any, &format!(" {tag}")).await).await;
-    tell(client.delete_named(key, any, tag).await).await;
-    tell(client.put(key, vec![0; 1 << 20], any).await).await;
-    tell(client.delete(key, any).await).await;
-    told
+    record(client.put_named(key, "4", any, tag).await).await;
+    record(client.put_named(key, "44", any, &format!(" {tag}")).await).await;
+    record(client.delete_named(key, any, tag).await).await;
+    record(client.put(key, vec![0; 1 << 20], any).await).await;
+    record(client.delete(key, any).await).await;
+    outcomes
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -158,7 +160,7 @@ async fn a_call_gets_the_same_answer_on_a_stream_as_over_http() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs curl"]
 async fn concurrent_calls_share_one_connection_with_tls_and_a_limited_token() {
-    let cluster = Closed::start(131);
+    let cluster = SecuredCluster::start(131);
     let client = shop(&cluster);
     let token = fs::read_to_string(cluster.operator().join("token")).unwrap();
     let connections = || {

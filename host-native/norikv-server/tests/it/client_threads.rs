@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::cluster::Cluster;
-use crate::said;
+use crate::output_text;
 
 #[test]
 fn clients_are_served_with_and_without_threads_of_their_own() {
@@ -14,7 +14,7 @@ fn clients_are_served_with_and_without_threads_of_their_own() {
         let tuned = format!("{text}\n[tuning]\nclient_threads = {threads}\n");
         fs::write(&config, tuned).unwrap();
         let cluster = Cluster::start_with(folder, &[]);
-        assert_eq!(said(&cluster.run(&["incr", "n"])).trim(), count);
+        assert_eq!(output_text(&cluster.run(&["incr", "n"])).trim(), count);
         let tasks = fs::read_dir(format!("/proc/{}/task", cluster.nodes[0].pid)).unwrap();
         let names =
             tasks.filter_map(|task| fs::read_to_string(task.ok()?.path().join("comm")).ok());

@@ -168,7 +168,7 @@ impl Node {
     }
 
     /// Starts it again, by hand.
-    pub(crate) fn start_again(&self) -> Started {
+    pub(crate) fn restart(&self) -> Started {
         self.wait_for_port();
         start(&self.folder.join("norikv.toml"))
     }

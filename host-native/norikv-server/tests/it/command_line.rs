@@ -5,10 +5,10 @@ use std::os::unix::ffi::OsStrExt;
 use std::process::{Command, Stdio};
 
 use crate::cluster::Cluster;
-use crate::{norikv, said};
+use crate::{norikv, output_text};
 
 #[test]
-fn a_reader_that_has_gone_ends_a_command_without_a_word() {
+fn broken_pipe_ends_a_command_silently() {
     for args in [
         &["completion", "bash"][..],
         &["--help"],
@@ -28,14 +28,14 @@ fn a_reader_that_has_gone_ends_a_command_without_a_word() {
             .stderr(Stdio::piped())
             .output()
             .unwrap();
-        assert_eq!(said(&output), "", "{args:?}");
+        assert_eq!(output_text(&output), "", "{args:?}");
         assert!(output.status.code().is_some(), "{args:?}: {output:?}");
     }
 }
 
 #[test]
 #[ignore = "needs script"]
-fn get_gives_the_bytes_back_and_ends_the_line_on_a_terminal_only() {
+fn get_prints_exact_bytes_and_adds_a_newline_only_on_a_terminal() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     let file = cluster.folder.path().join("picture");
     for value in [&b"\x89PNG\0\xff"[..], b"", b"text", b"a line\n"] {
@@ -60,12 +60,12 @@ fn get_gives_the_bytes_back_and_ends_the_line_on_a_terminal_only() {
             .stdin(Stdio::null())
             .output()
             .unwrap();
-        assert_eq!(terminal.stdout, shown, "{}", said(&terminal));
+        assert_eq!(terminal.stdout, shown, "{}", output_text(&terminal));
     }
 }
 
 #[test]
-fn a_scan_says_how_to_see_the_rest_and_that_shows_it() {
+fn scan_prints_a_working_hint_for_the_next_page() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     let keys: [&[u8]; 6] = [
         b"k",
@@ -81,7 +81,7 @@ fn a_scan_says_how_to_see_the_rest_and_that_shows_it() {
             .args([OsStr::from_bytes(key), OsStr::new("-5")])
             .output()
             .unwrap();
-        assert!(put.status.success(), "{}", said(&put));
+        assert!(put.status.success(), "{}", output_text(&put));
     }
     let scan = format!(
         "{} --data-dir {} scan k --output json --limit 1",
@@ -95,9 +95,9 @@ fn a_scan_says_how_to_see_the_rest_and_that_shows_it() {
             .args(["-c", &command])
             .output()
             .unwrap();
-        let whole = cluster.run(&["scan", "k", "--output", "json"]).stdout;
-        let lines: Vec<&[u8]> = whole.split_inclusive(|byte| *byte == b'\n').collect();
-        assert_eq!(page.stdout, lines[nth], "{command}: {}", said(&page));
+        let full_scan = cluster.run(&["scan", "k", "--output", "json"]).stdout;
+        let lines: Vec<&[u8]> = full_scan.split_inclusive(|byte| *byte == b'\n').collect();
+        assert_eq!(page.stdout, lines[nth], "{command}: {}", output_text(&page));
         let note = String::from_utf8(page.stderr).unwrap();
         assert_eq!(note.is_empty(), nth + 1 == keys.len(), "{note}");
         let after = note.split_once("--after ").map(|(_, rest)| rest);
@@ -107,7 +107,7 @@ fn a_scan_says_how_to_see_the_rest_and_that_shows_it() {
 }
 
 #[test]
-fn an_endpoint_is_taken_as_people_write_it_or_refused_in_a_sentence() {
+fn endpoint_is_accepted_in_common_forms_or_refused_in_one_line() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     assert!(cluster.run(&["put", "hello", "world"]).status.success());
     let http = &cluster.nodes[0].http;
@@ -127,7 +127,7 @@ fn an_endpoint_is_taken_as_people_write_it_or_refused_in_a_sentence() {
         format!(" {http}, http://localhost:{port},"),
     ] {
         let read = get(&endpoints);
-        assert_eq!(read.stdout, b"world", "{endpoints}: {}", said(&read));
+        assert_eq!(read.stdout, b"world", "{endpoints}: {}", output_text(&read));
     }
     for (endpoints, word) in [
         (format!("https://{http}"), "authority"),
@@ -138,7 +138,10 @@ fn an_endpoint_is_taken_as_people_write_it_or_refused_in_a_sentence() {
     ] {
         let refused = get(&endpoints);
         assert_eq!(refused.status.code(), Some(1), "{endpoints}");
-        let said = said(&refused);
-        assert!(said.contains(word) && said.lines().count() == 1, "{said}");
+        let output_text = output_text(&refused);
+        assert!(
+            output_text.contains(word) && output_text.lines().count() == 1,
+            "{output_text}"
+        );
     }
 }

@@ -9,7 +9,7 @@ use crate::{http, wait_for};
 
 /// The number of the record that is damaged. Few records follow it, because a node checks only one
 /// entry per second after the damage.
-const HURT: u32 = 36;
+const CORRUPTED_RECORD: u32 = 36;
 
 /// The file in `folder` that holds `what`, and where in it.
 fn find(folder: &Path, what: &[u8]) -> Option<(PathBuf, u64)> {
@@ -63,10 +63,10 @@ fn put(node: &Node, key: &str, value: &str) {
     });
 }
 
-/// Changes a byte of the record of key [`HURT`] in a node's log.
+/// Changes a byte of the record of key [`CORRUPTED_RECORD`] in a node's log.
 fn corrupt(node: &Node) {
     let log = node.folder.join("store/log");
-    let (path, at) = find(&log, value(HURT).as_bytes()).unwrap();
+    let (path, at) = find(&log, value(CORRUPTED_RECORD).as_bytes()).unwrap();
     let file = fs::OpenOptions::new().write(true).open(&path).unwrap();
     file.write_all_at(b"X", at).unwrap();
 }
@@ -74,7 +74,10 @@ fn corrupt(node: &Node) {
 fn expect_repair(node: &Node) {
     // Entries whose reading begins before the damage may be repaired first.
     wait_for("the record to stand in the log again", || {
-        find(&node.folder.join("store/log"), value(HURT).as_bytes())
+        find(
+            &node.folder.join("store/log"),
+            value(CORRUPTED_RECORD).as_bytes(),
+        )
     });
     wait_for("the log to be repaired", || {
         (counter(node, "norikv_log_repaired_total")? > 0).then_some(())
@@ -99,12 +102,12 @@ fn a_corrupted_byte_in_one_log_is_found_and_repaired_from_peers_while_the_cluste
     corrupt(&victim);
     // The other nodes serve meanwhile.
     put(&cluster.nodes[0], "meanwhile", "served");
-    let _back = victim.start_again();
+    let _back = victim.restart();
     expect_repair(&victim);
 }
 
 #[test]
-fn a_byte_that_rots_under_a_node_that_runs_is_found_and_repaired() {
+fn bit_rot_on_a_running_node_is_detected_and_repaired() {
     let cluster = Cluster::start();
     let victim = &cluster.nodes[2];
     fill(victim);
@@ -112,7 +115,7 @@ fn a_byte_that_rots_under_a_node_that_runs_is_found_and_repaired() {
     expect_repair(victim);
     // The repaired record is still there after a restart.
     victim.kill();
-    let back = victim.start_again();
+    let back = victim.restart();
     wait_for("the node to be back", || victim.ready().then_some(()));
     assert_eq!(counter(victim, "norikv_log_damaged_total"), Some(0));
     drop(back);

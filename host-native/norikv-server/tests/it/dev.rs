@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use crate::cluster::{Cluster, Started, signal};
-use crate::{norikv, said};
+use crate::{norikv, output_text};
 
 /// A running `norikv dev` that prints for people.
 struct Dev {
@@ -50,14 +50,14 @@ fn typed(line: &str) -> Command {
 }
 
 #[test]
-fn the_lines_that_it_prints_work_in_another_terminal() {
+fn printed_commands_work_in_another_terminal() {
     let folder = tempfile::tempdir().unwrap();
     let mut dev = Dev::start(folder.path(), "it's my data");
     let node = dev.line("node-1");
     let pid = node.split_whitespace().nth(1).unwrap().parse().unwrap();
     let put = dev.line("put hello world");
     let done = typed(&put).output().unwrap();
-    assert!(done.status.success(), "{}", said(&done));
+    assert!(done.status.success(), "{}", output_text(&done));
 
     signal(pid, "KILL");
     let death = dev.line("ended");
@@ -77,9 +77,12 @@ fn a_node_that_ended_is_reported_with_its_last_error() {
         .arg(folder.path())
         .output()
         .unwrap();
-    let said = said(&refused);
-    assert_eq!(refused.status.code(), Some(1), "{said}");
-    assert!(said.contains("node 1 ended: "), "{said}");
-    assert!(said.contains(identity.to_str().unwrap()), "{said}");
-    assert!(said.contains("is damaged"), "{said}");
+    let output_text = output_text(&refused);
+    assert_eq!(refused.status.code(), Some(1), "{output_text}");
+    assert!(output_text.contains("node 1 ended: "), "{output_text}");
+    assert!(
+        output_text.contains(identity.to_str().unwrap()),
+        "{output_text}"
+    );
+    assert!(output_text.contains("is damaged"), "{output_text}");
 }

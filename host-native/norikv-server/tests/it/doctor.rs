@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::{said, wait_for};
+use crate::{output_text, wait_for};
 
 /// The findings, and whether the exit code reports a healthy cluster.
 fn findings(cluster: &Cluster) -> (Vec<Value>, bool) {
@@ -23,7 +23,7 @@ fn remedies(findings: &[Value], check: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_cluster_that_is_well_has_every_check_and_nothing_to_do_for_its_nodes() {
+fn healthy_cluster_gets_every_check_and_passes_the_cluster_checks() {
     let cluster = Cluster::start();
     let checks = [
         "nodes",
@@ -35,19 +35,22 @@ fn a_cluster_that_is_well_has_every_check_and_nothing_to_do_for_its_nodes() {
         "configuration",
     ];
     let found = wait_for("a cluster that is well", || {
-        let (found, well) = findings(&cluster);
+        let (found, exited_ok) = findings(&cluster);
         // The machine of the test may have a slow disk.
-        let is_well = found.iter().all(|finding| finding["remedy"].is_null());
-        assert_eq!(is_well, well, "the exit code says it, too: {found:?}");
+        let is_healthy = found.iter().all(|finding| finding["remedy"].is_null());
+        assert_eq!(
+            is_healthy, exited_ok,
+            "the exit code says it, too: {found:?}"
+        );
         let is_made = |check: &str| found.iter().any(|finding| finding["check"] == check);
-        let is_well = |check: &&str| is_made(check) && remedies(&found, check).is_empty();
-        checks.iter().all(is_well).then_some(found)
+        let is_healthy = |check: &&str| is_made(check) && remedies(&found, check).is_empty();
+        checks.iter().all(is_healthy).then_some(found)
     });
     for check in ["open files", "disk", "sync"] {
         let was_made = found.iter().any(|finding| finding["check"] == check);
         assert!(was_made, "{check}: {found:?}");
     }
-    let table = said(&cluster.run(&["doctor"]));
+    let table = output_text(&cluster.run(&["doctor"]));
     for words in [
         "WHAT TO DO",
         "a sync takes",
@@ -59,12 +62,12 @@ fn a_cluster_that_is_well_has_every_check_and_nothing_to_do_for_its_nodes() {
 }
 
 #[test]
-fn a_node_that_is_away_and_what_it_held_are_named_with_their_remedies() {
+fn down_node_and_its_groups_are_reported_with_remedies() {
     let cluster = Cluster::start();
     let victim = &cluster.nodes[2];
     victim.kill();
-    let (found, well) = findings(&cluster);
-    assert!(!well);
+    let (found, exited_ok) = findings(&cluster);
+    assert!(!exited_ok);
     // The remaining nodes may have no leader for a moment, which is another finding.
     let nodes = remedies(&found, "nodes");
     let names_it = |remedy: &String| remedy.contains("norikv cluster remove 3");
@@ -80,7 +83,7 @@ fn a_node_that_is_away_and_what_it_held_are_named_with_their_remedies() {
     fs::write(&config, text.replace("groups = 8", "groups = 7")).unwrap();
     fs::remove_file(victim.folder.join("tls/node.crt")).unwrap();
     let output = cluster.run(&["doctor"]);
-    let table = said(&output);
+    let table = output_text(&output);
     assert_eq!(output.status.code(), Some(1));
     // The command still finds the cluster through the other files.
     for words in [
@@ -94,12 +97,16 @@ fn a_node_that_is_away_and_what_it_held_are_named_with_their_remedies() {
 }
 
 #[test]
-fn without_any_node_it_says_how_to_name_one() {
+fn doctor_without_nodes_suggests_the_endpoint_flag() {
     let folder = tempfile::tempdir().unwrap();
     let mut doctor = crate::norikv();
     doctor.env_remove("NORIKV_ENDPOINTS");
     let output = doctor.arg("doctor").arg("--data-dir").arg(folder.path());
     let output = output.output().unwrap();
     assert_eq!(output.status.code(), Some(1));
-    assert!(said(&output).contains("--endpoint"), "{}", said(&output));
+    assert!(
+        output_text(&output).contains("--endpoint"),
+        "{}",
+        output_text(&output)
+    );
 }

@@ -6,7 +6,7 @@ use crate::cluster::{Cluster, alive, signal};
 use crate::{http, norikv, wait_for};
 
 #[test]
-fn writes_go_on_when_a_leader_is_killed_and_nothing_acknowledged_is_lost() {
+fn writes_continue_when_a_leader_is_killed_and_nothing_acknowledged_is_lost() {
     let cluster = Cluster::start();
     let observer = cluster.nodes[0].clone();
     let put = |node: &str, key: usize| {
@@ -40,7 +40,7 @@ fn writes_go_on_when_a_leader_is_killed_and_nothing_acknowledged_is_lost() {
 }
 
 #[test]
-fn dev_reports_a_death_and_starts_the_node_again_when_told_so() {
+fn dev_with_restart_reports_and_restarts_a_killed_node() {
     let mut cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--restart"]);
     let victim = cluster.nodes[1].clone();
     victim.kill();
@@ -63,12 +63,12 @@ fn without_restart_dev_says_how_to_bring_a_node_back() {
         next.contains("norikv start --config") && next.contains("node-2/norikv.toml"),
         "{next}"
     );
-    let _back = victim.start_again();
+    let _back = victim.restart();
     wait_for("the node to be back", || victim.ready().then_some(()));
 }
 
 #[test]
-fn a_node_that_was_told_to_stop_ends_although_its_standard_input_stays_open() {
+fn node_exits_on_sigterm_while_stdin_stays_open() {
     let folder = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]).stop();
     let node = folder.path().join("node-1");
     let mut child = norikv()

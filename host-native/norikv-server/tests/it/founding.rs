@@ -12,7 +12,7 @@ use crate::{http, norikv, wait_for};
 /// Starts a node by hand with `flags`; what it says on standard error goes to a file in its folder.
 pub(crate) fn start(node: &Node, flags: &[&str]) -> Started {
     node.wait_for_port();
-    let told = File::create(node.folder.join("told")).unwrap();
+    let stderr_log = File::create(node.folder.join("told")).unwrap();
     let child = norikv()
         .arg("start")
         .args(flags)
@@ -20,18 +20,18 @@ pub(crate) fn start(node: &Node, flags: &[&str]) -> Started {
         .arg(node.folder.join("norikv.toml"))
         .stdin(Stdio::null())
         .stdout(Stdio::null())
-        .stderr(told)
+        .stderr(stderr_log)
         .spawn()
         .unwrap();
     Started(child)
 }
 
 /// Waits until a node's standard error has a line with all of `words`.
-pub(crate) fn wait_until_told(node: &Node, words: &[&str]) {
+pub(crate) fn wait_for_stderr(node: &Node, words: &[&str]) {
     wait_for(&format!("{words:?} on standard error"), || {
-        let told = fs::read_to_string(node.folder.join("told")).unwrap();
+        let stderr_log = fs::read_to_string(node.folder.join("told")).unwrap();
         let has_all = |line: &str| words.iter().all(|word| line.contains(word));
-        told.lines().any(has_all).then_some(())
+        stderr_log.lines().any(has_all).then_some(())
     });
 }
 
@@ -61,7 +61,7 @@ fn expect_values(node: &Node) {
 }
 
 #[test]
-fn a_node_on_an_empty_directory_gets_its_data_back_though_nobody_says_that_it_was_lost() {
+fn wiped_node_recovers_its_data_without_the_replace_flag() {
     let cluster = Cluster::start();
     let [first, lost, third] = [0, 1, 2].map(|at: usize| cluster.nodes[at].clone());
     for number in 0..40 {
@@ -79,7 +79,7 @@ fn a_node_on_an_empty_directory_gets_its_data_back_though_nobody_says_that_it_wa
 }
 
 #[test]
-fn a_node_without_data_is_found_by_the_members_though_its_file_names_nobody_who_is_there() {
+fn wiped_node_with_stale_peer_addresses_is_found_by_the_members() {
     let cluster = Cluster::start();
     let lost = cluster.nodes[0].clone();
     put(&cluster.nodes[1], "key", "value");
@@ -109,7 +109,7 @@ fn a_node_without_data_is_found_by_the_members_though_its_file_names_nobody_who_
 }
 
 #[test]
-fn a_node_that_was_told_another_number_of_groups_is_refused_by_name() {
+fn node_with_mismatched_group_count_is_refused_with_the_reason() {
     let cluster = Cluster::start();
     let wrong = cluster.nodes[2].clone();
     for number in 0..40 {
@@ -122,8 +122,9 @@ fn a_node_that_was_told_another_number_of_groups_is_refused_by_name() {
     assert!(right.contains("groups = 8"), "{right}");
     fs::write(&config, right.replace("groups = 8", "groups = 16")).unwrap();
     let refused = start(&wrong, &[]);
-    let said = "node 1 was made with 8 groups, node 3 with 16; correct the norikv.toml of node 3";
-    wait_until_told(&wrong, &[said]);
+    let output_text =
+        "node 1 was made with 8 groups, node 3 with 16; correct the norikv.toml of node 3";
+    wait_for_stderr(&wrong, &[output_text]);
     for node in &cluster.nodes[..2] {
         wait_for("the others to name it, too", || {
             let log = fs::read_to_string(node.folder.join("log/norikv.log")).ok()?;
@@ -141,7 +142,7 @@ fn a_node_that_was_told_another_number_of_groups_is_refused_by_name() {
 }
 
 #[test]
-fn a_new_cluster_waits_for_all_its_nodes_unless_its_operator_says_that_it_is_new() {
+fn new_cluster_waits_for_all_nodes_unless_found_flag_is_set() {
     let cluster = Cluster::start();
     let nodes = cluster.nodes.clone();
     // The nodes keep their ports and certificates, and lose their data.
@@ -149,7 +150,7 @@ fn a_new_cluster_waits_for_all_its_nodes_unless_its_operator_says_that_it_is_new
     nodes.iter().for_each(lose_disk);
     let waiting = [&nodes[0], &nodes[1]].map(|node| start(node, &[]));
     for node in &nodes[..2] {
-        wait_until_told(node, &["[3]", "--found"]);
+        wait_for_stderr(node, &["[3]", "--found"]);
         assert!(!node.ready());
         let reply = http::put(&node.http, "/kv/key", b"too early").unwrap();
         assert_eq!(reply.status, 503, "{reply:?}");

@@ -76,9 +76,9 @@ fn a_full_disk_is_named_and_nothing_acknowledged_is_lost() {
     );
     let output = {
         let status = child.wait().unwrap();
-        let mut said = String::new();
-        std::io::Read::read_to_string(&mut child.stderr.take().unwrap(), &mut said).unwrap();
-        (status.code(), said)
+        let mut output_text = String::new();
+        std::io::Read::read_to_string(&mut child.stderr.take().unwrap(), &mut output_text).unwrap();
+        (status.code(), output_text)
     };
     assert_eq!(output.0, Some(1), "{}", output.1);
     let cause = "No space left on device (os error 28)";

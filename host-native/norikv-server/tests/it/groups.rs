@@ -5,10 +5,10 @@ use std::fs;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::{http, norikv, said};
+use crate::{http, norikv, output_text};
 
 #[test]
-fn the_number_of_groups_is_chosen_when_a_cluster_is_made_and_fixed_then() {
+fn group_count_is_fixed_at_cluster_creation() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--groups", "64"]);
     let through = &cluster.nodes[0].http;
     for key in 0..100 {
@@ -30,7 +30,7 @@ fn the_number_of_groups_is_chosen_when_a_cluster_is_made_and_fixed_then() {
     let refused = dev("32");
     assert!(!refused.status.success());
     assert!(
-        said(&refused).contains("a cluster of 64 groups"),
+        output_text(&refused).contains("a cluster of 64 groups"),
         "{refused:?}"
     );
     for nonsense in ["0", "3", "2048"] {
@@ -44,5 +44,8 @@ fn the_number_of_groups_is_chosen_when_a_cluster_is_made_and_fixed_then() {
     let refused = start.args(["start", "--config"]).arg(&config).output();
     let refused = refused.unwrap();
     assert!(!refused.status.success());
-    assert!(said(&refused).contains("number of groups"), "{refused:?}");
+    assert!(
+        output_text(&refused).contains("number of groups"),
+        "{refused:?}"
+    );
 }

@@ -66,7 +66,7 @@ async fn reflected(node: &Node, symbol: &str) -> DescriptorPool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_that_knows_only_the_address_writes_a_key() {
+async fn client_writes_a_key_using_reflection() {
     let cluster = Cluster::start();
     let node = &cluster.nodes[0];
     let mut health = HealthClient::with_origin(channel(), origin(node));
@@ -79,8 +79,8 @@ async fn a_client_that_knows_only_the_address_writes_a_key() {
             }
         }
     };
-    let patience = std::time::Duration::from_secs(60);
-    tokio::time::timeout(patience, serving).await.unwrap();
+    let timeout = std::time::Duration::from_secs(60);
+    tokio::time::timeout(timeout, serving).await.unwrap();
 
     let schema = reflected(node, "norikv.v1.Kv").await;
     let service = schema.get_service_by_name("norikv.v1.Kv").unwrap();
@@ -125,7 +125,7 @@ async fn a_client_that_knows_only_the_address_writes_a_key() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_watch_sees_all_that_many_requests_on_one_stream_write() {
+async fn watch_sees_every_write_of_a_request_stream() {
     const PUTS: u64 = 2_000;
     let cluster = Cluster::start();
     let mut kv = kv(&cluster.nodes[0]);

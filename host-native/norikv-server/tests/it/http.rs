@@ -53,7 +53,7 @@ pub(crate) fn ask(
     // A server that refuses a long body answers before it has read all of it.
     let _refused_early = socket.write_all(body);
     let mut raw = Vec::new();
-    let _reset_behind_answer = socket.read_to_end(&mut raw);
+    let _reset_after_answer = socket.read_to_end(&mut raw);
     let end = raw.windows(4).position(|window| window == b"\r\n\r\n")?;
     let headers = String::from_utf8_lossy(raw.get(..end)?).into_owned();
     let status = headers.split(' ').nth(1)?.parse().ok()?;

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 
 use crate::cluster::Cluster;
-use crate::{norikv, said};
+use crate::{norikv, output_text};
 
 fn ndjson(count: usize, generation: u32) -> String {
     (0..count)
@@ -58,7 +58,7 @@ impl Cluster {
     /// What an export with these flags writes.
     fn export(&self, flags: &[&str]) -> String {
         let output = self.run(&[&["export"], flags].concat());
-        assert!(output.status.success(), "{}", said(&output));
+        assert!(output.status.success(), "{}", output_text(&output));
         String::from_utf8(output.stdout).unwrap()
     }
 }
@@ -69,8 +69,8 @@ fn an_export_is_what_was_imported_line_for_line() {
     let text = ndjson(3_000, 1);
     let file = cluster.file("records.ndjson", &text);
     let output = cluster.import(&file, &["--format", "ndjson", "--key", "id"]);
-    assert!(output.status.success(), "{}", said(&output));
-    assert!(said(&output).contains(r#"{"lines":3000,"written":3000,"refused":0}"#));
+    assert!(output.status.success(), "{}", output_text(&output));
+    assert!(output_text(&output).contains(r#"{"lines":3000,"written":3000,"refused":0}"#));
     let exported = cluster.export(&["--format", "ndjson", "--key", "id"]);
     assert_eq!(exported, text);
 
@@ -82,7 +82,7 @@ fn an_export_is_what_was_imported_line_for_line() {
 }
 
 #[test]
-fn the_last_of_two_lines_with_one_key_counts() {
+fn last_line_wins_for_a_duplicate_key() {
     let cluster = Cluster::start();
     let text: String = (0..2_000)
         .map(|n| format!("key-{}\t{n}\n", n % 10))
@@ -111,9 +111,15 @@ fn lines_of_a_key_keep_their_order_across_batches_expiries_and_refusals() {
     };
     let file = cluster.file("many.ndjson", (1..=15_000).map(line).collect::<String>());
     let output = cluster.import(&file, &["--format", "ndjson"]);
-    let said = said(&output);
-    assert!(said.contains(r#""written":14999,"refused":1}"#), "{said}");
-    assert!(said.contains("line 9000: a key of 1025 bytes"), "{said}");
+    let output_text = output_text(&output);
+    assert!(
+        output_text.contains(r#""written":14999,"refused":1}"#),
+        "{output_text}"
+    );
+    assert!(
+        output_text.contains("line 9000: a key of 1025 bytes"),
+        "{output_text}"
+    );
     let lines = (1..=15_000).filter(|n| *n != 9_000);
     let last: BTreeMap<_, _> = lines.map(|n| (n % 3_001 / 2, line(n))).collect();
     let expected: String = last.into_values().collect();
@@ -121,7 +127,7 @@ fn lines_of_a_key_keep_their_order_across_batches_expiries_and_refusals() {
 }
 
 #[test]
-fn a_prefix_that_an_import_puts_before_keys_an_export_takes_away() {
+fn import_adds_a_key_prefix_and_export_strips_it() {
     let cluster = one_node();
     let lines = "{\"id\":\"a\"}\n{\"id\":\"b\"}\n";
     let file = cluster.file("users.ndjson", lines);
@@ -141,15 +147,15 @@ fn a_prefix_that_an_import_puts_before_keys_an_export_takes_away() {
 }
 
 #[test]
-fn an_export_that_fails_leaves_the_file_that_is_there() {
+fn failed_export_leaves_the_existing_file_intact() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("backup.tsv");
     fs::write(&file, "precious").unwrap();
-    let stranger = TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = stranger.local_addr().unwrap().to_string();
+    let fake_server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = fake_server.local_addr().unwrap().to_string();
     let export = ["export", file.to_str().unwrap(), "--endpoint", &address];
     let mut export = norikv().args(export).stderr(Stdio::null()).spawn().unwrap();
-    let (mut socket, _) = stranger.accept().unwrap();
+    let (mut socket, _) = fake_server.accept().unwrap();
     // Wait for the request: an answer before it would count as a lost connection.
     let asked = socket.read(&mut [0; 1_024]).unwrap();
     assert!(asked > 0);

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use nori_lsm::{Lsm, Options};
 use tempfile::TempDir;
 
-use crate::{norikv, said};
+use crate::{norikv, output_text};
 
 /// Runs `norikv` with `args`; returns its exit code and its output.
 fn run(args: &[&str]) -> (Option<i32>, String) {
     let output = norikv().args(args).output().unwrap();
-    (output.status.code(), said(&output))
+    (output.status.code(), output_text(&output))
 }
 
 /// A store with tables, edits and a log.
@@ -61,7 +61,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[test]
-fn a_whole_table_shows_its_blocks_and_a_damaged_one_shows_where() {
+fn table_shows_its_blocks_and_where_it_is_damaged() {
     let dir = filled();
     let table = files(dir.path(), "sst").remove(0);
     let (code, shown) = run(&["inspect", "sst", text(&table)]);
@@ -131,10 +131,10 @@ fn a_segment_shows_its_groups_and_where_it_is_damaged() {
         let all: String = shown.iter().map(|(_, text)| text.as_str()).collect();
         (shown.iter().map(|(code, _)| *code).max().unwrap(), all)
     };
-    let (code, whole) = shown(&[]);
-    assert_eq!(code, Some(0), "{whole}");
+    let (code, intact) = shown(&[]);
+    assert_eq!(code, Some(0), "{intact}");
     for word in ["header", "group", "segment"] {
-        assert!(whole.contains(word), "{word}: {whole}");
+        assert!(intact.contains(word), "{word}: {intact}");
     }
     let (_, all) = shown(&["--all"]);
     assert!(all.contains("record"), "{all}");
@@ -183,7 +183,7 @@ fn verify_finds_every_damaged_file_and_says_nothing_about_sound_ones() {
 }
 
 #[test]
-fn what_is_no_store_or_in_use_is_refused_with_a_word_about_it() {
+fn invalid_path_or_open_store_is_refused_with_the_reason() {
     let dir = filled();
     let lsm = Lsm::open(dir.path(), Options::default()).unwrap();
     let (code, shown) = run(&["verify", text(dir.path())]);

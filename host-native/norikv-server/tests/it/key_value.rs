@@ -3,10 +3,10 @@
 use std::thread;
 
 use crate::cluster::Cluster;
-use crate::{http, said};
+use crate::{http, output_text};
 
 #[test]
-fn values_go_in_and_come_out_through_any_node() {
+fn values_are_written_and_read_through_any_node() {
     let cluster = Cluster::start();
     let [first, second, third] = &cluster.nodes[..] else {
         panic!("three nodes")
@@ -38,7 +38,7 @@ fn the_command_line_reads_what_it_wrote() {
     assert!(cluster.run(&["put", "hello", "world"]).status.success());
     assert_eq!(cluster.run(&["get", "hello"]).stdout, b"world");
     let absent = cluster.run(&["get", "nobody"]);
-    assert!(!absent.status.success() && said(&absent).contains("nobody"));
+    assert!(!absent.status.success() && output_text(&absent).contains("nobody"));
     assert!(
         cluster
             .run(&["cas", "hello", "absent", "moon"])
@@ -105,12 +105,12 @@ fn of_sixteen_concurrent_if_match_writers_exactly_one_wins() {
 }
 
 #[test]
-fn a_named_write_happens_once_and_its_name_serves_no_other() {
+fn idempotent_write_is_applied_once_and_key_reuse_is_refused() {
     let cluster = Cluster::start();
-    let name = [("Idempotency-Key", "order-7")];
+    let headers = [("Idempotency-Key", "order-7")];
     let address = |node: usize| &cluster.nodes[node].http;
     let put =
-        |node, body: &[u8]| http::ask(address(node), "PUT", "/kv/order", &name, body).unwrap();
+        |node, body: &[u8]| http::ask(address(node), "PUT", "/kv/order", &headers, body).unwrap();
     let first = put(0, b"one").json();
     http::put(address(1), "/kv/order", b"two").unwrap();
     assert_eq!(

@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, Command, Output, Stdio};
 
 use crate::cluster::{Cluster, Node, alive, signal};
-use crate::{said, wait_for};
+use crate::{output_text, wait_for};
 
 fn begin(cluster: &Cluster, args: &[&str], script: &str) -> Child {
     let mut command = cluster.command(&["lock", "job"]);
@@ -19,7 +19,7 @@ fn run(cluster: &Cluster, args: &[&str], script: &str) -> Output {
 }
 
 #[test]
-fn commands_under_one_lock_run_one_after_the_other_with_ascending_tokens() {
+fn commands_under_one_lock_run_serially_with_distinct_tokens() {
     let cluster = Cluster::start();
     let busy = cluster.folder.path().join("busy");
     let busy = busy.display();
@@ -29,7 +29,7 @@ fn commands_under_one_lock_run_one_after_the_other_with_ascending_tokens() {
     let mut tokens = Vec::new();
     for one in all {
         let output = one.wait_with_output().unwrap();
-        assert!(output.status.success(), "{}", said(&output));
+        assert!(output.status.success(), "{}", output_text(&output));
         tokens.push(String::from_utf8(output.stdout).unwrap());
     }
     tokens.sort_unstable();
@@ -40,7 +40,7 @@ fn commands_under_one_lock_run_one_after_the_other_with_ascending_tokens() {
 }
 
 #[test]
-fn a_lock_is_free_once_its_holder_is_gone_and_ends_a_command_that_lost_it() {
+fn lock_is_freed_when_its_holder_dies_and_losing_it_stops_the_command() {
     let cluster = Cluster::start();
     let held = || {
         wait_for("a holder", || {
@@ -50,9 +50,12 @@ fn a_lock_is_free_once_its_holder_is_gone_and_ends_a_command_that_lost_it() {
     let mut killed = begin(&cluster, &["--ttl", "1s"], "exec sleep 2");
     held();
     let refused = run(&cluster, &["--no-wait"], "true");
-    let told = said(&refused);
-    assert_eq!(refused.status.code(), Some(1), "{told}");
-    assert!(told.contains(&format!("process {}", killed.id())), "{told}");
+    let message = output_text(&refused);
+    assert_eq!(refused.status.code(), Some(1), "{message}");
+    assert!(
+        message.contains(&format!("process {}", killed.id())),
+        "{message}"
+    );
     killed.kill().unwrap();
     killed.wait().unwrap();
     assert!(run(&cluster, &[], "true").status.success());
@@ -62,13 +65,17 @@ fn a_lock_is_free_once_its_holder_is_gone_and_ends_a_command_that_lost_it() {
     assert!(cluster.run(&["del", "job"]).status.success());
     let output = holder.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(1));
-    assert!(said(&output).contains("was lost"), "{}", said(&output));
+    assert!(
+        output_text(&output).contains("was lost"),
+        "{}",
+        output_text(&output)
+    );
 
     let stopped = begin(&cluster, &[], "exec sleep 60");
     held();
     signal(stopped.id(), "TERM");
     let output = stopped.wait_with_output().unwrap();
-    assert_eq!(output.status.code(), Some(143), "{}", said(&output));
+    assert_eq!(output.status.code(), Some(143), "{}", output_text(&output));
     assert!(!cluster.run(&["get", "job"]).status.success());
 }
 
@@ -86,7 +93,7 @@ fn begin_with_stubborn_child(cluster: &Cluster, ttl: &str) -> (Child, u32) {
 fn runs_beside_next_holder(cluster: &Cluster, pid: u32) -> bool {
     let script = format!("cut -d' ' -f3 /proc/{pid}/stat || true");
     let next = run(cluster, &[], &script);
-    assert!(next.status.success(), "{}", said(&next));
+    assert!(next.status.success(), "{}", output_text(&next));
     !matches!(next.stdout.trim_ascii(), b"" | b"Z")
 }
 
@@ -125,8 +132,11 @@ fn children_are_killed_and_the_user_is_told_when_no_renewal_succeeds() {
     let (holder, child) = begin_with_stubborn_child(&cluster, "4s");
     cluster.nodes.iter().for_each(Node::kill);
     let output = holder.wait_with_output().unwrap();
-    let told = said(&output);
-    assert!(told.contains("no renewal succeeded in time"), "{told}");
+    let message = output_text(&output);
+    assert!(
+        message.contains("no renewal succeeded in time"),
+        "{message}"
+    );
     assert_eq!((output.status.code(), alive(child)), (Some(1), false));
 }
 
@@ -136,8 +146,8 @@ fn a_failed_release_keeps_the_exit_status() {
     let pids = cluster.nodes.iter().map(|node| node.pid.to_string());
     let script = format!("kill -9 {}; exit 7", pids.collect::<Vec<_>>().join(" "));
     let output = run(&cluster, &["--ttl", "4s"], &script);
-    assert_eq!(output.status.code(), Some(7), "{}", said(&output));
-    assert!(said(&output).contains("was not released"));
+    assert_eq!(output.status.code(), Some(7), "{}", output_text(&output));
+    assert!(output_text(&output).contains("was not released"));
 }
 
 #[test]
@@ -216,5 +226,5 @@ fn in_terminal(cluster: &Cluster, shell: &str, session: &str) -> (Child, ChildSt
 
 fn screen_at_end(mut script: Child) -> String {
     wait_for("the session's end", || script.try_wait().unwrap());
-    said(&script.wait_with_output().unwrap())
+    output_text(&script.wait_with_output().unwrap())
 }

@@ -59,18 +59,18 @@ fn norikv() -> Command {
 /// # Panics
 /// When it does not within a minute.
 fn wait_for<T>(what: &str, mut happened: impl FnMut() -> Option<T>) -> T {
-    const PATIENCE: Duration = Duration::from_secs(60);
-    const LOOK_EVERY: Duration = Duration::from_millis(20);
+    const WAIT_TIMEOUT: Duration = Duration::from_secs(60);
+    const POLL_INTERVAL: Duration = Duration::from_millis(20);
     let start = Instant::now();
     loop {
         if let Some(found) = happened() {
             return found;
         }
         assert!(
-            start.elapsed() < PATIENCE,
-            "{what} did not happen within {PATIENCE:?}"
+            start.elapsed() < WAIT_TIMEOUT,
+            "{what} did not happen within {WAIT_TIMEOUT:?}"
         );
-        std::thread::sleep(LOOK_EVERY);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }
 
@@ -81,7 +81,7 @@ fn first_frame(segment: &[u8]) -> usize {
 }
 
 /// What a command printed on standard output and standard error.
-fn said(output: &Output) -> String {
+fn output_text(output: &Output) -> String {
     format!(
         "{}{}",
         String::from_utf8_lossy(&output.stdout),

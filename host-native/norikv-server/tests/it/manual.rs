@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use crate::cluster::{Started, signal};
 use crate::members::address;
-use crate::{said, wait_for};
+use crate::{output_text, wait_for};
 
 const CLUSTER: &str = include_str!("../../../../docs/cluster.md");
 const DEPLOY: &str = include_str!("../../../../docs/deploy.md");
@@ -81,8 +81,8 @@ impl World {
             .shell(&self.machine("operator"), line)
             .output()
             .unwrap();
-        assert!(output.status.success(), "{line}: {}", said(&output));
-        said(&output)
+        assert!(output.status.success(), "{line}: {}", output_text(&output));
+        output_text(&output)
     }
 
     /// Starts the node of a machine. A node that runs there is stopped first.
@@ -110,7 +110,7 @@ impl World {
     }
 
     /// Waits for a cluster that was just started and may not serve yet.
-    fn wait_until_well(&self) {
+    fn wait_until_healthy(&self) {
         wait_for("a cluster in which nothing needs attention", || {
             let doctor = self.shell(&self.machine("operator"), "norikv doctor");
             let status = { doctor }.output().unwrap().status;
@@ -122,7 +122,7 @@ impl World {
         wait_for("every replica to be where it belongs", || {
             let status = self.shell(&self.machine("operator"), "norikv cluster status");
             let status = { status }.output().unwrap();
-            let status = said(&status);
+            let status = output_text(&status);
             let settled = status.contains("every replica is where it belongs");
             let all_came_or_left = !status.contains("invited") && !status.contains("leaving");
             (settled && all_came_or_left).then_some(())
@@ -181,7 +181,7 @@ fn started_by(unit: &Path) -> String {
 
 #[test]
 #[ignore = "needs curl"]
-fn a_cluster_gets_into_production_by_the_manual() {
+fn every_command_of_the_deployment_guide_works() {
     let own = address(0);
     let (network, _) = own.rsplit_once(".0:").unwrap();
     let page = DEPLOY.replace("10.0.0.", &format!("{network}."));
@@ -196,7 +196,7 @@ fn a_cluster_gets_into_production_by_the_manual() {
         let (machine, command) = line.split_once("$ ").unwrap();
         let Some(number) = machine.strip_prefix("db") else {
             if command == "norikv doctor" {
-                world.wait_until_well();
+                world.wait_until_healthy();
             }
             drop(world.operate(command));
             continue;
@@ -214,7 +214,7 @@ fn a_cluster_gets_into_production_by_the_manual() {
             world.start(&host, &command);
         } else {
             let done = world.shell(&folder, &command).output().unwrap();
-            assert!(done.status.success(), "{command}: {}", said(&done));
+            assert!(done.status.success(), "{command}: {}", output_text(&done));
         }
     }
     assert!(commands >= 30, "{commands}");

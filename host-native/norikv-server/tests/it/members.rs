@@ -7,7 +7,7 @@ use std::process::{Output, Stdio};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Node, Started, signal};
-use crate::{founding, http, norikv, said, wait_for};
+use crate::{founding, http, norikv, output_text, wait_for};
 
 /// A loopback address for one test. Hosts below 100 are for the test of `docs/cluster.md`.
 pub(crate) fn address(host: u8) -> String {
@@ -29,10 +29,10 @@ fn role(address: &str, node: u64) -> Option<Value> {
 
 /// The rows of `cluster status`, by node.
 fn status(cluster: &Cluster) -> Vec<Value> {
-    let told = cluster
+    let json_output = cluster
         .run(&["cluster", "status", "--output", "json"])
         .stdout;
-    let lines = told
+    let lines = json_output
         .split(|byte| *byte == b'\n')
         .filter(|line| !line.is_empty());
     lines
@@ -80,9 +80,9 @@ fn refused(folder: &Path, invitation: &Path, address: &str) -> String {
         .args(join_args(folder, invitation, address))
         .output()
         .unwrap();
-    assert_eq!(output.status.code(), Some(1), "{}", said(&output));
+    assert_eq!(output.status.code(), Some(1), "{}", output_text(&output));
     assert!(!folder.join("norikv.toml").exists());
-    said(&output)
+    output_text(&output)
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn a_machine_joins_by_invitation_and_leaves_when_it_is_removed() {
         let invited = cluster.run(&["cluster", "invite", "--out", out]);
         invited.status.success().then_some(invited)
     });
-    assert!(said(&invited).contains("norikv start --join invitation"));
+    assert!(output_text(&invited).contains("norikv start --join invitation"));
     assert_eq!(role(&first, 4).unwrap()["role"], "invited");
 
     let (folder, fourth) = (machines.path().join("fourth"), address(104));
@@ -121,17 +121,25 @@ fn a_machine_joins_by_invitation_and_leaves_when_it_is_removed() {
         (http::get(&fourth, "/readyz")?.status == 200).then_some(())
     });
     let drained = cluster.run(&["cluster", "drain", "4"]);
-    assert!(said(&drained).contains("restore 4"), "{}", said(&drained));
+    assert!(
+        output_text(&drained).contains("restore 4"),
+        "{}",
+        output_text(&drained)
+    );
     wait_for("an empty node", || {
         (settled(&cluster, &fourth)? == 0).then_some(())
     });
     let removed = cluster.run(&["cluster", "remove", "4"]);
-    assert!(removed.status.success(), "{}", said(&removed));
+    assert!(removed.status.success(), "{}", output_text(&removed));
     wait_for("three members", || {
         (map(&first)?["members"].as_array()?.len() == 3).then_some(())
     });
     let kept = cluster.run(&["cluster", "remove", "3"]);
-    assert!(said(&kept).contains("cannot go"), "{}", said(&kept));
+    assert!(
+        output_text(&kept).contains("cannot go"),
+        "{}",
+        output_text(&kept)
+    );
 
     // The node learns that it was removed, and learns it again when it returns without its map.
     let left = Node {
@@ -145,7 +153,7 @@ fn a_machine_joins_by_invitation_and_leaves_when_it_is_removed() {
     fs::remove_file(left.folder.join("store/map")).unwrap();
     let _back = founding::start(&left, &[]);
     wait_until_removed(&left);
-    founding::wait_until_told(&left, &["node 4 was removed from the cluster"]);
+    founding::wait_for_stderr(&left, &["node 4 was removed from the cluster"]);
 }
 
 fn wait_until_removed(node: &Node) {
@@ -157,12 +165,12 @@ fn wait_until_removed(node: &Node) {
     });
     let mut status = norikv();
     status.args(["--endpoint", &node.http, "cluster", "status"]);
-    let status = said(&status.output().unwrap());
+    let status = output_text(&status.output().unwrap());
     assert!(status.contains(removed), "{status}");
 }
 
 #[test]
-fn an_invitation_that_was_taken_back_or_is_none_is_refused() {
+fn revoked_or_truncated_invitation_is_refused() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     let machines = tempfile::tempdir().unwrap();
     let (invitation, folder) = (
@@ -190,21 +198,21 @@ fn a_paused_cluster_says_why_nothing_moves() {
     let cluster = Cluster::start();
     wait_for("a map", || map(&cluster.nodes[0].http));
     assert!(cluster.run(&["cluster", "pause"]).status.success());
-    let status = said(&cluster.run(&["cluster", "status"]));
+    let status = output_text(&cluster.run(&["cluster", "status"]));
     assert!(status.contains("norikv cluster resume"), "{status}");
     assert!(cluster.run(&["cluster", "resume"]).status.success());
-    let status = said(&cluster.run(&["cluster", "status"]));
+    let status = output_text(&cluster.run(&["cluster", "status"]));
     assert!(!status.contains("nothing moves"), "{status}");
     let refused = cluster.run(&["cluster", "set", "replication", "2"]);
     assert!(
-        said(&refused).contains("choose 1, 3 or 5"),
+        output_text(&refused).contains("choose 1, 3 or 5"),
         "{}",
-        said(&refused)
+        output_text(&refused)
     );
 }
 
 #[test]
-fn dev_gets_another_node_and_starts_it_the_next_time() {
+fn node_added_to_dev_cluster_is_included_after_restart() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     wait_for("a map", || map(&cluster.nodes[0].http));
     let mut added = cluster

@@ -8,12 +8,12 @@ use std::thread;
 use serde_json::Value;
 
 use crate::cluster::{Cluster, Node, Started};
-use crate::{http, norikv, said, wait_for};
+use crate::{http, norikv, output_text, wait_for};
 
 /// The groups as `shard list` shows them.
 fn groups(cluster: &Cluster) -> Option<Vec<Value>> {
     let listed = cluster.run(&["shard", "list", "--output", "json"]);
-    let lines = listed.status.success().then(|| said(&listed))?;
+    let lines = listed.status.success().then(|| output_text(&listed))?;
     lines
         .lines()
         .map(|line| serde_json::from_str(line).ok())
@@ -72,10 +72,10 @@ fn replicas_and_leaders_move_by_the_command_line_while_clients_write() {
             let shown = wait_for("the groups", || groups(&cluster));
             let index: usize = group.parse().unwrap();
             let leader = shown[index]["leader"].as_u64().unwrap();
-            let heir = (leader % 3 + 1).to_string();
+            let successor = (leader % 3 + 1).to_string();
             let gone = ((leader + 1) % 3 + 1).to_string();
             for step in [
-                ["shard", "transfer", group, heir.as_str()],
+                ["shard", "transfer", group, successor.as_str()],
                 ["shard", "remove-replica", group, gone.as_str()],
                 ["shard", "add-replica", group, gone.as_str()],
             ] {
@@ -103,7 +103,7 @@ fn replicas_and_leaders_move_by_the_command_line_while_clients_write() {
 }
 
 #[test]
-fn a_node_whose_disk_was_lost_votes_again_once_its_leaders_brought_it_back() {
+fn node_with_a_lost_disk_votes_again_after_replacement() {
     let cluster = Cluster::start();
     let [first, lost, third] = [0, 1, 2].map(|at: usize| cluster.nodes[at].clone());
     for number in 0..40 {
@@ -120,7 +120,7 @@ fn a_node_whose_disk_was_lost_votes_again_once_its_leaders_brought_it_back() {
         .unwrap();
     assert!(!refused.status.success(), "it has data: {refused:?}");
     assert!(
-        said(&refused).contains("in place of a lost one"),
+        output_text(&refused).contains("in place of a lost one"),
         "{refused:?}"
     );
     fs::remove_dir_all(lost.folder.join("store")).unwrap();

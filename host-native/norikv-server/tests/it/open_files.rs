@@ -44,7 +44,7 @@ fn status(answers: &mut BufReader<TcpStream>) -> String {
 }
 
 #[test]
-fn watchers_beyond_the_limit_of_open_files_are_refused_and_a_writer_goes_on() {
+fn watchers_over_the_open_file_limit_are_refused_while_writes_continue() {
     let (folder, address) = stopped_node();
     let config = folder.path().join("node-1/norikv.toml");
     // Small files, so that the writes below need new ones all the time.
@@ -92,8 +92,8 @@ fn watchers_beyond_the_limit_of_open_files_are_refused_and_a_writer_goes_on() {
         .unwrap();
     assert!(refused.parse::<u64>().unwrap() >= 172, "{refused}");
     let log = std::fs::read_to_string(folder.path().join("node-1/log/norikv.log")).unwrap();
-    let told = log.matches("no room for more connections").count();
-    assert!((1..10).contains(&told), "told {told} times");
+    let warnings = log.matches("no room for more connections").count();
+    assert!((1..10).contains(&warnings), "told {warnings} times");
     drop(watchers);
     wait_for("room for others", || {
         (http::get(&address, "/kv/1")?.status == 200).then_some(())
@@ -102,14 +102,17 @@ fn watchers_beyond_the_limit_of_open_files_are_refused_and_a_writer_goes_on() {
 }
 
 #[test]
-fn a_node_that_may_open_too_few_files_says_so() {
+fn node_refuses_to_start_with_a_low_open_file_limit() {
     let (folder, _address) = stopped_node();
     let config = folder.path().join("node-1/norikv.toml");
     let mut node = start_with(64, &config);
-    let mut said = String::new();
-    std::io::Read::read_to_string(&mut node.0.stderr.take().unwrap(), &mut said).unwrap();
+    let mut output_text = String::new();
+    std::io::Read::read_to_string(&mut node.0.stderr.take().unwrap(), &mut output_text).unwrap();
     assert_eq!(node.0.wait().unwrap().code(), Some(1));
-    assert_eq!(said.lines().count(), 1, "{said}");
-    assert!(said.contains("limit of open files is 64"), "{said}");
-    assert!(said.contains("ulimit -n"), "{said}");
+    assert_eq!(output_text.lines().count(), 1, "{output_text}");
+    assert!(
+        output_text.contains("limit of open files is 64"),
+        "{output_text}"
+    );
+    assert!(output_text.contains("ulimit -n"), "{output_text}");
 }

@@ -6,16 +6,19 @@ use std::process::Stdio;
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::{http, said, wait_for};
+use crate::{http, output_text, wait_for};
 
 #[test]
-fn numbers_and_transactions_by_the_command_line() {
+fn increments_and_transactions_work_from_the_command_line() {
     let cluster = Cluster::start();
     assert_eq!(cluster.run(&["incr", "visits"]).stdout, b"1\n");
     assert_eq!(cluster.run(&["incr", "visits", "--by=-5"]).stdout, b"-4\n");
     assert!(cluster.run(&["put", "text", "hello"]).status.success());
     let refused = cluster.run(&["incr", "text"]);
-    assert!(said(&refused).contains("not_a_number"), "{refused:?}");
+    assert!(
+        output_text(&refused).contains("not_a_number"),
+        "{refused:?}"
+    );
     let sell = [
         "txn",
         "--if",
@@ -29,18 +32,21 @@ fn numbers_and_transactions_by_the_command_line() {
     ];
     let early = cluster.run(&sell);
     assert_eq!(early.status.code(), Some(1), "{early:?}");
-    assert!(said(&early).contains("{shop}.stock: absent"), "{early:?}");
+    assert!(
+        output_text(&early).contains("{shop}.stock: absent"),
+        "{early:?}"
+    );
     assert!(cluster.run(&["put", "{shop}.stock", "5"]).status.success());
     assert!(cluster.run(&sell).status.success());
     assert_eq!(cluster.run(&["get", "{shop}.stock"]).stdout, b"4");
     let order = cluster.run(&["get", "{shop}.order"]).stdout;
     assert_eq!(order, b"ann and bob");
     let apart = cluster.run(&["txn", "--then", "put hello 1", "--then", "put world 2"]);
-    assert!(said(&apart).contains("several_groups"), "{apart:?}");
+    assert!(output_text(&apart).contains("several_groups"), "{apart:?}");
 }
 
 #[test]
-fn a_value_ends_on_every_node() {
+fn value_expires_on_every_node() {
     let cluster = Cluster::start();
     let address = &cluster.nodes[0].http;
     let written = http::put(address, "/kv/k?ttl=900ms", b"v").unwrap();
@@ -70,7 +76,7 @@ fn a_value_ends_on_every_node() {
 }
 
 #[test]
-fn transactions_over_http_are_refused_by_name_and_done_once() {
+fn http_transactions_are_idempotent_and_invalid_ones_are_refused() {
     let cluster = Cluster::start();
     let address = &cluster.nodes[1].http;
     let body = json!({
@@ -101,7 +107,7 @@ fn transactions_over_http_are_refused_by_name_and_done_once() {
 }
 
 #[test]
-fn a_watch_goes_on_when_its_node_is_killed() {
+fn watch_continues_when_its_node_is_killed() {
     let cluster = Cluster::start();
     let mut watch = cluster
         .command(&["watch", "user:", "--output", "json"])
@@ -135,7 +141,7 @@ fn a_watch_goes_on_when_its_node_is_killed() {
 }
 
 #[test]
-fn a_watch_goes_on_where_a_scan_of_a_follower_was() {
+fn watch_resumes_from_the_cursor_of_a_follower_scan() {
     let cluster = Cluster::start();
     for n in 0..20 {
         let key = format!("user:{n:02}");
@@ -158,13 +164,13 @@ fn a_watch_goes_on_where_a_scan_of_a_follower_was() {
     assert!(cluster.run(&["put", "user:03", "later"]).status.success());
     assert!(cluster.run(&["del", "user:04"]).status.success());
     let watch = ["watch", "user:", "--cursor", cursor, "--limit", "2"];
-    let told = cluster.run(&watch).stdout;
-    let mut told: Vec<&str> = std::str::from_utf8(&told).unwrap().lines().collect();
+    let events = cluster.run(&watch).stdout;
+    let mut events: Vec<&str> = std::str::from_utf8(&events).unwrap().lines().collect();
     // The two keys may be in different groups, so their order is not fixed.
-    told.sort_unstable();
-    assert!(told[0].starts_with("del") && told[0].ends_with("user:04"));
-    assert!(told[1].starts_with("put") && told[1].ends_with("user:03\tlater"));
-    assert_eq!(told.len(), 2);
+    events.sort_unstable();
+    assert!(events[0].starts_with("del") && events[0].ends_with("user:04"));
+    assert!(events[1].starts_with("put") && events[1].ends_with("user:03\tlater"));
+    assert_eq!(events.len(), 2);
     let http = &cluster.nodes[2].http;
     let refused = http::get(http, &format!("/watch?cursor={}", &cursor[..6])).unwrap();
     assert_eq!(refused.status, 400);

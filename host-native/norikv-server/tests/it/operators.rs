@@ -6,7 +6,7 @@ use crate::cluster::{Cluster, start};
 use crate::{http, wait_for};
 
 #[test]
-fn what_is_for_operators_is_served_on_their_socket_alone() {
+fn operator_routes_are_served_only_on_the_operator_socket() {
     let cluster = Cluster::start();
     let node = &cluster.nodes[2];
     node.kill();

@@ -9,10 +9,10 @@ use norikv_transport_grpc::v1::{IncrementRequest, Operation, operation, outcome}
 use tonic::Code;
 use tonic_types::StatusExt;
 
-use crate::access::{Closed, status_at};
+use crate::access::{SecuredCluster, status_at};
 use crate::cluster::Cluster;
 use crate::members::address;
-use crate::{grpc, http, redis, said, wait_for};
+use crate::{grpc, http, output_text, redis, wait_for};
 
 const LIMIT: &str = "\n[tuning]\nclient_requests_per_second = 2\n";
 const REFUSAL: &str = "the address 127.0.0.1 is over this node's limit of 2 requests a second";
@@ -31,8 +31,8 @@ fn limited(host: u8) -> (Cluster, String) {
 /// The number under the key `n`. `norikv` tries again when it is refused.
 fn counted(cluster: &Cluster) -> usize {
     let read = cluster.run(&["get", "n"]);
-    assert!(read.status.success(), "{}", said(&read));
-    said(&read).parse().unwrap()
+    assert!(read.status.success(), "{}", output_text(&read));
+    output_text(&read).parse().unwrap()
 }
 
 fn increment() -> IncrementRequest {
@@ -68,7 +68,7 @@ fn http_refuses_one_address_with_429_and_applies_nothing() {
     let mut other = Command::new("curl");
     other.args(["-sSf", "--interface", "127.0.0.2"]);
     let other = other.arg(format!("http://{node}/kv/n")).output().unwrap();
-    assert_eq!(said(&other), applied.to_string());
+    assert_eq!(output_text(&other), applied.to_string());
     assert_eq!(counted(&cluster), applied);
 }
 
@@ -158,7 +158,7 @@ fn redis_refuses_commands_and_whole_transactions_and_applies_nothing() {
 #[test]
 #[ignore = "needs curl"]
 fn each_token_has_one_allowance_for_all_sockets() {
-    let cluster = Closed::start_with(126, |text| text + LIMIT);
+    let cluster = SecuredCluster::start_with(126, |text| text + LIMIT);
     let [busy, quiet] = ["busy", "quiet"].map(|name| cluster.create(&[name, "--scope", "read"]));
     let origin = format!("https://{}", cluster.http);
     let status = |token: &str| status_at(&origin, "`GET /meta/cluster`", Some(token));

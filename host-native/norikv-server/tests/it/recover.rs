@@ -5,7 +5,7 @@ use std::process::Output;
 use serde_json::Value;
 
 use crate::cluster::Cluster;
-use crate::{http, said, wait_for};
+use crate::{http, output_text, wait_for};
 
 const KEYS: u32 = 40;
 
@@ -20,19 +20,19 @@ fn map(cluster: &Cluster) -> Value {
 }
 
 #[test]
-fn one_of_three_nodes_goes_on_alone() {
+fn single_survivor_of_three_serves_after_recovery() {
     let cluster = Cluster::start();
     for key in 0..KEYS {
         let put = cluster.run(&["put", &format!("key-{key}"), "kept"]);
-        assert!(put.status.success(), "{}", said(&put));
+        assert!(put.status.success(), "{}", output_text(&put));
     }
     // Refused while the nodes still answer.
     let refused = recover(&cluster, &["--gone", "2,3", "--yes"]);
     assert!(!refused.status.success());
     assert!(
-        said(&refused).contains("node 2 answers at"),
+        output_text(&refused).contains("node 2 answers at"),
         "{}",
-        said(&refused)
+        output_text(&refused)
     );
 
     let [left, lost @ ..] = &cluster.nodes[..] else {
@@ -41,26 +41,26 @@ fn one_of_three_nodes_goes_on_alone() {
     lost.iter().for_each(crate::cluster::Node::kill);
     let refused = recover(&cluster, &["--gone", "2"]);
     assert!(
-        said(&refused).contains("node 3 does not answer"),
+        output_text(&refused).contains("node 3 does not answer"),
         "{}",
-        said(&refused)
+        output_text(&refused)
     );
     let plan = wait_for("the lost nodes to be missed", || {
         let plan = recover(&cluster, &["--gone", "2,3"]);
         plan.status.success().then_some(plan)
     });
-    let plan = said(&plan);
+    let plan = output_text(&plan);
     assert!(plan.contains("9 of 9 groups lost the majority"), "{plan}");
     assert!(plan.contains("nothing was changed"), "{plan}");
     assert_eq!(map(&cluster)["members"].as_array().unwrap().len(), 3);
     assert!(!left.ready());
 
     let done = recover(&cluster, &["--gone", "2,3", "--yes"]);
-    assert!(done.status.success(), "{}", said(&done));
+    assert!(done.status.success(), "{}", output_text(&done));
     wait_for("the survivor to serve", || left.ready().then_some(()));
     for key in 0..KEYS {
         let read = cluster.run(&["get", &format!("key-{key}")]);
-        assert_eq!(said(&read), "kept", "key-{key}");
+        assert_eq!(output_text(&read), "kept", "key-{key}");
     }
     assert!(cluster.run(&["put", "hello", "after"]).status.success());
     assert_eq!(map(&cluster)["members"].as_array().unwrap().len(), 1);
@@ -68,18 +68,18 @@ fn one_of_three_nodes_goes_on_alone() {
     // The command can be repeated.
     let again = recover(&cluster, &["--gone", "2,3", "--yes"]);
     assert!(
-        said(&again).contains("nothing is left to do"),
+        output_text(&again).contains("nothing is left to do"),
         "{}",
-        said(&again)
+        output_text(&again)
     );
 
     // The returning nodes were a majority of every group, but no longer have a vote.
-    let back = [lost[0].start_again(), lost[1].start_again()];
+    let back = [lost[0].restart(), lost[1].restart()];
     wait_for("the nodes that came back to answer", || {
         let answers = |node: &crate::cluster::Node| http::get(&node.http, "/livez").is_some();
         lost.iter().all(answers).then_some(())
     });
-    assert_eq!(said(&cluster.run(&["get", "hello"])), "after");
+    assert_eq!(output_text(&cluster.run(&["get", "hello"])), "after");
     assert!(left.ready());
     drop(back);
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
 
-use crate::access::Closed;
+use crate::access::SecuredCluster;
 use crate::cluster::Cluster;
 use crate::sockets::cells;
 use crate::{http, wait_for};
@@ -57,8 +57,8 @@ impl<S: Read + Write> Client<S> {
 
 fn connect(address: &str) -> TcpStream {
     let stream = TcpStream::connect(address).unwrap();
-    let patience = Some(Duration::from_secs(60));
-    stream.set_read_timeout(patience).unwrap();
+    let timeout = Some(Duration::from_secs(60));
+    stream.set_read_timeout(timeout).unwrap();
     stream
 }
 
@@ -72,7 +72,7 @@ fn cluster() -> (Cluster, String) {
 }
 
 #[test]
-fn keys_are_those_of_the_other_ports() {
+fn redis_and_http_share_one_keyspace() {
     let (cluster, address) = cluster();
     let mut client = Client::connect(&address);
     assert_eq!(client.ask("SET hello world EX 100"), "+OK");
@@ -133,7 +133,7 @@ fn keys_are_those_of_the_other_ports() {
 }
 
 #[test]
-fn what_is_no_request_is_refused_and_the_node_serves_on() {
+fn malformed_request_is_refused_and_the_node_keeps_serving() {
     let (cluster, address) = cluster();
     for (request, answer) in [
         (
@@ -164,9 +164,9 @@ fn what_is_no_request_is_refused_and_the_node_serves_on() {
         let mut stream = connect(&address);
         stream.write_all(request).unwrap();
         stream.shutdown(std::net::Shutdown::Write).unwrap();
-        let mut said = String::new();
-        stream.read_to_string(&mut said).unwrap();
-        assert!(said.starts_with(answer), "{said}");
+        let mut output_text = String::new();
+        stream.read_to_string(&mut output_text).unwrap();
+        assert!(output_text.starts_with(answer), "{output_text}");
     }
     assert_eq!(Client::connect(&address).ask("PING"), "+PONG");
     assert!(cluster.nodes[0].ready());
@@ -174,7 +174,7 @@ fn what_is_no_request_is_refused_and_the_node_serves_on() {
 
 /// Over TLS, as a client that trusts the cluster's authority.
 pub(crate) fn secured(
-    cluster: &Closed,
+    cluster: &SecuredCluster,
     address: &str,
 ) -> Client<StreamOwned<ClientConnection, TcpStream>> {
     let config = ClientConfig::builder()
@@ -196,7 +196,7 @@ fn word(answer: &str) -> &str {
 
 #[test]
 fn a_token_allows_what_the_manual_says() {
-    let cluster = Closed::start(113);
+    let cluster = SecuredCluster::start(113);
     let tokens = cluster.create_all();
     let address = cluster.http.replace(":7000", ":6379");
     // A node learns of a new token a moment later.

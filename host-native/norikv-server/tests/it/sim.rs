@@ -3,12 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::{norikv, said};
+use crate::{norikv, output_text};
 
 /// Runs `norikv sim` with `args`; returns its exit code and its output.
 fn sim(args: &[&str]) -> (Option<i32>, String) {
     let output = norikv().arg("sim").args(args).output().unwrap();
-    (output.status.code(), said(&output))
+    (output.status.code(), output_text(&output))
 }
 
 /// The lines about runs, without those about speed.
@@ -28,7 +28,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[test]
-fn seeds_are_told_in_order_and_alike_however_many_run_at_a_time() {
+fn seeds_are_reported_in_order_and_identically_for_any_job_count() {
     let (code, alone) = sim(&["--seeds", "3..6", "--jobs", "1"]);
     assert_eq!(code, Some(0), "{alone}");
     assert_eq!(runs(&alone).len(), 4, "{alone}");
@@ -44,47 +44,50 @@ fn seeds_are_told_in_order_and_alike_however_many_run_at_a_time() {
 }
 
 #[test]
-fn a_summary_says_what_struck() {
+fn summary_lists_the_injected_faults() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("summary.md");
-    let (code, said) = sim(&["--seeds", "1..4", "--summary", text(&path)]);
-    assert_eq!(code, Some(0), "{said}");
+    let (code, output_text) = sim(&["--seeds", "1..4", "--summary", text(&path)]);
+    assert_eq!(code, Some(0), "{output_text}");
     let summary = fs::read_to_string(path).unwrap();
     assert!(summary.starts_with("4 runs, 0 broken"), "{summary}");
     assert!(summary.contains("| crash at write |"), "{summary}");
 }
 
 #[test]
-fn a_trace_runs_again_and_a_damaged_one_is_refused() {
+fn trace_replays_and_a_damaged_one_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("run.trace");
-    let (code, said) = sim(&["--seed", "7", "--trace", text(&path)]);
-    assert_eq!(code, Some(0), "{said}");
+    let (code, output_text) = sim(&["--seed", "7", "--trace", text(&path)]);
+    assert_eq!(code, Some(0), "{output_text}");
     let report = norikv_sim::run_seed(7);
-    let (code, said) = sim(&["--replay", text(&path)]);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(said.contains(&format!("{:016x}", report.hash)), "{said}");
-    assert!(said.contains("the same again"), "{said}");
+    let (code, output_text) = sim(&["--replay", text(&path)]);
+    assert_eq!(code, Some(0), "{output_text}");
+    assert!(
+        output_text.contains(&format!("{:016x}", report.hash)),
+        "{output_text}"
+    );
+    assert!(output_text.contains("the same again"), "{output_text}");
 
     let mut bytes = fs::read(&path).unwrap();
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     fs::write(&path, bytes).unwrap();
-    let (code, said) = sim(&["--replay", text(&path)]);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("damaged at"), "{said}");
+    let (code, output_text) = sim(&["--replay", text(&path)]);
+    assert_eq!(code, Some(1), "{output_text}");
+    assert!(output_text.contains("damaged at"), "{output_text}");
 }
 
 #[test]
-fn steps_of_the_page_can_be_written_down_and_run_again() {
+fn web_demo_steps_can_be_recorded_and_replayed() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("page.trace");
     let args = ["--seed", "42", "--steps", "500", "--trace", text(&path)];
-    let (code, said) = sim(&args);
-    assert_eq!(code, Some(0), "{said}");
-    let (code, said) = sim(&["--replay", text(&path), "--output", "json"]);
-    assert_eq!(code, Some(0), "{said}");
-    let replay: serde_json::Value = serde_json::from_str(&said).unwrap();
+    let (code, output_text) = sim(&args);
+    assert_eq!(code, Some(0), "{output_text}");
+    let (code, output_text) = sim(&["--replay", text(&path), "--output", "json"]);
+    assert_eq!(code, Some(0), "{output_text}");
+    let replay: serde_json::Value = serde_json::from_str(&output_text).unwrap();
     assert_eq!(
         (replay["same"].as_bool(), replay["steps"].as_u64()),
         (Some(true), Some(500))
@@ -116,7 +119,7 @@ fn a_scenario_runs_with_its_own_seed_or_with_others() {
 }
 
 #[test]
-fn a_scenario_that_is_not_understood_is_refused_by_line_and_field() {
+fn invalid_scenario_is_refused_with_line_and_field() {
     let folder = tempfile::tempdir().unwrap();
     for (wrong, right, named) in [
         ("seeed = 5", "seed = 5", ["line 3", "seeed"]),
@@ -130,45 +133,57 @@ fn a_scenario_that_is_not_understood_is_refused_by_line_and_field() {
         ),
     ] {
         let path = file(&folder, "wrong.toml", &SCENARIO.replace(right, wrong));
-        let (code, said) = sim(&["--scenario", text(&path)]);
-        assert_eq!(code, Some(1), "{said}");
-        assert!(said.contains("wrong.toml"), "{said}");
+        let (code, output_text) = sim(&["--scenario", text(&path)]);
+        assert_eq!(code, Some(1), "{output_text}");
+        assert!(output_text.contains("wrong.toml"), "{output_text}");
         for name in named {
-            assert!(said.contains(name), "{name} is not named: {said}");
+            assert!(
+                output_text.contains(name),
+                "{name} is not named: {output_text}"
+            );
         }
     }
 }
 
 #[test]
-fn the_other_worlds_run_by_seed_and_by_file() {
-    let (code, said) = sim(&["--world", "storage", "--seeds", "1..3"]);
-    assert_eq!(code, Some(0), "{said}");
-    assert_eq!(runs(&said).len(), 3, "{said}");
-    let (code, said) = sim(&["--world", "storage", "--seed", "1", "--minimise"]);
-    assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("only runs of clusters"), "{said}");
+fn storage_and_gossip_simulations_run_from_seed_or_file() {
+    let (code, output_text) = sim(&["--world", "storage", "--seeds", "1..3"]);
+    assert_eq!(code, Some(0), "{output_text}");
+    assert_eq!(runs(&output_text).len(), 3, "{output_text}");
+    let (code, output_text) = sim(&["--world", "storage", "--seed", "1", "--minimise"]);
+    assert_eq!(code, Some(1), "{output_text}");
+    assert!(
+        output_text.contains("only runs of clusters"),
+        "{output_text}"
+    );
     let folder = tempfile::tempdir().unwrap();
     let scenario = "norikv_scenario = 1\n[gossip]\nseed = 12\nmembers = 5\n";
     let path = file(&folder, "gossip.toml", scenario);
-    let (code, said) = sim(&["--scenario", text(&path)]);
-    assert_eq!(code, Some(0), "{said}");
-    assert!(runs(&said)[0].starts_with("12 "), "{said}");
+    let (code, output_text) = sim(&["--scenario", text(&path)]);
+    assert_eq!(code, Some(0), "{output_text}");
+    assert!(runs(&output_text)[0].starts_with("12 "), "{output_text}");
 }
 
 #[test]
-fn an_unknown_promise_is_refused_with_the_names_of_all() {
-    let (code, said) = sim(&["--until", "two-kings"]);
-    assert_eq!(code, Some(2), "{said}");
+fn unknown_invariant_is_refused_with_the_valid_names() {
+    let (code, output_text) = sim(&["--until", "two-kings"]);
+    assert_eq!(code, Some(2), "{output_text}");
     for name in norikv_sim::Violation::NAMES {
-        assert!(said.contains(name), "{name} is missing: {said}");
+        assert!(
+            output_text.contains(name),
+            "{name} is missing: {output_text}"
+        );
     }
 }
 
 #[test]
-fn looking_for_what_never_happens_ends_with_the_seeds() {
+fn search_without_a_violation_stops_after_the_last_seed() {
     let args = ["--until", "two-leaders", "--seeds", "1..3", "--minimise"];
-    let (code, said) = sim(&args);
-    assert_eq!(code, Some(0), "{said}");
-    assert_eq!(runs(&said).len(), 3, "{said}");
-    assert!(said.contains("nothing to make small"), "{said}");
+    let (code, output_text) = sim(&args);
+    assert_eq!(code, Some(0), "{output_text}");
+    assert_eq!(runs(&output_text).len(), 3, "{output_text}");
+    assert!(
+        output_text.contains("nothing to make small"),
+        "{output_text}"
+    );
 }

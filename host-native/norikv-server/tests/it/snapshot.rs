@@ -3,14 +3,14 @@
 use std::fs;
 
 use crate::cluster::Cluster;
-use crate::{http, said, wait_for};
+use crate::{http, output_text, wait_for};
 
 /// Small enough that the log is released while the node is away.
 const TUNING: &str =
     "\n[tuning]\nmemtable_bytes = 262144\nwal_segment_bytes = 1048576\nkeep_log_bytes = 65536\n";
 
 #[test]
-fn a_node_whose_log_was_released_meanwhile_returns_by_snapshot() {
+fn node_behind_the_compacted_log_catches_up_by_snapshot() {
     let folder = Cluster::start().stop();
     for node in 1..=3 {
         let path = folder.path().join(format!("node-{node}/norikv.toml"));
@@ -31,7 +31,7 @@ fn a_node_whose_log_was_released_meanwhile_returns_by_snapshot() {
         fs::write(&path, &text).unwrap();
         let file = path.to_str().unwrap();
         let output = cluster.run(&["import", file, "--format", "ndjson", "--key", "id"]);
-        assert!(output.status.success(), "{}", said(&output));
+        assert!(output.status.success(), "{}", output_text(&output));
         text
     };
     import(1);
@@ -59,7 +59,7 @@ fn a_node_whose_log_was_released_meanwhile_returns_by_snapshot() {
                 .then_some(())
         },
     );
-    let back = victim.start_again();
+    let back = victim.restart();
     wait_for("the returned node to have caught up", || {
         let there = last_applied(&victim.http, "applied_index")?;
         let here = last_applied(&witness.http, "applied_index")?;

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::access::{Closed, status_at};
+use crate::access::{SecuredCluster, status_at};
 use crate::members::address;
 
 const PAGE: &str = include_str!("../../../../docs/security.md");
@@ -37,7 +37,7 @@ pub(crate) fn cells(socket: &str) -> Vec<Row> {
 }
 
 /// Sends each request to `origin` with each token, and compares the answers.
-fn expect(cluster: &Closed, origin: &str, tokens: &[Option<String>], rows: Vec<Row>) {
+fn expect(cluster: &SecuredCluster, origin: &str, tokens: &[Option<String>], rows: Vec<Row>) {
     for (request, expected) in rows {
         let answered = tokens.iter().map(|token| {
             if request.contains(' ') {
@@ -54,7 +54,7 @@ fn expect(cluster: &Closed, origin: &str, tokens: &[Option<String>], rows: Vec<R
 #[test]
 #[ignore = "needs curl"]
 fn the_http_socket_answers_as_the_manual_says() {
-    let cluster = Closed::start(110);
+    let cluster = SecuredCluster::start(110);
     let (tokens, http) = (cluster.create_all(), &cluster.http);
     expect(&cluster, &format!("https://{http}"), &tokens, cells(BOTH));
     expect(&cluster, &format!("http://{http}"), &tokens, cells(PLAIN));
@@ -64,7 +64,8 @@ fn the_http_socket_answers_as_the_manual_says() {
 #[ignore = "needs curl"]
 fn a_node_with_a_socket_for_operators_answers_on_both_as_the_manual_says() {
     let operators = address(120).replace(":7000", ":9001");
-    let cluster = Closed::start_with(120, |text| format!("operators = \"{operators}\"\n{text}"));
+    let cluster =
+        SecuredCluster::start_with(120, |text| format!("operators = \"{operators}\"\n{text}"));
     let tokens = cluster.create_all();
     let expect = |origin: String, rows| expect(&cluster, &origin, &tokens, rows);
     expect(format!("https://{operators}"), cells(BOTH));

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::cluster::{Cluster, alive, signal};
-use crate::{http, said, wait_for};
+use crate::{http, output_text, wait_for};
 
 fn rows(cluster: &Cluster) -> Vec<Value> {
     let output = cluster.run(&["cluster", "status", "--output", "json"]);
@@ -34,7 +34,7 @@ fn a_killed_node_becomes_faulty_and_alive_again_when_it_is_back() {
     wait_for("the killed node to be faulty", || {
         (state_of(&cluster, victim.number)? == "faulty").then_some(())
     });
-    let _back = victim.start_again();
+    let _back = victim.restart();
     wait_for("the returned node to be alive", || {
         (state_of(&cluster, victim.number)? == "alive").then_some(())
     });
@@ -46,7 +46,7 @@ fn a_killed_node_becomes_faulty_and_alive_again_when_it_is_back() {
 #[test]
 fn the_table_shows_every_node() {
     let cluster = Cluster::start();
-    let output = said(&cluster.run(&["cluster", "status"]));
+    let output = output_text(&cluster.run(&["cluster", "status"]));
     for node in &cluster.nodes {
         assert!(output.contains(&node.http), "{output}");
     }
@@ -109,7 +109,7 @@ fn a_shard_is_located_without_a_cluster() {
 }
 
 #[test]
-fn dev_is_ready_within_two_seconds_and_takes_its_nodes_with_it() {
+fn dev_is_ready_within_two_seconds_and_its_nodes_exit_with_it() {
     let start = Instant::now();
     let cluster = Cluster::start();
     let took = start.elapsed();

@@ -10,7 +10,7 @@ const UNIT: &str = include_str!("../../../../docs/deploy/norikv.service");
 
 /// A node that the unit's own command starts.
 #[test]
-fn the_service_manager_hears_when_a_node_has_started_and_when_it_stops() {
+fn service_manager_is_notified_of_ready_and_stopping() {
     let cluster = Cluster::start();
     let node = &cluster.nodes[2];
     node.kill();
@@ -20,7 +20,7 @@ fn the_service_manager_hears_when_a_node_has_started_and_when_it_stops() {
     manager
         .set_read_timeout(Some(Duration::from_secs(60)))
         .unwrap();
-    let heard = || {
+    let next_notification = || {
         let mut bytes = [0; 256];
         let length = manager.recv(&mut bytes).unwrap();
         String::from_utf8_lossy(&bytes[..length]).trim().to_owned()
@@ -35,15 +35,15 @@ fn the_service_manager_hears_when_a_node_has_started_and_when_it_stops() {
     let mut command = norikv();
     command.args(start.split(' ').skip(1));
     let mut started = command.env("NOTIFY_SOCKET", &socket).spawn().unwrap();
-    assert_eq!(heard(), "READY=1");
+    assert_eq!(next_notification(), "READY=1");
     assert!(http::get(&node.http, "/livez").is_some());
     signal(started.id(), "TERM");
-    assert_eq!(heard(), "STOPPING=1");
+    assert_eq!(next_notification(), "STOPPING=1");
     assert!(started.wait().unwrap().success());
 }
 
 #[test]
-fn a_node_that_is_told_to_stop_leads_nothing_before_it_goes() {
+fn stopping_node_transfers_leadership_before_exit() {
     let cluster = Cluster::start();
     let other = &cluster.nodes[0].http;
     let led = |node: u64| {
@@ -51,13 +51,13 @@ fn a_node_that_is_told_to_stop_leads_nothing_before_it_goes() {
         let groups = seen["groups"].as_array()?.iter();
         Some(groups.filter(|group| group["leader"] == node).count())
     };
-    let goes = wait_for("a leader", || {
+    let leaving = wait_for("a leader", || {
         (2..=3).find(|node| led(*node).is_some_and(|led| led > 0))
     });
-    let node = &cluster.nodes[usize::try_from(goes).unwrap() - 1];
+    let node = &cluster.nodes[usize::try_from(leaving).unwrap() - 1];
     signal(node.pid, "TERM");
     node.wait_for_port();
-    wait_for("others to lead", || (led(goes)? == 0).then_some(()));
+    wait_for("others to lead", || (led(leaving)? == 0).then_some(()));
     let log = std::fs::read_to_string(node.folder.join("log/norikv.log")).unwrap();
     assert!(
         log.contains("stopping") && !log.contains("could not transfer"),

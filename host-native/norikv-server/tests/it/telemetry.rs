@@ -42,7 +42,7 @@ fn work(cluster: &Cluster) {
 }
 
 #[test]
-fn a_node_has_at_most_300_series_however_much_happens() {
+fn node_has_at_most_300_series_after_a_mixed_workload() {
     let cluster = Cluster::start();
     work(&cluster);
     for node in &cluster.nodes {
@@ -86,7 +86,7 @@ fn firing(samples: &[String]) -> BTreeSet<&'static str> {
 }
 
 #[test]
-fn alerts_and_panels_stand_on_metrics_that_exist_and_a_killed_node_is_reported() {
+fn alerts_and_panels_use_existing_metrics_and_a_killed_node_fires_an_alert() {
     let cluster = Cluster::start();
     let [victim, witness, _] = &cluster.nodes[..] else {
         panic!("three nodes")
@@ -208,7 +208,7 @@ fn a_put_is_traced_through_forwarding_the_logs_and_the_answer() {
 }
 
 #[test]
-fn reads_and_refusals_are_spans_of_the_client_s_trace() {
+fn reads_and_refusals_are_spans_in_the_client_trace() {
     let collector = Collector::start(([127, 0, 0, 1], 0).into());
     let cluster = traced(&collector.endpoint);
     let node = &cluster.nodes[0];
@@ -231,7 +231,7 @@ fn reads_and_refusals_are_spans_of_the_client_s_trace() {
 }
 
 #[test]
-fn a_collector_that_is_away_is_one_line_in_the_log() {
+fn unreachable_collector_is_logged_once() {
     let nobody = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let endpoint = format!("http://{}", nobody.local_addr().unwrap());
     drop(nobody);

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::cluster::Cluster;
-use crate::{norikv, said, wait_for};
+use crate::{norikv, output_text, wait_for};
 
 /// Reads a key from the first node, trusting what `authority` issued.
 fn get(cluster: &Cluster, endpoint: &str, authority: &Path) -> String {
@@ -12,7 +12,7 @@ fn get(cluster: &Cluster, endpoint: &str, authority: &Path) -> String {
     let mut get = norikv();
     get.args(args).arg("--ca").arg(authority);
     get.env("NORIKV_DATA_DIR", cluster.folder.path());
-    said(&get.output().unwrap())
+    output_text(&get.output().unwrap())
 }
 
 /// Another authority, and a certificate that it issued for a node.
@@ -24,13 +24,13 @@ fn issue(folder: &Path) -> (PathBuf, PathBuf) {
         &["cert", "node", of, to, "--node", "1"],
     ] {
         let made = norikv().args(args).output().unwrap();
-        assert!(made.status.success(), "{}", said(&made));
+        assert!(made.status.success(), "{}", output_text(&made));
     }
     (authority.join("ca.crt"), own)
 }
 
 #[test]
-fn a_client_that_trusts_the_authority_speaks_tls_and_hears_of_a_new_certificate() {
+fn tls_client_verifies_the_authority_and_sees_a_renewed_certificate() {
     let cluster = Cluster::start();
     assert!(cluster.run(&["put", "hello", "world"]).status.success());
     let own = cluster.folder.path().join("authority/ca.crt");

@@ -4,19 +4,19 @@ use std::fs;
 use std::path::Path;
 
 use crate::cluster::Cluster;
-use crate::{norikv, said};
+use crate::{norikv, output_text};
 
 /// The exit code of a verification, and what it said.
 fn verify(path: &Path) -> (Option<i32>, String) {
     let output = norikv().arg("verify").arg(path).output().unwrap();
-    (output.status.code(), said(&output))
+    (output.status.code(), output_text(&output))
 }
 
 fn filled() -> Cluster {
     let cluster = Cluster::start();
     for number in 0..30 {
         let put = cluster.run(&["put", &format!("key-{number}"), "value"]);
-        assert!(put.status.success(), "{}", said(&put));
+        assert!(put.status.success(), "{}", output_text(&put));
     }
     cluster
 }
@@ -31,16 +31,16 @@ fn expect_sound(folder: &Path) {
         "node-1/store/log",
         "node-1/store/data",
     ] {
-        let (code, said) = verify(&folder.join(part));
+        let (code, output_text) = verify(&folder.join(part));
         assert!(
-            code == Some(0) && said.contains("sound: "),
-            "{part}: {said}"
+            code == Some(0) && output_text.contains("sound: "),
+            "{part}: {output_text}"
         );
     }
 }
 
 #[test]
-fn a_healthy_node_is_sound_after_an_orderly_end_and_after_a_kill() {
+fn healthy_node_verifies_after_clean_shutdown_and_after_kill() {
     let cluster = filled();
     let (code, words) = verify(cluster.folder.path());
     assert!(
@@ -70,16 +70,16 @@ fn a_damaged_log_and_a_missing_one_are_found() {
     let at = crate::first_frame(&bytes) + 104;
     bytes[at] ^= 1;
     fs::write(&segment, bytes).unwrap();
-    let (code, said) = verify(folder.path());
+    let (code, output_text) = verify(folder.path());
     assert!(
-        code == Some(1) && said.contains(segment.to_str().unwrap()),
-        "{said}"
+        code == Some(1) && output_text.contains(segment.to_str().unwrap()),
+        "{output_text}"
     );
     fs::remove_dir_all(&log).unwrap();
     fs::create_dir(&log).unwrap();
-    let (code, said) = verify(folder.path());
+    let (code, output_text) = verify(folder.path());
     assert!(
-        code == Some(1) && said.contains("log of the node is missing"),
-        "{said}"
+        code == Some(1) && output_text.contains("log of the node is missing"),
+        "{output_text}"
     );
 }

@@ -10,7 +10,7 @@ fn explained(source: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Str
 }
 
 #[test]
-fn an_answer_of_s3_becomes_a_sentence() {
+fn s3_error_is_reported_with_its_message_and_a_remedy() {
     let answer = |status: &str, code: &str, message: &str| {
         explained(format!(
             "Server returned non-2xx status code: {status}: <?xml version=\"1.0\"?>\n<Error><Code>{code}</Code><Message>{message}</Message></Error>"
@@ -25,7 +25,7 @@ fn an_answer_of_s3_becomes_a_sentence() {
 }
 
 #[test]
-fn a_full_disk_is_called_one() {
+fn full_disk_error_suggests_pruning() {
     let full = explained(io::Error::from(io::ErrorKind::StorageFull));
     assert!(full.contains("norikv backup prune"), "{full}");
 }

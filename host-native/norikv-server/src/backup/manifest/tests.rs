@@ -33,7 +33,7 @@ fn a_manifest_is_written_as_documented() {
 }
 
 #[test]
-fn a_manifest_with_another_byte_or_of_a_later_format_is_refused() {
+fn corrupt_or_newer_manifest_is_refused() {
     let written = manifest().encode().unwrap();
     for at in 0..written.len() {
         let mut bytes = written.to_vec();
@@ -47,7 +47,7 @@ fn a_manifest_with_another_byte_or_of_a_later_format_is_refused() {
 }
 
 #[test]
-fn a_cluster_begins_behind_every_backup() {
+fn new_cluster_starts_after_every_backup() {
     let mut other = manifest();
     (other.highest.term, other.time_ms) = (9, 5);
     let begin = Manifest::begin_after([other, manifest()].iter());

@@ -8,7 +8,7 @@ use norikv_api::{MapBody, MapChangeBody};
 use norikv_client::Client;
 use norikv_placement::AccessMode;
 
-use super::moves::standstill;
+use super::moves::stall_reason;
 use crate::output::{self, Output};
 
 /// Changes the map and prints the consequences.
@@ -22,7 +22,7 @@ pub(in crate::commands) async fn run(
         Output::Json => output::json(&map)?,
         Output::Table => {
             output::line(next(&change, &map))?;
-            if let Some(why) = standstill(&map) {
+            if let Some(why) = stall_reason(&map) {
                 output::line(why)?;
             }
         }

@@ -56,7 +56,7 @@ pub(in crate::commands) fn summary(
         (1, _) => "1 replica is still to move".to_owned(),
         (count, _) => format!("{count} replicas are still to move"),
     };
-    match (standstill(map), seconds_left(moves, views)) {
+    match (stall_reason(map), seconds_left(moves, views)) {
         (Some(why), _) => format!("{placed}\n{why}"),
         (None, Some(seconds)) => format!("{placed}, which takes about {seconds} s"),
         (None, None) => placed,
@@ -80,7 +80,7 @@ fn seconds_left(moves: &BTreeMap<u64, Moves>, views: &[ClusterBody]) -> Option<u
 }
 
 /// Why automatic moves are stopped, and how to resume them.
-pub(super) fn standstill(map: &MapBody) -> Option<String> {
+pub(super) fn stall_reason(map: &MapBody) -> Option<String> {
     let awaited: Vec<String> = map.awaited.iter().map(u64::to_string).collect();
     match (map.paused, awaited.first()) {
         (true, _) => {

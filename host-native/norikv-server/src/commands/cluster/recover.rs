@@ -62,7 +62,7 @@ pub(in crate::commands) async fn run(
     output::note(format!(
         "done: every group serves again. Never start {} again, and delete the data directories there. \
          `norikv cluster status` shows what is still to move; `norikv cluster invite` adds a node",
-        named(&gone)
+        format_nodes(&gone)
     ));
     Ok(ExitCode::SUCCESS)
 }
@@ -163,7 +163,7 @@ impl Survey {
         let address = self.addresses.get(&node);
         let address = address.with_context(|| format!("node {node} has no address"))?;
         let mut config = Config::new([address.clone()]);
-        config.timeout = PATIENCE;
+        config.timeout = RECOVERY_TIMEOUT;
         Ok(Client::secured(config, self.security.clone()))
     }
 
@@ -204,7 +204,7 @@ impl Survey {
 /// Explains why no group needs recovery, and what to do instead.
 fn nothing_to_do(gone: &BTreeSet<u64>, map: &MapBody) -> String {
     let mut members = gone.iter().filter(|node| map.member(**node).is_some());
-    let why = format!("every group has a majority without {}", named(gone));
+    let why = format!("every group has a majority without {}", format_nodes(gone));
     match members.next() {
         Some(first) => format!(
             "{why}, so nothing is lost; `norikv cluster remove {first}` moves a node's replicas to the others"
@@ -214,7 +214,7 @@ fn nothing_to_do(gone: &BTreeSet<u64>, map: &MapBody) -> String {
 }
 
 /// `node 2`, or `nodes 2 and 3`.
-fn named(nodes: &BTreeSet<u64>) -> String {
+fn format_nodes(nodes: &BTreeSet<u64>) -> String {
     let word = if nodes.len() == 1 { "node" } else { "nodes" };
     format!("{word} {}", numbers(nodes, " and "))
 }
@@ -226,4 +226,4 @@ fn numbers(nodes: &BTreeSet<u64>, between: &str) -> String {
 
 /// Timeout for recovering one group. It includes the time until the replica notices that the leader
 /// is gone.
-const PATIENCE: Duration = Duration::from_secs(30);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);

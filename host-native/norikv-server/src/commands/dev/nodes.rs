@@ -25,7 +25,7 @@ pub(super) struct Nodes {
     /// The path of this binary, resolved at startup because the file may be replaced later.
     binary: PathBuf,
     running: BTreeMap<u64, Running>,
-    deaths_in: mpsc::UnboundedSender<Death>,
+    deaths_tx: mpsc::UnboundedSender<Death>,
     deaths: mpsc::UnboundedReceiver<Death>,
     restart: bool,
 }
@@ -54,10 +54,10 @@ pub(super) struct Death {
 }
 
 /// How long a node may take to stop before it is killed.
-const STOP_PATIENCE: Duration = Duration::from_secs(15);
+const STOP_TIMEOUT: Duration = Duration::from_secs(15);
 /// The initial delay before restarting a node. It doubles with each restart, up to 32 times this
 /// value.
-const RESTART_PAUSE: Duration = Duration::from_millis(100);
+const RESTART_BACKOFF: Duration = Duration::from_millis(100);
 
 impl Nodes {
     /// Starts every node of `layout`.
@@ -65,11 +65,11 @@ impl Nodes {
     /// # Errors
     /// When a process cannot be started; those that were already started are then stopped.
     pub(super) fn start(layout: &Layout, restart: bool) -> Result<Self> {
-        let (deaths_in, deaths) = mpsc::unbounded_channel();
+        let (deaths_tx, deaths) = mpsc::unbounded_channel();
         let mut nodes = Self {
             binary: std::env::current_exe()?,
             running: BTreeMap::new(),
-            deaths_in,
+            deaths_tx,
             deaths,
             restart,
         };
@@ -103,12 +103,12 @@ impl Nodes {
     ///
     /// # Errors
     /// When the process cannot be started.
-    pub(super) async fn start_again(&mut self, layout: &Layout, number: u64) -> Result<()> {
+    pub(super) async fn restart_node(&mut self, layout: &Layout, number: u64) -> Result<()> {
         let starts = self
             .running
             .get(&number)
             .map_or(1, |running| running.starts);
-        tokio::time::sleep(RESTART_PAUSE * (1 << starts.min(6).saturating_sub(1))).await;
+        tokio::time::sleep(RESTART_BACKOFF * (1 << starts.min(6).saturating_sub(1))).await;
         let node = layout.nodes.iter().find(|node| node.file.node == number);
         let node = node.ok_or_else(|| anyhow!("there is no node {number}"))?;
         self.spawn(node, starts + 1)
@@ -121,7 +121,7 @@ impl Nodes {
         }
         for running in std::mem::take(&mut self.running).into_values() {
             let mut watch = running.watch;
-            if tokio::time::timeout(STOP_PATIENCE, &mut watch)
+            if tokio::time::timeout(STOP_TIMEOUT, &mut watch)
                 .await
                 .is_err()
             {
@@ -167,9 +167,9 @@ impl Nodes {
                 shell::path(&config)
             )
         };
-        let deaths = self.deaths_in.clone();
+        let deaths = self.deaths_tx.clone();
         let watch = tokio::spawn(async move {
-            let (exited, why) = ended(child.wait_with_output().await, &log);
+            let (exited, why) = describe_exit(child.wait_with_output().await, &log);
             let _nobody_asks = deaths.send(Death {
                 node: number,
                 pid,
@@ -217,15 +217,15 @@ impl fmt::Display for Death {
 }
 
 /// Returns the exit status of a process as text, and the error that it printed.
-fn ended(output: io::Result<Output>, log: &Path) -> (String, Option<String>) {
+fn describe_exit(output: io::Result<Output>, log: &Path) -> (String, Option<String>) {
     let Output { status, stdout, .. } = match output {
         Ok(output) => output,
         Err(why) => return (format!("cannot be waited for: {why}"), None),
     };
-    let said = String::from_utf8_lossy(&stdout);
-    let said: Vec<&str> = said.split_whitespace().collect();
+    let message = String::from_utf8_lossy(&stdout);
+    let message: Vec<&str> = message.split_whitespace().collect();
     let why = match status.signal() {
-        _ if !said.is_empty() => Some(said.join(" ")),
+        _ if !message.is_empty() => Some(message.join(" ")),
         // A killed process cannot log a reason.
         Some(signal) if signal == Signal::KILL.as_raw() => None,
         _ => Some(format!("{status}; {} says why", log.display())),

@@ -25,32 +25,32 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
     (files.into_iter().chain(for_clients))
         .map(|(name, remedy)| {
             let path = folder.join(name);
-            match end_of(&path) {
-                Ok(end) => judge(&path, end, now, remedy),
+            match earliest_expiry(&path) {
+                Ok(end) => evaluate(&path, end, now, remedy),
                 Err(why) => {
                     let remedy = "put the file back from the cluster's authority";
-                    Finding::bad("certificates", path.display(), why, remedy)
+                    Finding::problem("certificates", path.display(), why, remedy)
                 }
             }
         })
         .collect()
 }
 
-fn judge(path: &Path, end: i64, now: i64, remedy: &str) -> Finding {
+fn evaluate(path: &Path, end: i64, now: i64, remedy: &str) -> Finding {
     let days = (end - now).div_euclid(DAY);
     let found = match days {
         ..0 => format!("ended {} days ago", -days),
         days => format!("ends in {days} days"),
     };
-    if days < DAYS_LEFT {
-        Finding::bad("certificates", path.display(), found, remedy)
+    if days < EXPIRY_WARNING_DAYS {
+        Finding::problem("certificates", path.display(), found, remedy)
     } else {
-        Finding::well("certificates", path.display(), found)
+        Finding::healthy("certificates", path.display(), found)
     }
 }
 
 /// Returns the earliest expiry time of the certificates in a file, in seconds since 1970.
-fn end_of(path: &Path) -> Result<i64, String> {
+fn earliest_expiry(path: &Path) -> Result<i64, String> {
     let text = fs::read(path).map_err(|why| why.to_string())?;
     let ends = Pem::iter_from_buffer(&text).map(|pem| {
         let pem = pem.map_err(|why| why.to_string())?;
@@ -64,7 +64,7 @@ fn end_of(path: &Path) -> Result<i64, String> {
 
 const DAY: i64 = 24 * 3_600;
 /// A certificate that expires within this many days is reported as a problem.
-const DAYS_LEFT: i64 = 30;
+const EXPIRY_WARNING_DAYS: i64 = 30;
 
 #[cfg(test)]
 mod tests;

@@ -7,40 +7,40 @@ use super::Finding;
 use super::survey::{Clock, Survey};
 
 pub(super) fn check(survey: &Survey) -> Finding {
-    judge(&survey.clocks)
+    evaluate(&survey.clocks)
 }
 
-fn judge(clocks: &[Clock]) -> Finding {
+fn evaluate(clocks: &[Clock]) -> Finding {
     let first = clocks.iter().min_by_key(|clock| clock.ahead_ms);
     let last = clocks.iter().max_by_key(|clock| clock.ahead_ms);
     let (Some(first), Some(last)) = (first, last) else {
-        return Finding::well("clocks", "cluster", "the nodes do not report their time");
+        return Finding::healthy("clocks", "cluster", "the nodes do not report their time");
     };
-    let apart = last.ahead_ms - first.ahead_ms;
-    if apart - first.error_ms - last.error_ms > APART_MS {
-        Finding::bad(
+    let skew = last.ahead_ms - first.ahead_ms;
+    if skew - first.error_ms - last.error_ms > SKEW_MS_MAX {
+        Finding::problem(
             "clocks",
             format!("node {}", last.node),
             format!(
-                "its clock is {apart} ms ahead of that of node {}",
+                "its clock is {skew} ms ahead of that of node {}",
                 first.node
             ),
             "synchronise both clocks with NTP; values expire early or late by the difference",
         )
     } else {
-        Finding::well(
+        Finding::healthy(
             "clocks",
             "cluster",
             format!(
                 "the clocks are within {} ms",
-                apart + first.error_ms + last.error_ms
+                skew + first.error_ms + last.error_ms
             ),
         )
     }
 }
 
 /// The largest acceptable clock skew. Clocks synchronised by NTP differ by less.
-const APART_MS: i64 = 500;
+const SKEW_MS_MAX: i64 = 500;
 
 #[cfg(test)]
 mod tests;

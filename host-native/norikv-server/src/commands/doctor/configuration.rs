@@ -9,8 +9,8 @@ use crate::output;
 pub(super) fn check(path: &Path) -> Finding {
     let place = path.display();
     match NodeFile::load(path) {
-        Ok(file) => Finding::well("configuration", place, format!("node {}", file.node)),
-        Err(why) => Finding::bad(
+        Ok(file) => Finding::healthy("configuration", place, format!("node {}", file.node)),
+        Err(why) => Finding::problem(
             "configuration",
             place,
             output::sentence(&why),

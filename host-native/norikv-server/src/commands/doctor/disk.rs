@@ -10,7 +10,7 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
     let place = folder.display();
     let (Ok(kind), Ok(space)) = (statfs(folder), statvfs(folder)) else {
         let remedy = "mount the disk, or make the folder readable for this user";
-        return vec![Finding::bad(
+        return vec![Finding::problem(
             "disk",
             place,
             "the folder cannot be read",
@@ -22,15 +22,15 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
         space.f_blocks.saturating_mul(space.f_frsize),
     );
     let found = format!("{:.1} of {:.1} GiB are free", gib(free), gib(all));
-    let space = if free < FREE_AT_LEAST || free < all / 10 {
-        Finding::bad(
+    let space = if free < FREE_BYTES_MIN || free < all / 10 {
+        Finding::problem(
             "disk",
             &place,
             found,
             "make room: a node stops when its disk is full",
         )
     } else {
-        Finding::well("disk", &place, found)
+        Finding::healthy("disk", &place, found)
     };
     // The magic numbers of the file systems are listed in statfs(2).
     let file_system = match u32::try_from(kind.f_type) {
@@ -45,7 +45,7 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
         _ => None,
     };
     let file_system =
-        file_system.map(|(found, remedy)| Finding::bad("file system", &place, found, remedy));
+        file_system.map(|(found, remedy)| Finding::problem("file system", &place, found, remedy));
     [space].into_iter().chain(file_system).collect()
 }
 
@@ -54,4 +54,4 @@ fn gib(bytes: u64) -> f64 {
 }
 
 /// Room for flushes and compactions.
-const FREE_AT_LEAST: u64 = 2 << 30;
+const FREE_BYTES_MIN: u64 = 2 << 30;

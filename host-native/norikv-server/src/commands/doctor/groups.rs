@@ -4,7 +4,7 @@ use norikv_api::ReplicasBody;
 
 use super::Finding;
 use super::survey::Survey;
-use crate::commands::cluster::{led, moves};
+use crate::commands::cluster::{format_groups, moves};
 use crate::commands::shard::moves::held;
 
 pub(super) fn check(survey: &Survey) -> Vec<Finding> {
@@ -13,12 +13,12 @@ pub(super) fn check(survey: &Survey) -> Vec<Finding> {
         .map(|group| (group.group, held(group, &survey.views)))
         .collect();
     let wanted = survey.map.as_ref().map(|map| map.replication);
-    let findings = judge(&held, wanted, |node| survey.answers(node));
-    findings.into_iter().chain(placing(survey)).collect()
+    let findings = evaluate(&held, wanted, |node| survey.answers(node));
+    findings.into_iter().chain(check_moves(survey)).collect()
 }
 
 /// `wanted` is the number of replicas that a group should have, if known.
-fn judge(
+fn evaluate(
     held: &[(u32, ReplicasBody)],
     wanted: Option<u32>,
     answers: impl Fn(u64) -> bool,
@@ -39,38 +39,38 @@ fn judge(
     }
     let mut findings = Vec::new();
     if !lost.is_empty() {
-        findings.push(Finding::bad(
+        findings.push(Finding::problem(
             "groups",
-            format!("groups {}", led(&lost)),
+            format!("groups {}", format_groups(&lost)),
             "no majority of their replicas answers: their keys cannot be read or written",
             "start the nodes that are away; if they are lost, see `norikv cluster recover --help`",
         ));
     }
     if !few.is_empty() {
-        findings.push(Finding::bad(
+        findings.push(Finding::problem(
             "groups",
-            format!("groups {}", led(&few)),
+            format!("groups {}", format_groups(&few)),
             "they have fewer live replicas than they should",
             "bring back the nodes that are away, or add one with `norikv cluster invite`",
         ));
     }
     if findings.is_empty() {
         let found = format!("all {} have their replicas", held.len());
-        findings.push(Finding::well("groups", "groups", found));
+        findings.push(Finding::healthy("groups", "groups", found));
     }
     findings
 }
 
 /// Reports outstanding moves of replicas.
-fn placing(survey: &Survey) -> Option<Finding> {
+fn check_moves(survey: &Survey) -> Option<Finding> {
     let map = survey.map.as_ref()?;
     let moves = moves::outstanding(map, &survey.views);
     let summary = moves::summary(map, &moves, &survey.views);
     let mut lines = summary.lines();
     let found = lines.next().unwrap_or_default();
     Some(match lines.next() {
-        Some(why) => Finding::bad("moves", "cluster", found, why),
-        None => Finding::well("moves", "cluster", found),
+        Some(why) => Finding::problem("moves", "cluster", found, why),
+        None => Finding::healthy("moves", "cluster", found),
     })
 }
 

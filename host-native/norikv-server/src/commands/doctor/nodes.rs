@@ -16,22 +16,22 @@ pub(super) fn check(survey: &Survey) -> Vec<Finding> {
     let mut findings: Vec<Finding> = members
         .filter_map(|member| {
             let view = survey.views.iter().find(|view| view.node == member.node);
-            let (found, remedy) = trouble(member, view)?;
+            let (found, remedy) = diagnose(member, view)?;
             let place = format!("node {}", member.node);
-            Some(Finding::bad("nodes", place, found, remedy))
+            Some(Finding::problem("nodes", place, found, remedy))
         })
         .collect();
     if findings.is_empty() {
         let nodes = survey.views.iter().map(|view| view.node.to_string());
         let nodes: Vec<String> = nodes.collect();
         let found = format!("every node serves: {}", nodes.join(", "));
-        findings.push(Finding::well("nodes", "cluster", found));
+        findings.push(Finding::healthy("nodes", "cluster", found));
     }
     findings
 }
 
 /// Returns a node's problem and its remedy. `view` is the node's status, if it answered.
-fn trouble(member: &MemberBody, view: Option<&ClusterBody>) -> Option<(String, String)> {
+fn diagnose(member: &MemberBody, view: Option<&ClusterBody>) -> Option<(String, String)> {
     let (found, remedy) = match view {
         None if member.state == "alive" && member.http.is_none() => (
             "it does not advertise a client address",

@@ -11,17 +11,17 @@ pub(super) fn check() -> Finding {
         Some(limit) => format!("a process may open {limit} files"),
         None => "a process may open any number of files".to_owned(),
     };
-    if limit.is_some_and(|limit| limit < AT_LEAST) {
-        Finding::bad(
+    if limit.is_some_and(|limit| limit < OPEN_FILES_MIN) {
+        Finding::problem(
             "open files",
             "this shell",
             found,
             "allow 65536, by `ulimit -n 65536` or LimitNOFILE= in the unit",
         )
     } else {
-        Finding::well("open files", "this shell", found)
+        Finding::healthy("open files", "this shell", found)
     }
 }
 
 /// With a lower limit, a node refuses clients that it could otherwise serve.
-const AT_LEAST: u64 = 16_384;
+const OPEN_FILES_MIN: u64 = 16_384;

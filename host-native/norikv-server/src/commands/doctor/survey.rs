@@ -42,11 +42,12 @@ impl Survey {
             .iter()
             .filter_map(|member| member.http.as_ref())
         {
-            let (asked, start) = (unix_ms(), Instant::now());
+            let (sent_ms, start) = (unix_ms(), Instant::now());
             if let Ok(view) = client.status_of(address).await {
-                let told = view.process.as_ref().map(|process| process.now_ms);
-                clocks
-                    .extend(told.map(|told| Clock::read(view.node, told, asked, start.elapsed())));
+                let reported_ms = view.process.as_ref().map(|process| process.now_ms);
+                clocks.extend(reported_ms.map(|reported_ms| {
+                    Clock::read(view.node, reported_ms, sent_ms, start.elapsed())
+                }));
                 views.push(view);
             }
         }
@@ -69,13 +70,13 @@ impl Survey {
 }
 
 impl Clock {
-    /// Estimates the clock offset. `told` is the time that the node reported, `asked` is the local
-    /// time at which the request was sent, and `took` is the round-trip time.
-    fn read(node: u64, told: u64, asked: i64, took: Duration) -> Self {
-        let half = i64::try_from(took.as_millis() / 2).unwrap_or(i64::MAX);
+    /// Estimates the clock offset. `reported_ms` is the time that the node reported, `sent_ms` is the local
+    /// time at which the request was sent, and `round_trip` is the round-trip time.
+    fn read(node: u64, reported_ms: u64, sent_ms: i64, round_trip: Duration) -> Self {
+        let half = i64::try_from(round_trip.as_millis() / 2).unwrap_or(i64::MAX);
         Self {
             node,
-            ahead_ms: told.cast_signed() - asked - half,
+            ahead_ms: reported_ms.cast_signed() - sent_ms - half,
             error_ms: half + 1,
         }
     }

@@ -9,8 +9,8 @@ use super::Finding;
 
 pub(super) fn check(folder: &Path) -> Finding {
     match measure(folder) {
-        Ok(times) => judge(folder, &times),
-        Err(why) => Finding::bad(
+        Ok(times) => evaluate(folder, &times),
+        Err(why) => Finding::problem(
             "sync",
             folder.display(),
             format!("nothing can be written there: {why}"),
@@ -36,19 +36,19 @@ fn measure(folder: &Path) -> io::Result<Vec<Duration>> {
     Ok(times)
 }
 
-fn judge(folder: &Path, times: &[Duration]) -> Finding {
+fn evaluate(folder: &Path, times: &[Duration]) -> Finding {
     let ms = |at: usize| times.get(at).map_or(0.0, |time| time.as_secs_f64() * 1e3);
-    let (middle, worst) = (ms(times.len() / 2), ms(times.len().saturating_sub(1)));
-    let found = format!("a sync takes {middle:.2} ms, at worst {worst:.1} ms");
-    if middle > SLOW_MS {
-        Finding::bad(
+    let (median, worst) = (ms(times.len() / 2), ms(times.len().saturating_sub(1)));
+    let found = format!("a sync takes {median:.2} ms, at worst {worst:.1} ms");
+    if median > SLOW_MS {
+        Finding::problem(
             "sync",
             folder.display(),
             found,
             "use an SSD with power-loss protection, or one that nobody else writes to",
         )
     } else {
-        Finding::well("sync", folder.display(), found)
+        Finding::healthy("sync", folder.display(), found)
     }
 }
 

@@ -20,8 +20,8 @@ pub(super) fn check(survey: &Survey) -> Finding {
         .collect();
     let found = releases.join("; ");
     match releases.len() {
-        ..=1 => Finding::well("versions", "cluster", found),
-        _ => Finding::bad(
+        ..=1 => Finding::healthy("versions", "cluster", found),
+        _ => Finding::problem(
             "versions",
             "cluster",
             found,

@@ -14,7 +14,7 @@ fn init(nodes: &[&str]) -> (tempfile::TempDir, Result<ExitCode>) {
 }
 
 #[test]
-fn a_machine_with_a_name_listens_everywhere_and_advertises_it() {
+fn node_with_a_host_name_binds_all_addresses_and_advertises_the_name() {
     let (folder, done) = init(&["db1.example:7000", "10.0.0.2:7000", "[::1]:7000"]);
     done.unwrap();
     let load = |node: &str| NodeFile::load(&folder.path().join("cluster").join(node)).unwrap();
@@ -36,7 +36,7 @@ fn a_machine_with_a_name_listens_everywhere_and_advertises_it() {
 }
 
 #[test]
-fn machines_that_nobody_can_tell_apart_or_reach_are_refused() {
+fn duplicate_or_unspecified_addresses_are_refused() {
     for (nodes, why) in [
         (["10.0.0.1:7000", "10.0.0.1:7000"], "twice"),
         (["10.0.0.1:7000", "0.0.0.0:7000"], "nobody can reach"),

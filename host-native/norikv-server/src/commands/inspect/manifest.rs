@@ -101,8 +101,8 @@ fn describe(what: &ManifestContent, all: bool) -> (&'static str, String, bool) {
             format!("uid {uid:016x}, records at multiples of {align}"),
             false,
         ),
-        ManifestContent::Base(edit) => ("base", said(edit, all), false),
-        ManifestContent::Edit(edit) => ("edit", said(edit, all), false),
+        ManifestContent::Base(edit) => ("base", describe_edit(edit, all), false),
+        ManifestContent::Edit(edit) => ("edit", describe_edit(edit, all), false),
         ManifestContent::Seal => ("seal", "confirms the preceding records".to_owned(), false),
         ManifestContent::Superseded { number, .. } => (
             "superseded",
@@ -120,7 +120,7 @@ fn describe(what: &ManifestContent, all: bool) -> (&'static str, String, bool) {
 }
 
 /// Describes an edit in words.
-fn said(edit: &EditInfo, all: bool) -> String {
+fn describe_edit(edit: &EditInfo, all: bool) -> String {
     let mut words = vec![format!(
         "seqno {}, {} flushed, next table {}",
         edit.last_seqno.0, edit.flushed_seqno.0, edit.next_table

@@ -14,14 +14,14 @@ fn refused(field: &str, address: SocketAddr, advertised: bool, why: &io::Error) 
 }
 
 #[test]
-fn a_port_is_called_taken_only_when_it_is() {
+fn bind_error_distinguishes_taken_port_from_missing_address() {
     let http = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = http.local_addr().unwrap();
     let why = TcpListener::bind(address).unwrap_err();
-    let said = refused("http", address, false, &why);
+    let message = refused("http", address, false, &why);
     assert!(
-        said.contains("is taken") && said.contains("node 2"),
-        "{said}"
+        message.contains("is taken") && message.contains("node 2"),
+        "{message}"
     );
     // Reserved for documentation: no machine has it.
     let address = SocketAddr::from(([192, 0, 2, 1], 7_001));
@@ -29,14 +29,14 @@ fn a_port_is_called_taken_only_when_it_is() {
         ("http", TcpListener::bind(address).unwrap_err()),
         ("quic", UdpSocket::bind(address).unwrap_err()),
     ] {
-        let said = refused(field, address, false, &why);
-        assert!(said.contains("no address 192.0.2.1;"), "{said}");
-        assert!(said.contains(&format!("`{field}`")), "{said}");
+        let message = refused(field, address, false, &why);
+        assert!(message.contains("no address 192.0.2.1;"), "{message}");
+        assert!(message.contains(&format!("`{field}`")), "{message}");
     }
 }
 
 #[test]
-fn other_files_are_to_be_changed_only_where_they_know_the_address() {
+fn bind_error_mentions_peers_and_advertise_only_when_affected() {
     let address = SocketAddr::from(([127, 0, 0, 1], 7_001));
     for (kind, field, advertised, others, table) in [
         (ErrorKind::AddrInUse, "quic", false, true, false),
@@ -46,8 +46,8 @@ fn other_files_are_to_be_changed_only_where_they_know_the_address() {
         (ErrorKind::AddrNotAvailable, "quic", false, true, true),
         (ErrorKind::AddrNotAvailable, "quic", true, false, false),
     ] {
-        let said = refused(field, address, advertised, &kind.into());
-        assert_eq!(said.contains("other nodes' files"), others, "{said}");
-        assert_eq!(said.contains("[advertise]"), table, "{said}");
+        let message = refused(field, address, advertised, &kind.into());
+        assert_eq!(message.contains("other nodes' files"), others, "{message}");
+        assert_eq!(message.contains("[advertise]"), table, "{message}");
     }
 }

@@ -27,7 +27,7 @@ enum Base {
     /// nodes.
     Swarm(u32),
     /// The cluster of the web demo with this many nodes.
-    Page(u32),
+    Demo(u32),
     /// The standard swarm of the storage or gossip simulation.
     Other(SimWorld),
     /// A scenario file.
@@ -63,7 +63,7 @@ impl Case {
         } else if args.world != SimWorld::Cluster {
             Base::Other(args.world)
         } else if args.steps.is_some() {
-            Base::Page(args.nodes.unwrap_or(NODES_OF_THE_PAGE))
+            Base::Demo(args.nodes.unwrap_or(DEMO_NODES))
         } else {
             Base::Swarm(args.nodes.unwrap_or(NODES))
         };
@@ -107,7 +107,7 @@ impl Case {
                 World::Cluster(config) => config.seed,
                 _ => return None,
             }),
-            Base::Swarm(_) | Base::Page(_) | Base::Other(_) => None,
+            Base::Swarm(_) | Base::Demo(_) | Base::Other(_) => None,
         }
     }
 
@@ -118,7 +118,7 @@ impl Case {
             Base::Swarm(nodes) => {
                 SimConfig::drawn(seed, *nodes, SimConfig::standard(seed).until_ms)
             }
-            Base::Page(nodes) => SimConfig::demo(seed, *nodes),
+            Base::Demo(nodes) => SimConfig::demo(seed, *nodes),
             Base::Scenario(world) => match &**world {
                 World::Cluster(config) => SimConfig {
                     seed,
@@ -208,4 +208,4 @@ fn gossip_outcome(config: &GossipConfig) -> Outcome {
 }
 
 const NODES: u32 = 3;
-const NODES_OF_THE_PAGE: u32 = 5;
+const DEMO_NODES: u32 = 5;

@@ -39,7 +39,7 @@ mod tests {
     use super::first;
 
     #[test]
-    fn the_lowest_that_holds_is_found_by_any_number_of_threads() {
+    fn first_match_is_found_with_any_number_of_threads() {
         let items: Vec<u32> = (0..100).collect();
         for jobs in [1, 2, 3, 16, 1_000] {
             for lowest in [0, 1, 7, 50, 99] {

@@ -27,8 +27,8 @@ struct Smaller {
 }
 
 pub(super) fn run(config: &SimConfig, args: &Sim, output: Output) -> Result<()> {
-    let began = Instant::now();
-    let patience = Duration::try_from_secs_f64(args.minutes * 60.0).unwrap_or(Duration::MAX);
+    let started = Instant::now();
+    let time_limit = Duration::try_from_secs_f64(args.minutes * 60.0).unwrap_or(Duration::MAX);
     let Some(goal) = Goal::of(config) else {
         bail!("the run breaks no promise by itself: there is nothing to make small");
     };
@@ -36,7 +36,7 @@ pub(super) fn run(config: &SimConfig, args: &Sim, output: Output) -> Result<()> 
     let jobs = swarm::jobs(args);
     let mut tried = 0;
     let smaller = minimise(config, &mut |candidates| {
-        let give_up = || began.elapsed() > patience;
+        let give_up = || started.elapsed() > time_limit;
         if give_up() {
             return None;
         }
@@ -63,7 +63,7 @@ pub(super) fn run(config: &SimConfig, args: &Sim, output: Output) -> Result<()> 
         trace_events_before: before.trace_events,
         trace_events: after.trace_events,
         tried: smaller.tried,
-        seconds: began.elapsed().as_secs_f64(),
+        seconds: started.elapsed().as_secs_f64(),
         violation: after.violation.as_ref().map(ToString::to_string),
         scenario: None,
     };

@@ -24,7 +24,7 @@ pub(super) struct Swarm {
     pub(super) summary: Summary,
     /// The failing run with the lowest seed. With `--until`, only violations of that invariant
     /// count.
-    pub(super) first_broken: Option<Run>,
+    pub(super) first_failure: Option<Run>,
     seeds: (u64, u64),
     runs: u64,
     broken: u64,
@@ -62,7 +62,7 @@ impl Swarm {
         let seeds = seeds(case, args);
         let mut swarm = Self {
             summary: Summary::default(),
-            first_broken: None,
+            first_failure: None,
             seeds,
             runs: 0,
             broken: 0,
@@ -71,7 +71,7 @@ impl Swarm {
             wall: Duration::ZERO,
             processor: Duration::ZERO,
         };
-        let began = Instant::now();
+        let started = Instant::now();
         let bar = bar(seeds);
         let (next, stop) = (AtomicU64::new(seeds.0), AtomicBool::new(false));
         let (done, runs) = mpsc::channel();
@@ -89,12 +89,12 @@ impl Swarm {
                 });
             }
             drop(done);
-            let told = swarm.tell_all(&runs, case, args, output, &bar);
+            let reported = swarm.report_all(&runs, case, args, output, &bar);
             stop.store(true, Ordering::Relaxed);
-            told
+            reported
         })?;
         bar.finish_and_clear();
-        swarm.wall = began.elapsed();
+        swarm.wall = started.elapsed();
         if output == Output::Table {
             swarm.print_speed()?;
         }
@@ -106,7 +106,7 @@ impl Swarm {
         (self.seeds.0 == self.seeds.1).then_some(self.seeds.0)
     }
 
-    fn tell_all(
+    fn report_all(
         &mut self,
         runs: &mpsc::Receiver<Run>,
         case: &Case,
@@ -143,8 +143,8 @@ impl Swarm {
         self.virtual_seconds += run.virtual_seconds;
         self.processor += run.processor;
         let found = run.violation.is_some() && (wanted.is_none() || run.invariant == wanted);
-        if found && self.first_broken.is_none() {
-            self.first_broken = Some(run);
+        if found && self.first_failure.is_none() {
+            self.first_failure = Some(run);
         }
         found
     }
@@ -169,7 +169,7 @@ impl Swarm {
 impl Run {
     #[expect(clippy::cast_precision_loss, reason = "figures for people")]
     fn of(case: &Case, seed: u64) -> Self {
-        let began = thread_time();
+        let started = thread_time();
         // A failed assertion counts as a violation.
         let ran = panic::catch_unwind(AssertUnwindSafe(|| case.outcome(seed)));
         let whole = ran.is_ok();
@@ -178,11 +178,11 @@ impl Run {
             steps: 0,
             events: 0,
             nanos: 0,
-            violation: Some(format!("an assertion failed: {}", words(&*panic))),
+            violation: Some(format!("an assertion failed: {}", panic_message(&*panic))),
             invariant: None,
             report: None,
         });
-        let processor = thread_time().saturating_sub(began);
+        let processor = thread_time().saturating_sub(started);
         Self {
             seed,
             trace_hash: format!("{:016x}", outcome.hash),
@@ -199,7 +199,7 @@ impl Run {
     }
 
     /// Whether the run ended without a failed assertion.
-    pub(super) const fn is_whole(&self) -> bool {
+    pub(super) const fn completed_without_panic(&self) -> bool {
         self.whole
     }
 
@@ -251,7 +251,7 @@ fn bar((first, last): (u64, u64)) -> ProgressBar {
     bar
 }
 
-fn words(panic: &(dyn std::any::Any + Send)) -> &str {
+fn panic_message(panic: &(dyn std::any::Any + Send)) -> &str {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     text.or_else(|| panic.downcast_ref::<&str>().copied())
         .unwrap_or("no message")

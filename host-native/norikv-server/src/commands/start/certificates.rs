@@ -19,15 +19,15 @@ use tokio::sync::watch;
 /// # Errors
 /// When a file cannot be read or its certificate is unusable.
 pub(super) fn keep_current(folder: PathBuf, node: RuntimeHandle) -> Result<Certificate> {
-    let mut seen = texts(&folder);
-    let (shown, certificate) = watch::channel(Arc::new(for_clients(&folder)?));
+    let mut seen = read_files(&folder);
+    let (sender, certificate) = watch::channel(Arc::new(for_clients(&folder)?));
     tokio::spawn(async move {
         loop {
             tokio::select! {
-                () = shown.closed() => return,
-                () = tokio::time::sleep(LOOK_EVERY) => {}
+                () = sender.closed() => return,
+                () = tokio::time::sleep(POLL_INTERVAL) => {}
             }
-            let now = texts(&folder);
+            let now = read_files(&folder);
             if now == seen {
                 continue;
             }
@@ -38,7 +38,7 @@ pub(super) fn keep_current(folder: PathBuf, node: RuntimeHandle) -> Result<Certi
             });
             match renewed {
                 Ok(certificate) => {
-                    shown.send_replace(Arc::new(certificate));
+                    sender.send_replace(Arc::new(certificate));
                     tracing::info!(folder = %folder.display(), "certificates renewed");
                 }
                 Err(why) => tracing::warn!("the certificates stay as they are: {why:#}"),
@@ -66,7 +66,7 @@ fn for_clients(folder: &Path) -> Result<rustls::ServerConfig> {
 
 /// Reads the certificate and key files. Contents are compared because modification times could miss
 /// a change within the same second.
-fn texts(folder: &Path) -> Vec<Option<Vec<u8>>> {
+fn read_files(folder: &Path) -> Vec<Option<Vec<u8>>> {
     let files = [
         Credentials::AUTHORITY_FILE,
         Credentials::CERTIFICATE_FILE,
@@ -84,4 +84,4 @@ pub(in crate::commands) const CERTIFICATE_FILE: &str = "clients.crt";
 /// Its key.
 const KEY_FILE: &str = "clients.key";
 /// Interval at which the files are checked for changes.
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);

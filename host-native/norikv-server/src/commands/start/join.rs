@@ -71,7 +71,7 @@ pub(in crate::commands) fn file_of(
 async fn check_valid(invitation: &Invitation) -> Result<()> {
     let node = invitation.node;
     let mut config = Config::new(invitation.endpoints.clone());
-    config.timeout = PATIENCE;
+    config.timeout = REQUEST_TIMEOUT;
     let mut security = Security::trusting(&invitation.authorities)?;
     if let Some(token) = &invitation.token {
         let token = BearerToken::parse(token).map_err(|why| anyhow!("the invitation: {why}"))?;
@@ -111,6 +111,6 @@ fn read(source: &Path) -> Result<String> {
 }
 
 /// How long the members may take to answer.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum length of an invitation.
 const BYTES_MAX: u64 = 1 << 20;

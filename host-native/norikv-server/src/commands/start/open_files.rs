@@ -25,8 +25,8 @@ pub(super) fn raise() -> Result<u64> {
     }
     let open_files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
     ensure!(
-        open_files >= AT_LEAST,
-        "the limit of open files is {open_files}, and a node needs {AT_LEAST}; raise it with `ulimit -n`"
+        open_files >= OPEN_FILES_MIN,
+        "the limit of open files is {open_files}, and a node needs {OPEN_FILES_MIN}; raise it with `ulimit -n`"
     );
     Ok(open_files)
 }
@@ -35,4 +35,4 @@ pub(super) fn raise() -> Result<u64> {
 const WITHOUT_HARD_LIMIT: u64 = 10_240;
 
 /// The minimum number of open files for an empty node and a few clients.
-const AT_LEAST: u64 = 128;
+const OPEN_FILES_MIN: u64 = 128;

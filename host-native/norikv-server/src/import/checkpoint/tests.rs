@@ -15,9 +15,9 @@ impl Observer for Notes {
 /// The checkpoint of an import of `path` with this key, and what was said.
 fn open(path: &Path, key: &str) -> (Checkpoint, Identity, String) {
     let identity = Source::open(path, Charset::Marked).unwrap().file.unwrap();
-    let terms = Terms::from([("key".to_owned(), key.to_owned())]);
+    let terms = Settings::from([("key".to_owned(), key.to_owned())]);
     let mut notes = Notes::default();
-    let checkpoint = Checkpoint::resume_or_begin(path, Some(&identity), terms, &mut notes).unwrap();
+    let checkpoint = Checkpoint::resume_or_start(path, Some(&identity), terms, &mut notes).unwrap();
     (checkpoint, identity, notes.0.join("\n"))
 }
 
@@ -26,37 +26,41 @@ const COUNTS: Counts = Counts {
     refused: 1,
     ended: 3,
 };
-const PLACE: Place = Place {
+const POSITION: Position = Position {
     offset: 123,
     line: 9,
 };
 
 #[test]
-fn only_an_import_that_was_told_the_same_goes_on() {
+fn import_resumes_only_with_the_same_file_and_settings() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("records.ndjson");
     fs::write(&file, "text").unwrap();
-    let (mut first, identity, said) = open(&file, "id");
-    assert_eq!((first.place, said.as_str()), (None, ""));
+    let (mut first, identity, message) = open(&file, "id");
+    assert_eq!((first.position, message.as_str()), (None, ""));
     let mut notes = Notes::default();
-    first.advance(Some(&identity), &Watermark::new(PLACE, COUNTS), &mut notes);
+    first.advance(
+        Some(&identity),
+        &Watermark::new(POSITION, COUNTS),
+        &mut notes,
+    );
     drop(identity);
 
-    let (again, identity, said) = open(&file, "id");
-    assert_eq!((again.place, again.counts), (Some(PLACE), COUNTS));
+    let (again, identity, message) = open(&file, "id");
+    assert_eq!((again.position, again.counts), (Some(POSITION), COUNTS));
     assert_eq!(again.run, first.run, "what was under way happens once");
-    assert!(said.contains("line 9"), "{said}");
+    assert!(message.contains("line 9"), "{message}");
     drop(identity);
 
-    let (other, identity, said) = open(&file, "name");
-    assert_eq!((other.place, other.counts), (None, Counts::default()));
+    let (other, identity, message) = open(&file, "name");
+    assert_eq!((other.position, other.counts), (None, Counts::default()));
     assert_ne!(other.run, first.run);
-    assert!(said.contains("its key was id"), "{said}");
+    assert!(message.contains("its key was id"), "{message}");
     drop(identity);
 
     fs::write(&file, "other text").unwrap();
-    let (mut changed, identity, said) = open(&file, "name");
-    assert!(said.contains("changed"), "{said}");
+    let (mut changed, identity, message) = open(&file, "name");
+    assert!(message.contains("changed"), "{message}");
     changed.remove();
     drop(identity);
     assert_eq!(
@@ -67,25 +71,25 @@ fn only_an_import_that_was_told_the_same_goes_on() {
 }
 
 #[test]
-fn what_an_earlier_version_left_is_named_and_not_gone_on_with() {
+fn checkpoint_of_an_older_version_is_reported_and_ignored() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("records.tsv");
     fs::write(&file, "text").unwrap();
     let left = r#"{"file_hash":"0123456789abcdef","offset":77,"written":2,"refused":0}"#;
     fs::write(folder.path().join("records.tsv.progress"), left).unwrap();
-    let (checkpoint, _, said) = open(&file, "id");
-    assert_eq!(checkpoint.place, None);
-    assert!(said.contains("another version"), "{said}");
+    let (checkpoint, _, message) = open(&file, "id");
+    assert_eq!(checkpoint.position, None);
+    assert!(message.contains("another version"), "{message}");
 }
 
 #[test]
-fn two_imports_of_one_file_at_once_are_two_runs() {
+fn concurrent_imports_of_one_file_are_separate_runs() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("records.tsv");
     fs::write(&file, "text").unwrap();
     let (first, _identity, _) = open(&file, "id");
-    let (second, _, said) = open(&file, "id");
+    let (second, _, message) = open(&file, "id");
     assert_ne!(first.run, second.run);
     assert!(first.is_kept() && !second.is_kept());
-    assert!(said.contains("another import"), "{said}");
+    assert!(message.contains("another import"), "{message}");
 }

@@ -20,7 +20,7 @@ pub(super) fn refuse_other_encoding(sample: Sample<'_>) -> Result<(), String> {
             return Ok(());
         }
         at += chunk.valid().len();
-        let cut_off = !sample.whole && at + chunk.invalid().len() == sample.text.len();
+        let cut_off = !sample.is_complete && at + chunk.invalid().len() == sample.text.len();
         if let Some(byte) = chunk.invalid().first().filter(|_| !cut_off) {
             first.get_or_insert((at, *byte));
         }
@@ -94,7 +94,7 @@ pub(super) fn looks_like(sample: Sample<'_>, wanted: &Shape) -> Option<String> {
 
 /// The complete lines that are not empty.
 fn full_lines(sample: Sample<'_>, line_end: u8) -> impl Iterator<Item = &[u8]> + Clone {
-    let end = if sample.whole {
+    let end = if sample.is_complete {
         sample.text.len()
     } else {
         (sample.text.iter())

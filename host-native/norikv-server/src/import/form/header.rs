@@ -5,7 +5,7 @@ use std::io::Cursor;
 
 use super::guess::SEPARATORS;
 use super::{Columns, Sample};
-use crate::import::frame::{Frame, Frames, Framing, Place, Rows};
+use crate::import::frame::{Frame, Frames, Framing, Position, Rows};
 use crate::records::{Cell, Table, cells};
 
 /// The header of a table.
@@ -15,7 +15,7 @@ pub(super) struct Header {
     /// Whether a space follows each separator.
     pub(super) spaced: bool,
     /// Where the rows begin.
-    pub(super) end: Place,
+    pub(super) end: Position,
 }
 
 /// Number of rows that are searched for the header.
@@ -26,7 +26,7 @@ const ROWS: usize = 50;
 pub(super) fn find(columns: &Columns, sample: Sample<'_>, line_end: u8) -> Result<Header, String> {
     let rows = |separator| -> Vec<(Frame, Vec<Cell>)> {
         let framing = Framing::Rows(Rows::new(separator, false));
-        let mut frames = Frames::new(Cursor::new(sample.text), framing, line_end, Place::START);
+        let mut frames = Frames::new(Cursor::new(sample.text), framing, line_end, Position::START);
         let mut rows = Vec::new();
         while let Ok(Some(frame)) = frames.next()
             && rows.len() < ROWS
@@ -39,13 +39,13 @@ pub(super) fn find(columns: &Columns, sample: Sample<'_>, line_end: u8) -> Resul
         }
         rows
     };
-    let told = told_separator(sample.text);
-    let separators = match told {
+    let declared = declared_separator(sample.text);
+    let separators = match declared {
         Some(separator) => vec![separator],
         None => SEPARATORS.map(|(separator, _)| separator).to_vec(),
     };
     // Skip the `sep=` line, if there is one.
-    let above = usize::from(told.is_some());
+    let above = usize::from(declared.is_some());
     let candidates: Vec<_> = separators
         .into_iter()
         .map(|separator| (separator, rows(separator).split_off(above)))
@@ -112,7 +112,7 @@ pub(super) fn find(columns: &Columns, sample: Sample<'_>, line_end: u8) -> Resul
 }
 
 /// The separator in a first line like `sep=;`, which spreadsheets write.
-fn told_separator(text: &[u8]) -> Option<u8> {
+fn declared_separator(text: &[u8]) -> Option<u8> {
     match text.strip_prefix(b"sep=")? {
         [separator, b'\r' | b'\n', ..] => Some(*separator),
         _ => None,

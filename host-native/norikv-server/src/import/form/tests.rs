@@ -5,10 +5,10 @@ use crate::records::Record;
 fn records(shape: &Shape, text: &str) -> Result<Vec<(String, String)>, String> {
     let sample = Sample {
         text: text.as_bytes(),
-        whole: true,
-        unnamed_encoding: true,
+        is_complete: true,
+        encoding_unknown: true,
     };
-    let form = Form::judge(shape, sample)?;
+    let form = Form::detect(shape, sample)?;
     let begins = usize::try_from(form.begins.offset).unwrap();
     let mut frames = form.frames(Cursor::new(&text.as_bytes()[begins..]), form.begins);
     let mut records = Vec::new();
@@ -70,7 +70,7 @@ fn json_is_the_same_in_lines_and_in_documents() {
 }
 
 #[test]
-fn a_bad_line_of_json_spoils_no_other() {
+fn malformed_first_line_keeps_line_framing() {
     for first in [
         "{\"id\":\"a",
         "{\"id\":1",
@@ -81,16 +81,16 @@ fn a_bad_line_of_json_spoils_no_other() {
         let text = format!("{first}\n{{\"id\":2}}\n{{\"id\":3}}\n");
         let sample = Sample {
             text: text.as_bytes(),
-            whole: true,
-            unnamed_encoding: true,
+            is_complete: true,
+            encoding_unknown: true,
         };
-        let form = Form::judge(&json(), sample).expect(&text);
+        let form = Form::detect(&json(), sample).expect(&text);
         assert_eq!(form.framing, Framing::Lines, "{text}");
     }
 }
 
 #[test]
-fn a_text_of_another_form_is_refused_by_what_it_seems_to_be() {
+fn wrong_format_is_refused_with_a_guess_at_the_real_one() {
     let csv_text = "id;name\n1;a\n2;b\n";
     for (shape, text, what) in [
         (json(), csv_text, "CSV with semicolons"),
@@ -108,30 +108,30 @@ fn a_text_of_another_form_is_refused_by_what_it_seems_to_be() {
 }
 
 #[test]
-fn letters_of_an_unnamed_encoding_are_refused_with_their_line() {
-    let judge = |text: &[u8]| {
+fn undeclared_encoding_is_refused_with_line_number() {
+    let detect = |text: &[u8]| {
         let sample = Sample {
             text,
-            whole: true,
-            unnamed_encoding: true,
+            is_complete: true,
+            encoding_unknown: true,
         };
-        Form::judge(&Shape::Tsv, sample).map(drop)
+        Form::detect(&Shape::Tsv, sample).map(drop)
     };
-    let why = judge(b"a\t1\nb\tZo\xeb\n").unwrap_err();
+    let why = detect(b"a\t1\nb\tZo\xeb\n").unwrap_err();
     assert!(
         why.contains("line 2") && why.contains("--encoding"),
         "{why}"
     );
     // One damaged letter among others in UTF-8 costs its line only.
-    assert_eq!(judge("a\tZoë\nb\tZo".as_bytes()), Ok(()));
+    assert_eq!(detect("a\tZoë\nb\tZo".as_bytes()), Ok(()));
     assert_eq!(
-        judge(&[&b"a\tZo\xeb\n"[..], "b\tZoë\n".as_bytes()].concat()),
+        detect(&[&b"a\tZo\xeb\n"[..], "b\tZoë\n".as_bytes()].concat()),
         Ok(())
     );
 }
 
 #[test]
-fn tsv_takes_what_spreadsheets_leave() {
+fn tsv_accepts_spreadsheet_line_endings_and_empty_columns() {
     let expected = pairs([("a", "1"), ("b", "\"x\" y")]);
     for text in [
         "a\t1\nb\t\"x\" y\n",
@@ -147,7 +147,7 @@ fn tsv_takes_what_spreadsheets_leave() {
 }
 
 #[test]
-fn a_table_is_the_same_whatever_separates_its_columns() {
+fn csv_parses_the_same_with_any_separator() {
     let row =
         |id: &str, name: &str| format!("{{\"id\":\"{id}\",\"name\":\"{name}\",\"price\":\"1,5\"}}");
     let expected = [("1", "a;\\tb|"), ("2", "c \\\"d\\\"\\ne")];
@@ -174,7 +174,7 @@ fn a_table_is_the_same_whatever_separates_its_columns() {
 }
 
 #[test]
-fn a_header_that_is_not_plain_is_refused_until_told_how_to_take_it() {
+fn irregular_header_is_refused_without_the_matching_flag() {
     let titled = "Customers,,\n,,\nid,name,name\n1,a,b\n";
     let why = refusal(&csv(), titled);
     assert!(why.contains("--header-line 3"), "{why}");

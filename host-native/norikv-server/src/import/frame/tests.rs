@@ -7,7 +7,7 @@ use super::*;
 
 /// Line, content and end of each record.
 fn frames(framing: &Framing, text: &[u8]) -> Vec<(u64, String, u64)> {
-    let mut frames = Frames::new(Cursor::new(text), framing.clone(), b'\n', Place::START);
+    let mut frames = Frames::new(Cursor::new(text), framing.clone(), b'\n', Position::START);
     let mut all = Vec::new();
     while let Some(frame) = frames.next().unwrap() {
         let bytes = frame.bytes.unwrap_or_else(|| b"too long".to_vec());
@@ -30,7 +30,7 @@ fn rows(separator: u8) -> Framing {
 }
 
 #[test]
-fn a_line_ends_as_people_end_lines() {
+fn lines_end_with_lf_crlf_or_eof() {
     let text = b"one\r\n\n\r\n two \nthree";
     let expected = [(1, "one", 5), (4, " two ", 14), (5, "three", 19)];
     let expected = expected.map(|(line, text, end)| (line, text.to_owned(), end));
@@ -38,7 +38,7 @@ fn a_line_ends_as_people_end_lines() {
 }
 
 #[test]
-fn json_objects_are_found_wherever_lines_end() {
+fn json_objects_are_framed_regardless_of_line_breaks() {
     let json = Framing::Json(Json::default());
     let text =
         "[{\"a\":\"}]\\\"{\"},\n {\n \"b\": [{}, 1]\n}]\n{\"c\":1}{\"d\":2}\nno, \"1,2\"\n{\"e\"";
@@ -70,7 +70,7 @@ fn a_quoted_field_holds_line_ends_and_separators() {
 }
 
 #[test]
-fn what_is_too_long_is_passed_over_and_the_rest_goes_on() {
+fn oversized_record_is_skipped_and_reading_continues() {
     let long = "x".repeat(RECORD_BYTES_MAX + 1);
     let fits = "y".repeat(RECORD_BYTES_MAX);
     for (framing, text) in [
@@ -90,7 +90,7 @@ fn what_is_too_long_is_passed_over_and_the_rest_goes_on() {
 proptest! {
     /// An import that was interrupted goes on between two records.
     #[test]
-    fn from_the_end_of_any_record_the_same_others_follow(text in vec(any::<u8>(), 0..200)) {
+    fn resuming_at_any_record_boundary_yields_the_same_records(text in vec(any::<u8>(), 0..200)) {
         for framing in [Framing::Lines, rows(b';'), Framing::Json(Json::default())] {
             let all = frames(&framing, &text);
             for (nth, (_, _, end)) in all.iter().enumerate() {

@@ -8,7 +8,7 @@ use flate2::bufread::GzDecoder;
 use super::peek;
 
 /// Magic numbers of unsupported file types, each with advice for the user.
-const OTHERS: [(&[u8], &str); 9] = [
+const UNSUPPORTED: [(&[u8], &str); 9] = [
     (
         b"PK\x03\x04",
         "a zip archive, as an .xlsx workbook is one: unpack it, or save the sheet as CSV",
@@ -37,7 +37,7 @@ const OTHERS: [(&[u8], &str); 9] = [
 ///
 /// # Errors
 /// When it cannot be read, or is not text.
-pub(super) fn undo(
+pub(super) fn decompress(
     input: Box<dyn Read + Send>,
     found: &mut Vec<String>,
 ) -> io::Result<Box<dyn Read + Send>> {
@@ -52,7 +52,10 @@ pub(super) fn undo(
         found.push("zstd".to_owned());
         return Ok(Box::new(zstd::Decoder::new(input)?));
     }
-    match OTHERS.iter().find(|(magic, _)| head.starts_with(magic)) {
+    match UNSUPPORTED
+        .iter()
+        .find(|(magic, _)| head.starts_with(magic))
+    {
         Some((_, what)) => Err(io::Error::new(
             io::ErrorKind::InvalidData,
             format!("this is {what}"),

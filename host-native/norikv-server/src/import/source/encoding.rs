@@ -120,7 +120,7 @@ struct Decoded {
 
 /// Replaces malformed input in the decoded text. This byte is invalid in UTF-8, so the record is
 /// still rejected later.
-const NO_TEXT: u8 = 0xff;
+const INVALID_UTF8: u8 = 0xff;
 
 impl Decoded {
     fn refill(&mut self) -> io::Result<()> {
@@ -141,7 +141,7 @@ impl Decoded {
         match result {
             DecoderResult::InputEmpty => self.finished = self.ended,
             DecoderResult::OutputFull => {}
-            DecoderResult::Malformed(..) => self.text.push(NO_TEXT),
+            DecoderResult::Malformed(..) => self.text.push(INVALID_UTF8),
         }
         Ok(())
     }

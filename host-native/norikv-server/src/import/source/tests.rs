@@ -30,7 +30,7 @@ fn utf16(text: &str, little: bool) -> Vec<u8> {
 }
 
 #[test]
-fn the_text_is_the_same_however_it_is_stored() {
+fn text_is_the_same_in_any_encoding_and_compression() {
     let plain = "id\tZoë 👩‍💻\n".repeat(20_000);
     let marked = format!("\u{feff}{plain}");
     let (first, second) = plain.as_bytes().split_at(100_000);
@@ -56,7 +56,7 @@ fn the_text_is_the_same_however_it_is_stored() {
 }
 
 #[test]
-fn a_named_encoding_counts_where_there_is_no_mark() {
+fn declared_encoding_applies_unless_there_is_a_bom() {
     let named = "windows-1252".parse().unwrap();
     assert_eq!(text(b"Zo\xeb", named).unwrap(), "Zoë".as_bytes());
     assert_eq!(
@@ -71,7 +71,7 @@ fn a_named_encoding_counts_where_there_is_no_mark() {
 }
 
 #[test]
-fn what_is_no_text_in_its_encoding_is_none_in_utf_8() {
+fn malformed_input_decodes_to_invalid_utf8() {
     let mut lone_surrogate = utf16("\u{feff}ab", true);
     lone_surrogate.extend([0x00, 0xd8, b'c', 0]);
     let read = text(&lone_surrogate, Charset::Marked).unwrap();
@@ -79,7 +79,7 @@ fn what_is_no_text_in_its_encoding_is_none_in_utf_8() {
 }
 
 #[test]
-fn what_holds_no_text_is_refused_by_its_kind() {
+fn unsupported_file_is_refused_with_its_type() {
     for (content, kind) in [
         (&b"PK\x03\x04rest"[..], "zip"),
         (b"\xfd7zXZ\0rest", "xz"),

@@ -1,7 +1,7 @@
 use super::*;
 
-const fn at(offset: u64) -> Place {
-    Place {
+const fn at(offset: u64) -> Position {
+    Position {
         offset,
         line: offset / 10,
     }
@@ -16,17 +16,17 @@ const fn counts(written: u64, refused: u64, ended: u64) -> Counts {
 }
 
 #[test]
-fn the_place_waits_for_the_last_part_of_the_oldest_open_chunk() {
+fn watermark_advances_only_when_the_oldest_chunk_completes() {
     let mut watermark = Watermark::new(at(100), counts(4, 1, 0));
     let chunks = [(110, 2), (120, 1), (130, 1)];
     let [first, second, third] = chunks.map(|(end, parts)| watermark.begin(at(end), parts));
     watermark.end(third, counts(0, 0, 1));
     watermark.end(second, counts(0, 1, 0));
     watermark.end(first, counts(7, 0, 0));
-    assert_eq!((watermark.place(), watermark.open()), (at(100), 3));
+    assert_eq!((watermark.position(), watermark.open()), (at(100), 3));
     assert_eq!(watermark.counts(), counts(4, 1, 0));
     watermark.end(first, counts(1, 0, 0));
-    assert_eq!((watermark.place(), watermark.open()), (at(130), 0));
+    assert_eq!((watermark.position(), watermark.open()), (at(130), 0));
     assert_eq!(watermark.counts(), counts(12, 2, 1));
 }
 

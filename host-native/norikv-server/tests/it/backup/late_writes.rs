@@ -19,7 +19,7 @@ struct Proxy<'a> {
 }
 
 /// A request that the proxy has read.
-struct Held {
+struct PendingRequest {
     bytes: Vec<u8>,
     client: TcpStream,
 }
@@ -49,9 +49,9 @@ impl<'a> Proxy<'a> {
     }
 
     /// The next write, if one waits. Reads go on at once.
-    fn next_write(&self) -> Option<Held> {
+    fn next_write(&self) -> Option<PendingRequest> {
         loop {
-            let Some(request) = Held::read(self.listener.accept().ok()?.0) else {
+            let Some(request) = PendingRequest::read(self.listener.accept().ok()?.0) else {
                 continue;
             };
             if !request.bytes.starts_with(b"GET ") {
@@ -62,7 +62,7 @@ impl<'a> Proxy<'a> {
     }
 
     /// Sends a request to the node, and its answer to the client if that is still there.
-    fn pass(&self, mut request: Held) {
+    fn pass(&self, mut request: PendingRequest) {
         let mut node = TcpStream::connect(self.node).unwrap();
         node.write_all(&request.bytes).unwrap();
         let mut answer = Vec::new();
@@ -71,7 +71,7 @@ impl<'a> Proxy<'a> {
     }
 }
 
-impl Held {
+impl PendingRequest {
     /// Reads one request, and asks for the connection to be closed behind it.
     fn read(client: TcpStream) -> Option<Self> {
         client.set_nonblocking(false).unwrap();
@@ -93,14 +93,14 @@ impl Held {
 }
 
 #[test]
-fn late_writes_of_a_restore_that_was_cut_off_do_no_harm() {
+fn late_writes_of_an_interrupted_restore_overwrite_nothing() {
     let old = Cluster::start_with(TempDir::new().unwrap(), &["--nodes", "1"]);
     let (folder, file) = (TempDir::new().unwrap(), old.folder.path().join("table.tsv"));
     let import = |cluster: &Cluster, value: &str| {
         let table: String = (0..KEYS).map(|n| format!("key-{n}\t{value}\n")).collect();
         fs::write(&file, table).unwrap();
         let imported = cluster.run(&["import", file.to_str().unwrap(), "--format", "tsv"]);
-        assert!(imported.status.success(), "{}", said(&imported));
+        assert!(imported.status.success(), "{}", output_text(&imported));
     };
     import(&old, "old");
     assert!(
@@ -109,14 +109,14 @@ fn late_writes_of_a_restore_that_was_cut_off_do_no_harm() {
             .success()
     );
     let store = folder.path();
-    told(&backup(Some(&old), store, &["create"]));
-    let new = cluster_behind(store, "1", "8");
+    json_lines(&backup(Some(&old), store, &["create"]));
+    let new = cluster_after_backup(store, "1", "8");
 
     // The first run is killed. One of its writes has arrived, and all others are still on their way.
     let proxy = Proxy::before(&new.nodes[0].http);
     let first = Started(proxy.restore(store).spawn().unwrap());
     let writes = (0..WRITES).map(|_| wait_for("a write", || proxy.next_write()));
-    let mut late: Vec<Held> = writes.collect();
+    let mut late: Vec<PendingRequest> = writes.collect();
     drop(first);
     // The write of the key that expires comes first, and is among those that meet the second run.
     late.sort_by_key(|write| write.bytes.starts_with(b"POST "));
@@ -140,14 +140,14 @@ fn late_writes_of_a_restore_that_was_cut_off_do_no_harm() {
         found > 0 && found + written == KEYS as u64 + 1,
         "{restored}"
     );
-    assert!(everything(&new) == everything(&old), "the clusters differ");
+    assert!(export_all(&new) == export_all(&old), "the clusters differ");
 
     // The others arrive when clients have written new values.
     import(&new, "new");
-    let before = everything(&new);
+    let before = export_all(&new);
     latest.into_iter().for_each(|late| proxy.pass(late));
     assert!(
-        everything(&new) == before,
+        export_all(&new) == before,
         "a late write has replaced a value"
     );
 }

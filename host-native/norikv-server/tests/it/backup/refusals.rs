@@ -10,15 +10,19 @@ fn three_backups() -> (Cluster, TempDir) {
     let store = TempDir::new().unwrap();
     for number in ["1", "2", "3"] {
         assert!(cluster.run(&["put", number, "value"]).status.success());
-        told(&backup(Some(&cluster), store.path(), &["create"]));
+        json_lines(&backup(Some(&cluster), store.path(), &["create"]));
     }
     (cluster, store)
 }
 
 fn expect_refused(output: &Output, words: &[&str]) {
-    assert_eq!(output.status.code(), Some(1), "{}", said(output));
+    assert_eq!(output.status.code(), Some(1), "{}", output_text(output));
     for word in words {
-        assert!(said(output).contains(word), "{word}: {}", said(output));
+        assert!(
+            output_text(output).contains(word),
+            "{word}: {}",
+            output_text(output)
+        );
     }
 }
 
@@ -37,20 +41,20 @@ fn a_damaged_part_is_found_and_never_restored() {
     fs::write(&damaged, bytes).unwrap();
     let verified = backup(None, store, &["verify"]);
     expect_refused(&verified, &[r#""backups":[2,3]"#, "is damaged"]);
-    let new = cluster_behind(store, "1", "1");
+    let new = cluster_after_backup(store, "1", "1");
     expect_refused(&backup(Some(&new), store, &["restore"]), &["is damaged"]);
-    told(&backup(Some(&new), store, &["restore", "--backup", "1"]));
+    json_lines(&backup(Some(&new), store, &["restore", "--backup", "1"]));
     fs::remove_file(&damaged).unwrap();
     expect_refused(&backup(None, store, &["verify"]), &["is missing"]);
 }
 
 #[test]
-fn a_backup_goes_only_into_a_cluster_that_was_made_for_it() {
+fn restore_requires_a_cluster_created_for_the_backup() {
     let (old, store) = three_backups();
     let store = store.path();
     let refused = backup(Some(&old), store, &["restore"]);
     expect_refused(&refused, &["norikv init --after-backup"]);
-    let new = cluster_behind(store, "1", "4");
+    let new = cluster_after_backup(store, "1", "4");
     // Keys that an interrupted restore has left are accepted. Keys that others wrote are not.
     assert!(new.run(&["put", "2", "value"]).status.success());
     assert!(new.run(&["put", "z", "other"]).status.success());
@@ -58,31 +62,34 @@ fn a_backup_goes_only_into_a_cluster_that_was_made_for_it() {
     expect_refused(&refused, &["the cluster holds z"]);
     assert_eq!(new.run(&["get", "1"]).status.code(), Some(1));
     assert!(new.run(&["del", "z"]).status.success());
-    let restored = told(&backup(Some(&new), store, &["restore"]));
+    let restored = json_lines(&backup(Some(&new), store, &["restore"]));
     assert_eq!(restored[0]["found"], 1, "{restored:?}");
     assert_eq!(restored[0]["written"], 2, "{restored:?}");
 }
 
 #[test]
-fn pruning_keeps_what_the_kept_backups_stand_on() {
+fn pruning_keeps_the_bases_of_kept_backups() {
     let (cluster, store) = three_backups();
     let store = store.path();
-    let pruned = told(&backup(None, store, &["prune", "--keep", "1"]));
+    let pruned = json_lines(&backup(None, store, &["prune", "--keep", "1"]));
     assert_eq!(pruned[0]["kept"], json!([1, 2, 3]), "{pruned:?}");
-    told(&backup(Some(&cluster), store, &["create", "--full"]));
+    json_lines(&backup(Some(&cluster), store, &["create", "--full"]));
     let before = parts(store).len();
     // An unfinished backup has parts, but no manifest.
     let unfinished = store.join("data/0123456789abcdef");
     fs::create_dir(&unfinished).unwrap();
     fs::write(unfinished.join("00000000.ndjson.zst"), "…").unwrap();
-    let pruned = told(&backup(None, store, &["prune", "--keep", "1"]));
+    let pruned = json_lines(&backup(None, store, &["prune", "--keep", "1"]));
     assert_eq!(pruned[0]["kept"], json!([4]), "{pruned:?}");
     assert_eq!(parts(store).len(), before - 3 + 1);
-    assert_eq!(told(&backup(None, store, &["verify"]))[0]["backups"], 1);
+    assert_eq!(
+        json_lines(&backup(None, store, &["verify"]))[0]["backups"],
+        1
+    );
 }
 
 #[test]
-fn pruning_deletes_the_parts_of_an_interrupted_backup_and_no_file_of_others() {
+fn pruning_deletes_abandoned_parts_but_no_unrelated_files() {
     let (_cluster, store) = three_backups();
     let store = store.path();
     let kept = fs::read(&parts(store)[0]).unwrap();
@@ -105,14 +112,14 @@ fn pruning_deletes_the_parts_of_an_interrupted_backup_and_no_file_of_others() {
         let file = fs::File::options().write(true).open(path).unwrap();
         file.set_modified(days_ago).unwrap();
     }
-    told(&backup(None, store, &["prune", "--keep", "30"]));
+    json_lines(&backup(None, store, &["prune", "--keep", "30"]));
     for (name, _, stays) in files {
         assert_eq!(store.join("data").join(name).exists(), stays, "{name}");
     }
 }
 
 #[test]
-fn a_store_that_is_none_is_refused_with_what_to_do() {
+fn invalid_store_is_refused_with_a_hint() {
     let folder = TempDir::new().unwrap();
     let file = folder.path().join("file");
     fs::write(&file, "text").unwrap();

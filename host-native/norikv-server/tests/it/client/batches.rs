@@ -17,7 +17,7 @@ fn code(answer: &Result<Version, Error>) -> Option<ErrorKind> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_named_batch_is_applied_once_whether_the_client_or_a_node_cuts_it() {
+async fn idempotent_batch_is_applied_once_whether_client_or_node_splits_it() {
     let cluster = Cluster::start();
     let client = client_of(&[&cluster.nodes[0]]);
     let mut keys: Vec<_> = (0..2_000).map(|nth| format!("key-{nth}")).collect();
@@ -37,8 +37,8 @@ async fn a_named_batch_is_applied_once_whether_the_client_or_a_node_cuts_it() {
     client.put(b"key-5", "later", Expect::Any).await.unwrap();
     let put = |key| json!({"op": "put", "key": key, "value": "first"});
     let body = json!({"writes": keys.iter().map(put).collect::<Vec<_>>()}).to_string();
-    let (node, name) = (&cluster.nodes[1].http, [("idempotency-key", "load")]);
-    let again = http::ask(node, "POST", "/batch", &name, body.as_bytes());
+    let (node, headers) = (&cluster.nodes[1].http, [("idempotency-key", "load")]);
+    let again = http::ask(node, "POST", "/batch", &headers, body.as_bytes());
     let again = again.unwrap().json();
     for (nth, answer) in answers.iter().enumerate() {
         let result = &again["results"][nth];
@@ -53,7 +53,7 @@ async fn a_named_batch_is_applied_once_whether_the_client_or_a_node_cuts_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_the_bad_writes_of_a_batch_fail() {
-    let cluster = Closed::start(132);
+    let cluster = SecuredCluster::start(132);
     let client = shop(&cluster);
     let (writes, expected): (Vec<_>, Vec<_>) = [
         (Write::put("cart:1", "old"), None),

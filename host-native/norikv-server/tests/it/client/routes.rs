@@ -29,13 +29,13 @@ async fn write_each_group(client: &Client) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_of_one_node_asks_the_leaders_also_after_they_moved() {
+async fn client_with_one_endpoint_follows_leader_changes() {
     let cluster = Cluster::start();
     let client = client_of(&[&cluster.nodes[0]]);
     until_direct(&cluster, &client, &[1, 2, 3]).await;
     for group in client.status().await.unwrap().groups {
-        let heir = group.leader.unwrap_or_default() % 3 + 1;
-        client.transfer(group.group, heir).await.unwrap();
+        let successor = group.leader.unwrap_or_default() % 3 + 1;
+        client.transfer(group.group, successor).await.unwrap();
     }
     until_direct(&cluster, &client, &[1, 2, 3]).await;
 
@@ -48,7 +48,7 @@ async fn a_client_of_one_node_asks_the_leaders_also_after_they_moved() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn calls_leave_a_stopped_or_killed_leader_without_waiting_for_their_timeout() {
+async fn calls_fail_over_from_a_stopped_or_killed_leader_before_their_timeout() {
     let cluster = Cluster::start();
     let client = client_of(&[&cluster.nodes[0]]);
     for (victim, name) in [(&cluster.nodes[1], "STOP"), (&cluster.nodes[2], "KILL")] {
@@ -69,7 +69,7 @@ async fn a_token_is_not_sent_in_clear_to_an_advertised_address() {
     let cluster = advertising(&silent.local_addr().unwrap().to_string());
     let anybody = client_of(&[&cluster.nodes[1], &cluster.nodes[2]]);
     let token = BearerToken::parse(&format!("norikv_00000001_{}", "A".repeat(43))).unwrap();
-    let config = patient(anybody.endpoints().to_vec());
+    let config = long_timeout_config(anybody.endpoints().to_vec());
     let bearer = Client::secured(config, Security::default().with_token(token));
     until("node 1 to lead", async || {
         let groups = anybody.status().await.unwrap().groups;
@@ -112,7 +112,10 @@ async fn another_cluster_at_an_advertised_address_gets_no_call() {
 async fn a_node_without_http2_gets_every_call_over_http() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "1"]);
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let client = Client::new(patient([listener.local_addr().unwrap().to_string()]));
+    let client = Client::new(long_timeout_config([listener
+        .local_addr()
+        .unwrap()
+        .to_string()]));
     let (node, closed) = (cluster.nodes[0].http.clone(), Arc::new(AtomicUsize::new(0)));
     let count = Arc::clone(&closed);
     tokio::spawn(async move {

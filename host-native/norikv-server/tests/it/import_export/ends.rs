@@ -1,10 +1,10 @@
 //! Expiry times in files.
 
 use super::one_node;
-use crate::{http, said};
+use crate::{http, output_text};
 
 #[test]
-fn an_export_with_ends_imports_and_exports_the_same() {
+fn expiry_times_round_trip_through_export_and_import() {
     let cluster = one_node();
     for (key, ttl) in [("hour", "1h"), ("day", "86399999ms")] {
         assert!(
@@ -22,27 +22,27 @@ fn an_export_with_ends_imports_and_exports_the_same() {
     let file = other.file("all.ndjson", &exported);
     for _ in 0..2 {
         let output = other.import(&file, &["--format", "ndjson"]);
-        assert!(output.status.success(), "{}", said(&output));
+        assert!(output.status.success(), "{}", output_text(&output));
         assert_eq!(other.export(&["--format", "ndjson"]), exported);
     }
     let output = other.run(&["export", "--format", "tsv"]);
     assert!(
-        said(&output).contains("values whose expiry time is left out: 2"),
+        output_text(&output).contains("values whose expiry time is left out: 2"),
         "{}",
-        said(&output)
+        output_text(&output)
     );
 }
 
 #[test]
-fn what_has_ended_is_skipped_and_counted() {
+fn expired_records_are_skipped_and_counted() {
     let cluster = one_node();
     let lines = "{\"key\":\"old\",\"value\":\"x\",\"expires_at_ms\":1}\n{\"key\":\"new\",\"value\":\"y\"}\n";
     let file = cluster.file("records.ndjson", lines);
     let output = cluster.import(&file, &["--format", "ndjson", "--ttl", "1h"]);
-    let said = said(&output);
+    let output_text = output_text(&output);
     assert!(
-        said.contains(r#"{"lines":2,"written":1,"refused":0,"ended":1}"#),
-        "{said}"
+        output_text.contains(r#"{"lines":2,"written":1,"refused":0,"ended":1}"#),
+        "{output_text}"
     );
     assert_eq!(cluster.export(&[]), "new\ty\n");
     let held = http::get(&cluster.nodes[0].http, "/kv/new").unwrap();

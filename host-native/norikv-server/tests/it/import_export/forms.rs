@@ -1,7 +1,7 @@
 //! The same content in the formats in which people save it.
 
 use super::one_node;
-use crate::said;
+use crate::output_text;
 
 #[test]
 fn the_records_are_the_same_however_the_file_was_saved() {
@@ -33,7 +33,7 @@ fn the_records_are_the_same_however_the_file_was_saved() {
     ] {
         let flags = [&["--format", "ndjson", "--key", "id"], flags].concat();
         let output = cluster.import_piped(&content, &flags);
-        assert!(output.status.success(), "{form}: {}", said(&output));
+        assert!(output.status.success(), "{form}: {}", output_text(&output));
         let expected = "Zoë\t{\"id\":\"Zoë\"}\nb\t{\"id\":\"b\"}\n";
         assert_eq!(cluster.export(&[]), expected, "{form}");
         for key in ["Zoë", "b"] {
@@ -43,7 +43,7 @@ fn the_records_are_the_same_however_the_file_was_saved() {
 }
 
 #[test]
-fn a_letter_that_is_none_costs_its_line_unless_the_bytes_are_wanted() {
+fn line_with_invalid_utf8_is_refused_unless_encoding_is_bytes() {
     let cluster = one_node();
     let text = b"a\tZo\xeb\nb\t2\n";
     let tsv = |encoding| {
@@ -51,16 +51,20 @@ fn a_letter_that_is_none_costs_its_line_unless_the_bytes_are_wanted() {
         (cluster.import_piped(text, &flags), cluster.export(&[]))
     };
     let (output, exported) = tsv("utf-8");
-    assert_eq!(output.status.code(), Some(3), "{}", said(&output));
-    assert!(said(&output).contains("line 1: "), "{}", said(&output));
+    assert_eq!(output.status.code(), Some(3), "{}", output_text(&output));
+    assert!(
+        output_text(&output).contains("line 1: "),
+        "{}",
+        output_text(&output)
+    );
     assert_eq!(exported, "b\t2\n");
     let (output, exported) = tsv("bytes");
-    assert!(output.status.success(), "{}", said(&output));
+    assert!(output.status.success(), "{}", output_text(&output));
     assert_eq!(exported, "a\tZo\\xeb\nb\t2\n");
 }
 
 #[test]
-fn a_file_of_another_form_is_refused_before_anything_is_written() {
+fn file_in_another_format_is_refused_before_any_write() {
     let cluster = one_node();
     let file = cluster.file("customers.csv", "id;name\n1;\"a;x\"\n2;b\n");
     for flags in [
@@ -70,14 +74,14 @@ fn a_file_of_another_form_is_refused_before_anything_is_written() {
         let output = cluster.import(&file, flags);
         assert_eq!(output.status.code(), Some(1));
         assert!(
-            said(&output).contains("looks like CSV"),
+            output_text(&output).contains("looks like CSV"),
             "{}",
-            said(&output)
+            output_text(&output)
         );
     }
     assert_eq!(cluster.export(&[]), "");
     let output = cluster.import(&file, &["--format", "csv", "--key", "id"]);
-    assert!(output.status.success(), "{}", said(&output));
+    assert!(output.status.success(), "{}", output_text(&output));
     assert_eq!(
         cluster.export(&[]),
         "1\t{\"id\":\"1\",\"name\":\"a;x\"}\n2\t{\"id\":\"2\",\"name\":\"b\"}\n"
@@ -96,27 +100,27 @@ fn a_dry_run_shows_records_and_needs_no_cluster() {
         .arg(folder.path().join("nothing"))
         .output()
         .unwrap();
-    let said = said(&output);
-    assert_eq!(output.status.code(), Some(3), "{said}");
+    let output_text = output_text(&output);
+    assert_eq!(output.status.code(), Some(3), "{output_text}");
     assert!(
-        said.starts_with(
+        output_text.starts_with(
             "{\"line\":2,\"key\":\"user:1\",\"value\":\"Ann\"}\n{\"line\":3,\"refused\""
         ),
-        "{said}"
+        "{output_text}"
     );
 }
 
 #[test]
-fn what_is_too_long_is_named_and_the_others_are_written() {
+fn oversized_records_are_reported_and_the_rest_is_written() {
     let cluster = one_node();
     let [line, value, key] = [20 << 20, 3 << 20, 100_000].map(|length| "x".repeat(length));
     let text = format!("a\t1\nb\t{line}\nb\t{value}\n{key}\t2\nc\t3\n");
     let file = cluster.file("records.tsv", text);
     let output = cluster.import(&file, &["--format", "tsv"]);
-    let said = said(&output);
+    let output_text = output_text(&output);
     assert_eq!(output.status.code(), Some(3));
     for line in ["line 2: ", "line 3: ", "line 4: "] {
-        assert!(said.contains(line), "{said}");
+        assert!(output_text.contains(line), "{output_text}");
     }
     assert_eq!(cluster.export(&[]), "a\t1\nc\t3\n");
 }

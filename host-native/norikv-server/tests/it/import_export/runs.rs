@@ -6,12 +6,12 @@ use std::process::Stdio;
 
 use super::{ndjson, one_node};
 use crate::cluster::{Cluster, Started};
-use crate::{said, wait_for};
+use crate::{output_text, wait_for};
 
 const KEYED: [&str; 4] = ["--format", "ndjson", "--key", "id"];
 
 #[test]
-fn an_import_goes_on_where_it_stood_when_it_was_killed() {
+fn killed_import_resumes_from_its_checkpoint() {
     let cluster = Cluster::start();
     let text = ndjson(200_000, 1);
     let path = cluster.file("records.ndjson", &text);
@@ -38,12 +38,12 @@ fn an_import_goes_on_where_it_stood_when_it_was_killed() {
     let mut left: serde_json::Value =
         serde_json::from_slice(&fs::read(&progress).unwrap()).unwrap();
     let output = cluster.import(&path, &KEYED);
-    let said = said(&output);
+    let output_text = output_text(&output);
     assert!(
-        said.contains(r#"{"lines":200000,"written":200000,"refused":0}"#),
-        "{said}"
+        output_text.contains(r#"{"lines":200000,"written":200000,"refused":0}"#),
+        "{output_text}"
     );
-    assert!(said.contains("going on in line"), "{said}");
+    assert!(output_text.contains("going on in line"), "{output_text}");
     assert!(
         !progress.exists(),
         "a complete import leaves no progress file"
@@ -69,9 +69,9 @@ fn a_file_that_is_imported_again_is_written_again() {
     for _ in 0..2 {
         let output = cluster.import(&file, &["--format", "tsv"]);
         assert!(
-            said(&output).contains(r#""written":2"#),
+            output_text(&output).contains(r#""written":2"#),
             "{}",
-            said(&output)
+            output_text(&output)
         );
         assert_eq!(cluster.export(&[]), text);
         assert!(cluster.run(&["put", "one", "changed"]).status.success());
@@ -80,12 +80,12 @@ fn a_file_that_is_imported_again_is_written_again() {
 }
 
 #[test]
-fn a_pipe_is_read_to_its_end_and_says_that_it_cannot_go_on() {
+fn import_from_a_pipe_completes_and_warns_that_it_cannot_resume() {
     let cluster = one_node();
     let output = cluster.import_piped(b"one\t1\ntwo\t2\n", &["--format", "tsv"]);
-    let said = said(&output);
-    assert!(said.contains(r#""written":2"#), "{said}");
-    assert!(said.contains("begin anew"), "{said}");
+    let output_text = output_text(&output);
+    assert!(output_text.contains(r#""written":2"#), "{output_text}");
+    assert!(output_text.contains("begin anew"), "{output_text}");
     assert_eq!(cluster.export(&[]), "one\t1\ntwo\t2\n");
 }
 
@@ -106,7 +106,7 @@ fn the_records_of_a_pipe_are_written_while_it_stays_open() {
 
 #[cfg(unix)]
 #[test]
-fn a_file_in_a_folder_that_cannot_be_written_is_imported() {
+fn import_succeeds_when_the_progress_file_is_unwritable() {
     let cluster = one_node();
     let file = cluster.file("records.tsv", "one\t1\n");
     // A folder is in the place of the progress file, so that not even root can write that file.
@@ -118,7 +118,7 @@ fn a_file_in_a_folder_that_cannot_be_written_is_imported() {
         .env("XDG_STATE_HOME", &state)
         .output()
         .unwrap();
-    assert!(output.status.success(), "{}", said(&output));
+    assert!(output.status.success(), "{}", output_text(&output));
     assert_eq!(fs::read_dir(state.join("norikv")).unwrap().count(), 0);
 
     let nowhere = cluster.file("no-folder", "");
@@ -127,16 +127,16 @@ fn a_file_in_a_folder_that_cannot_be_written_is_imported() {
         .env("XDG_STATE_HOME", nowhere)
         .output()
         .unwrap();
-    assert!(output.status.success(), "{}", said(&output));
+    assert!(output.status.success(), "{}", output_text(&output));
     assert!(
-        said(&output).contains("no progress can be kept"),
+        output_text(&output).contains("no progress can be kept"),
         "{}",
-        said(&output)
+        output_text(&output)
     );
 }
 
 #[test]
-fn what_cannot_be_read_to_its_end_is_written_up_to_there() {
+fn truncated_file_is_imported_up_to_the_error() {
     let cluster = one_node();
     let text: String = (0..20_000_u64)
         .map(|n| format!("{n:06}\t{:x}\n", n.wrapping_mul(0x9e37_79b9_7f4a_7c15)))
@@ -147,9 +147,9 @@ fn what_cannot_be_read_to_its_end_is_written_up_to_there() {
     let output = cluster.import(&file, &["--format", "tsv"]);
     assert_eq!(output.status.code(), Some(1));
     assert!(
-        said(&output).contains("stopped before line"),
+        output_text(&output).contains("stopped before line"),
         "{}",
-        said(&output)
+        output_text(&output)
     );
     let exported = cluster.export(&[]);
     assert!(exported.len() > 1_000 && text.starts_with(&exported));

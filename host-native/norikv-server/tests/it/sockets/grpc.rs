@@ -19,11 +19,11 @@ use tonic_prost::ProstCodec;
 use tonic_reflection::pb::v1::ServerReflectionRequest;
 use tonic_reflection::pb::v1::server_reflection_request::MessageRequest;
 
-use crate::access::Closed;
+use crate::access::SecuredCluster;
 
 /// A call that waits for its request.
 struct Call<'a> {
-    cluster: &'a Closed,
+    cluster: &'a SecuredCluster,
     origin: &'a str,
     method: &'a str,
     token: Option<&'a str>,
@@ -31,7 +31,7 @@ struct Call<'a> {
 
 /// The name of the status that a call about `cart:1` gets.
 pub(super) fn status_at(
-    cluster: &Closed,
+    cluster: &SecuredCluster,
     origin: &str,
     method: &str,
     token: Option<&str>,

@@ -12,24 +12,24 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use super::cells;
-use crate::access::Closed;
+use crate::access::SecuredCluster;
 use crate::cluster::start;
 use crate::members::address;
-use crate::{said, wait_for};
+use crate::{output_text, wait_for};
 
 /// A cluster of node 1, which has invited nodes 2 and 3, and removed node 2.
-struct Called {
-    cluster: Closed,
+struct PeerCluster {
+    cluster: SecuredCluster,
     id: u64,
     authority: Authority,
 }
 
-impl Called {
+impl PeerCluster {
     fn start() -> Self {
-        let cluster = Closed::start(121);
+        let cluster = SecuredCluster::start(121);
         for args in [&["invite"][..], &["invite"], &["remove", "2"]] {
             let done = cluster.run(&[&["cluster"], args].concat());
-            assert!(done.status.success(), "{}", said(&done));
+            assert!(done.status.success(), "{}", output_text(&done));
         }
         let file = fs::read_to_string(cluster.operator().join("node-1/norikv.toml"));
         let file: toml::Table = file.unwrap().parse().unwrap();
@@ -117,25 +117,25 @@ impl Called {
 #[test]
 #[ignore = "needs curl"]
 fn the_quic_socket_answers_as_the_manual_says() {
-    let called = Called::start();
-    let (id, own) = (called.id, |node| Some(called.credentials(node)));
+    let peers = PeerCluster::start();
+    let (id, own) = (peers.id, |node| Some(peers.credentials(node)));
     for (caller, expected) in cells("`quic`") {
         let words = expected[1].trim_matches('`');
-        let (gets, told) = match caller {
-            "has no certificate" => called.dial(None, id, 3),
+        let (gets, message) = match caller {
+            "has no certificate" => peers.dial(None, id, 3),
             "has a certificate of another authority" => {
                 let foreign = Authority::create(id).unwrap().issue(NodeId(3), &[]);
-                called.dial(Some(foreign.unwrap()), id, 3)
+                peers.dial(Some(foreign.unwrap()), id, 3)
             }
-            "names another node than its certificate" => called.dial(own(2), id, 3),
-            "names another cluster" => called.dial(own(3), !id, 3),
-            "was never invited" => called.dial(own(9), id, 9),
-            "was removed" => called.join(2, 1, words),
-            "has other founding settings" => called.join(3, 2, words),
-            "was invited" => called.join(3, 1, words),
+            "names another node than its certificate" => peers.dial(own(2), id, 3),
+            "names another cluster" => peers.dial(own(3), !id, 3),
+            "was never invited" => peers.dial(own(9), id, 9),
+            "was removed" => peers.join(2, 1, words),
+            "has other founding settings" => peers.join(3, 2, words),
+            "was invited" => peers.join(3, 1, words),
             other => panic!("there is no test of a caller that {other}"),
         };
-        assert_eq!(gets, expected[0], "{caller}: {told}");
-        assert!(told.contains(words), "{caller}: {told}");
+        assert_eq!(gets, expected[0], "{caller}: {message}");
+        assert!(message.contains(words), "{caller}: {message}");
     }
 }

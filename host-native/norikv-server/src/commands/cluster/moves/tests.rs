@@ -43,7 +43,7 @@ fn view(groups: &[&[u64]]) -> ClusterBody {
 }
 
 #[test]
-fn what_is_still_to_move_is_told_by_node() {
+fn outstanding_moves_are_reported_per_node() {
     let mut map = map(&[&[1, 2, 4], &[1, 2, 3]]);
     let mut views = [view(&[&[1, 2, 3], &[1, 2, 3]])];
     let moves = outstanding(&map, &views);
@@ -65,15 +65,18 @@ fn what_is_still_to_move_is_told_by_node() {
         ),
     ];
     assert_eq!(moves, expected.into());
-    let said = summary(&map, &moves, &views);
-    assert_eq!(said, "1 replica is still to move");
+    let message = summary(&map, &moves, &views);
+    assert_eq!(message, "1 replica is still to move");
     // Two replicas take so much.
     views[0].stored_bytes = 2 * 10 * SnapshotOptions::default().bytes_per_second;
-    let said = summary(&map, &moves, &views);
-    assert_eq!(said, "1 replica is still to move, which takes about 10 s");
+    let message = summary(&map, &moves, &views);
+    assert_eq!(
+        message,
+        "1 replica is still to move, which takes about 10 s"
+    );
     map.awaited = vec![3, 4];
-    let said = summary(&map, &moves, &views);
-    assert!(said.contains("nodes 3 and 4 are gone"), "{said}");
+    let message = summary(&map, &moves, &views);
+    assert!(message.contains("nodes 3 and 4 are gone"), "{message}");
     map.paused = true;
     assert!(summary(&map, &BTreeMap::new(), &views).contains("norikv cluster resume"));
 }

@@ -10,7 +10,7 @@ use norikv_api::{ClusterBody, ReplicaBody, ReplicasBody, VersionBody};
 use norikv_types::GroupId;
 use serde::Serialize;
 
-use super::{named, numbers};
+use super::{format_nodes, numbers};
 use crate::output;
 
 /// The plan of a recovery.
@@ -138,7 +138,7 @@ impl Loss {
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (count, all) = (self.losses.len(), self.groups);
-        let gone = named(&self.gone);
+        let gone = format_nodes(&self.gone);
         writeln!(
             f,
             "{count} of {all} groups lost the majority of their replicas with {gone}. In each group, the survivor with the newest log takes over:\n"

@@ -4,7 +4,7 @@ use std::fs;
 use super::Ports;
 
 #[test]
-fn ports_are_drawn_once_and_below_those_of_outgoing_connections() {
+fn ports_are_distinct_and_below_the_ephemeral_range() {
     let range = fs::read_to_string("/proc/sys/net/ipv4/ip_local_port_range");
     // Where the system does not say, it is one whose range begins higher.
     let lowest: u16 = range.map_or(49_152, |range| {

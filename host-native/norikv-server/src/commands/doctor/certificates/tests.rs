@@ -1,14 +1,14 @@
 use super::*;
 
 #[test]
-fn a_certificate_needs_attention_a_month_before_it_ends() {
+fn certificate_is_flagged_a_month_before_expiry() {
     let now = 1_000 * DAY;
     for (end, found, is_bad) in [
         (now + 31 * DAY, "ends in 31 days", false),
         (now + 29 * DAY, "ends in 29 days", true),
         (now - 2 * DAY, "ended 2 days ago", true),
     ] {
-        let finding = judge(Path::new("node.crt"), end, now, "issue another one");
+        let finding = evaluate(Path::new("node.crt"), end, now, "issue another one");
         assert_eq!(finding.found, found);
         assert_eq!(finding.remedy.is_some(), is_bad, "{found}");
     }

@@ -10,15 +10,15 @@ fn clock(node: u64, ahead_ms: i64, error_ms: i64) -> Clock {
 
 #[test]
 fn the_clock_that_is_ahead_is_named() {
-    let found = judge(&[clock(1, -20, 2), clock(2, 4_000, 2), clock(3, 0, 2)]);
+    let found = evaluate(&[clock(1, -20, 2), clock(2, 4_000, 2), clock(3, 0, 2)]);
     assert_eq!(found.place, "node 2");
     assert_eq!(found.found, "its clock is 4020 ms ahead of that of node 1");
     assert!(found.remedy.is_some());
 }
 
 #[test]
-fn what_slow_answers_may_explain_is_no_finding() {
-    let found = judge(&[clock(1, 0, 300), clock(2, 900, 300)]);
+fn skew_within_measurement_error_is_not_flagged() {
+    let found = evaluate(&[clock(1, 0, 300), clock(2, 900, 300)]);
     assert_eq!(found.remedy, None, "{}", found.found);
-    assert_eq!(judge(&[]).remedy, None);
+    assert_eq!(evaluate(&[]).remedy, None);
 }

@@ -6,7 +6,7 @@ fn found(voters: &[u64], wanted: u32, alive: &[u64]) -> Option<String> {
         ..ReplicasBody::default()
     };
     let held = [(7, replicas)];
-    let findings = judge(&held, Some(wanted), |node| alive.contains(&node));
+    let findings = evaluate(&held, Some(wanted), |node| alive.contains(&node));
     let [finding] = &findings[..] else {
         panic!("{findings:?}")
     };
@@ -14,7 +14,7 @@ fn found(voters: &[u64], wanted: u32, alive: &[u64]) -> Option<String> {
 }
 
 #[test]
-fn a_group_needs_the_replicas_that_it_has_and_those_that_it_should_have() {
+fn under_replicated_group_and_lost_majority_are_flagged() {
     assert_eq!(found(&[1, 2, 3], 3, &[1, 2, 3]), None);
     for few in [found(&[1, 2, 3], 3, &[1, 2]), found(&[1, 2], 3, &[1, 2, 3])] {
         assert!(few.is_some_and(|few| few.contains("fewer live replicas")));

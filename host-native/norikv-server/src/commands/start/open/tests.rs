@@ -3,7 +3,7 @@ use norikv_placement::Access;
 use super::*;
 
 #[test]
-fn only_a_node_that_strangers_can_use_warns() {
+fn only_a_node_open_to_unauthenticated_remote_clients_warns() {
     let with = |mode| {
         let tokens = Vec::new();
         KnownAccess::Map(Access { mode, tokens })

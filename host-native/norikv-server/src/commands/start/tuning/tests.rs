@@ -10,7 +10,7 @@ fn tuned(file: &str) -> (NodeConfig, StorageOptions) {
 }
 
 #[test]
-fn every_key_reaches_the_node() {
+fn tuning_keys_are_applied() {
     let (node, storage) = tuned(
         "memtable_bytes = 1\nwal_segment_bytes = 2\nkeep_log_bytes = 3\nsnapshot_streams = 4\n\
          heartbeat_ms = 5\nquiesce_after_ms = 6\nelection_timeout_ms = [7, 8]\nlease_reads = false\n\
@@ -29,7 +29,7 @@ fn every_key_reaches_the_node() {
 }
 
 #[test]
-fn a_file_that_says_nothing_keeps_the_defaults() {
+fn empty_tuning_keeps_the_defaults() {
     let (node, _) = tuned("");
     assert!(node.raft.lease_reads);
     assert_eq!(node.raft.quiesce_after, Some(Duration::from_secs(1)));

@@ -44,7 +44,7 @@ fn view(node: u64, replicas: Vec<Option<ReplicaBody>>, map: ReplicaBody) -> (u64
 }
 
 #[test]
-fn the_survivor_with_the_newest_log_goes_on() {
+fn survivor_with_the_newest_log_takes_over() {
     let map = || replica_of(&[1, 2, 4], 3, 9);
     let views = [
         view(
@@ -77,10 +77,13 @@ fn the_survivor_with_the_newest_log_goes_on() {
     let committed = VersionBody { term: 5, index: 39 };
     assert_eq!((last.term, last.committed), (7, committed));
 
-    let said = plan.to_string();
-    assert!(said.starts_with("3 of 5 groups lost"), "{said}");
-    assert!(said.contains("Lost entirely"), "{said}");
-    assert!(said.contains(": group 2. Each restarts empty"), "{said}");
+    let message = plan.to_string();
+    assert!(message.starts_with("3 of 5 groups lost"), "{message}");
+    assert!(message.contains("Lost entirely"), "{message}");
+    assert!(
+        message.contains(": group 2. Each restarts empty"),
+        "{message}"
+    );
 }
 
 #[test]
