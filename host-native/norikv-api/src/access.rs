@@ -71,7 +71,7 @@ impl CreateTokenBody {
     /// Builds the token, with `now` as its creation time.
     #[must_use]
     pub fn at(self, now: WallMs) -> Token {
-        let ends = |minutes: u32| WallMs(now.0.saturating_add(u64::from(minutes) * 60_000));
+        let expiry = |minutes: u32| WallMs(now.0.saturating_add(u64::from(minutes) * 60_000));
         Token {
             id: self.id,
             name: self.name,
@@ -79,7 +79,7 @@ impl CreateTokenBody {
             prefixes: self.prefixes,
             hash: self.sha256,
             created: now,
-            expires: self.minutes.map(ends),
+            expires: self.minutes.map(expiry),
         }
     }
 }
@@ -169,8 +169,8 @@ mod hash {
 mod prefixes {
     use super::*;
 
-    pub(super) fn serialize<S: Serializer>(these: &[Vec<u8>], to: S) -> Result<S::Ok, S::Error> {
-        to.collect_seq(these.iter().map(|prefix| prefix_text(prefix)))
+    pub(super) fn serialize<S: Serializer>(prefixes: &[Vec<u8>], to: S) -> Result<S::Ok, S::Error> {
+        to.collect_seq(prefixes.iter().map(|prefix| prefix_text(prefix)))
     }
 
     pub(super) fn deserialize<'de, D: Deserializer<'de>>(

@@ -69,7 +69,7 @@ pub trait Sender: Sync {
 }
 
 /// A write and its position in the batch.
-type Placed = (usize, Write);
+type IndexedWrite = (usize, Write);
 
 impl Write {
     /// Stores `value` under `key`.
@@ -155,36 +155,39 @@ pub fn group_of(shard: ShardId, groups: usize) -> usize {
 /// Executes `writes` in a cluster of `groups` groups. Returns one result per write, in input order.
 ///
 /// # Errors
-/// `invalid` or `too_large` if `name` is not a valid idempotency key. Nothing is sent in that case.
+/// `invalid` or `too_large` if `idempotency_key` is not valid. Nothing is sent in that case.
 pub async fn carry_out<S: Sender>(
     sender: &S,
     writes: Vec<Write>,
     groups: usize,
-    name: Option<&[u8]>,
+    idempotency_key: Option<&[u8]>,
 ) -> Result<Vec<Result<Version, S::Error>>, S::Error> {
-    let stem = name.map(stem).transpose().map_err(|refused| *refused)?;
-    let mut by_group = BTreeMap::<usize, Vec<Placed>>::new();
-    for (place, write) in writes.into_iter().enumerate() {
+    let entry_key_prefix = idempotency_key
+        .map(entry_key_prefix)
+        .transpose()
+        .map_err(|refused| *refused)?;
+    let mut by_group = BTreeMap::<usize, Vec<IndexedWrite>>::new();
+    for (position, write) in writes.into_iter().enumerate() {
         let group = group_of(shard_of(&write.key), groups);
-        by_group.entry(group).or_default().push((place, write));
+        by_group.entry(group).or_default().push((position, write));
     }
     let mut parts = Vec::new();
     for writes in by_group.values() {
-        parts.push(carry_out_group(sender, writes, stem.as_deref()));
+        parts.push(execute_group(sender, writes, entry_key_prefix.as_deref()));
     }
-    let mut parts = stream::iter(parts).buffer_unordered(GROUPS_AT_ONCE);
+    let mut parts = stream::iter(parts).buffer_unordered(GROUPS_IN_FLIGHT_MAX);
     let mut answers = Vec::new();
     while let Some(part) = parts.next().await {
         answers.extend(part);
     }
-    answers.sort_by_key(|(place, _)| *place);
+    answers.sort_by_key(|(position, _)| *position);
     Ok(answers.into_iter().map(|(_, answer)| answer).collect())
 }
 
-async fn carry_out_group<S: Sender>(
+async fn execute_group<S: Sender>(
     sender: &S,
-    writes: &[Placed],
-    stem: Option<&str>,
+    writes: &[IndexedWrite],
+    entry_key_prefix: Option<&str>,
 ) -> Vec<(usize, Result<Version, S::Error>)> {
     let mut answers = Vec::with_capacity(writes.len());
     // A stack with the lengths of the halves that have not been sent yet.
@@ -196,36 +199,45 @@ async fn carry_out_group<S: Sender>(
         if halves.is_empty() {
             (nth, tries) = (nth + 1, 0);
         }
-        let count = halves.pop().unwrap_or_else(|| fitting(rest));
-        let (own, later) = rest.split_at(count);
+        let count = halves.pop().unwrap_or_else(|| next_entry_len(rest));
+        let (current, later) = rest.split_at(count);
         tries += 1;
-        let name = stem.map(|stem| format!("{stem}.{nth}.{tries}"));
-        let writes = match own {
+        let name =
+            entry_key_prefix.map(|entry_key_prefix| format!("{entry_key_prefix}.{nth}.{tries}"));
+        let writes = match current {
             [(_, write)] => Writes::One(write.clone()),
             _ => Writes::Several(Transaction {
-                then: own.iter().map(|(_, write)| write.to_step()).collect(),
+                then: current.iter().map(|(_, write)| write.to_step()).collect(),
                 ..Transaction::default()
             }),
         };
         let answer = sender.send(Entry { writes, name }).await;
         let refusal = answer.as_ref().err().and_then(S::refusal);
-        let is_bad = refusal.is_some_and(is_for_a_bad_write);
+        let is_bad = refusal.is_some_and(is_bad_write_error);
         if is_bad && count > 1 {
             halves.extend([count - count / 2, count / 2]);
             continue;
         }
-        answers.extend(own.iter().map(|(place, _)| (*place, answer.clone())));
+        answers.extend(
+            current
+                .iter()
+                .map(|(position, _)| (*position, answer.clone())),
+        );
         if answer.is_err() && !is_bad {
             // The entry may still be applied, and would then overwrite later writes.
             let unsent = S::Error::from(unsent(refusal));
-            answers.extend(later.iter().map(|(place, _)| (*place, Err(unsent.clone()))));
+            answers.extend(
+                later
+                    .iter()
+                    .map(|(position, _)| (*position, Err(unsent.clone()))),
+            );
         }
     }
     answers
 }
 
 /// Returns how many of the leading `writes` fit into one entry. The result is at least 1.
-fn fitting(writes: &[Placed]) -> usize {
+fn next_entry_len(writes: &[IndexedWrite]) -> usize {
     let mut bytes = 0;
     let fit = writes
         .iter()
@@ -238,7 +250,7 @@ fn fitting(writes: &[Placed]) -> usize {
 }
 
 /// Whether `refusal` applied nothing and could have been caused by a single bad write.
-fn is_for_a_bad_write(refusal: &ErrorBody) -> bool {
+fn is_bad_write_error(refusal: &ErrorBody) -> bool {
     use ErrorKind::{Forbidden, Invalid, SeveralGroups, TooLarge};
     refusal.applied == Applied::No
         && matches!(refusal.code, Invalid | TooLarge | Forbidden | SeveralGroups)
@@ -254,20 +266,20 @@ fn unsent(refusal: Option<&ErrorBody>) -> ErrorBody {
 }
 
 /// Derives the common prefix of the idempotency keys of a batch's entries. The prefix is a hash of
-/// `name`, so even the longest `name` leaves room to append the entry numbers.
-fn stem(name: &[u8]) -> Result<String, Box<ErrorBody>> {
+/// `idempotency_key`, so even the longest key leaves room to append the entry numbers.
+fn entry_key_prefix(idempotency_key: &[u8]) -> Result<String, Box<ErrorBody>> {
     let refused = |code, why: String| Err(Box::new(ErrorBody::refused(code, why)));
-    match name.len() {
+    match idempotency_key.len() {
         0 => refused(ErrorKind::Invalid, "the idempotency key is empty".into()),
-        1..=NAME_BYTES_MAX => {
-            let hash = digest(&SHA256, name);
+        1..=IDEMPOTENCY_KEY_BYTES_MAX => {
+            let hash = digest(&SHA256, idempotency_key);
             let half = hash.as_ref().first_chunk().copied().unwrap_or_default();
             Ok(format!("batch.{:032x}", u128::from_be_bytes(half)))
         }
         len => refused(
             ErrorKind::TooLarge,
             format!(
-                "an idempotency key of {len} bytes is over the limit of {NAME_BYTES_MAX} bytes"
+                "an idempotency key of {len} bytes is over the limit of {IDEMPOTENCY_KEY_BYTES_MAX} bytes"
             ),
         ),
     }
@@ -279,9 +291,9 @@ const ENTRY_WRITES_MAX: usize = 128;
 /// and a request is limited to 2 MiB.
 const ENTRY_BYTES_MAX: usize = 256 << 10;
 /// Maximum length of a batch's idempotency key, in bytes.
-const NAME_BYTES_MAX: usize = 256;
+const IDEMPOTENCY_KEY_BYTES_MAX: usize = 256;
 /// Maximum number of entries of one batch that are in flight at once.
-const GROUPS_AT_ONCE: usize = 32;
+const GROUPS_IN_FLIGHT_MAX: usize = 32;
 
 #[cfg(test)]
 mod tests;

@@ -35,9 +35,9 @@ pub fn parse(text: &str) -> Result<Vec<(GroupId, LogIndex)>, String> {
     }
     let bytes = URL_SAFE_NO_PAD.decode(text);
     bytes.ok().and_then(|bytes| read(&bytes)).ok_or_else(|| {
-        let shown: String = text.chars().take(SHOWN).collect();
-        let rest = if shown.len() < text.len() { "…" } else { "" };
-        format!("{shown}{rest} is not a cursor of a watch or a scan")
+        let quoted: String = text.chars().take(QUOTED_CHARS_MAX).collect();
+        let rest = if quoted.len() < text.len() { "…" } else { "" };
+        format!("{quoted}{rest} is not a cursor of a watch or a scan")
     })
 }
 
@@ -66,7 +66,7 @@ fn take(rest: &mut &[u8]) -> Option<u64> {
 
 const FORMAT: u8 = 1;
 /// Maximum number of characters that an error message quotes.
-const SHOWN: usize = 60;
+const QUOTED_CHARS_MAX: usize = 60;
 
 #[cfg(test)]
 mod tests;

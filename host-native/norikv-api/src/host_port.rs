@@ -48,7 +48,7 @@ impl FromStr for HostPort {
                 && port.parse::<u16>().is_ok_and(|port| port > 0)
         };
         match text.rsplit_once(':') {
-            Some((host, port)) if is_name(host) && is_port(port) => Ok(Self(text.to_owned())),
+            Some((host, port)) if is_host_name(host) && is_port(port) => Ok(Self(text.to_owned())),
             _ => Err(HostPortError(text.to_owned())),
         }
     }
@@ -57,7 +57,7 @@ impl FromStr for HostPort {
 /// Whether `host` is a valid host name (RFC 1123 §2.1, plus underscores, which are common in
 /// container networks). A name whose last label is all digits is rejected, because it is probably a
 /// mistyped IP address.
-fn is_name(host: &str) -> bool {
+fn is_host_name(host: &str) -> bool {
     let is_label = |label: &str| {
         (1..=63).contains(&label.len())
             && !label.starts_with('-')

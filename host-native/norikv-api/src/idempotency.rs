@@ -15,16 +15,16 @@ pub fn name(value: &[u8]) -> Bytes {
 
 fn unquote(value: &[u8]) -> Option<Vec<u8>> {
     let mut inner = value.strip_prefix(b"\"")?.strip_suffix(b"\"")?.iter();
-    let mut name = Vec::new();
+    let mut key = Vec::new();
     while let Some(&byte) = inner.next() {
-        name.push(match byte {
+        key.push(match byte {
             b'\\' => *inner.next().filter(|byte| matches!(byte, b'"' | b'\\'))?,
             b'"' => return None,
             b' '..=b'~' => byte,
             _ => return None,
         });
     }
-    Some(name)
+    Some(key)
 }
 
 #[cfg(test)]

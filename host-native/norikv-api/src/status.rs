@@ -169,7 +169,7 @@ impl From<&GroupStatus> for GroupBody {
 impl From<&ReplicaStatus> for ReplicaBody {
     fn from(replica: &ReplicaStatus) -> Self {
         Self {
-            role: role_word(replica.role).to_owned(),
+            role: role_name(replica.role).to_owned(),
             term: replica.term.0,
             last_index: replica.last_index.0,
             last_term: replica.last_term.0,
@@ -209,7 +209,7 @@ impl From<&PeerStatus> for PeerBody {
     }
 }
 
-const fn role_word(role: Role) -> &'static str {
+const fn role_name(role: Role) -> &'static str {
     match role {
         Role::Follower => "follower",
         Role::PreCandidate => "pre_candidate",

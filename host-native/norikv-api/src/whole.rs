@@ -12,7 +12,7 @@ where
     D: Deserializer<'de>,
     N: TryFrom<u64>,
 {
-    Whole::deserialize(from)?.narrow()
+    Integer::deserialize(from)?.narrow()
 }
 
 /// Like [`number`], for an optional field.
@@ -21,45 +21,45 @@ where
     D: Deserializer<'de>,
     N: TryFrom<u64>,
 {
-    let number = Option::<Whole>::deserialize(from)?;
-    number.map(Whole::narrow).transpose()
+    let number = Option::<Integer>::deserialize(from)?;
+    number.map(Integer::narrow).transpose()
 }
 
 /// Like [`number`], for a list.
 pub(crate) fn numbers<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<u64>, D::Error> {
-    let numbers = Vec::<Whole>::deserialize(from)?;
-    Ok(numbers.into_iter().map(|Whole(number)| number).collect())
+    let numbers = Vec::<Integer>::deserialize(from)?;
+    Ok(numbers.into_iter().map(|Integer(number)| number).collect())
 }
 
-struct Whole(u64);
+struct Integer(u64);
 
-impl Whole {
+impl Integer {
     fn narrow<N: TryFrom<u64>, E: Error>(self) -> Result<N, E> {
         let Self(number) = self;
         N::try_from(number).map_err(|_large| E::custom(format_args!("{number} is too large")))
     }
 }
 
-impl<'de> Deserialize<'de> for Whole {
+impl<'de> Deserialize<'de> for Integer {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        from.deserialize_u64(WholeVisitor)
+        from.deserialize_u64(IntegerVisitor)
     }
 }
 
-struct WholeVisitor;
+struct IntegerVisitor;
 
-impl Visitor<'_> for WholeVisitor {
-    type Value = Whole;
+impl Visitor<'_> for IntegerVisitor {
+    type Value = Integer;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a non-negative whole number")
     }
 
-    fn visit_u64<E: Error>(self, number: u64) -> Result<Whole, E> {
-        Ok(Whole(number))
+    fn visit_u64<E: Error>(self, number: u64) -> Result<Integer, E> {
+        Ok(Integer(number))
     }
 
-    fn visit_f64<E: Error>(self, number: f64) -> Result<Whole, E> {
+    fn visit_f64<E: Error>(self, number: f64) -> Result<Integer, E> {
         if number.fract() != 0.0 || !(0.0..=EXACT_MAX).contains(&number) {
             return Err(E::invalid_type(serde::de::Unexpected::Float(number), &self));
         }
@@ -68,7 +68,7 @@ impl Visitor<'_> for WholeVisitor {
             clippy::cast_sign_loss,
             reason = "whole, and within the range"
         )]
-        Ok(Whole(number as u64))
+        Ok(Integer(number as u64))
     }
 }
 

@@ -4,7 +4,7 @@ use norikv_types::NodeId;
 use super::*;
 use crate::{MapBody, MapChangeBody};
 
-fn asked() -> CreateTokenBody {
+fn create_token_body() -> CreateTokenBody {
     CreateTokenBody {
         id: TokenId(0x1f),
         name: "ci".to_owned(),
@@ -16,15 +16,15 @@ fn asked() -> CreateTokenBody {
 }
 
 #[test]
-fn a_token_is_asked_for_with_any_prefixes() {
-    let json = serde_json::to_string(&MapChangeBody::CreateToken(asked())).unwrap();
+fn create_token_request_round_trips_arbitrary_prefixes() {
+    let json = serde_json::to_string(&MapChangeBody::CreateToken(create_token_body())).unwrap();
     let expected = format!(
         r#"{{"create_token":{{"id":"0000001f","name":"ci","scope":"write","prefixes":["user:","50%25%FF"],"sha256":"{}","minutes":2}}}}"#,
         "ab".repeat(32)
     );
     assert_eq!(json, expected);
     let read: MapChangeBody = serde_json::from_str(&json).unwrap();
-    assert_eq!(read, MapChangeBody::CreateToken(asked()));
+    assert_eq!(read, MapChangeBody::CreateToken(create_token_body()));
     for (good, bad) in [
         ("0000001f", "1f"),
         ("abab", "xyab"),
@@ -37,9 +37,9 @@ fn a_token_is_asked_for_with_any_prefixes() {
 }
 
 #[test]
-fn no_answer_holds_a_hash() {
+fn map_response_omits_token_hashes() {
     let map = ClusterMap::founding(&[NodeId(1)], 1, 1).unwrap();
-    let create = MapChangeBody::CreateToken(asked()).at(WallMs(1_000));
+    let create = MapChangeBody::CreateToken(create_token_body()).at(WallMs(1_000));
     let body = MapBody::of(&map.change(&create).unwrap(), &[]);
     let token = &body.access.tokens[0];
     assert_eq!((token.created_ms, token.expires_ms), (1_000, Some(121_000)));

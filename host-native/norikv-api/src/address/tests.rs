@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn an_address_comes_back_from_its_text() {
+fn address_round_trips_through_text() {
     for text in [
         "quic=127.0.0.1:7001,http=127.0.0.1:8001",
         "quic=[::1]:1,http=[fe80::1]:65535",
@@ -12,7 +12,7 @@ fn an_address_comes_back_from_its_text() {
 }
 
 #[test]
-fn other_text_is_refused_by_name() {
+fn parse_error_quotes_invalid_address() {
     let refused = "http=127.0.0.1:1".parse::<NodeAddress>().unwrap_err();
     assert!(refused.to_string().contains("http=127.0.0.1:1"));
 }

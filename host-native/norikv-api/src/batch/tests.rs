@@ -57,7 +57,7 @@ fn puts(count: usize) -> Vec<Write> {
 }
 
 #[test]
-fn a_shard_is_in_the_group_that_the_nodes_give_it() {
+fn group_of_shard_matches_placement() {
     for groups in [1, 2, 8, 1_024] {
         let placement = Placement::new(&[NodeId(1)], groups, 1).unwrap();
         for shard in (0..SHARD_COUNT).map(ShardId) {
@@ -83,7 +83,7 @@ fn each_group_gets_one_entry_and_each_write_the_version_of_its_entry() {
 
 /// Other releases rely on these lengths and names.
 #[test]
-fn a_batch_is_always_cut_and_named_in_the_same_way() {
+fn entry_boundaries_and_idempotency_keys_are_stable() {
     let (log, mut writes) = (Log::default(), puts(134));
     writes[129] = Write::put("large", vec![0; 256 << 10]);
     writes[133] = Write::delete("bad");
@@ -107,11 +107,11 @@ fn a_batch_is_always_cut_and_named_in_the_same_way() {
 fn a_bad_write_fails_alone_and_the_others_keep_their_order() {
     let (log, mut writes) = (Log::default(), puts(300));
     let bad = [0, 77, 78, 299];
-    for place in bad {
-        writes[place] = Write::put("bad", "v");
+    for position in bad {
+        writes[position] = Write::put("bad", "v");
     }
     let answers = log.batch(&writes, 1);
-    let failed = (0..300).filter(|place| answers[*place].is_err());
+    let failed = (0..300).filter(|position| answers[*position].is_err());
     assert_eq!(failed.collect::<Vec<_>>(), bad);
     let good = writes.into_iter().map(|write| write.key);
     let good: Vec<_> = good.filter(|key| key != "bad").collect();
@@ -119,7 +119,7 @@ fn a_bad_write_fails_alone_and_the_others_keep_their_order() {
 }
 
 #[test]
-fn no_write_follows_an_entry_of_its_group_that_may_still_be_applied() {
+fn unknown_outcome_stops_later_writes_of_the_group() {
     let (log, mut writes) = (Log::default(), puts(300));
     writes[130] = Write::put("lost", "v");
     let applied = |answer: &Result<Version, ErrorBody>| match answer {
@@ -136,7 +136,7 @@ fn no_write_follows_an_entry_of_its_group_that_may_still_be_applied() {
 }
 
 #[test]
-fn a_name_that_no_write_may_have_is_refused_before_anything_is_sent() {
+fn invalid_idempotency_key_is_refused_before_sending() {
     let log = Log::default();
     for (len, code) in [(0, ErrorKind::Invalid), (257, ErrorKind::TooLarge)] {
         let name = vec![b'n'; len];

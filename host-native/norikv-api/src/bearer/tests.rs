@@ -16,7 +16,7 @@ fn token(bearer: &BearerToken) -> Token {
 }
 
 #[test]
-fn a_token_is_read_as_it_was_printed() {
+fn token_round_trips_and_malformed_text_is_refused() {
     let bearer = BearerToken::new(TokenId(0x1f), [0xfb; 32]);
     let text = bearer.reveal();
     assert_eq!((text.len(), &text[..16]), (59, "norikv_0000001f_"));
@@ -24,20 +24,20 @@ fn a_token_is_read_as_it_was_printed() {
         BearerToken::parse(&format!(" {text}\n")).as_ref(),
         Ok(&bearer)
     );
-    let spoilt = [
+    let malformed = [
         &text[..58],
         &text[1..],
         &text.replace("1f_", "1g_"),
         "",
         "norikv_é",
     ];
-    for text in spoilt {
+    for text in malformed {
         assert!(BearerToken::parse(text).is_err(), "{text:?}");
     }
 }
 
 #[test]
-fn only_the_same_secret_under_the_same_id_is_the_token() {
+fn token_matches_only_with_same_id_and_secret() {
     let bearer = BearerToken::new(TokenId(1), [1; 32]);
     assert!(bearer.is(&token(&bearer)));
     assert!(!BearerToken::new(TokenId(2), [1; 32]).is(&token(&bearer)));
@@ -45,7 +45,7 @@ fn only_the_same_secret_under_the_same_id_is_the_token() {
 }
 
 #[test]
-fn no_log_shows_a_secret() {
+fn debug_output_omits_the_secret() {
     let bearer = BearerToken::new(TokenId(1), [1; 32]);
     assert_eq!(format!("{bearer:?}"), "norikv_00000001_…");
 }

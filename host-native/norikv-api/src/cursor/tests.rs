@@ -9,7 +9,7 @@ fn positions() -> Vec<(GroupId, LogIndex)> {
 }
 
 #[test]
-fn positions_survive_their_text() {
+fn positions_round_trip_through_text() {
     for count in 0..=positions().len() {
         let own = &positions()[..count];
         assert_eq!(parse(&format(own)).as_deref(), Ok(own));
@@ -18,7 +18,7 @@ fn positions_survive_their_text() {
 }
 
 #[test]
-fn the_layout_is_as_written() {
+fn encoding_matches_documented_layout() {
     let text = format(&[(GroupId(0), LogIndex(5)), (GroupId(1), LogIndex(300))]);
     assert_eq!(
         URL_SAFE_NO_PAD.decode(&text).unwrap(),
@@ -28,7 +28,7 @@ fn the_layout_is_as_written() {
 }
 
 #[test]
-fn what_is_no_cursor_is_refused() {
+fn malformed_cursor_is_refused() {
     let text = format(&positions());
     for len in 1..text.len() {
         assert!(parse(&text[..len]).is_err(), "{len} characters");

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn a_tag_comes_back_as_its_version() {
+fn version_round_trips_through_etag() {
     let version = Version {
         term: Term(u64::MAX),
         index: LogIndex(0),
@@ -10,7 +10,7 @@ fn a_tag_comes_back_as_its_version() {
 }
 
 #[test]
-fn what_is_no_tag_of_ours_is_refused() {
+fn malformed_etag_is_refused() {
     for tag in [
         "",
         "*",

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn names_and_addresses_come_back_from_their_text() {
+fn host_names_and_ip_addresses_round_trip() {
     for text in [
         "db2.example:7001",
         "db2.example.:7001",
@@ -16,13 +16,13 @@ fn names_and_addresses_come_back_from_their_text() {
         assert_eq!(address.to_string(), text);
         assert_eq!(address.ip_address(), text.parse().ok());
     }
-    let usual: HostPort = "[0:0::1]:7001".parse().unwrap();
-    assert_eq!(usual.to_string(), "[::1]:7001");
-    assert_eq!(usual.host(), "[::1]");
+    let canonical: HostPort = "[0:0::1]:7001".parse().unwrap();
+    assert_eq!(canonical.to_string(), "[::1]:7001");
+    assert_eq!(canonical.host(), "[::1]");
 }
 
 #[test]
-fn other_text_is_refused_by_name() {
+fn parse_error_quotes_invalid_address() {
     let long = format!("{}:1", "a".repeat(64));
     for text in [
         "",

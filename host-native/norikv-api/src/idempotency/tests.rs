@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn a_name_is_the_same_with_quotes_and_without() {
+fn quoted_and_unquoted_keys_are_equal() {
     for (value, expected) in [
         (&b"k1"[..], &b"k1"[..]),
         (b"\"k1\"", b"k1"),
@@ -12,7 +12,7 @@ fn a_name_is_the_same_with_quotes_and_without() {
 }
 
 #[test]
-fn what_is_no_quoted_string_stands_for_itself() {
+fn empty_or_malformed_quoted_key_is_taken_literally() {
     for value in [
         &b""[..],
         b"\"",

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn a_change_is_an_object_with_one_name() {
+fn map_change_is_a_json_object_with_one_field() {
     let now = WallMs(1_000);
     let node = NodeId(4);
     for (text, change) in [
@@ -40,7 +40,7 @@ fn a_change_is_an_object_with_one_name() {
 }
 
 #[test]
-fn a_map_leaves_its_own_group_out_of_the_groups_of_keys() {
+fn map_body_lists_map_group_apart_from_data_groups() {
     let nodes = [1, 2, 3].map(NodeId);
     let mut map = ClusterMap::founding(&nodes, 8, 3).expect("a map");
     let until = WallMs(7);

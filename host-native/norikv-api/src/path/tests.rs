@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn every_byte_comes_back_from_a_path() {
+fn every_byte_round_trips_through_a_path() {
     let all: Vec<u8> = (0..=255).collect();
     assert_eq!(decode(&encode(&all)).unwrap(), all);
     for key in [

@@ -6,7 +6,7 @@ fn round_trip(bytes: &[u8]) {
 }
 
 #[test]
-fn any_bytes_come_back_as_they_were() {
+fn arbitrary_bytes_round_trip() {
     round_trip(b"");
     round_trip("grüße \u{0} \"quoted\"".as_bytes());
     round_trip(b"\xff\xfe\x00");

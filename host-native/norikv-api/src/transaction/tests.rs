@@ -40,7 +40,7 @@ fn sample() -> Transaction {
 }
 
 #[test]
-fn a_transaction_survives_its_json() {
+fn transaction_round_trips_through_json() {
     for transaction in [sample(), Transaction::default()] {
         let json = serde_json::to_string(&TransactionBody::of(&transaction)).unwrap();
         let body: TransactionBody = serde_json::from_str(&json).unwrap();
@@ -49,7 +49,7 @@ fn a_transaction_survives_its_json() {
 }
 
 #[test]
-fn a_transaction_reads_as_documented() {
+fn documented_example_parses() {
     let json = r#"{"compare":[{"key":"a","value":"1"}],"then":[{"op":"put","key":"a","value":"2"}],"else":[{"op":"get","key":"a"}]}"#;
     let body: TransactionBody = serde_json::from_str(json).unwrap();
     let put = Step::Put {
@@ -69,7 +69,7 @@ fn a_transaction_reads_as_documented() {
 }
 
 #[test]
-fn what_is_wrong_is_named() {
+fn error_identifies_invalid_comparison_or_step() {
     for (json, what) in [
         (r#"{"compare":[{"key":"a"}]}"#, "compare[0]: exactly one"),
         (r#"{"compare":[{"exists":true}]}"#, "compare[0]: key"),
@@ -97,7 +97,7 @@ fn what_is_wrong_is_named() {
 }
 
 #[test]
-fn answers_survive_their_json() {
+fn step_results_round_trip_through_json() {
     let value = StepAnswer::Value {
         value: key(b"\xff"),
         version: Version::default(),
@@ -111,7 +111,7 @@ fn answers_survive_their_json() {
 }
 
 #[test]
-fn a_number_is_also_there_as_text() {
+fn increment_response_repeats_value_as_string() {
     let version = VersionBody { term: 3, index: 41 };
     let value = (1 << 53) + 1;
     let counted = CountedBody { value, version };
@@ -122,7 +122,7 @@ fn a_number_is_also_there_as_text() {
 }
 
 #[test]
-fn a_whole_number_may_have_a_decimal_point() {
+fn ttl_accepts_integral_floats() {
     let step = |ttl: &str| {
         let text = format!(r#"{{"op":"put","key":"a","value":"","ttl_ms":{ttl}}}"#);
         serde_json::from_str::<StepBody>(&text).map(|step| step.ttl_ms)

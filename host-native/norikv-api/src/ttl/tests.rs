@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn times_are_read_as_they_are_meant() {
+fn every_unit_converts_to_milliseconds() {
     let read = ["1500ms", "30s", "5m", "2h", "7d", "60", "1ms"].map(|text| parse(text).unwrap());
     assert_eq!(
         read,
@@ -10,7 +10,7 @@ fn times_are_read_as_they_are_meant() {
 }
 
 #[test]
-fn what_is_no_time_is_refused() {
+fn invalid_ttl_is_refused() {
     for bad in [
         "",
         "s",

@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 use crate::{ChangeReplicasBody, MapChangeBody, RecoverBody, TransferBody, VersionBody};
 
 /// Checks that `N` in `body` may be written as 3 or 3.0, but not as 3.5.
-fn takes_whole<B: DeserializeOwned + PartialEq + Debug>(body: &str) {
+fn assert_accepts_integral_float<B: DeserializeOwned + PartialEq + Debug>(body: &str) {
     let read = |number| serde_json::from_str::<B>(&body.replace('N', number));
     assert_eq!(read("3.0").unwrap(), read("3").unwrap(), "{body}");
     assert!(read("3.5").is_err(), "{body}");
@@ -13,16 +13,16 @@ fn takes_whole<B: DeserializeOwned + PartialEq + Debug>(body: &str) {
 
 #[test]
 fn every_number_of_an_admin_request_may_have_a_decimal_point() {
-    takes_whole::<ChangeReplicasBody>(r#"{"add":[N],"remove":[N]}"#);
-    takes_whole::<TransferBody>(r#"{"node":N}"#);
-    takes_whole::<RecoverBody>(r#"{"gone":[N],"term":N}"#);
+    assert_accepts_integral_float::<ChangeReplicasBody>(r#"{"add":[N],"remove":[N]}"#);
+    assert_accepts_integral_float::<TransferBody>(r#"{"node":N}"#);
+    assert_accepts_integral_float::<RecoverBody>(r#"{"gone":[N],"term":N}"#);
     for change in ["drain", "restore", "remove", "replication", "give_up"] {
-        takes_whole::<MapChangeBody>(&format!(r#"{{"{change}":N}}"#));
+        assert_accepts_integral_float::<MapChangeBody>(&format!(r#"{{"{change}":N}}"#));
     }
-    takes_whole::<MapChangeBody>(r#"{"invite":{"minutes":N}}"#);
+    assert_accepts_integral_float::<MapChangeBody>(r#"{"invite":{"minutes":N}}"#);
     let token = r#""id":"0000001f","name":"ci","scope":"read","minutes":N"#;
     let hash = "0".repeat(64);
-    takes_whole::<MapChangeBody>(&format!(
+    assert_accepts_integral_float::<MapChangeBody>(&format!(
         r#"{{"create_token":{{{token},"sha256":"{hash}"}}}}"#
     ));
 }
