@@ -75,14 +75,14 @@ impl Client {
         body: Option<&impl Serialize>,
     ) -> Result<A, Error> {
         // The node must report its progress before this client's own timeout.
-        let patience = self.config().attempt_timeout.as_millis() * 9 / 10;
+        let timeout_ms = self.config().attempt_timeout.as_millis() * 9 / 10;
         let body = match body.map(serde_json::to_vec).transpose() {
             Ok(body) => body.unwrap_or_default().into(),
             Err(why) => unreachable!("numbers are always JSON: {why}"),
         };
         let call = Call {
             method,
-            path_and_query: format!("{path}?timeout_ms={}", patience.clamp(1, 60_000)),
+            path_and_query: format!("{path}?timeout_ms={}", timeout_ms.clamp(1, 60_000)),
             name: None,
             headers: Vec::new(),
             body,

@@ -31,11 +31,11 @@ use norikv_node::{Consistency, Expect, Page};
 use norikv_types::{ErrorKind, Version};
 use parking_lot::Mutex;
 
-use self::attempts::Ask;
+use self::attempts::Rpc;
 pub use self::expiry::Expiry;
 use self::keyed::{Get, Put};
 pub use self::lock::Lock;
-use self::name::Name;
+use self::name::IdempotencyKey;
 pub use self::scan::Scan;
 pub use self::transactions::{Held, Transacted};
 pub use self::watch::{Watch, Watched};
@@ -72,7 +72,7 @@ pub(crate) struct Call {
     pub(crate) method: Method,
     pub(crate) path_and_query: String,
     /// The idempotency key of a write.
-    pub(crate) name: Option<Name>,
+    pub(crate) name: Option<IdempotencyKey>,
     pub(crate) headers: Vec<(&'static str, String)>,
     pub(crate) body: Bytes,
     pub(crate) target: Target,
@@ -169,8 +169,14 @@ impl Client {
         value: impl Into<Bytes>,
         expect: Expect,
     ) -> Result<Version, Error> {
-        self.put_ending(key, value.into(), expect, Expiry::Never, Name::fresh())
-            .await
+        self.send_put(
+            key,
+            value.into(),
+            expect,
+            Expiry::Never,
+            IdempotencyKey::generate(),
+        )
+        .await
     }
 
     /// Like [`put`](Self::put), with the caller's idempotency key.
@@ -182,9 +188,9 @@ impl Client {
         key: &[u8],
         value: impl Into<Bytes>,
         expect: Expect,
-        name: &str,
+        idempotency_key: &str,
     ) -> Result<Version, Error> {
-        self.put_expiring(key, value, expect, Expiry::Never, name)
+        self.put_expiring(key, value, expect, Expiry::Never, idempotency_key)
             .await
     }
 
@@ -193,7 +199,7 @@ impl Client {
     /// # Errors
     /// See [`put`](Self::put).
     pub async fn delete(&self, key: &[u8], expect: Expect) -> Result<Version, Error> {
-        self.remove(key, expect, Name::fresh()).await
+        self.remove(key, expect, IdempotencyKey::generate()).await
     }
 
     /// Like [`delete`](Self::delete), with the caller's idempotency key.
@@ -204,9 +210,10 @@ impl Client {
         &self,
         key: &[u8],
         expect: Expect,
-        name: &str,
+        idempotency_key: &str,
     ) -> Result<Version, Error> {
-        self.remove(key, expect, Name::given(name)).await
+        self.remove(key, expect, IdempotencyKey::from_caller(idempotency_key))
+            .await
     }
 
     /// The value of `key` and the version of the write that stored it.
@@ -240,7 +247,7 @@ impl Client {
         let mut query = format!(
             "/kv?prefix={}&limit={limit}&consistency={}",
             path::encode(prefix),
-            word(consistency)
+            consistency_name(consistency)
         );
         if let Some(after) = after {
             query.push_str("&cursor=");
@@ -279,15 +286,15 @@ impl Client {
     /// `Endpoint` if `endpoint` is invalid.
     pub async fn status_of(&self, endpoint: &str) -> Result<ClusterBody, Error> {
         self.uri(endpoint, "/meta/cluster")?;
-        let patience = self.inner.config.attempt_timeout;
+        let timeout = self.inner.config.attempt_timeout;
         let call = Call::get("/meta/cluster");
-        match self.attempt(endpoint, &call, false, patience).await {
+        match self.attempt(endpoint, &call, false, timeout).await {
             Ok(answer) if answer.status.is_success() => serde_json::from_slice(&answer.body)
                 .map_err(|why| foreign(endpoint, why.to_string())),
             Ok(answer) => Err(Error::Refused(Box::new(error_body(endpoint, &answer)?))),
             Err(Failed::NotSent(last) | Failed::Lost(last)) => Err(Error::Unreachable {
                 endpoints: endpoint.to_owned(),
-                seconds: patience.as_secs(),
+                seconds: timeout.as_secs(),
                 last,
             }),
         }
@@ -295,13 +302,18 @@ impl Client {
 
     /// Whether the node at `endpoint` reports that it is ready. Does not retry and needs no token.
     pub async fn is_ready(&self, endpoint: &str) -> bool {
-        let patience = self.inner.config.attempt_timeout;
+        let timeout = self.inner.config.attempt_timeout;
         let call = Call::get("/readyz");
-        let answer = self.attempt(endpoint, &call, false, patience).await;
+        let answer = self.attempt(endpoint, &call, false, timeout).await;
         answer.is_ok_and(|answer| answer.status.is_success())
     }
 
-    async fn remove(&self, key: &[u8], expect: Expect, name: Name) -> Result<Version, Error> {
+    async fn remove(
+        &self,
+        key: &[u8],
+        expect: Expect,
+        name: IdempotencyKey,
+    ) -> Result<Version, Error> {
         let delete = Put {
             key,
             value: None,
@@ -314,7 +326,7 @@ impl Client {
 
     async fn write(&self, put: Put<'_>) -> Result<Version, Error> {
         let version = self.call(&put).await?;
-        self.written(put.target(), version);
+        self.record_write(put.target(), version);
         Ok(version)
     }
 
@@ -323,7 +335,7 @@ impl Client {
         endpoint: &str,
         call: &Call,
         maybe_applied: bool,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<Answer, Failed> {
         let uri = self.uri(endpoint, &call.path_and_query);
         let uri = uri.map_err(|why| Failed::NotSent(why.to_string()))?;
@@ -334,14 +346,14 @@ impl Client {
         }
         if let Some(name) = &call.name {
             request = request.header(IDEMPOTENCY_KEY, &name.text);
-            if let Some(age_ms) = name.age_ms(maybe_applied, patience) {
+            if let Some(age_ms) = name.age_ms(maybe_applied, timeout) {
                 request = request.header(IDEMPOTENCY_KEY_AGE, age_ms.to_string());
             }
         }
         let request = request
             .body(Full::new(call.body.clone()))
             .map_err(|why| Failed::NotSent(why.to_string()))?;
-        exchange(&self.inner.connections, request, patience).await
+        exchange(&self.inner.connections, request, timeout).await
     }
 
     /// The endpoint to ask first, and its index.
@@ -351,11 +363,14 @@ impl Client {
     }
 
     /// Checks that at least one endpoint is valid.
-    fn check_any(&self) -> Result<(), Error> {
-        self.inner.usable.get_or_init(|| self.find_any()).clone()
+    fn check_endpoints(&self) -> Result<(), Error> {
+        self.inner
+            .usable
+            .get_or_init(|| self.find_valid_endpoint())
+            .clone()
     }
 
-    fn find_any(&self) -> Result<(), Error> {
+    fn find_valid_endpoint(&self) -> Result<(), Error> {
         let mut endpoints = self.inner.config.endpoints.iter();
         let first = endpoints.next().map(|endpoint| self.uri(endpoint, "/"));
         match first {
@@ -369,22 +384,22 @@ impl Client {
     /// Builds the URL of a path on a node. An endpoint without a scheme uses TLS if the client
     /// trusts a certificate authority.
     fn uri(&self, endpoint: &str, path_and_query: &str) -> Result<String, Error> {
-        let is_on = self.inner.security.is_on();
+        let uses_tls = self.inner.security.uses_tls();
         let (scheme, authority) = match split(endpoint)? {
-            (Some(Scheme::Https), _) if !is_on => {
+            (Some(Scheme::Https), _) if !uses_tls => {
                 return Err(Error::Endpoint {
                     endpoint: endpoint.to_owned(),
                     why: "https needs the certificate of the cluster's authority, `authority/ca.crt`",
                 });
             }
             (Some(scheme), authority) => (scheme, authority),
-            (None, authority) if is_on => (Scheme::Https, authority),
+            (None, authority) if uses_tls => (Scheme::Https, authority),
             (None, authority) => (Scheme::Http, authority),
         };
         Ok(format!("{scheme}://{authority}{path_and_query}"))
     }
 
-    fn no_answer(&self, maybe_applied: bool, last: String) -> Error {
+    fn timeout_error(&self, maybe_applied: bool, last: String) -> Error {
         let seconds = self.inner.config.timeout.as_secs();
         if maybe_applied {
             Error::Unanswered { seconds, last }
@@ -413,7 +428,7 @@ pub(crate) fn foreign(endpoint: &str, what: impl Into<String>) -> Error {
     }
 }
 
-const fn word(consistency: Consistency) -> &'static str {
+const fn consistency_name(consistency: Consistency) -> &'static str {
     match consistency {
         Consistency::Linearizable => "linearizable",
         Consistency::Lease => "lease",

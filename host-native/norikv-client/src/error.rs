@@ -14,7 +14,7 @@ pub enum Error {
     /// No node could be reached before the timeout. Nothing was applied.
     #[error(
         "no node answered at {endpoints} within {}; last: {last}; is the cluster running? (`norikv dev` starts one)",
-        time(*seconds)
+        format_seconds(*seconds)
     )]
     Unreachable {
         /// The endpoints tried.
@@ -28,7 +28,7 @@ pub enum Error {
     /// applied.
     #[error(
         "no answer within {}: {last}; read the key to see whether the write was applied",
-        time(*seconds)
+        format_seconds(*seconds)
     )]
     Unanswered {
         /// The timeout, in whole seconds.
@@ -81,7 +81,7 @@ impl From<ErrorBody> for Error {
 }
 
 /// Formats a time that was rounded down to seconds, so that half a second does not read as 0.
-fn time(seconds: u64) -> String {
+fn format_seconds(seconds: u64) -> String {
     match seconds {
         0 => "a second".to_owned(),
         seconds => format!("{seconds} s"),

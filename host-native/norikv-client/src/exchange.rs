@@ -31,19 +31,19 @@ pub(crate) enum Failed {
 }
 
 impl Failed {
-    /// No answer came within `patience`.
-    pub(crate) fn after(patience: Duration) -> Self {
-        Self::Lost(format!("nothing within {} ms", patience.as_millis()))
+    /// No answer came within `timeout`.
+    pub(crate) fn after(timeout: Duration) -> Self {
+        Self::Lost(format!("nothing within {} ms", timeout.as_millis()))
     }
 }
 
-/// Sends `request` and reads the complete response. Times out after `patience`.
+/// Sends `request` and reads the complete response. Times out after `timeout`.
 pub(crate) async fn exchange(
     connections: &Connections,
     request: Request<Full<Bytes>>,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<Answer, Failed> {
-    let whole = async {
+    let round_trip = async {
         let response: Response<Incoming> = connections.request(request).await.map_err(|why| {
             if why.is_connect() {
                 Failed::NotSent(cause(&why))
@@ -63,9 +63,9 @@ pub(crate) async fn exchange(
             body,
         })
     };
-    match tokio::time::timeout(patience, whole).await {
+    match tokio::time::timeout(timeout, round_trip).await {
         Ok(outcome) => outcome,
-        Err(_elapsed) => Err(Failed::after(patience)),
+        Err(_elapsed) => Err(Failed::after(timeout)),
     }
 }
 

@@ -25,7 +25,7 @@ struct Group {
     /// The term of the replica that reported the leader, or 0 if the reporting node had no replica.
     term: u64,
     /// The highest term seen in a write response.
-    written_in: u64,
+    write_term: u64,
 }
 
 impl Leaders {
@@ -39,7 +39,7 @@ impl Leaders {
     }
 
     /// Merges a node's view. If the view is from another cluster, ignores it and returns false.
-    pub(crate) fn learn(&mut self, view: &ClusterBody) -> bool {
+    pub(crate) fn merge_view(&mut self, view: &ClusterBody) -> bool {
         if view.cluster != self.cluster {
             return false;
         }
@@ -57,12 +57,12 @@ impl Leaders {
 
     /// Records that a write to `shard` was made in `term`. Returns whether the term reveals an
     /// election that the client had not seen.
-    pub(crate) fn written(&mut self, shard: ShardId, Term(term): Term) -> bool {
+    pub(crate) fn record_write(&mut self, shard: ShardId, Term(term): Term) -> bool {
         let at = group_of(shard, self.groups.len());
         let group = &mut self.groups[at];
-        let is_news = term > group.term.max(group.written_in);
-        group.written_in = group.written_in.max(term);
-        is_news
+        let is_new_term = term > group.term.max(group.write_term);
+        group.write_term = group.write_term.max(term);
+        is_new_term
     }
 
     /// The leader of the group of `shard`, if known.

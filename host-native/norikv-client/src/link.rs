@@ -39,7 +39,7 @@ pub(crate) struct Link {
 
 /// The reason why a link is unusable. Users never see this error, because calls fall back to the
 /// endpoints.
-pub(crate) type Broken = Box<dyn std::error::Error + Send + Sync>;
+pub(crate) type LinkError = Box<dyn std::error::Error + Send + Sync>;
 
 impl Link {
     /// Connects to `endpoint`, whose URL is `origin`. Sets no time limit.
@@ -51,28 +51,28 @@ impl Link {
         endpoint: String,
         origin: String,
         security: Security,
-    ) -> Result<Self, Broken> {
+    ) -> Result<Self, LinkError> {
         let uri: Uri = origin.parse()?;
         let (host, port) = uri.host().zip(uri.port_u16()).ok_or("no address")?;
         let host = host.trim_matches(['[', ']']);
         let socket = TcpStream::connect((host, port)).await?;
         socket.set_nodelay(true)?;
         if uri.scheme() != Some(&Scheme::HTTPS) {
-            return Self::over(socket, endpoint, origin, security).await;
+            return Self::open_on(socket, endpoint, origin, security).await;
         }
         let mut tls = security.tls();
         tls.alpn_protocols = vec![b"h2".to_vec()];
         let name = ServerName::try_from(host.to_owned())?;
         let socket = TlsConnector::from(Arc::new(tls)).connect(name, socket);
-        Self::over(socket.await?, endpoint, origin, security).await
+        Self::open_on(socket.await?, endpoint, origin, security).await
     }
 
-    async fn over(
+    async fn open_on(
         socket: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
         endpoint: String,
         origin: String,
         security: Security,
-    ) -> Result<Self, Broken> {
+    ) -> Result<Self, LinkError> {
         let handshake = Builder::new()
             .initial_window_size(WINDOW_BYTES)
             .initial_connection_window_size(2 * WINDOW_BYTES)
@@ -102,7 +102,7 @@ impl Link {
         };
         // Probe with an empty operation, which a node answers at once. A proxy that buffers whole
         // requests never answers the probe, and so is never sent real operations.
-        match link.ask(None).await {
+        match link.rpc(None).await {
             Ok(_refusal) => Ok(link),
             Err(Failed::NotSent(why) | Failed::Lost(why)) => Err(why.into()),
         }
@@ -112,7 +112,7 @@ impl Link {
     ///
     /// # Errors
     /// When the connection ends first.
-    pub(crate) async fn ask(&self, request: Option<wire::Request>) -> Result<wire::Answer, Failed> {
+    pub(crate) async fn rpc(&self, request: Option<wire::Request>) -> Result<wire::Answer, Failed> {
         let ended = || "the connection has ended".to_owned();
         let (reply, answer) = oneshot::channel();
         let sent = self.queue.send(Queued { request, reply });
@@ -125,7 +125,7 @@ impl Link {
     ///
     /// # Errors
     /// When the connection has ended, or the node refuses this client.
-    pub(crate) async fn status(&self) -> Result<Option<ClusterBody>, Broken> {
+    pub(crate) async fn status(&self) -> Result<Option<ClusterBody>, LinkError> {
         let request = Request::get(format!("{}/meta/cluster", self.origin));
         let request = self.security.authorized(request).body(())?;
         let mut requests = self.requests.clone().ready().await?;

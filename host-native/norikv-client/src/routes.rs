@@ -49,12 +49,12 @@ pub(crate) struct Routes {
     /// For each address, the earliest time of the next dial and the current backoff.
     dials: BTreeMap<String, (Instant, Duration)>,
     /// The time of the last leader refresh.
-    looked: Option<Instant>,
+    refreshed_at: Option<Instant>,
     /// The number of leader refreshes since the last sign of a leader change. Each one doubles the
     /// refresh interval.
-    calm_looks: u32,
+    stable_refreshes: u32,
     /// The round-robin position for choosing which nodes to query.
-    turn: usize,
+    round_robin: usize,
 }
 
 impl Routes {
@@ -76,24 +76,32 @@ impl Routes {
     }
 
     /// Counts a call. If a leader refresh is due, returns the links to query.
-    pub(crate) fn look(&mut self, now: Instant) -> Option<Vec<Arc<Link>>> {
+    pub(crate) fn due_refresh(&mut self, now: Instant) -> Option<Vec<Arc<Link>>> {
         if self.calls < CALLS_BEFORE_ROUTING {
             self.calls += 1;
             return None;
         }
-        if self.looked.is_some_and(|at| now < at + self.pause()) {
+        if self
+            .refreshed_at
+            .is_some_and(|at| now < at + self.refresh_interval())
+        {
             return None;
         }
-        self.looked = Some(now);
-        self.calm_looks = (self.calm_looks + 1).min(DOUBLINGS_MAX);
+        self.refreshed_at = Some(now);
+        self.stable_refreshes = (self.stable_refreshes + 1).min(DOUBLINGS_MAX);
         self.links.retain(|_, link| !link.is_closed());
         if self.links.is_empty() {
             // The endpoints may belong to a different cluster by now.
             self.leaders = None;
         }
-        let count = self.links.len().min(NODES_A_LOOK);
-        self.turn = (self.turn + count) % self.links.len().max(1);
-        let links = self.links.values().cycle().skip(self.turn).take(count);
+        let count = self.links.len().min(NODES_PER_REFRESH);
+        self.round_robin = (self.round_robin + count) % self.links.len().max(1);
+        let links = self
+            .links
+            .values()
+            .cycle()
+            .skip(self.round_robin)
+            .take(count);
         Some(links.cloned().collect())
     }
 
@@ -121,12 +129,12 @@ impl Routes {
             if self.links.values().any(|link| link.endpoint == *address) {
                 return false;
             }
-            let first = (now, DIAL_PAUSE / 2);
-            let (at, pause) = self.dials.entry(address.clone()).or_insert(first);
+            let first = (now, DIAL_BACKOFF / 2);
+            let (at, backoff) = self.dials.entry(address.clone()).or_insert(first);
             let is_due = *at <= now;
             if is_due {
-                *pause = (*pause * 2).min(DIAL_PAUSE_MAX);
-                *at = now + *pause;
+                *backoff = (*backoff * 2).min(DIAL_BACKOFF_MAX);
+                *at = now + *backoff;
             }
             is_due
         });
@@ -139,7 +147,7 @@ impl Routes {
         if self.leaders.is_none() && is_endpoint {
             self.leaders = Some(Leaders::of(view));
         }
-        if !self.learn(view) {
+        if !self.merge_view(view) {
             return;
         }
         let old = self.links.get(&view.node);
@@ -152,46 +160,46 @@ impl Routes {
     }
 
     /// Merges a node's view. Returns whether the view is from this client's cluster.
-    pub(crate) fn learn(&mut self, view: &ClusterBody) -> bool {
-        (self.leaders.as_mut()).is_some_and(|leaders| leaders.learn(view))
+    pub(crate) fn merge_view(&mut self, view: &ClusterBody) -> bool {
+        (self.leaders.as_mut()).is_some_and(|leaders| leaders.merge_view(view))
     }
 
     /// Stops routing calls to `link`. The link closes once its in-flight calls have finished.
     pub(crate) fn retire(&mut self, link: &Arc<Link>) {
         self.links.retain(|_, own| !Arc::ptr_eq(own, link));
-        self.doubt();
+        self.reset_refresh_interval();
     }
 
     /// Notes that a write to `shard` was made in `term`.
-    pub(crate) fn written(&mut self, shard: ShardId, term: Term) {
-        if (self.leaders.as_mut()).is_some_and(|leaders| leaders.written(shard, term)) {
-            self.doubt();
+    pub(crate) fn record_write(&mut self, shard: ShardId, term: Term) {
+        if (self.leaders.as_mut()).is_some_and(|leaders| leaders.record_write(shard, term)) {
+            self.reset_refresh_interval();
         }
     }
 
     /// Resets the refresh interval because a leader may have changed.
-    pub(crate) const fn doubt(&mut self) {
-        self.calm_looks = 0;
+    pub(crate) const fn reset_refresh_interval(&mut self) {
+        self.stable_refreshes = 0;
     }
 
     /// The interval between leader refreshes. It grows with the number of groups, because the
     /// status response does too.
-    fn pause(&self) -> Duration {
+    fn refresh_interval(&self) -> Duration {
         let groups = self.leaders.as_ref().map_or(0, Leaders::group_count) as u64;
-        let shortest = LOOK_PAUSE + Duration::from_micros(500 * groups);
-        shortest * (1 << self.calm_looks)
+        let shortest = REFRESH_INTERVAL_MIN + Duration::from_micros(500 * groups);
+        shortest * (1 << self.stable_refreshes)
     }
 }
 
 /// Routing starts after this many calls. A program that makes fewer gains nothing from links.
 const CALLS_BEFORE_ROUTING: u32 = 16;
 /// The minimum interval between leader refreshes.
-const LOOK_PAUSE: Duration = Duration::from_millis(100);
+const REFRESH_INTERVAL_MIN: Duration = Duration::from_millis(100);
 /// The maximum number of times that the refresh interval doubles.
 const DOUBLINGS_MAX: u32 = 6;
 /// The number of nodes queried per refresh. Querying several ensures that one unresponsive node
 /// cannot hide an election.
-const NODES_A_LOOK: usize = 3;
-/// Pause before an address is dialled again; doubles up to [`DIAL_PAUSE_MAX`].
-const DIAL_PAUSE: Duration = Duration::from_secs(1);
-const DIAL_PAUSE_MAX: Duration = Duration::from_secs(30);
+const NODES_PER_REFRESH: usize = 3;
+/// Pause before an address is dialled again; doubles up to [`DIAL_BACKOFF_MAX`].
+const DIAL_BACKOFF: Duration = Duration::from_secs(1);
+const DIAL_BACKOFF_MAX: Duration = Duration::from_secs(30);

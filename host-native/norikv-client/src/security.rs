@@ -65,21 +65,21 @@ impl Security {
 
     /// Adds the client's token, if there is one, to `request`.
     pub(crate) fn authorized(&self, request: Builder) -> Builder {
-        let shown = self
+        let bearer = self
             .token
             .as_ref()
             .map(|token| format!("Bearer {}", token.reveal()));
-        match shown.and_then(|shown| HeaderValue::try_from(shown).ok()) {
-            Some(mut shown) => {
+        match bearer.and_then(|bearer| HeaderValue::try_from(bearer).ok()) {
+            Some(mut bearer) => {
                 // Keeps the token out of debug output.
-                shown.set_sensitive(true);
-                request.header(AUTHORIZATION, shown)
+                bearer.set_sensitive(true);
+                request.header(AUTHORIZATION, bearer)
             }
             None => request,
         }
     }
 
-    pub(crate) fn is_on(&self) -> bool {
+    pub(crate) fn uses_tls(&self) -> bool {
         self.tls.is_some()
     }
 
@@ -87,16 +87,16 @@ impl Security {
     /// client cannot verify that such an address belongs to a node, so it must not send its token
     /// there.
     pub(crate) fn allows_any_address(&self) -> bool {
-        self.is_on() || self.token.is_none()
+        self.uses_tls() || self.token.is_none()
     }
 
     /// The TLS configuration. Without authorities it accepts no certificate.
     pub(crate) fn tls(&self) -> ClientConfig {
-        let nobody = || {
+        let trust_nothing = || {
             let trust = tls13().with_root_certificates(RootCertStore::empty());
             trust.with_no_client_auth()
         };
-        self.tls.clone().unwrap_or_else(nobody)
+        self.tls.clone().unwrap_or_else(trust_nothing)
     }
 }
 
@@ -111,7 +111,7 @@ fn tls13() -> ConfigBuilder<ClientConfig, WantsVerifier> {
 impl fmt::Debug for Security {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Security")
-            .field("tls", &self.is_on())
+            .field("tls", &self.uses_tls())
             .field("token", &self.token)
             .finish()
     }

@@ -14,7 +14,7 @@ use crate::link::{Link, wire};
 use crate::routes::{Route, Target};
 
 /// A call that can be sent over HTTP, and possibly also on the gRPC stream of a [`Link`].
-pub(crate) trait Ask: Sync {
+pub(crate) trait Rpc: Sync {
     /// The result of the call.
     type Output: Send;
 
@@ -35,7 +35,7 @@ pub(crate) trait Ask: Sync {
 
     /// Builds the request for a link's stream. Returns `None` if the call must use HTTP. The
     /// arguments determine the reported age of the idempotency key.
-    fn streamed(&self, _maybe_applied: bool, _patience: Duration) -> Option<wire::Request> {
+    fn streamed(&self, _maybe_applied: bool, _timeout: Duration) -> Option<wire::Request> {
         None
     }
 
@@ -47,7 +47,7 @@ pub(crate) trait Ask: Sync {
 }
 
 /// The reason why an attempt failed.
-enum Missed {
+enum AttemptError {
     /// The node returned an error.
     Refused(Box<ErrorBody>),
     /// No answer came.
@@ -58,38 +58,47 @@ enum Missed {
 
 impl Client {
     /// Retries the call until it succeeds, fails with a non-retryable error, or times out.
-    pub(crate) async fn call<A: Ask>(&self, ask: &A) -> Result<A::Output, Error> {
+    pub(crate) async fn call<A: Rpc>(&self, rpc: &A) -> Result<A::Output, Error> {
         let config = self.config();
-        self.check_any()?;
-        let (target, mut now) = (ask.target(), Instant::now());
+        self.check_endpoints()?;
+        let (target, mut now) = (rpc.target(), Instant::now());
         let deadline = now + config.timeout;
         let mut backoff = config.backoff;
         let mut maybe_applied = false;
         let mut last: Option<Error> = None;
         // The link that the previous attempt used. The next attempt avoids it.
-        let mut tried: Option<Arc<Link>> = None;
+        let mut previous_link: Option<Arc<Link>> = None;
         let mut attempts = 0;
         while now < deadline {
-            let left = deadline - now;
-            let patience = left.min(config.attempt_timeout);
+            let remaining = deadline - now;
+            let attempt_timeout = remaining.min(config.attempt_timeout);
             let (at, preferred) = self.preferred();
-            let is_new =
-                |route: &Route| tried.take().is_none_or(|it| !Arc::ptr_eq(&it, &route.link));
+            let is_new = |route: &Route| {
+                previous_link
+                    .take()
+                    .is_none_or(|it| !Arc::ptr_eq(&it, &route.link))
+            };
             let route = self.route(target, now).filter(is_new);
             let endpoint = (route.as_ref()).map_or(preferred, |route| &route.link.endpoint);
             let answered = match &route {
-                Some(route) => self.by_route(route, ask, maybe_applied, patience).await,
-                None => self.by_http(endpoint, ask, maybe_applied, patience).await,
+                Some(route) => {
+                    self.attempt_via_route(route, rpc, maybe_applied, attempt_timeout)
+                        .await
+                }
+                None => {
+                    self.attempt_via_http(endpoint, rpc, maybe_applied, attempt_timeout)
+                        .await
+                }
             };
             match answered {
                 Ok(output) => return Ok(output),
-                Err(Missed::Foreign(error)) => return Err(error),
-                Err(Missed::Refused(mut body)) => {
+                Err(AttemptError::Foreign(error)) => return Err(error),
+                Err(AttemptError::Refused(mut body)) => {
                     maybe_applied |= body.applied == Applied::Unknown;
                     // This attempt had no effect, but an earlier unanswered one may still be
                     // applied.
-                    let may_be_yet = ask.is_write() && !is_final(body.code);
-                    if maybe_applied && may_be_yet && body.applied == Applied::No {
+                    let may_still_apply = rpc.is_write() && !is_final(body.code);
+                    if maybe_applied && may_still_apply && body.applied == Applied::No {
                         body.applied = Applied::Unknown;
                         body.next = next_step(body.code, body.applied).to_owned();
                     }
@@ -98,89 +107,98 @@ impl Client {
                     }
                     last = Some(Error::Refused(body));
                 }
-                Err(Missed::Failed(failed)) => {
+                Err(AttemptError::Failed(failed)) => {
                     let (lost, what) = match failed {
                         Failed::NotSent(what) => (false, what),
                         Failed::Lost(what) => (true, what),
                     };
                     maybe_applied |= lost;
-                    last = Some(self.no_answer(maybe_applied, format!("{endpoint}: {what}")));
+                    last = Some(self.timeout_error(maybe_applied, format!("{endpoint}: {what}")));
                 }
             }
             if endpoint == preferred {
                 self.inner.preferred.store(at + 1, Ordering::Relaxed);
             }
             attempts += 1;
-            tried = route.map(|route| route.link);
+            previous_link = route.map(|route| route.link);
             // The first attempts, one per endpoint, have no delay. Later ones back off
             // exponentially.
             if attempts >= config.endpoints.len() {
-                tokio::time::sleep(backoff.min(left)).await;
+                tokio::time::sleep(backoff.min(remaining)).await;
                 backoff = (backoff * 2).min(config.backoff_max);
             }
             now = Instant::now();
         }
-        Err(last.unwrap_or_else(|| self.no_answer(maybe_applied, "the timeout is zero".to_owned())))
+        Err(last
+            .unwrap_or_else(|| self.timeout_error(maybe_applied, "the timeout is zero".to_owned())))
     }
 
     /// Makes one attempt at the node of `route`, on the link's stream if possible.
-    async fn by_route<A: Ask>(
+    async fn attempt_via_route<A: Rpc>(
         &self,
         route: &Route,
-        ask: &A,
+        rpc: &A,
         maybe_applied: bool,
-        patience: Duration,
-    ) -> Result<A::Output, Missed> {
+        timeout: Duration,
+    ) -> Result<A::Output, AttemptError> {
         let (link, endpoint) = (&route.link, &route.link.endpoint);
         let answered = async {
-            let Some(request) = ask.streamed(maybe_applied, patience) else {
-                return self.by_http(endpoint, ask, maybe_applied, patience).await;
+            let Some(request) = rpc.streamed(maybe_applied, timeout) else {
+                return self
+                    .attempt_via_http(endpoint, rpc, maybe_applied, timeout)
+                    .await;
             };
-            let strange = |what: String| Missed::Foreign(foreign(endpoint, what));
-            match link.ask(Some(request)).await.map_err(Missed::Failed)? {
+            let malformed = |what: String| AttemptError::Foreign(foreign(endpoint, what));
+            match link
+                .rpc(Some(request))
+                .await
+                .map_err(AttemptError::Failed)?
+            {
                 wire::Answer::Error(error) => {
-                    let body = error.into_body().map_err(|why| strange(why.to_string()))?;
-                    Err(Missed::Refused(Box::new(body)))
+                    let body = error
+                        .into_body()
+                        .map_err(|why| malformed(why.to_string()))?;
+                    Err(AttemptError::Refused(Box::new(body)))
                 }
                 answer => A::of_stream(answer)
-                    .ok_or_else(|| strange("an answer to another request".to_owned())),
+                    .ok_or_else(|| malformed("an answer to another request".to_owned())),
             }
         };
         let failed = tokio::select! {
             biased;
             answered = answered => return answered,
-            rerouted = tokio::time::timeout(patience, self.rerouted(ask.target(), route)) => {
+            rerouted = tokio::time::timeout(timeout, self.rerouted(rpc.target(), route)) => {
                 match rerouted {
                     Ok(()) => Failed::Lost("no answer before another node became leader".to_owned()),
-                    Err(_elapsed) => Failed::after(patience),
+                    Err(_elapsed) => Failed::after(timeout),
                 }
             }
         };
-        Err(Missed::Failed(failed))
+        Err(AttemptError::Failed(failed))
     }
 
     /// Makes one attempt as a separate HTTP request.
-    async fn by_http<A: Ask>(
+    async fn attempt_via_http<A: Rpc>(
         &self,
         endpoint: &str,
-        ask: &A,
+        rpc: &A,
         maybe_applied: bool,
-        patience: Duration,
-    ) -> Result<A::Output, Missed> {
+        timeout: Duration,
+    ) -> Result<A::Output, AttemptError> {
         // Boxed to keep the future small for calls that use a stream instead.
-        let call = Box::new(ask.http());
-        let answer = Box::pin(self.attempt(endpoint, &call, maybe_applied, patience)).await;
-        let answer = answer.map_err(Missed::Failed)?;
+        let call = Box::new(rpc.http());
+        let answer = Box::pin(self.attempt(endpoint, &call, maybe_applied, timeout)).await;
+        let answer = answer.map_err(AttemptError::Failed)?;
         if answer.status.is_success() {
             let output = A::of_http(endpoint, answer);
-            return output.map_err(|why| Missed::Foreign(foreign(endpoint, why)));
+            return output.map_err(|why| AttemptError::Foreign(foreign(endpoint, why)));
         }
-        let body = error_body(endpoint, &answer).map_err(Missed::Foreign)?;
-        Err(Missed::Refused(Box::new(body)))
+        let body = error_body(endpoint, &answer).map_err(AttemptError::Foreign)?;
+        Err(AttemptError::Refused(Box::new(body)))
     }
 }
 
-impl Ask for Call {
+impl Rpc for Call {
     /// The endpoint that has answered, and its answer.
     type Output = (String, Answer);
 

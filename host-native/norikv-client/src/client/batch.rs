@@ -9,12 +9,12 @@ use norikv_node::Expect;
 use norikv_types::{ErrorKind, Version};
 
 use super::keyed::Put;
-use super::name::Name;
+use super::name::IdempotencyKey;
 use super::{Client, Expiry};
 use crate::Error;
 
 /// Sends the entries of a batch.
-struct Entries<'a>(&'a Client);
+struct EntrySender<'a>(&'a Client);
 
 impl Client {
     /// Executes puts and deletes of arbitrary keys. Returns one result per write, in input order.
@@ -28,7 +28,7 @@ impl Client {
     /// The first batch fetches the number of groups from a node. If that fails with an [`Error`],
     /// no write is sent.
     pub async fn batch(&self, writes: Vec<Write>) -> Result<Vec<Result<Version, Error>>, Error> {
-        batch::carry_out(&Entries(self), writes, self.group_count().await?, None).await
+        batch::carry_out(&EntrySender(self), writes, self.group_count().await?, None).await
     }
 
     /// Like [`batch`](Self::batch), with the caller's idempotency key. Repeating the batch with the
@@ -45,7 +45,7 @@ impl Client {
             self.group_count().await?,
             idempotency::name(name.as_bytes()),
         );
-        batch::carry_out(&Entries(self), writes, groups, Some(&name)).await
+        batch::carry_out(&EntrySender(self), writes, groups, Some(&name)).await
     }
 
     /// The number of groups, which is fixed when a cluster is created.
@@ -58,15 +58,16 @@ impl Client {
     }
 }
 
-impl Sender for Entries<'_> {
+impl Sender for EntrySender<'_> {
     type Error = Error;
 
     async fn send(&self, entry: Entry) -> Result<Version, Error> {
-        let name = (entry.name.as_deref()).map_or_else(Name::fresh, Name::given);
+        let name = (entry.name.as_deref())
+            .map_or_else(IdempotencyKey::generate, IdempotencyKey::from_caller);
         let write = match entry.writes {
             Writes::One(write) => write,
             Writes::Several(transaction) => {
-                let transacted = self.0.transact_as(&transaction, name).await?;
+                let transacted = self.0.send_transaction(&transaction, name).await?;
                 return Ok(transacted.version);
             }
         };

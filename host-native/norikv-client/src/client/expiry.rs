@@ -8,7 +8,7 @@ use norikv_node::Expect;
 use norikv_types::Version;
 
 use super::keyed::Put;
-use super::name::Name;
+use super::name::IdempotencyKey;
 use super::{Call, Client, foreign};
 use crate::Error;
 
@@ -38,20 +38,20 @@ impl Client {
         value: impl Into<Bytes>,
         expect: Expect,
         expiry: Expiry,
-        name: &str,
+        idempotency_key: &str,
     ) -> Result<Version, Error> {
-        let name = Name::given(name);
-        self.put_ending(key, value.into(), expect, expiry, name)
+        let idempotency_key = IdempotencyKey::from_caller(idempotency_key);
+        self.send_put(key, value.into(), expect, expiry, idempotency_key)
             .await
     }
 
-    pub(super) async fn put_ending(
+    pub(super) async fn send_put(
         &self,
         key: &[u8],
         value: Bytes,
         expect: Expect,
         expiry: Expiry,
-        name: Name,
+        name: IdempotencyKey,
     ) -> Result<Version, Error> {
         let put = Put {
             key,

@@ -7,34 +7,34 @@ use tokio::net::TcpListener;
 
 /// The answer on one connection.
 #[derive(Debug, Clone)]
-pub(super) struct Says {
+pub(super) struct Reply {
     pub(super) status: u16,
     pub(super) headers: Vec<(&'static str, String)>,
     /// The chunks of the body, which are written one at a time.
-    pub(super) pieces: Vec<String>,
+    pub(super) chunks: Vec<String>,
     /// Whether the connection stays open after the answer.
-    pub(super) stays: bool,
+    pub(super) keep_open: bool,
 }
 
 /// The fake node. Holds its listen address and the first line of each request received so far.
-pub(super) struct Fake {
+pub(super) struct FakeNode {
     pub(super) address: String,
-    asked: Arc<Mutex<Vec<String>>>,
+    requests: Arc<Mutex<Vec<String>>>,
 }
 
-impl Says {
+impl Reply {
     /// A 200 response, after which the connection is closed.
-    pub(super) fn text(pieces: &[&str]) -> Self {
+    pub(super) fn text(chunks: &[&str]) -> Self {
         Self {
             status: 200,
             headers: Vec::new(),
-            pieces: pieces.iter().map(|piece| (*piece).to_owned()).collect(),
-            stays: false,
+            chunks: chunks.iter().map(|chunk| (*chunk).to_owned()).collect(),
+            keep_open: false,
         }
     }
 
-    pub(super) fn and_stays(mut self) -> Self {
-        self.stays = true;
+    pub(super) fn and_keep_open(mut self) -> Self {
+        self.keep_open = true;
         self
     }
 
@@ -57,16 +57,16 @@ impl Says {
     }
 }
 
-impl Fake {
+impl FakeNode {
     /// Gives one answer for each connection, then stops listening.
-    pub(super) async fn start(says: Vec<Says>) -> Self {
+    pub(super) async fn start(canned: Vec<Reply>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
-        let asked = Arc::new(Mutex::new(Vec::new()));
-        let own = Arc::clone(&asked);
+        let requests = Arc::new(Mutex::new(Vec::new()));
+        let recorded = Arc::clone(&requests);
         tokio::spawn(async move {
-            let mut staying = Vec::new();
-            for says in says {
+            let mut open_streams = Vec::new();
+            for canned in canned {
                 let (mut stream, _) = listener.accept().await.unwrap();
                 let mut request = Vec::new();
                 while !request.ends_with(b"\r\n\r\n")
@@ -77,29 +77,29 @@ impl Fake {
                 {}
                 let request = String::from_utf8(request).unwrap();
                 let first = request.lines().next().unwrap_or_default().to_owned();
-                own.lock().unwrap().push(first);
+                recorded.lock().unwrap().push(first);
                 // The client may have closed the connection.
-                let head = says.head();
-                for piece in [&head].into_iter().chain(&says.pieces) {
-                    let _ = stream.write_all(piece.as_bytes()).await;
+                let head = canned.head();
+                for chunk in [&head].into_iter().chain(&canned.chunks) {
+                    let _ = stream.write_all(chunk.as_bytes()).await;
                     tokio::task::yield_now().await;
                 }
-                if says.stays {
-                    staying.push(stream);
+                if canned.keep_open {
+                    open_streams.push(stream);
                 }
             }
             drop(listener);
-            if !staying.is_empty() {
+            if !open_streams.is_empty() {
                 std::future::pending::<()>().await;
             }
         });
-        Self { address, asked }
+        Self { address, requests }
     }
 
     /// Returns the path and query of each request received so far.
-    pub(super) fn asked(&self) -> Vec<String> {
-        let asked = self.asked.lock().unwrap();
+    pub(super) fn requests(&self) -> Vec<String> {
+        let requests = self.requests.lock().unwrap();
         let path = |line: &String| line.split(' ').nth(1).unwrap_or_default().to_owned();
-        asked.iter().map(path).collect()
+        requests.iter().map(path).collect()
     }
 }

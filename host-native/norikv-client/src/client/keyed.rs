@@ -14,9 +14,9 @@ use norikv_node::{Consistency, Expect};
 use norikv_placement::shard_of;
 use norikv_types::Version;
 
-use super::attempts::Ask;
-use super::name::Name;
-use super::{Call, Expiry, word};
+use super::attempts::Rpc;
+use super::name::IdempotencyKey;
+use super::{Call, Expiry, consistency_name};
 use crate::exchange::Answer;
 use crate::link::wire;
 use crate::routes::Target;
@@ -29,7 +29,7 @@ pub(super) struct Put<'a> {
     pub(super) value: Option<Bytes>,
     pub(super) expect: Expect,
     pub(super) expiry: Expiry,
-    pub(super) name: Name,
+    pub(super) name: IdempotencyKey,
 }
 
 /// A read of a value and its version.
@@ -39,7 +39,7 @@ pub(super) struct Get<'a> {
     pub(super) consistency: Consistency,
 }
 
-impl Ask for Put<'_> {
+impl Rpc for Put<'_> {
     type Output = Version;
 
     fn target(&self) -> Target {
@@ -80,7 +80,7 @@ impl Ask for Put<'_> {
             .map_err(|why| why.to_string())
     }
 
-    fn streamed(&self, maybe_applied: bool, patience: Duration) -> Option<wire::Request> {
+    fn streamed(&self, maybe_applied: bool, timeout: Duration) -> Option<wire::Request> {
         let name = &self.name.text;
         // HTTP trims header values and rejects some bytes in them. Idempotency keys that could be
         // affected use HTTP, so they are always treated the same way.
@@ -90,7 +90,7 @@ impl Ask for Put<'_> {
             return None;
         }
         let (key, idempotency_key) = (Bytes::copy_from_slice(self.key), name.clone());
-        let age_ms = self.name.age_ms(maybe_applied, patience);
+        let age_ms = self.name.age_ms(maybe_applied, timeout);
         let idempotency_key_age_ms = age_ms.map(u64::try_from).transpose().ok()?;
         let if_absent = self.expect == Expect::Absent;
         let if_match = match self.expect {
@@ -132,7 +132,7 @@ impl Ask for Put<'_> {
     }
 }
 
-impl Ask for Get<'_> {
+impl Rpc for Get<'_> {
     type Output = Option<(Bytes, Version)>;
 
     fn target(&self) -> Target {
@@ -147,7 +147,7 @@ impl Ask for Get<'_> {
     }
 
     fn http(&self) -> Call {
-        let (path, consistency) = (path::of_key(self.key), word(self.consistency));
+        let (path, consistency) = (path::of_key(self.key), consistency_name(self.consistency));
         Call {
             target: self.target(),
             ..Call::get(format!("{path}?consistency={consistency}"))
@@ -159,11 +159,11 @@ impl Ask for Get<'_> {
         Ok(Some((answer.body, version)))
     }
 
-    fn streamed(&self, _maybe_applied: bool, _patience: Duration) -> Option<wire::Request> {
+    fn streamed(&self, _maybe_applied: bool, _timeout: Duration) -> Option<wire::Request> {
         (self.key.len() <= STREAMED_BYTES_MAX).then(|| {
             wire::Request::Get(wire::GetRequest {
                 key: Bytes::copy_from_slice(self.key),
-                consistency: word(self.consistency).to_owned(),
+                consistency: consistency_name(self.consistency).to_owned(),
             })
         })
     }

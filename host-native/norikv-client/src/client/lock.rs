@@ -13,7 +13,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use super::name::Name;
+use super::name::IdempotencyKey;
 use super::{Client, Expiry, Watch};
 use crate::Error;
 
@@ -24,12 +24,12 @@ pub struct Lock {
     /// The earliest time at which the lock expires; `None` once it is lost.
     expiry: watch::Receiver<Option<Instant>>,
     /// Dropping this sender stops the renewals.
-    give_up: oneshot::Sender<()>,
-    keeper: JoinHandle<Result<(), Error>>,
+    stop_tx: oneshot::Sender<()>,
+    renewer: JoinHandle<Result<(), Error>>,
 }
 
 /// Renews a lock in the background.
-struct Keeper {
+struct Renewer {
     client: Client,
     key: Vec<u8>,
     owner: Bytes,
@@ -37,7 +37,7 @@ struct Keeper {
     /// The version of the last renewal.
     version: Version,
     /// The earliest time at which the value expires.
-    ends: Instant,
+    deadline: Instant,
 }
 
 impl Client {
@@ -58,7 +58,7 @@ impl Client {
             if let Some(lock) = self.try_lock(key, owner.clone(), ttl).await? {
                 return Ok(lock);
             }
-            self.until_free(key).await?;
+            self.wait_until_free(key).await?;
         }
     }
 
@@ -72,16 +72,16 @@ impl Client {
         owner: impl Into<Bytes>,
         ttl: Duration,
     ) -> Result<Option<Lock>, Error> {
-        let mut keeper = Keeper {
+        let mut renewer = Renewer {
             client: self.clone(),
             key: key.to_vec(),
             owner: owner.into(),
             ttl,
             version: Version::default(),
-            ends: Instant::now(),
+            deadline: Instant::now(),
         };
-        match keeper
-            .store(Expect::Absent, &Name::fresh(), Instant::now())
+        match renewer
+            .store(Expect::Absent, &IdempotencyKey::generate(), Instant::now())
             .await
         {
             Ok(()) => {}
@@ -90,29 +90,29 @@ impl Client {
             }
             Err(error) => return Err(error),
         }
-        let version = keeper.version;
-        let (give_up, given_up) = oneshot::channel();
-        let (renewals, expiry) = watch::channel(Some(keeper.ends));
+        let version = renewer.version;
+        let (stop_tx, stop_rx) = oneshot::channel();
+        let (renewals, expiry) = watch::channel(Some(renewer.deadline));
         Ok(Some(Lock {
             version,
             expiry,
-            give_up,
-            keeper: tokio::spawn(keeper.keep(given_up, renewals)),
+            stop_tx,
+            renewer: tokio::spawn(renewer.run(stop_rx, renewals)),
         }))
     }
 
     /// Waits until the key was removed or has expired.
-    async fn until_free(&self, key: &[u8]) -> Result<(), Error> {
+    async fn wait_until_free(&self, key: &[u8]) -> Result<(), Error> {
         let mut watch = self.watch(key, "");
         // The watch has begun, so later removals are not missed.
         watch.next().await?;
         while let Some(held) = self.read(key, Consistency::Linearizable).await? {
-            let ends = held.ttl.map(|ttl| Instant::now() + ttl);
-            let removed = until_removed(&mut watch, key);
-            match ends {
-                Some(ends) => match timeout_at(ends, removed).await {
+            let deadline = held.ttl.map(|ttl| Instant::now() + ttl);
+            let removed = wait_until_removed(&mut watch, key);
+            match deadline {
+                Some(deadline) => match timeout_at(deadline, removed).await {
                     Ok(removed) => return removed,
-                    Err(_ended_or_renewed) => {}
+                    Err(_expired_or_renewed) => {}
                 },
                 None => return removed.await,
             }
@@ -121,7 +121,7 @@ impl Client {
     }
 }
 
-async fn until_removed(watch: &mut Watch, key: &[u8]) -> Result<(), Error> {
+async fn wait_until_removed(watch: &mut Watch, key: &[u8]) -> Result<(), Error> {
     let removes = |event: &WatchEvent| event.key == key && event.change == Change::Delete;
     while !watch.next().await?.events.iter().any(removes) {}
     Ok(())
@@ -160,31 +160,31 @@ impl Lock {
     /// # Errors
     /// See [`put`](Client::put). The lock then expires by itself.
     pub async fn release(self) -> Result<(), Error> {
-        drop(self.give_up);
-        self.keeper.await.unwrap_or(Ok(()))
+        drop(self.stop_tx);
+        self.renewer.await.unwrap_or(Ok(()))
     }
 }
 
-impl Keeper {
+impl Renewer {
     /// Renews the lock until it is given up or lost.
-    async fn keep(
+    async fn run(
         mut self,
-        mut given_up: oneshot::Receiver<()>,
+        mut stop_rx: oneshot::Receiver<()>,
         renewals: watch::Sender<Option<Instant>>,
     ) -> Result<(), Error> {
         loop {
             tokio::select! {
-                _ = &mut given_up => break,
-                () = sleep_until(self.ends - self.ttl * 2 / 3) => {}
+                _ = &mut stop_rx => break,
+                () = sleep_until(self.deadline - self.ttl * 2 / 3) => {}
             }
-            if timeout_at(self.ends, self.renew()).await != Ok(true) {
+            if timeout_at(self.deadline, self.renew()).await != Ok(true) {
                 renewals.send_replace(None);
                 return Ok(());
             }
-            renewals.send_replace(Some(self.ends));
+            renewals.send_replace(Some(self.deadline));
         }
-        let own = Expect::Version(self.version);
-        match self.client.delete(&self.key, own).await {
+        let expect = Expect::Version(self.version);
+        match self.client.delete(&self.key, expect).await {
             // It expired, or another client removed it.
             Err(Error::Refused(body)) if body.code == ErrorKind::PreconditionFailed => Ok(()),
             removed => removed.map(drop),
@@ -193,25 +193,31 @@ impl Keeper {
 
     /// Renews the lock, and returns whether it is still held. Retries until the cluster answers.
     async fn renew(&mut self) -> bool {
-        let (own, name) = (Expect::Version(self.version), Name::fresh());
+        let (expect, idempotency_key) = (Expect::Version(self.version), IdempotencyKey::generate());
         // A retry may get the answer of the first attempt, so the time to live counts from that.
         let sent = Instant::now();
         loop {
-            match self.store(own, &name, sent).await {
+            match self.store(expect, &idempotency_key, sent).await {
                 Ok(()) => return true,
                 Err(Error::Refused(body)) if body.code == ErrorKind::PreconditionFailed => {
                     return false;
                 }
-                Err(_nobody_says) => sleep(self.client.config().backoff_max).await,
+                Err(_no_answer) => sleep(self.client.config().backoff_max).await,
             }
         }
     }
 
-    async fn store(&mut self, expect: Expect, name: &Name, sent: Instant) -> Result<(), Error> {
+    async fn store(
+        &mut self,
+        expect: Expect,
+        idempotency_key: &IdempotencyKey,
+        sent: Instant,
+    ) -> Result<(), Error> {
         let (owner, expiry) = (self.owner.clone(), Expiry::After(self.ttl));
-        let stored = (self.client).put_ending(&self.key, owner, expect, expiry, name.clone());
+        let stored =
+            (self.client).send_put(&self.key, owner, expect, expiry, idempotency_key.clone());
         self.version = stored.await?;
-        self.ends = sent + self.ttl;
+        self.deadline = sent + self.ttl;
         Ok(())
     }
 }

@@ -4,44 +4,44 @@ use std::time::{Duration, Instant, SystemTime};
 
 /// The idempotency key of a write.
 #[derive(Debug, Clone)]
-pub(crate) struct Name {
+pub(crate) struct IdempotencyKey {
     pub(crate) text: String,
     /// When the key was generated. `None` if the caller supplied the key.
-    made: Option<(Instant, SystemTime)>,
+    created_at: Option<(Instant, SystemTime)>,
 }
 
-impl Name {
+impl IdempotencyKey {
     /// A new unique key: 128 random bits.
-    pub(crate) fn fresh() -> Self {
+    pub(crate) fn generate() -> Self {
         // Two writes with the same key would count as one, so panic rather than use a weak key.
         let mut bits = [0; 16];
         getrandom::fill(&mut bits).expect("the system has random bytes");
         Self {
             text: format!("{:032x}", u128::from_le_bytes(bits)),
-            made: Some((Instant::now(), SystemTime::now())),
+            created_at: Some((Instant::now(), SystemTime::now())),
         }
     }
 
     /// Wraps a key that the caller supplied.
-    pub(crate) fn given(text: &str) -> Self {
+    pub(crate) fn from_caller(text: &str) -> Self {
         Self {
             text: text.to_owned(),
-            made: None,
+            created_at: None,
         }
     }
 
     /// Returns an upper bound on the key's age when a node receives it, in milliseconds. The bound
-    /// includes `patience`, the attempt's timeout, because the request may take that long to
+    /// includes the attempt's `timeout`, because the request may take that long to
     /// arrive. Returns 0 if no earlier attempt can have been applied, and `None` if the caller
     /// supplied the key.
-    pub(crate) fn age_ms(&self, maybe_applied: bool, patience: Duration) -> Option<u128> {
-        let (at, wall) = self.made?;
+    pub(crate) fn age_ms(&self, maybe_applied: bool, timeout: Duration) -> Option<u128> {
+        let (at, wall) = self.created_at?;
         if !maybe_applied {
             return Some(0);
         }
         // The monotonic clock may stop while the machine sleeps, and the wall clock may be set
         // back.
         let age = at.elapsed().max(wall.elapsed().unwrap_or_default());
-        Some((age + patience).as_millis())
+        Some((age + timeout).as_millis())
     }
 }

@@ -19,11 +19,11 @@ impl Client {
         let routes = self.inner.routes.as_ref();
         let mut routes = routes.filter(|_| target != Target::Endpoint)?.lock();
         let route = routes.pick(target, self.preferred().1);
-        let look = routes.look(now);
+        let due_refresh = routes.due_refresh(now);
         drop(routes);
-        if let Some(links) = look {
+        if let Some(links) = due_refresh {
             for link in links {
-                tokio::spawn(self.clone().ask_for_view(link));
+                tokio::spawn(self.clone().fetch_view(link));
             }
             self.dial_missing();
         }
@@ -38,8 +38,8 @@ impl Client {
             return pending().await;
         }
         loop {
-            sleep(SLOW).await;
-            self.with_routes(Routes::doubt);
+            sleep(SLOW_ATTEMPT).await;
+            self.with_routes(Routes::reset_refresh_interval);
             let new = self.route(target, Instant::now());
             let moved =
                 |new: Route| new.leader != route.leader && !Arc::ptr_eq(&new.link, &route.link);
@@ -50,9 +50,9 @@ impl Client {
     }
 
     /// Records the version of a write. A higher term reveals that there was an election.
-    pub(super) fn written(&self, target: Target, version: Version) {
+    pub(super) fn record_write(&self, target: Target, version: Version) {
         if let Target::Leader(shard) = target {
-            self.with_routes(|routes| routes.written(shard, version.term));
+            self.with_routes(|routes| routes.record_write(shard, version.term));
         }
     }
 
@@ -61,10 +61,10 @@ impl Client {
         Some(with(&mut routes.lock()))
     }
 
-    async fn ask_for_view(self, link: Arc<Link>) {
+    async fn fetch_view(self, link: Arc<Link>) {
         match timeout(self.config().attempt_timeout, link.status()).await {
             Ok(Ok(Some(view))) => {
-                self.with_routes(|routes| routes.learn(&view));
+                self.with_routes(|routes| routes.merge_view(&view));
                 self.dial_missing();
             }
             Ok(Ok(None)) => {}
@@ -80,8 +80,8 @@ impl Client {
         for address in self.with_routes(due).unwrap_or_default() {
             let client = self.clone();
             tokio::spawn(async move {
-                let patience = client.config().attempt_timeout;
-                if let Ok(Some(())) = timeout(patience, client.dial(address)).await {
+                let attempt_timeout = client.config().attempt_timeout;
+                if let Ok(Some(())) = timeout(attempt_timeout, client.dial(address)).await {
                     client.dial_missing();
                 }
             });
@@ -103,4 +103,4 @@ impl Client {
 }
 
 /// An attempt that takes this long makes the client ask whether the leader has changed.
-const SLOW: Duration = Duration::from_millis(100);
+const SLOW_ATTEMPT: Duration = Duration::from_millis(100);

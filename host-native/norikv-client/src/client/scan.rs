@@ -21,21 +21,21 @@ pub struct Scan {
     consistency: Consistency,
     after: Option<Bytes>,
     more: bool,
-    shown: Shown,
+    scanned: ScannedRanges,
 }
 
 /// The key ranges that a scan has read, with their positions.
 #[derive(Debug, Default)]
-pub(super) struct Shown {
+pub(super) struct ScannedRanges {
     /// The scan began after this key.
-    behind: Option<Bytes>,
+    start_after: Option<Bytes>,
     /// Ascending by key.
-    pages: Vec<Covered>,
+    pages: Vec<KeyRange>,
 }
 
 /// A key range that was read at the same positions. It begins after the previous range.
 #[derive(Debug)]
-struct Covered {
+struct KeyRange {
     /// The last key of the range; `None` if it is unbounded.
     last: Option<Bytes>,
     /// Ascending by group.
@@ -53,7 +53,7 @@ impl Client {
             consistency,
             after: None,
             more: true,
-            shown: Shown::default(),
+            scanned: ScannedRanges::default(),
         }
     }
 }
@@ -64,7 +64,7 @@ impl Scan {
     pub fn after(mut self, key: impl Into<Bytes>) -> Self {
         let key = key.into();
         self.after = Some(key.clone());
-        self.shown.behind = Some(key);
+        self.scanned.start_after = Some(key);
         self
     }
 
@@ -91,7 +91,7 @@ impl Scan {
         // A page that is followed by more is never empty.
         self.after = page.items.last().map(|item| item.key.clone());
         let end = self.after.clone().filter(|_| page.more);
-        self.shown.add(end, page.cursor);
+        self.scanned.add(end, page.cursor);
         Ok(Some(page.items))
     }
 
@@ -102,7 +102,7 @@ impl Scan {
     /// its version is not higher than the version of the scanned item.
     #[must_use]
     pub fn cursor(&self) -> String {
-        match self.shown.lowest() {
+        match self.scanned.lowest() {
             lowest if lowest.is_empty() => String::new(),
             lowest => cursor::format(&lowest),
         }
@@ -118,26 +118,26 @@ impl Scan {
         let cursor = self.cursor();
         assert!(!cursor.is_empty(), "a page was read");
         let mut watch = self.client.watch(&self.prefix, &cursor);
-        watch.shown = self.shown;
+        watch.scanned = self.scanned;
         watch
     }
 }
 
-impl Shown {
+impl ScannedRanges {
     /// Adds a page up to the key `last`, which was read at `read_at`.
     fn add(&mut self, last: Option<Bytes>, read_at: Vec<(GroupId, LogIndex)>) {
         match self.pages.last_mut() {
             Some(before) if before.read_at == read_at => before.last = last,
-            _ => self.pages.push(Covered { last, read_at }),
+            _ => self.pages.push(KeyRange { last, read_at }),
         }
     }
 
     /// The lowest position of each group.
     fn lowest(&self) -> Vec<(GroupId, LogIndex)> {
-        self.each_group(LogIndex::min)
+        self.fold_positions(LogIndex::min)
     }
 
-    fn each_group(&self, pick: fn(LogIndex, LogIndex) -> LogIndex) -> Vec<(GroupId, LogIndex)> {
+    fn fold_positions(&self, pick: fn(LogIndex, LogIndex) -> LogIndex) -> Vec<(GroupId, LogIndex)> {
         let Some((first, rest)) = self.pages.split_first() else {
             return Vec::new();
         };
@@ -149,11 +149,12 @@ impl Shown {
     }
 
     /// Whether a page already includes the event or a later change of its key.
-    pub(super) fn has(&self, event: &WatchEvent) -> bool {
-        if (self.behind.as_ref()).is_some_and(|behind| event.key <= *behind) {
+    pub(super) fn includes(&self, event: &WatchEvent) -> bool {
+        if (self.start_after.as_ref()).is_some_and(|start_after| event.key <= *start_after) {
             return false;
         }
-        let ends_before = |page: &Covered| page.last.as_ref().is_some_and(|last| *last < event.key);
+        let ends_before =
+            |page: &KeyRange| page.last.as_ref().is_some_and(|last| *last < event.key);
         let page = self.pages.get(self.pages.partition_point(ends_before));
         let read_at = page.and_then(|page| page.position(event.group));
         read_at.is_some_and(|read_at| event.version.index <= read_at)
@@ -169,13 +170,13 @@ impl Shown {
             let own = at.binary_search_by_key(group, |(group, _)| *group);
             own.is_ok_and(|nth| at[nth].1 >= *highest)
         };
-        if self.each_group(LogIndex::max).iter().all(passed) {
+        if self.fold_positions(LogIndex::max).iter().all(passed) {
             self.pages.clear();
         }
     }
 }
 
-impl Covered {
+impl KeyRange {
     fn position(&self, group: GroupId) -> Option<LogIndex> {
         let nth = self
             .read_at

@@ -66,7 +66,7 @@ async fn put(reactions: &'static [Reaction]) -> Error {
 }
 
 #[tokio::test]
-async fn a_refusal_says_that_nothing_was_applied() {
+async fn refused_write_is_reported_as_not_applied() {
     for kind in [ErrorKind::NoLeader, ErrorKind::PreconditionFailed] {
         let reactions: &'static [Reaction] = Box::leak(Box::new([Reaction::Refuse(kind)]));
         let error = put(reactions).await;
@@ -75,7 +75,7 @@ async fn a_refusal_says_that_nothing_was_applied() {
 }
 
 #[tokio::test]
-async fn a_refusal_after_an_attempt_without_an_answer_leaves_the_write_open() {
+async fn refusal_after_lost_response_leaves_outcome_unknown_unless_final() {
     for (kind, applied) in [
         (ErrorKind::NoLeader, Applied::Unknown),
         (ErrorKind::TooLarge, Applied::Unknown),
@@ -92,7 +92,7 @@ async fn a_refusal_after_an_attempt_without_an_answer_leaves_the_write_open() {
 }
 
 #[tokio::test]
-async fn a_name_of_its_own_comes_with_its_age_once_it_may_have_been_used() {
+async fn generated_idempotency_key_reports_its_age_once_write_may_be_applied() {
     let age_of = |request: String| {
         let mut lines = request.lines().filter_map(|line| line.split_once(": "));
         let age = lines.find(|(name, _)| *name == IDEMPOTENCY_KEY_AGE)?.1;
@@ -122,7 +122,7 @@ async fn a_name_of_its_own_comes_with_its_age_once_it_may_have_been_used() {
 }
 
 #[tokio::test]
-async fn an_endpoint_that_is_no_address_is_refused_before_anybody_is_asked() {
+async fn invalid_endpoint_is_refused_before_any_request() {
     let client = Client::new(Config::new(["https://127.0.0.1:1"]));
     let refused = [
         client.put(b"key", "value", Expect::Any).await.unwrap_err(),
@@ -136,7 +136,7 @@ async fn an_endpoint_that_is_no_address_is_refused_before_anybody_is_asked() {
 }
 
 #[tokio::test]
-async fn an_endpoint_is_also_a_url_and_one_that_is_no_address_is_passed_over() {
+async fn url_endpoint_is_used_and_invalid_endpoint_is_skipped() {
     let address = node(&[Reaction::Refuse(ErrorKind::PreconditionFailed)]).await;
     let port = address.rsplit(':').next().unwrap();
     let config = Config::new(["nonsense".to_owned(), format!("http://localhost:{port}/")]);
@@ -145,9 +145,10 @@ async fn an_endpoint_is_also_a_url_and_one_that_is_no_address_is_passed_over() {
 }
 
 #[tokio::test]
-async fn a_time_below_a_second_is_not_called_none() {
-    let nobody = std::net::TcpListener::bind("127.0.0.1:0").and_then(|own| own.local_addr());
-    let mut config = Config::new([nobody.unwrap().to_string()]);
+async fn subsecond_timeout_is_not_displayed_as_zero() {
+    let unused_address =
+        std::net::TcpListener::bind("127.0.0.1:0").and_then(|own| own.local_addr());
+    let mut config = Config::new([unused_address.unwrap().to_string()]);
     config.timeout = Duration::from_millis(50);
     let error = Client::new(config).put(b"key", "value", Expect::Any).await;
     let error = error.unwrap_err();

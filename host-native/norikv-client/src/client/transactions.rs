@@ -9,9 +9,9 @@ use norikv_node::{Consistency, Expect, StepAnswer, Transaction};
 use norikv_placement::shard_of;
 use norikv_types::{ErrorKind, Version};
 
-use super::attempts::Ask;
+use super::attempts::Rpc;
 use super::keyed::{Get, version_of};
-use super::name::Name;
+use super::name::IdempotencyKey;
 use super::{Call, Client, Expiry, foreign};
 use crate::Error;
 use crate::routes::Target;
@@ -52,8 +52,14 @@ impl Client {
         ttl: Duration,
     ) -> Result<Version, Error> {
         let expiry = Expiry::After(ttl);
-        self.put_ending(key, value.into(), expect, expiry, Name::fresh())
-            .await
+        self.send_put(
+            key,
+            value.into(),
+            expect,
+            expiry,
+            IdempotencyKey::generate(),
+        )
+        .await
     }
 
     /// The value of `key` with its version and time to live.
@@ -85,7 +91,8 @@ impl Client {
     /// See [`put`](Self::put). Fails with `not_a_number` if the value is not a decimal number, and
     /// with `overflow` if the sum does not fit into 64 bits.
     pub async fn increment(&self, key: &[u8], by: i64) -> Result<(i64, Version), Error> {
-        self.increment_as(key, by, Name::fresh()).await
+        self.send_increment(key, by, IdempotencyKey::generate())
+            .await
     }
 
     /// Like [`increment`](Self::increment), with the caller's idempotency key.
@@ -96,12 +103,18 @@ impl Client {
         &self,
         key: &[u8],
         by: i64,
-        name: &str,
+        idempotency_key: &str,
     ) -> Result<(i64, Version), Error> {
-        self.increment_as(key, by, Name::given(name)).await
+        self.send_increment(key, by, IdempotencyKey::from_caller(idempotency_key))
+            .await
     }
 
-    async fn increment_as(&self, key: &[u8], by: i64, name: Name) -> Result<(i64, Version), Error> {
+    async fn send_increment(
+        &self,
+        key: &[u8],
+        by: i64,
+        name: IdempotencyKey,
+    ) -> Result<(i64, Version), Error> {
         let call = Call {
             method: Method::POST,
             path_and_query: format!("/incr/{}?by={by}", path::encode(key)),
@@ -122,7 +135,8 @@ impl Client {
     /// # Errors
     /// See [`put`](Self::put); `several_groups` when the keys are in different groups.
     pub async fn transact(&self, transaction: &Transaction) -> Result<Transacted, Error> {
-        self.transact_as(transaction, Name::fresh()).await
+        self.send_transaction(transaction, IdempotencyKey::generate())
+            .await
     }
 
     /// Like [`transact`](Self::transact), with the caller's idempotency key.
@@ -132,15 +146,16 @@ impl Client {
     pub async fn transact_named(
         &self,
         transaction: &Transaction,
-        name: &str,
+        idempotency_key: &str,
     ) -> Result<Transacted, Error> {
-        self.transact_as(transaction, Name::given(name)).await
+        self.send_transaction(transaction, IdempotencyKey::from_caller(idempotency_key))
+            .await
     }
 
-    pub(super) async fn transact_as(
+    pub(super) async fn send_transaction(
         &self,
         transaction: &Transaction,
-        name: Name,
+        name: IdempotencyKey,
     ) -> Result<Transacted, Error> {
         let body = serde_json::to_vec(&TransactionBody::of(transaction)).unwrap_or_default();
         let shard = transaction.keys().next().map(|key| shard_of(key));
@@ -155,7 +170,7 @@ impl Client {
         let (endpoint, answer) = self.call(&call).await?;
         let body: TransactedBody = serde_json::from_slice(&answer.body)
             .map_err(|why| foreign(&endpoint, why.to_string()))?;
-        self.written(call.target, body.version.into());
+        self.record_write(call.target, body.version.into());
         let answers = body
             .results
             .into_iter()

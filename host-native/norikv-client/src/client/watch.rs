@@ -15,7 +15,7 @@ use norikv_api::{ErrorBody, WatchLine, path};
 use norikv_node::WatchEvent;
 use norikv_types::Remedy;
 
-use super::scan::Shown;
+use super::scan::ScannedRanges;
 use super::{Client, foreign};
 use crate::Error;
 
@@ -32,7 +32,7 @@ pub struct Watch {
     /// Events that no cursor covers yet.
     pending: Vec<WatchEvent>,
     /// The key ranges and positions that the preceding scan has read.
-    pub(super) shown: Shown,
+    pub(super) scanned: ScannedRanges,
     /// Number of failed attempts; selects the endpoint.
     attempt: usize,
 }
@@ -60,7 +60,7 @@ impl Client {
             partial: Vec::new(),
             lines: VecDeque::new(),
             pending: Vec::new(),
-            shown: Shown::default(),
+            scanned: ScannedRanges::default(),
             attempt: 0,
         }
     }
@@ -74,7 +74,7 @@ impl Watch {
     /// again and watch from the scan's cursor. Fails with `Unreachable` if no node answers within
     /// the client's timeout. In that case, call this method again to retry.
     pub async fn next(&mut self) -> Result<Watched, Error> {
-        self.client.check_any()?;
+        self.client.check_endpoints()?;
         let deadline = Instant::now() + self.client.inner.config.timeout;
         let mut backoff = self.client.inner.config.backoff;
         loop {
@@ -83,11 +83,11 @@ impl Watch {
             }
             match self.read().await {
                 Ok(()) => {}
-                Err(Lost::Refused(error)) => return Err(error),
-                Err(Lost::Node(why)) => {
-                    self.hang_up();
+                Err(ReadError::Refused(error)) => return Err(error),
+                Err(ReadError::Node(why)) => {
+                    self.disconnect();
                     if Instant::now() >= deadline {
-                        return Err(self.client.no_answer(false, why));
+                        return Err(self.client.timeout_error(false, why));
                     }
                     self.attempt += 1;
                     tokio::time::sleep(backoff).await;
@@ -105,12 +105,12 @@ impl Watch {
                 WatchLine::Delete(body) => body.into_event(false),
                 WatchLine::Cursor { cursor } => {
                     self.cursor.clone_from(&cursor);
-                    self.shown.passed(&cursor);
+                    self.scanned.passed(&cursor);
                     let events = core::mem::take(&mut self.pending);
                     return Ok(Some(Watched { events, cursor }));
                 }
                 WatchLine::Error(body) => {
-                    self.hang_up();
+                    self.disconnect();
                     if body.code.remedy() == Remedy::Fix {
                         return Err(Error::Refused(Box::new(body)));
                     }
@@ -119,7 +119,7 @@ impl Watch {
                 }
             };
             let event = event.map_err(|why| foreign("a node", why))?;
-            if !self.shown.has(&event) {
+            if !self.scanned.includes(&event) {
                 self.pending.push(event);
             }
         }
@@ -127,34 +127,34 @@ impl Watch {
     }
 
     /// Reads more of the response. Sends the request first if there is no open response.
-    async fn read(&mut self) -> Result<(), Lost> {
+    async fn read(&mut self) -> Result<(), ReadError> {
         let Some(body) = &mut self.body else {
             self.body = Some(self.begin().await?);
             return Ok(());
         };
-        let frame = tokio::time::timeout(SILENCE, body.frame()).await;
+        let frame = tokio::time::timeout(IDLE_TIMEOUT, body.frame()).await;
         let data = match frame {
             Ok(Some(Ok(frame))) => frame.into_data().unwrap_or_default(),
-            Ok(Some(Err(why))) => return Err(Lost::Node(why.to_string())),
-            Ok(None) => return Err(Lost::Node("the node ended the watch".to_owned())),
-            Err(_elapsed) => return Err(Lost::Node("the node is silent".to_owned())),
+            Ok(Some(Err(why))) => return Err(ReadError::Node(why.to_string())),
+            Ok(None) => return Err(ReadError::Node("the node ended the watch".to_owned())),
+            Err(_elapsed) => return Err(ReadError::Node("the node is silent".to_owned())),
         };
         self.partial.extend_from_slice(&data);
         while let Some(end) = self.partial.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = self.partial.drain(..=end).collect();
             let line = serde_json::from_slice(&line)
-                .map_err(|why| Lost::Refused(foreign("a node", why.to_string())))?;
+                .map_err(|why| ReadError::Refused(foreign("a node", why.to_string())))?;
             self.lines.push_back(line);
         }
         Ok(())
     }
 
-    async fn begin(&self) -> Result<Incoming, Lost> {
+    async fn begin(&self) -> Result<Incoming, ReadError> {
         let inner = &self.client.inner;
         let first = inner.preferred.load(Ordering::Relaxed);
         let endpoints = &inner.config.endpoints;
         let endpoint = &endpoints[(first + self.attempt) % endpoints.len()];
-        let lost = |why: String| Lost::Node(format!("{endpoint}: {why}"));
+        let lost = |why: String| ReadError::Node(format!("{endpoint}: {why}"));
         let query = format!(
             "/watch?prefix={}&cursor={}",
             path::encode(&self.prefix),
@@ -173,19 +173,19 @@ impl Watch {
         if answer.status().is_success() {
             return Ok(answer.into_body());
         }
-        let whole = answer.into_body().collect().await;
-        let body = whole.map_err(|why| lost(why.to_string()))?.to_bytes();
+        let collected = answer.into_body().collect().await;
+        let body = collected.map_err(|why| lost(why.to_string()))?.to_bytes();
         match serde_json::from_slice::<ErrorBody>(&body) {
             Ok(body) if body.code.remedy() == Remedy::Fix => {
-                Err(Lost::Refused(Error::Refused(Box::new(body))))
+                Err(ReadError::Refused(Error::Refused(Box::new(body))))
             }
             Ok(body) => Err(lost(body.to_string())),
-            Err(why) => Err(Lost::Refused(foreign(endpoint, why.to_string()))),
+            Err(why) => Err(ReadError::Refused(foreign(endpoint, why.to_string()))),
         }
     }
 
     /// Drops the connection, and the events that no cursor covers.
-    fn hang_up(&mut self) {
+    fn disconnect(&mut self) {
         self.body = None;
         self.partial.clear();
         self.lines.clear();
@@ -194,7 +194,7 @@ impl Watch {
 }
 
 /// The reason why reading from a node failed.
-enum Lost {
+enum ReadError {
     /// This node failed; another one may answer.
     Node(String),
     /// Every node would give the same answer.
@@ -203,7 +203,7 @@ enum Lost {
 
 /// How long a node may stay silent before the watch reconnects. This must be longer than five
 /// seconds, the interval at which a node sends a cursor.
-const SILENCE: Duration = Duration::from_secs(15);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
 #[cfg(test)]
 mod tests;

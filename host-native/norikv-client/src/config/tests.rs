@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn endpoints_are_taken_as_people_write_them() {
+fn common_endpoint_forms_are_accepted() {
     use Scheme::{Http, Https};
     for (endpoint, scheme, authority) in [
         ("127.0.0.1:8001", None, "127.0.0.1:8001"),
@@ -22,8 +22,8 @@ fn endpoints_are_taken_as_people_write_them() {
 }
 
 #[test]
-fn what_is_no_endpoint_is_refused_with_what_to_write_instead() {
-    for (endpoint, word) in [
+fn invalid_endpoint_is_refused_with_a_hint() {
+    for (endpoint, hint) in [
         ("grpc://127.0.0.1:8001", "speak HTTP"),
         ("http://127.0.0.1:8001/kv", "no path"),
         ("127.0.0.1:8001?a=b", "no path"),
@@ -42,7 +42,7 @@ fn what_is_no_endpoint_is_refused_with_what_to_write_instead() {
         ("[::1:8001", "neither a name"),
     ] {
         let refused = Config::new([endpoint]).check().unwrap_err().to_string();
-        assert!(refused.contains(word), "{endpoint}: {refused}");
+        assert!(refused.contains(hint), "{endpoint}: {refused}");
         assert!(refused.contains(&format!("{endpoint:?}")), "{refused}");
     }
 }

@@ -17,9 +17,9 @@ fn view(cluster: &str, term: Option<u64>, leader: Option<u64>) -> ClusterBody {
 const SHARD: ShardId = ShardId(512);
 
 #[test]
-fn the_view_of_the_highest_term_names_the_leader() {
+fn view_with_highest_term_determines_leader() {
     let mut leaders = Leaders::of(&view("a", None, None));
-    for (term, told, believed) in [
+    for (term, reported, expected) in [
         (None, Some(1), Some(1)),
         (Some(2), Some(2), Some(2)),
         (None, Some(1), Some(2)),
@@ -28,8 +28,8 @@ fn the_view_of_the_highest_term_names_the_leader() {
         (Some(3), Some(3), Some(3)),
         (Some(3), None, Some(3)),
     ] {
-        assert!(leaders.learn(&view("a", term, told)));
-        assert_eq!(leaders.of_shard(SHARD), believed, "{term:?}, {told:?}");
+        assert!(leaders.merge_view(&view("a", term, reported)));
+        assert_eq!(leaders.of_shard(SHARD), expected, "{term:?}, {reported:?}");
     }
     assert_eq!(leaders.of_shard(ShardId(511)), Some(9));
 }
@@ -37,14 +37,14 @@ fn the_view_of_the_highest_term_names_the_leader() {
 #[test]
 fn the_view_of_another_cluster_is_ignored() {
     let mut leaders = Leaders::of(&view("a", None, None));
-    assert!(!leaders.learn(&view("b", Some(7), Some(1))));
+    assert!(!leaders.merge_view(&view("b", Some(7), Some(1))));
     assert_eq!(leaders.of_shard(SHARD), None);
 }
 
 #[test]
-fn a_write_of_a_newer_term_is_news_once() {
+fn write_in_newer_term_reveals_election_once() {
     let mut leaders = Leaders::of(&view("a", None, None));
-    leaders.learn(&view("a", Some(2), Some(1)));
-    let news = [2, 3, 3].map(|term| leaders.written(SHARD, Term(term)));
-    assert_eq!(news, [false, true, false]);
+    leaders.merge_view(&view("a", Some(2), Some(1)));
+    let is_new_term = [2, 3, 3].map(|term| leaders.record_write(SHARD, Term(term)));
+    assert_eq!(is_new_term, [false, true, false]);
 }

@@ -49,7 +49,7 @@ async fn write(
     waiting: &Waiting,
 ) -> Option<()> {
     let mut bytes = BytesMut::new();
-    let mut idle = pin!(sleep(IDLE));
+    let mut idle = pin!(sleep(IDLE_TIMEOUT));
     let (mut id, mut id_before) = (0, 0);
     loop {
         let first = tokio::select! {
@@ -60,7 +60,7 @@ async fn write(
                     return None;
                 }
                 id_before = id;
-                idle.as_mut().reset(Instant::now() + IDLE);
+                idle.as_mut().reset(Instant::now() + IDLE_TIMEOUT);
                 continue;
             }
         };
@@ -91,7 +91,7 @@ async fn write(
 
 fn encode(operation: &Operation, bytes: &mut BytesMut) -> Option<()> {
     let len = operation.encoded_len();
-    bytes.reserve(HEAD_BYTES + len);
+    bytes.reserve(HEADER_BYTES + len);
     bytes.put_u8(0);
     bytes.put_u32(u32::try_from(len).ok()?);
     operation.encode(bytes).ok()
@@ -109,13 +109,13 @@ async fn read(outcomes: ResponseFuture, waiting: &Waiting) -> Option<()> {
             if compressed != 0 || len > MESSAGE_BYTES_MAX {
                 return None;
             }
-            let Some(message) = bytes.get(HEAD_BYTES..HEAD_BYTES + len) else {
+            let Some(message) = bytes.get(HEADER_BYTES..HEADER_BYTES + len) else {
                 break;
             };
             // Decoding from a slice copies the value, so a caller that keeps the value does not pin
             // the receive buffer.
             let outcome = Outcome::decode(message).ok()?;
-            bytes.advance(HEAD_BYTES + len);
+            bytes.advance(HEADER_BYTES + len);
             let reply = waiting.lock().remove(&outcome.id)?;
             let _caller_left = reply.send(outcome.answer?);
         }
@@ -123,11 +123,11 @@ async fn read(outcomes: ResponseFuture, waiting: &Waiting) -> Option<()> {
 }
 
 /// The size of a message header.
-const HEAD_BYTES: usize = 5;
+const HEADER_BYTES: usize = 5;
 /// Requests are added to a socket write until it reaches this size.
 const WRITE_BYTES: usize = 64 << 10;
 /// Maximum size of a response, in bytes. This is twice the largest value that a group can store.
 const MESSAGE_BYTES_MAX: usize = 8 << 20;
 /// A link is closed if it sends no request for this long, because a node accepts only a limited
 /// number of connections.
-const IDLE: Duration = Duration::from_secs(45);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(45);

@@ -1,11 +1,11 @@
-use super::super::fake::{Fake, Says};
+use super::super::fake::{FakeNode, Reply};
 use super::*;
 use crate::Config;
 
 #[tokio::test]
-async fn a_lock_that_cannot_be_renewed_is_lost_when_it_ends() {
+async fn unrenewed_lock_is_lost_when_its_ttl_expires() {
     let taken = r#"{"version":{"term":3,"index":41}}"#;
-    let node = Fake::start(vec![Says::text(&[taken])]).await;
+    let node = FakeNode::start(vec![Reply::text(&[taken])]).await;
     let client = Client::new(Config::new([node.address.clone()]));
     let (ttl, begun) = (Duration::from_millis(90), Instant::now());
     let lock = client.try_lock(b"job", "", ttl).await.unwrap();
@@ -14,5 +14,5 @@ async fn a_lock_that_cannot_be_renewed_is_lost_when_it_ends() {
     lock.lost().await;
     assert!(begun.elapsed() >= ttl);
     lock.release().await.unwrap();
-    assert_eq!(node.asked(), ["/kv/job?ttl=90ms"]);
+    assert_eq!(node.requests(), ["/kv/job?ttl=90ms"]);
 }

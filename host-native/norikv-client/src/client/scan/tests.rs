@@ -2,7 +2,7 @@ use norikv_api::{CURSOR, WATCH_CURSOR};
 use norikv_node::Change;
 use norikv_types::{Term, Version};
 
-use super::super::fake::{Fake, Says};
+use super::super::fake::{FakeNode, Reply};
 use super::*;
 use crate::Config;
 
@@ -23,26 +23,26 @@ fn event(group: u32, key: &'static str, index: u64) -> WatchEvent {
     }
 }
 
-fn shown(pages: &[(Option<&'static str>, &[u64])]) -> Shown {
-    let mut shown = Shown::default();
+fn scanned(pages: &[(Option<&'static str>, &[u64])]) -> ScannedRanges {
+    let mut scanned = ScannedRanges::default();
     for (last, positions) in pages {
         let last = last.map(|last| Bytes::from_static(last.as_bytes()));
-        shown.add(last, at(positions));
+        scanned.add(last, at(positions));
     }
-    shown
+    scanned
 }
 
 #[test]
-fn a_watch_begins_at_the_lowest_positions() {
-    assert_eq!(shown(&[]).lowest(), at(&[]));
+fn watch_starts_at_lowest_position_of_each_group() {
+    assert_eq!(scanned(&[]).lowest(), at(&[]));
     // A stale page may have been read at an earlier one than the page before.
-    let pages = shown(&[(Some("c"), &[4, 9]), (Some("f"), &[6, 8]), (None, &[7, 10])]);
+    let pages = scanned(&[(Some("c"), &[4, 9]), (Some("f"), &[6, 8]), (None, &[7, 10])]);
     assert_eq!(pages.lowest(), at(&[4, 8]));
 }
 
 #[test]
-fn an_event_is_shown_where_the_page_of_its_key_was_read_behind_it() {
-    let pages = shown(&[(Some("c"), &[4, 9]), (Some("f"), &[6, 8]), (None, &[7, 10])]);
+fn scan_includes_event_if_its_page_was_read_after_it() {
+    let pages = scanned(&[(Some("c"), &[4, 9]), (Some("f"), &[6, 8]), (None, &[7, 10])]);
     let cases = [
         (event(0, "a", 4), true),
         (event(0, "a", 5), false),
@@ -54,16 +54,16 @@ fn an_event_is_shown_where_the_page_of_its_key_was_read_behind_it() {
         (event(2, "z", 1), false),
     ];
     for (event, is) in cases {
-        assert_eq!(pages.has(&event), is, "{event:?}");
+        assert_eq!(pages.includes(&event), is, "{event:?}");
     }
     // Nobody read behind the last page.
-    let part = shown(&[(Some("c"), &[4, 9])]);
-    assert!(part.has(&event(0, "c", 4)) && !part.has(&event(0, "d", 4)));
+    let part = scanned(&[(Some("c"), &[4, 9])]);
+    assert!(part.includes(&event(0, "c", 4)) && !part.includes(&event(0, "d", 4)));
 }
 
 #[test]
 fn pages_are_forgotten_once_the_watch_has_passed_them_all() {
-    let mut pages = shown(&[(Some("c"), &[4, 9]), (None, &[6, 8])]);
+    let mut pages = scanned(&[(Some("c"), &[4, 9]), (None, &[6, 8])]);
     for (positions, left) in [([5, 20], 2), ([6, 8], 2), ([6, 9], 0)] {
         pages.passed(&cursor::format(&at(&positions)));
         assert_eq!(pages.pages.len(), left, "{positions:?}");
@@ -71,26 +71,26 @@ fn pages_are_forgotten_once_the_watch_has_passed_them_all() {
 }
 
 #[test]
-fn pages_read_at_one_point_are_remembered_as_one() {
-    let pages = shown(&[(Some("c"), &[4, 9]), (Some("f"), &[4, 9]), (None, &[4, 9])]);
+fn pages_read_at_same_positions_are_merged() {
+    let pages = scanned(&[(Some("c"), &[4, 9]), (Some("f"), &[4, 9]), (None, &[4, 9])]);
     assert_eq!(pages.pages.len(), 1);
-    assert!(pages.has(&event(0, "z", 4)));
+    assert!(pages.includes(&event(0, "z", 4)));
 }
 
-fn page(keys: &[&str], positions: &[u64], more: bool) -> Says {
+fn page(keys: &[&str], positions: &[u64], more: bool) -> Reply {
     let item = |key: &&str| {
         format!(r#"{{"key":"{key}","value":"v","version":{{"term":1,"index":1}}}}"#) + "\n"
     };
     let text: String = keys.iter().map(item).collect();
-    let says = Says::text(&[&text]).with(WATCH_CURSOR, cursor::format(&at(positions)));
+    let reply = Reply::text(&[&text]).with(WATCH_CURSOR, cursor::format(&at(positions)));
     match (more, keys.last()) {
-        (true, Some(last)) => says.with(CURSOR, *last),
-        _ => says,
+        (true, Some(last)) => reply.with(CURSOR, *last),
+        _ => reply,
     }
 }
 
 #[tokio::test]
-async fn a_scan_and_the_watch_behind_it_show_everything_once() {
+async fn scan_then_watch_shows_each_change_once() {
     let delete = |key: &str, index: u64| {
         format!(
             r#"{{"event":"delete","group":0,"key":"{key}","version":{{"term":1,"index":{index}}}}}"#
@@ -103,10 +103,10 @@ async fn a_scan_and_the_watch_behind_it_show_everything_once() {
         .zip([5, 6, 7, 8])
         .map(|(key, index)| delete(key, index))
         .collect();
-    let node = Fake::start(vec![
+    let node = FakeNode::start(vec![
         page(&["a", "b"], &[4, 3], true),
         page(&["c"], &[6, 3], false),
-        Says::text(&[&events, &line]).and_stays(),
+        Reply::text(&[&events, &line]).and_keep_open(),
     ])
     .await;
     let client = Client::new(Config::new([node.address.clone()]));
@@ -121,15 +121,15 @@ async fn a_scan_and_the_watch_behind_it_show_everything_once() {
     assert_eq!(scan.cursor(), lowest);
     let mut watch = scan.watch();
     let watched = watch.next().await.unwrap();
-    let told: Vec<_> = watched
+    let indexes: Vec<_> = watched
         .events
         .iter()
         .map(|event| event.version.index.0)
         .collect();
-    assert_eq!(told, [5, 7, 8], "6 was shown by the second page");
+    assert_eq!(indexes, [5, 7, 8], "6 was shown by the second page");
     assert_eq!(watched.cursor, last);
     assert_eq!(
-        node.asked(),
+        node.requests(),
         [
             "/kv?prefix=&limit=2&consistency=follower".to_owned(),
             "/kv?prefix=&limit=2&consistency=follower&cursor=b".to_owned(),
@@ -139,16 +139,16 @@ async fn a_scan_and_the_watch_behind_it_show_everything_once() {
 }
 
 #[tokio::test]
-async fn a_page_that_does_not_say_where_it_was_read_is_refused() {
-    let mut silent = page(&["a"], &[1], false);
-    silent.headers.clear();
-    let nonsense = page(&["a"], &[1], false);
-    let nonsense = Says {
+async fn page_without_valid_watch_cursor_is_refused() {
+    let mut without_cursor = page(&["a"], &[1], false);
+    without_cursor.headers.clear();
+    let bad_cursor = page(&["a"], &[1], false);
+    let bad_cursor = Reply {
         headers: vec![(WATCH_CURSOR, "nonsense!".to_owned())],
-        ..nonsense
+        ..bad_cursor
     };
-    for says in [silent, nonsense] {
-        let node = Fake::start(vec![says]).await;
+    for reply in [without_cursor, bad_cursor] {
+        let node = FakeNode::start(vec![reply]).await;
         let client = Client::new(Config::new([node.address.clone()]));
         let error = client.scan_all(b"", Consistency::Lease).next(9).await;
         assert!(matches!(error, Err(Error::Foreign { .. })), "{error:?}");
@@ -156,8 +156,8 @@ async fn a_page_that_does_not_say_where_it_was_read_is_refused() {
 }
 
 #[tokio::test]
-async fn a_scan_goes_on_behind_a_key_and_says_whether_there_is_more() {
-    let node = Fake::start(vec![page(&["c"], &[4], true), page(&["d"], &[4], false)]).await;
+async fn scan_resumes_after_key_and_reports_whether_more_follow() {
+    let node = FakeNode::start(vec![page(&["c"], &[4], true), page(&["d"], &[4], false)]).await;
     let client = Client::new(Config::new([node.address.clone()]));
     let mut scan = client.scan_all(b"", Consistency::Lease).after("b");
     for (key, more) in [("c", true), ("d", false)] {
@@ -165,12 +165,12 @@ async fn a_scan_goes_on_behind_a_key_and_says_whether_there_is_more() {
         assert_eq!((&items[0].key[..], scan.has_more()), (key.as_bytes(), more));
     }
     assert_eq!(
-        node.asked(),
+        node.requests(),
         [
             "/kv?prefix=&limit=1&consistency=lease&cursor=b",
             "/kv?prefix=&limit=1&consistency=lease&cursor=c",
         ]
     );
     // Nothing was read of what lies before it.
-    assert!(scan.shown.has(&event(0, "c", 4)) && !scan.shown.has(&event(0, "b", 4)));
+    assert!(scan.scanned.includes(&event(0, "c", 4)) && !scan.scanned.includes(&event(0, "b", 4)));
 }
