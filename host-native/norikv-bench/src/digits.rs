@@ -6,10 +6,10 @@
 pub fn short(figure: f64) -> String {
     match figure {
         figure if figure >= 1_000.0 => {
-            let whole = format!("{figure:.0}");
+            let digits = format!("{figure:.0}");
             let mut text = String::new();
-            for (at, digit) in whole.chars().enumerate() {
-                if at > 0 && (whole.len() - at) % 3 == 0 {
+            for (at, digit) in digits.chars().enumerate() {
+                if at > 0 && (digits.len() - at) % 3 == 0 {
                     text.push(',');
                 }
                 text.push(digit);

@@ -82,13 +82,13 @@ impl Gate {
     }
 
     /// Counts an operation that began at `start` and ended now, if the window is open.
-    pub fn count(&self, start: Instant, well: bool, tally: &mut Tally) {
+    pub fn count(&self, start: Instant, succeeded: bool, tally: &mut Tally) {
         let took = start.elapsed();
         if self.state.load(Ordering::Relaxed) == OPEN {
             if !self.any.load(Ordering::Relaxed) {
                 self.any.store(true, Ordering::Relaxed);
             }
-            if well {
+            if succeeded {
                 tally.latencies.record(took);
             } else {
                 tally.failed += 1;

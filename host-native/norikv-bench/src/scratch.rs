@@ -21,14 +21,14 @@ impl Scratch {
     /// # Errors
     /// When the folder cannot be created.
     pub fn make(parent: Option<&Path>) -> Result<Self> {
-        let mut named = tempfile::Builder::new();
-        named.prefix("norikv-bench-");
+        let mut builder = tempfile::Builder::new();
+        builder.prefix("norikv-bench-");
         let made = match parent {
-            None => named.tempdir(),
-            Some(parent) => fs::create_dir_all(parent).and_then(|()| named.tempdir_in(parent)),
+            None => builder.tempdir(),
+            Some(parent) => fs::create_dir_all(parent).and_then(|()| builder.tempdir_in(parent)),
         };
-        let where_to = parent.map_or_else(std::env::temp_dir, Path::to_path_buf);
-        let folder = made.with_context(|| format!("making a folder in {}", where_to.display()))?;
+        let location = parent.map_or_else(std::env::temp_dir, Path::to_path_buf);
+        let folder = made.with_context(|| format!("making a folder in {}", location.display()))?;
         Ok(Self(folder))
     }
 

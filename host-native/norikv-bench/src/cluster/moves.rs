@@ -53,7 +53,8 @@ pub struct Report {
 /// Starts a cluster of four nodes in `scratch`, measures it in rounds and stops it.
 ///
 /// # Errors
-/// As for [`run`](super::run), and also when a node is not drained or restored within [`MOVED`].
+/// As for [`run`](super::run), and also when a node is not drained or restored within
+/// [`MOVE_TIMEOUT`].
 pub fn run(
     settings: &Settings,
     scratch: &Scratch,
@@ -118,7 +119,7 @@ struct Mover<'a> {
 
 impl<'a> Mover<'a> {
     fn new(nodes: &'a Nodes) -> Result<Self> {
-        let share = nodes.held_by_last()?;
+        let share = nodes.last_node_replica_count()?;
         ensure!(share > 0, "the last node holds nothing that could move");
         Ok(Self {
             nodes,
@@ -151,9 +152,9 @@ impl<'a> Mover<'a> {
     fn move_all(&self) -> Result<()> {
         let begin = Instant::now();
         self.nodes.change_last(MapChange::Drain)?;
-        self.until_it_holds(0)?;
+        self.wait_for_replica_count(0)?;
         self.nodes.change_last(MapChange::Restore)?;
-        self.until_it_holds(self.share)?;
+        self.wait_for_replica_count(self.share)?;
         let micros = u64::try_from(begin.elapsed().as_micros())?;
         self.micros.fetch_add(micros, Ordering::Relaxed);
         self.moved
@@ -161,15 +162,15 @@ impl<'a> Mover<'a> {
         Ok(())
     }
 
-    fn until_it_holds(&self, replicas: usize) -> Result<()> {
+    fn wait_for_replica_count(&self, replicas: usize) -> Result<()> {
         let begin = Instant::now();
-        while self.nodes.held_by_last()? != replicas {
+        while self.nodes.last_node_replica_count()? != replicas {
             ensure!(
-                begin.elapsed() < MOVED,
+                begin.elapsed() < MOVE_TIMEOUT,
                 "the replicas of a node did not move in {} s",
-                MOVED.as_secs()
+                MOVE_TIMEOUT.as_secs()
             );
-            thread::sleep(LOOK_AGAIN);
+            thread::sleep(POLL_INTERVAL);
         }
         Ok(())
     }
@@ -180,6 +181,6 @@ const NODES: u64 = 4;
 /// Bytes of a value that is stored only to be moved.
 const STORED_VALUE_BYTES: usize = 64 << 10;
 /// How long all replicas of a node may take to move.
-const MOVED: Duration = Duration::from_secs(300);
+const MOVE_TIMEOUT: Duration = Duration::from_secs(300);
 /// How often to check whether they have moved.
-const LOOK_AGAIN: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);

@@ -84,7 +84,7 @@ impl Nodes {
             storage,
         };
         for node in &nodes.nodes {
-            node.until_ready()?;
+            node.wait_until_ready()?;
         }
         Ok(nodes)
     }
@@ -108,7 +108,7 @@ impl Nodes {
     }
 
     /// The number of groups that the last node holds a replica of.
-    pub(super) fn held_by_last(&self) -> Result<usize> {
+    pub(super) fn last_node_replica_count(&self) -> Result<usize> {
         let groups = self.last()?.status()?.groups;
         Ok(groups
             .iter()
@@ -119,7 +119,10 @@ impl Nodes {
     /// Applies a change to the cluster map. `of` builds the change from the id of the last node.
     pub(super) fn change_last(&self, of: impl Fn(NodeId) -> MapChange) -> Result<()> {
         let (node, id) = (self.last()?, NodeId(self.nodes.len() as u64));
-        let call = node.runtime.handle().call(Call::ChangeMap(of(id)), READY);
+        let call = node
+            .runtime
+            .handle()
+            .call(Call::ChangeMap(of(id)), READY_TIMEOUT);
         let changed = node.http.block_on(call);
         changed.map_err(|failure| anyhow!("the map was not changed: {}", failure.message))?;
         Ok(())
@@ -155,7 +158,7 @@ impl Nodes {
             } = node;
             http.block_on(async {
                 // Clients may keep idle connections open, so the wait for the server is limited.
-                let _cut_off = tokio::time::timeout(DRAIN, server).await;
+                let _cut_off = tokio::time::timeout(DRAIN_TIMEOUT, server).await;
                 runtime.shutdown().await
             })
             .context("stopping a node")?;
@@ -178,7 +181,7 @@ impl Running {
         let listener = listener.with_context(|| format!("{id}: looking for a free port"))?;
         let endpoint = listener.local_addr()?.to_string();
         let runtime = Runtime::start(config).with_context(|| format!("{id} cannot start"))?;
-        let routes = router(Arc::new(Served(runtime.handle().clone())));
+        let routes = router(Arc::new(NodeService(runtime.handle().clone())));
         let (stop, mut stopping) = watch::channel(false);
         let server = http.spawn(serve(listener, routes, async move {
             let _sender_gone = stopping.wait_for(|stop| *stop).await;
@@ -199,23 +202,23 @@ impl Running {
 
     /// Waits until the node can serve. Readiness is checked again after each notification from the
     /// node.
-    fn until_ready(&self) -> Result<()> {
+    fn wait_until_ready(&self) -> Result<()> {
         let handle = self.runtime.handle();
         let mut notices = handle.subscribe();
         let wait = async {
             while !handle.ready().await {
-                let _either = tokio::time::timeout(LOOK_AGAIN, notices.recv()).await;
+                let _either = tokio::time::timeout(POLL_INTERVAL, notices.recv()).await;
             }
         };
         let waited = self
             .http
-            .block_on(async { tokio::time::timeout(READY, wait).await });
+            .block_on(async { tokio::time::timeout(READY_TIMEOUT, wait).await });
         if waited.is_err() {
             let why = handle.failure().unwrap_or_default();
             bail!(
                 "{} was not ready in {} s {why}",
                 self.endpoint,
-                READY.as_secs()
+                READY_TIMEOUT.as_secs()
             );
         }
         Ok(())
@@ -223,11 +226,11 @@ impl Running {
 }
 
 /// Adapts a node to the `Service` trait of the HTTP server.
-struct Served(RuntimeHandle);
+struct NodeService(RuntimeHandle);
 
-impl Service for Served {
-    async fn call(&self, call: Call, patience: Duration) -> Result<Answer, Failure> {
-        self.0.call(call, patience).await
+impl Service for NodeService {
+    async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
+        self.0.call(call, timeout).await
     }
 
     async fn status(&self) -> Option<NodeStatus> {
@@ -243,8 +246,8 @@ impl Service for Served {
 /// Threads of each node's HTTP server.
 const HTTP_THREADS: usize = 2;
 /// How long the nodes may take to elect their leaders.
-const READY: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for a notification from a node before checking its readiness again.
-const LOOK_AGAIN: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// How long in-flight requests may take at shutdown.
-const DRAIN: Duration = Duration::from_secs(1);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);

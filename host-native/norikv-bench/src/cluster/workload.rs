@@ -58,7 +58,7 @@ impl<'a> Workload<'a> {
             let next = Arc::clone(&next);
             async move {
                 let mut key = vec![0; KEY_BYTES];
-                let mut run = Counted::default();
+                let mut run = ClientCounters::default();
                 while gate.is_running() {
                     let index = next.fetch_add(1, Ordering::Relaxed);
                     write_key(index, &mut key);
@@ -84,7 +84,7 @@ impl<'a> Workload<'a> {
         let (figure, _failed) = self.measure(name, count, |client, gate, seed| async move {
             let mut choice = Choice::uniform(keys, seed);
             let mut key = vec![0; KEY_BYTES];
-            let mut run = Counted::default();
+            let mut run = ClientCounters::default();
             while gate.is_running() {
                 let index = choice.draw();
                 write_key(index, &mut key);
@@ -114,10 +114,10 @@ impl<'a> Workload<'a> {
         client: impl Fn(Client, Arc<Gate>, u64) -> F,
     ) -> Result<(Figure, u64)>
     where
-        F: Future<Output = Result<Counted>> + Send + 'static,
+        F: Future<Output = Result<ClientCounters>> + Send + 'static,
     {
         let gate = Arc::new(Gate::default());
-        let running: Vec<JoinHandle<Result<Counted>>> = (0..count)
+        let running: Vec<JoinHandle<Result<ClientCounters>>> = (0..count)
             .map(|number| {
                 let mut endpoints = self.endpoints.clone();
                 let first = usize::try_from(number).unwrap_or(0) % endpoints.len();
@@ -144,7 +144,7 @@ impl<'a> Workload<'a> {
 
 /// The counters of one client.
 #[derive(Default)]
-struct Counted {
+struct ClientCounters {
     tally: Tally,
     /// Calls that failed, whether the window was open or not.
     failed: u64,

@@ -1,7 +1,7 @@
 use super::short;
 
 #[test]
-fn figures_are_written_short_and_with_thousands_apart() {
+fn figures_are_rounded_and_have_thousands_separators() {
     let cases = [
         (0.0, "0.00"),
         (0.456, "0.46"),

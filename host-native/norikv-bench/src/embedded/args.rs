@@ -66,9 +66,9 @@ impl EmbeddedArgs {
         bar.set_style(ProgressStyle::with_template(
             "{wide_bar} {percent} % {elapsed} {msg}",
         )?);
-        let watched = std::io::stderr().is_terminal();
+        let has_terminal = std::io::stderr().is_terminal();
         let report = run(&settings, &scratch, &mut |what, share| {
-            if watched {
+            if has_terminal {
                 bar.set_position(permille(share));
                 bar.set_message(what.to_owned());
             } else {

@@ -68,9 +68,9 @@ impl Group {
 impl Cell {
     /// Whether `workload` is selected: by its name, by its group's name or by a prefix of either.
     pub(super) fn wants(&self, workload: &str) -> bool {
-        let mut asked = self.workloads.iter().map(String::as_str);
-        let begins = |asked| workload.starts_with(asked) || self.group.starts_with(asked);
-        self.workloads.is_empty() || asked.any(begins)
+        let mut selected = self.workloads.iter().map(String::as_str);
+        let begins = |selected| workload.starts_with(selected) || self.group.starts_with(selected);
+        self.workloads.is_empty() || selected.any(begins)
     }
 }
 

@@ -53,7 +53,7 @@ pub(super) fn delete(cell: &Cell) -> Result<Measured> {
     stage.write("queue", cell.keys, |session, number| {
         session.insert()?;
         session.delete(number)?;
-        if number.is_multiple_of(QUEUE_LOOKS) {
+        if number.is_multiple_of(QUEUE_STEPS_PER_SCAN) {
             session.scan_from(0, 10)?;
             session.get(number)?;
             session.get(number + 1)?;
@@ -246,6 +246,6 @@ pub const VALUE_BYTES: usize = 100;
 /// Skew of the hot reads, as in YCSB.
 const ZIPF_THETA: f64 = 0.99;
 /// Steps of the queue between two scans for its head.
-const QUEUE_LOOKS: u64 = 16;
+const QUEUE_STEPS_PER_SCAN: u64 = 16;
 /// Seed of all random choices.
 const SEED: u64 = 4;

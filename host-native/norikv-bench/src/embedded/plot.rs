@@ -7,7 +7,7 @@
 use anyhow::{Result, anyhow};
 use plotters::prelude::*;
 
-use super::tables::{measures_an_engine, named};
+use super::tables::{measures_an_engine, workload_label};
 use super::{Report, Row};
 
 impl Report {
@@ -102,7 +102,7 @@ fn draw<'a>(
     let label = ("sans-serif", 12).into_font().color(&BLACK);
     for (block, workload) in workloads.iter().enumerate() {
         let (_, y) = chart.backend_coord(&(0.0, top_of(block)));
-        area.draw_text(&named(*workload), &label, (14, y + 4))?;
+        area.draw_text(&workload_label(*workload), &label, (14, y + 4))?;
     }
     chart
         .configure_series_labels()

@@ -43,7 +43,7 @@ pub(super) fn run(
                     continue;
                 }
                 settle(scratch.path(), settings.keys)?;
-                results.loads.push(load_of_machine());
+                results.loads.push(load_average());
                 let work = Work::Group(group.name.to_owned());
                 match cell(settings, scratch, engine, work, &[]) {
                     Ok(report) => results.add(engine.name, group.name, report),
@@ -118,8 +118,8 @@ fn cell(
     );
     fs::remove_dir_all(&folder)?;
     if let Err(error) = ended {
-        let said = fs::read_to_string(errors).unwrap_or_default();
-        bail!("{error}: {}", said.trim());
+        let error_output = fs::read_to_string(errors).unwrap_or_default();
+        bail!("{error}: {}", error_output.trim());
     }
     let answer = fs::read_to_string(&output)?;
     serde_json::from_str(&answer).context("reading a cell's answer")
@@ -139,7 +139,7 @@ fn wait(mut command: Command, limit: Duration) -> Result<()> {
             child.wait()?;
             bail!("a cell was killed after {:.0} s", limit.as_secs_f64());
         }
-        std::thread::sleep(POLL);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }
 
@@ -201,11 +201,11 @@ fn sum_of_counts(text: &str) -> u64 {
 }
 
 /// The system's load average over the last minute.
-fn load_of_machine() -> f64 {
+fn load_average() -> f64 {
     crate::machine::Machine::of(Path::new("/")).load
 }
 
-const POLL: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// Puts for which syncs are counted.
 const COUNTED_PUTS: u64 = 640;
 /// System calls that an engine may sync with. Writes to files opened with `O_SYNC` or `O_DSYNC` are

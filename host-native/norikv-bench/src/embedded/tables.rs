@@ -24,8 +24,8 @@ impl Report {
             "Operations a second (and how far the rounds lie apart)",
             self.by_engine(|row| {
                 let spread = row.per_second;
-                let apart = (spread.max - spread.min) / spread.median / 2.0 * 100.0;
-                format!("{} ± {apart:.0} %", short(spread.median))
+                let spread_percent = (spread.max - spread.min) / spread.median / 2.0 * 100.0;
+                format!("{} ± {spread_percent:.0} %", short(spread.median))
             }),
         );
         section(
@@ -148,7 +148,7 @@ impl Report {
         let mut header = vec!["workload"];
         header.extend(self.engines.iter().map(|(name, _)| name.as_str()));
         let lines = self.workloads().into_iter().map(|workload| {
-            let mut line = vec![named(workload)];
+            let mut line = vec![workload_label(workload)];
             line.extend(self.engines.iter().map(|(engine, _)| {
                 let row = self.row(workload, engine);
                 row.map_or_else(String::new, &cell)
@@ -167,7 +167,7 @@ impl Report {
         let workloads = self.workloads().into_iter();
         let lines = workloads.filter(measures_an_engine).map(|workload| {
             let ours = self.row(workload, self.ours());
-            let mut line = vec![named(workload)];
+            let mut line = vec![workload_label(workload)];
             line.extend(self.others().map(|other| {
                 let Some((ours, other)) = ours.zip(self.row(workload, other)) else {
                     return String::new();
@@ -244,7 +244,7 @@ impl Report {
 }
 
 /// Formats a label such as `fillsync × 16`. The number of threads is left out if it is 1.
-pub(super) fn named((workload, threads): (&str, u32)) -> String {
+pub(super) fn workload_label((workload, threads): (&str, u32)) -> String {
     match threads {
         1 => workload.to_owned(),
         threads => format!("{workload} × {threads}"),

@@ -9,7 +9,7 @@ fn key(index: u64, bytes: usize) -> String {
 }
 
 #[test]
-fn the_keys_of_two_indexes_differ_and_have_the_asked_length() {
+fn keys_are_unique_and_have_requested_length() {
     for bytes in [16, 20, 64] {
         let keys: BTreeSet<_> = (0..10_000).map(|index| key(index, bytes)).collect();
         assert_eq!(keys.len(), 10_000);
@@ -26,13 +26,13 @@ fn the_first_sixteen_digits_are_the_scattered_index() {
 }
 
 #[test]
-fn key_zero_is_what_it_always_was() {
+fn key_zero_matches_splitmix64_test_vector() {
     // SplitMix64 seeded with 0 begins with this number.
     assert_eq!(key(0, 16), "e220a8397b1dcdaf");
 }
 
 #[test]
-fn a_seed_draws_the_same_indexes_again_and_another_seed_others() {
+fn seed_determines_drawn_indexes() {
     let draws = |mut choice: Choice| (0..100).map(|_| choice.draw()).collect::<Vec<_>>();
     let uniform = |seed| draws(Choice::uniform(1_000, seed));
     assert_eq!(uniform(7), uniform(7));
@@ -80,7 +80,7 @@ fn zipf_draws_follow_the_law_for_the_first_ranks_and_stay_below_the_count() {
 }
 
 #[test]
-fn what_is_scattered_is_gathered_again() {
+fn gather_inverts_scatter() {
     for index in (0..64).map(|bit| 1_u64 << bit).chain(0..1_000) {
         assert_eq!(gather(scatter(index)), index);
         assert_eq!(gather(scatter(!index)), !index);

@@ -24,7 +24,7 @@ fn percentiles_of_a_thousand_known_times_are_right_to_three_digits() {
 }
 
 #[test]
-fn two_threads_times_merge_into_those_of_one() {
+fn merged_histograms_equal_single_histogram() {
     let mut odd = of((1..=999).step_by(2));
     odd.merge(&of((2..=1_000).step_by(2)));
     assert_eq!(odd.count(), 1_000);
@@ -40,7 +40,7 @@ fn one_slow_operation_in_two_hundred_is_in_p999_and_max_but_not_in_p99() {
 }
 
 #[test]
-fn nothing_measured_is_zero_and_times_beyond_the_bounds_count_as_the_bounds() {
+fn empty_histogram_is_zero_and_out_of_range_latencies_are_clamped() {
     assert_eq!(Latencies::new().percentiles().max_us, 0.0);
     let mut latencies = Latencies::new();
     latencies.record(Duration::ZERO);

@@ -26,7 +26,7 @@ fn the_file_system_is_that_of_the_nearest_mount() {
 }
 
 #[test]
-fn fields_of_the_kernels_texts_are_found() {
+fn proc_fields_are_parsed() {
     let text = "processor\t: 0\nmodel name\t: Some CPU: fast\nMemTotal:  2048 kB\n";
     assert_eq!(field(text, "model name"), "Some CPU: fast");
     assert_eq!(number(&field(text, "MemTotal")), 2_048);

@@ -12,7 +12,7 @@ const SHORT: Times = Times {
 };
 
 #[test]
-fn what_ends_before_the_window_opens_or_after_it_closed_is_not_counted() {
+fn operations_ending_outside_window_are_not_counted() {
     let gate = Gate::default();
     let mut tally = Tally::default();
     gate.count(Instant::now(), true, &mut tally);
@@ -31,16 +31,16 @@ fn what_ends_before_the_window_opens_or_after_it_closed_is_not_counted() {
         watching.join().expect("watched")
     });
     assert!(!gate.is_running());
-    let (well, failed) = (tally.latencies.count(), tally.failed);
+    let (succeeded, failed) = (tally.latencies.count(), tally.failed);
     gate.count(Instant::now(), true, &mut tally);
-    assert_eq!(tally.latencies.count(), well, "closed");
+    assert_eq!(tally.latencies.count(), succeeded, "closed");
     let figure = window.figure("test", 1, [tally]).expect("a figure");
-    assert_eq!((figure.operations, figure.failed), (well, failed));
+    assert_eq!((figure.operations, figure.failed), (succeeded, failed));
     assert!(figure.seconds >= 0.1, "{figure:?}");
 }
 
 #[test]
-fn the_rate_is_the_counted_operations_by_the_window_and_the_warm_up_is_left_out() {
+fn rate_is_operations_per_second_excluding_warm_up() {
     let done = AtomicU64::new(0);
     let figure = timed("spin", 2, SHORT, |_thread| {
         || {
@@ -58,7 +58,7 @@ fn the_rate_is_the_counted_operations_by_the_window_and_the_warm_up_is_left_out(
 }
 
 #[test]
-fn counted_work_is_done_once_for_each_number_and_all_of_it_counts() {
+fn counted_runs_and_measures_each_operation_once() {
     let mut numbers = Vec::new();
     let figure = counted("push", 1_000, Duration::MAX, |number| {
         numbers.push(number);
@@ -70,14 +70,14 @@ fn counted_work_is_done_once_for_each_number_and_all_of_it_counts() {
 }
 
 #[test]
-fn an_error_of_a_worker_voids_the_measurement() {
+fn worker_error_fails_measurement() {
     let error = timed("broken", 1, SHORT, |_thread| || bail!("no disk")).expect_err("void");
     assert!(format!("{error:#}").contains("no disk"), "{error:#}");
     assert!(counted("broken", 5, Duration::MAX, |_number| bail!("no disk")).is_err());
 }
 
 #[test]
-fn nothing_counted_is_no_figure() {
+fn window_without_operations_is_an_error() {
     let window = Gate::default().watch(SHORT);
     let error = window
         .figure("idle", 1, [])

@@ -106,12 +106,12 @@ impl RaftReport {
             let ratios = self.ratios(at);
             for (batch, ratio) in row.batches.iter().zip(ratios) {
                 let rate = batch.per_second;
-                let apart = (rate.max - rate.min) / rate.median / 2.0 * 100.0;
+                let spread_percent = (rate.max - rate.min) / rate.median / 2.0 * 100.0;
                 lines.push(vec![
                     format!("{} {}", row.library, row.version),
                     batch.batch.to_string(),
                     short(rate.median),
-                    format!("± {apart:.0} %"),
+                    format!("± {spread_percent:.0} %"),
                     short(batch.cpu_us.median),
                     format!("{:.3}", batch.messages),
                     format!("{:.3}", batch.allocations),

@@ -4,7 +4,7 @@ use std::thread;
 use super::{Sample, role};
 
 #[test]
-fn work_is_counted_for_the_process_and_for_the_thread_that_did_it() {
+fn cpu_time_is_attributed_to_process_and_thread() {
     let barrier = Barrier::new(2);
     let before = Sample::take();
     let used = thread::scope(|scope| {
@@ -27,7 +27,7 @@ fn work_is_counted_for_the_process_and_for_the_thread_that_did_it() {
 }
 
 #[test]
-fn numbered_threads_have_one_role() {
+fn role_strips_thread_number() {
     assert_eq!(role("norikv-read-12"), "norikv-read");
     assert_eq!(role("norikv-net"), "norikv-net");
     assert_eq!(role("main"), "main");

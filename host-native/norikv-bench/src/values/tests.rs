@@ -20,7 +20,7 @@ fn a_block_of_values_compresses_to_about_half() {
 }
 
 #[test]
-fn a_value_is_known_by_its_index_its_version_and_its_length() {
+fn value_check_depends_on_index_version_and_length() {
     for bytes in [0, 1, 3, 7, 100, 256, 4_096] {
         assert_eq!(value(5, 2, bytes), value(5, 2, bytes));
         assert!(is_value_of(5, 2, &value(5, 2, bytes), bytes));
@@ -33,7 +33,7 @@ fn a_value_is_known_by_its_index_its_version_and_its_length() {
 }
 
 #[test]
-fn every_wrong_byte_of_a_small_value_is_seen() {
+fn every_corrupt_byte_of_small_value_is_detected() {
     for at in 0..100 {
         let mut wrong = value(7, 1, 100);
         wrong[at] ^= 1;

@@ -65,7 +65,7 @@ fn a_small_embedded_run_gives_a_row_for_every_workload_and_leaves_nothing_behind
 }
 
 #[test]
-fn an_engine_or_a_workload_that_is_not_there_is_named() {
+fn error_names_unknown_engine_or_workload() {
     for arguments in [["--engines", "magic"], ["--workloads", "magic"]] {
         let mut command = Command::new(env!("CARGO_BIN_EXE_norikv-bench"));
         command.arg("embedded").args(arguments);

@@ -120,7 +120,7 @@ fn a_signal_ends_the_nodes_and_removes_their_data() {
 }
 
 #[test]
-fn bad_options_are_named() {
+fn invalid_options_are_explained() {
     let scratch = Scratch::make(None).expect("a folder");
     let cases = [
         ("--norikv nowhere", "no norikv binary at nowhere"),

@@ -142,7 +142,7 @@ async fn cells(
     mut load: Load,
     turn: &str,
 ) -> Result<Vec<(Workload, u16, Cell)>> {
-    let connections = running.connect(STORING_CLIENTS).await?;
+    let connections = running.connect(PRELOAD_CLIENTS).await?;
     load.store(connections, plan.keys).await?;
     let mut cells = Vec::new();
     // Gets come first, while all systems hold the same keys.
@@ -205,4 +205,4 @@ fn progress(turn: &str, what: &str) {
 }
 
 /// Number of clients that load the initial keys.
-const STORING_CLIENTS: usize = 64;
+const PRELOAD_CLIENTS: usize = 64;

@@ -11,15 +11,15 @@ use crate::embedded::engine::Engine;
 struct Map {
     map: Mutex<BTreeMap<Vec<u8>, Vec<u8>>>,
     /// Puts of a key that is there already are forgotten.
-    forgets: bool,
+    drops_overwrites: bool,
     /// Every second key is left out of scans.
-    skips: bool,
+    skips_keys: bool,
 }
 
 impl Engine for Map {
     fn put(&self, key: &[u8], value: &[u8]) -> Result<()> {
         let mut map = self.map.lock();
-        if !(self.forgets && map.contains_key(key)) {
+        if !(self.drops_overwrites && map.contains_key(key)) {
             map.insert(key.to_vec(), value.to_vec());
         }
         Ok(())
@@ -43,7 +43,7 @@ impl Engine for Map {
 
     fn scan(&self, from: &[u8], limit: u32, seen: &mut dyn FnMut(&[u8], &[u8])) -> Result<()> {
         let map = self.map.lock();
-        let step = if self.skips { 2 } else { 1 };
+        let step = if self.skips_keys { 2 } else { 1 };
         let found = map.range(from.to_vec()..).step_by(step);
         found
             .take(usize::try_from(limit)?)
@@ -57,7 +57,7 @@ impl Engine for Map {
 }
 
 #[test]
-fn a_right_engine_passes_and_holds_what_was_put() {
+fn correct_engine_passes_all_checks() {
     for order in [KeyOrder::Scattered, KeyOrder::Ascending] {
         let map = Map::default();
         let mut session = Session::new(&map, order, 100);
@@ -77,9 +77,9 @@ fn a_right_engine_passes_and_holds_what_was_put() {
 }
 
 #[test]
-fn a_stale_value_is_seen_by_gets_and_scans() {
+fn gets_and_scans_detect_stale_value() {
     let map = Map {
-        forgets: true,
+        drops_overwrites: true,
         ..Map::default()
     };
     let mut session = Session::new(&map, KeyOrder::Ascending, 100);
@@ -93,9 +93,9 @@ fn a_stale_value_is_seen_by_gets_and_scans() {
 }
 
 #[test]
-fn a_key_that_a_scan_leaves_out_is_missed() {
+fn scan_that_skips_a_key_is_detected() {
     let map = Map {
-        skips: true,
+        skips_keys: true,
         ..Map::default()
     };
     let mut session = Session::new(&map, KeyOrder::Scattered, 100);
@@ -105,7 +105,7 @@ fn a_key_that_a_scan_leaves_out_is_missed() {
 }
 
 #[test]
-fn keys_sort_as_their_words_and_are_read_back() {
+fn keys_sort_in_numeric_order_and_round_trip() {
     let words = [0, 1, 9, 10, 255, 1 << 40, u64::MAX];
     assert!(words.is_sorted_by_key(|word| text(*word)));
     for word in words {

@@ -110,13 +110,13 @@ impl ClusterArgs {
         };
         let measured = Duration::from_secs_f64(self.seconds.unwrap_or(seconds));
         let warm_up = measured / 5;
-        let workloads = chosen(&self.workloads, Workload::value_variants());
+        let workloads = distinct_or_default(&self.workloads, Workload::value_variants());
         let mut plan = Plan {
             builds: Vec::new(),
             systems: Vec::new(),
             counts_syncs: !self.no_syncs && workloads.contains(&Workload::Put),
             workloads,
-            clients: chosen(&self.clients, clients),
+            clients: distinct_or_default(&self.clients, clients),
             times: Times { warm_up, measured },
             rounds: self.rounds.unwrap_or(rounds),
             keys: self.keys.unwrap_or(keys),
@@ -125,9 +125,9 @@ impl ClusterArgs {
             notes: Vec::new(),
         };
         let harness = env::current_exe().context("looking for this program")?;
-        let mut usual = Kind::value_variants().to_vec();
-        usual.retain(|kind| *kind != Kind::EtcdUnshared);
-        let kinds = chosen(&self.systems, &usual);
+        let mut default_kinds = Kind::value_variants().to_vec();
+        default_kinds.retain(|kind| *kind != Kind::EtcdUnshared);
+        let kinds = distinct_or_default(&self.systems, &default_kinds);
         if kinds.iter().any(|kind| kind.is_norikv()) {
             plan.builds = self.builds(&harness)?;
         }
@@ -179,7 +179,7 @@ impl Plan {
     fn add(&mut self, kind: Kind, harness: &Path) {
         let name = kind.name();
         let mut peer = |program: &str, package: &str| {
-            let path = installed(program);
+            let path = find_in_path(program);
             if path.is_none() {
                 self.notes.push(format!(
                     "{name} was skipped: {program} is not in PATH (`apt-get install {package}`)."
@@ -203,7 +203,7 @@ impl Plan {
 }
 
 /// Returns `given` without duplicates, or `default` if nothing is given.
-fn chosen<T: Copy + PartialEq>(given: &[T], default: &[T]) -> Vec<T> {
+fn distinct_or_default<T: Copy + PartialEq>(given: &[T], default: &[T]) -> Vec<T> {
     let mut distinct = Vec::new();
     for item in if given.is_empty() { default } else { given } {
         if !distinct.contains(item) {
@@ -213,7 +213,7 @@ fn chosen<T: Copy + PartialEq>(given: &[T], default: &[T]) -> Vec<T> {
     distinct
 }
 
-fn installed(program: &str) -> Option<PathBuf> {
+fn find_in_path(program: &str) -> Option<PathBuf> {
     let folders = env::var_os("PATH")?;
     let mut paths = env::split_paths(&folders).map(|folder| folder.join(program));
     paths.find(|path| path.is_file())

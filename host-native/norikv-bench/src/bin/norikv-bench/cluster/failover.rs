@@ -29,29 +29,30 @@ pub(super) async fn kill(cluster: &mut Norikv, seed: u64) -> Result<Vec<f64>> {
         let mut keys = (0_u32..).map(|number| format!("failover-{number}"));
         let key = keys.find(|key| placement.group_of(shard_of(key.as_bytes())).0 == *group);
         let key = key.context("every group has keys")?;
-        let (group, client) = (*group, impatient_client(cluster, first));
+        let (group, client) = (*group, fast_retry_client(cluster, first));
         let killed_at = Arc::clone(&killed_at);
         writers.spawn(async move { (group, pause(&client, &key, &killed_at).await) });
     }
     // A random delay places the kill at any point between two heartbeats.
-    sleep(Prng::new(seed).duration(CALM_MIN, CALM_MAX)).await;
+    sleep(Prng::new(seed).duration(KILL_DELAY_MIN, KILL_DELAY_MAX)).await;
     // A group whose leader has moved meanwhile would show no pause.
     let still_led = &cluster.groups_led().await?[victim];
     killed_at.get_or_init(Instant::now);
     cluster.processes.kill(victim)?;
-    let pauses = timeout(GIVE_UP, writers.join_all()).await;
-    let pauses = pauses.with_context(|| format!("writes paused for {} s", GIVE_UP.as_secs()))?;
+    let pauses = timeout(RECOVERY_TIMEOUT, writers.join_all()).await;
+    let pauses =
+        pauses.with_context(|| format!("writes paused for {} s", RECOVERY_TIMEOUT.as_secs()))?;
     cluster.processes.restart(victim)?;
     let pauses = pauses.iter().filter(|(group, _)| still_led.contains(group));
     Ok(pauses.map(|(_, pause)| pause.as_secs_f64() * 1e3).collect())
 }
 
 /// A client that starts with the node at index `first` and retries with a short, fixed backoff.
-fn impatient_client(cluster: &Norikv, first: usize) -> Client {
+fn fast_retry_client(cluster: &Norikv, first: usize) -> Client {
     let nodes = cluster.nodes.iter().cycle().skip(first);
     let mut config = Config::new(nodes.take(cluster.nodes.len()).map(ToString::to_string));
-    config.attempt_timeout = ATTEMPT;
-    (config.backoff, config.backoff_max) = (EVERY, EVERY);
+    config.attempt_timeout = ATTEMPT_TIMEOUT;
+    (config.backoff, config.backoff_max) = (WRITE_INTERVAL, WRITE_INTERVAL);
     Client::new(config)
 }
 
@@ -65,7 +66,7 @@ async fn pause(client: &Client, key: &str, killed_at: &OnceLock<Instant>) -> Dur
             // This write overlapped the kill and does not count. Start the next one without a
             // delay.
             (None, Ok(_version)) if killed_at.get().is_some() => {}
-            _ => sleep(EVERY).await,
+            _ => sleep(WRITE_INTERVAL).await,
         }
     }
 }
@@ -74,10 +75,10 @@ async fn pause(client: &Client, key: &str, killed_at: &OnceLock<Instant>) -> Dur
 /// the election time.
 const WRITERS_MAX: usize = 8;
 /// A writer's pause between two writes, and between two attempts.
-const EVERY: Duration = Duration::from_millis(10);
+const WRITE_INTERVAL: Duration = Duration::from_millis(10);
 /// How long a writer waits for one node.
-const ATTEMPT: Duration = Duration::from_secs(1);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Bounds of the random time for which the writers run before the kill.
-const CALM_MIN: Duration = Duration::from_millis(300);
-const CALM_MAX: Duration = Duration::from_millis(600);
-const GIVE_UP: Duration = Duration::from_secs(30);
+const KILL_DELAY_MIN: Duration = Duration::from_millis(300);
+const KILL_DELAY_MAX: Duration = Duration::from_millis(600);
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);

@@ -57,7 +57,7 @@ struct Tally {
     latencies: Latencies,
     failed: u64,
     failure: Option<String>,
-    is_over: bool,
+    should_stop: bool,
 }
 
 impl Load {
@@ -78,7 +78,7 @@ impl Load {
         for (first, mut connection) in (0..).zip(connections) {
             clients.spawn(async move {
                 for index in (first..count).step_by(step) {
-                    let put = timeout(PATIENCE, put(&mut connection, index)).await;
+                    let put = timeout(RESPONSE_TIMEOUT, put(&mut connection, index)).await;
                     if let Err(why) = put.context("a put got no answer")?? {
                         bail!("a put failed: {why}");
                     }
@@ -86,7 +86,9 @@ impl Load {
                 Ok(())
             });
         }
-        all(&mut clients).await.context("storing the first keys")?;
+        join_clients(&mut clients)
+            .await
+            .context("storing the first keys")?;
         self.stored_count = count;
         self.tally.lock().next_index = count;
         Ok(())
@@ -98,29 +100,29 @@ impl Load {
         workload: Workload,
         connections: Vec<Connection>,
     ) -> Result<Cell> {
-        self.tally.lock().is_over = false;
+        self.tally.lock().should_stop = false;
         let mut clients = JoinSet::new();
         for (seed, connection) in (0..).zip(connections) {
             let tally = Arc::clone(&self.tally);
             match workload {
                 Workload::Get => {
                     let choice = Choice::uniform(self.stored_count, seed);
-                    clients.spawn(keep_getting(connection, tally, choice))
+                    clients.spawn(get_loop(connection, tally, choice))
                 }
-                _ => clients.spawn(keep_putting(connection, tally)),
+                _ => clients.spawn(put_loop(connection, tally)),
             };
         }
         let cell = tokio::select! {
-            cell = self.watch(workload) => cell?,
-            Err(why) = all(&mut clients) => return Err(why),
+            cell = self.measure_window(workload) => cell?,
+            Err(why) = join_clients(&mut clients) => return Err(why),
         };
-        self.tally.lock().is_over = true;
-        let ended = timeout(PATIENCE, all(&mut clients)).await;
+        self.tally.lock().should_stop = true;
+        let ended = timeout(RESPONSE_TIMEOUT, join_clients(&mut clients)).await;
         ended.context("a call got no answer")??;
         Ok(cell)
     }
 
-    async fn watch(&self, workload: Workload) -> Result<Cell> {
+    async fn measure_window(&self, workload: Workload) -> Result<Cell> {
         sleep(self.times.warm_up).await;
         let before = Sample::take(&self.processes).await?;
         let (begin, own_before) = (self.open_window(), own_cpu_us());
@@ -166,10 +168,13 @@ impl Load {
         sleep(time).await;
         let begin = Instant::now();
         while self.tally.lock().latencies.count() == 0 {
-            if begin.elapsed() > PATIENCE {
+            if begin.elapsed() > RESPONSE_TIMEOUT {
                 let why = self.tally.lock().failure.take();
                 let why = why.as_deref().unwrap_or("no answer");
-                bail!("no call succeeded in {} s: {why}", PATIENCE.as_secs());
+                bail!(
+                    "no call succeeded in {} s: {why}",
+                    RESPONSE_TIMEOUT.as_secs()
+                );
             }
             sleep(Duration::from_millis(10)).await;
         }
@@ -195,7 +200,7 @@ impl Tally {
             Ok(()) => self.latencies.record(begin.elapsed()),
             Err(why) => (self.failed, self.failure) = (self.failed + 1, Some(why)),
         }
-        !self.is_over
+        !self.should_stop
     }
 }
 
@@ -203,7 +208,7 @@ impl Tally {
 type Outcome = Result<(), String>;
 
 /// Puts new keys, and reads the last one back.
-async fn keep_putting(mut connection: Connection, tally: Arc<Mutex<Tally>>) -> Result<()> {
+async fn put_loop(mut connection: Connection, tally: Arc<Mutex<Tally>>) -> Result<()> {
     let mut last_stored = None;
     loop {
         let index = {
@@ -228,7 +233,7 @@ async fn keep_putting(mut connection: Connection, tally: Arc<Mutex<Tally>>) -> R
     Ok(())
 }
 
-async fn keep_getting(
+async fn get_loop(
     mut connection: Connection,
     tally: Arc<Mutex<Tally>>,
     mut choice: Choice,
@@ -268,7 +273,7 @@ async fn get(connection: &mut Connection, index: u64) -> Result<Outcome> {
 }
 
 /// Waits for all clients, or for the first error.
-async fn all(clients: &mut JoinSet<Result<()>>) -> Result<()> {
+async fn join_clients(clients: &mut JoinSet<Result<()>>) -> Result<()> {
     while let Some(client) = clients.join_next().await {
         client??;
     }
@@ -282,7 +287,7 @@ fn own_cpu_us() -> f64 {
 }
 
 /// How long a system may be unresponsive before the measurement fails.
-const PATIENCE: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[cfg(test)]
 mod tests;

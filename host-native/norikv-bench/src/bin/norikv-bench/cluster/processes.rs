@@ -53,7 +53,7 @@ impl Processes {
         Ok(())
     }
 
-    /// Repeats `probe` until it succeeds. Fails when a node has exited, or after [`READY`].
+    /// Repeats `probe` until it succeeds. Fails when a node has exited, or after [`READY_TIMEOUT`].
     pub(super) async fn until<T, F>(&mut self, mut probe: impl FnMut() -> F) -> Result<T>
     where
         F: Future<Output = Result<T>>,
@@ -61,16 +61,16 @@ impl Processes {
         let begin = Instant::now();
         loop {
             self.check()?;
-            let why = match tokio::time::timeout(PROBE, probe()).await {
+            let why = match tokio::time::timeout(PROBE_TIMEOUT, probe()).await {
                 Ok(Ok(found)) => return Ok(found),
                 Ok(Err(why)) => why,
                 Err(elapsed) => elapsed.into(),
             };
-            if begin.elapsed() > READY {
-                let seconds = READY.as_secs();
+            if begin.elapsed() > READY_TIMEOUT {
+                let seconds = READY_TIMEOUT.as_secs();
                 return Err(why.context(format!("the cluster was not ready in {seconds} s")));
             }
-            tokio::time::sleep(LOOK_AGAIN).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -81,7 +81,7 @@ impl Processes {
                 let output = fs::read(&process.log).unwrap_or_default();
                 let output = String::from_utf8_lossy(&output);
                 let lines: Vec<&str> = output.lines().collect();
-                let last = lines[lines.len().saturating_sub(LINES_SHOWN)..].join("\n");
+                let last = lines[lines.len().saturating_sub(TAIL_LINES)..].join("\n");
                 bail!("node {number} ended ({status}); its last output:\n{last}");
             }
         }
@@ -130,14 +130,14 @@ pub(super) fn free_addresses() -> Result<[SocketAddr; 3]> {
 }
 
 /// Joins `words` with commas, for a list argument on a command line.
-pub(super) fn listed(words: impl IntoIterator<Item = impl ToString>) -> String {
+pub(super) fn comma_separated(words: impl IntoIterator<Item = impl ToString>) -> String {
     let words = words.into_iter().map(|word| word.to_string());
     words.collect::<Vec<_>>().join(",")
 }
 
 /// How long a cluster may take to start.
-const READY: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long one probe may take.
-const PROBE: Duration = Duration::from_secs(5);
-const LOOK_AGAIN: Duration = Duration::from_millis(25);
-const LINES_SHOWN: usize = 10;
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(25);
+const TAIL_LINES: usize = 10;

@@ -10,7 +10,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, Command};
 
-use super::processes::listed;
+use super::processes::comma_separated;
 
 /// A `perf stat` that is attached to some processes.
 #[derive(Debug)]
@@ -30,19 +30,27 @@ impl SyncCounter {
     /// Attaches `perf` to `processes` and returns once counting has started.
     pub(super) async fn start(processes: &[u32]) -> Result<Self> {
         let mut command = Command::new("perf");
-        command.args(["stat", "-x", ",", "-e", CALLS, "-p", &listed(processes)]);
+        command.args([
+            "stat",
+            "-x",
+            ",",
+            "-e",
+            SYNC_CALLS,
+            "-p",
+            &comma_separated(processes),
+        ]);
         // `perf` starts disabled. It reads commands from stdin and acknowledges them on stdout.
         command.args(["--delay", "-1", "--control", "fd:0,1"]);
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         command.stderr(Stdio::piped()).kill_on_drop(true);
         let mut counter = Self(command.spawn().context("starting perf")?);
-        counter.order(b"enable\n").await?;
+        counter.control(b"enable\n").await?;
         Ok(counter)
     }
 
     /// Stops counting and waits for the acknowledgement.
     pub(super) async fn stop(&mut self) -> Result<()> {
-        self.order(b"disable\n").await
+        self.control(b"disable\n").await
     }
 
     /// Terminates `perf` and returns its count.
@@ -59,11 +67,14 @@ impl SyncCounter {
         sum(&text).with_context(|| format!("perf gave no counts: {text}"))
     }
 
-    async fn order(&mut self, order: &[u8]) -> Result<()> {
+    async fn control(&mut self, control: &[u8]) -> Result<()> {
         let pipes = self.0.stdin.as_mut().zip(self.0.stdout.as_mut());
-        let (orders, confirmations) = pipes.context("perf has no pipes")?;
-        orders.write_all(order).await.context("perf has ended")?;
-        let read = confirmations.read(&mut [0; 16]).await?;
+        let (commands, acks) = pipes.context("perf has no pipes")?;
+        commands
+            .write_all(control)
+            .await
+            .context("perf has ended")?;
+        let read = acks.read(&mut [0; 16]).await?;
         ensure!(read > 0, "perf has ended; use --no-syncs to run without it");
         Ok(())
     }
@@ -81,7 +92,7 @@ fn sum(text: &str) -> Option<u64> {
     counts.into_iter().reduce(u64::saturating_add)
 }
 
-const CALLS: &str = "syscalls:sys_enter_fsync,syscalls:sys_enter_fdatasync";
+const SYNC_CALLS: &str = "syscalls:sys_enter_fsync,syscalls:sys_enter_fdatasync";
 
 #[cfg(test)]
 mod tests;

@@ -16,7 +16,7 @@ use super::processes::Processes;
 use super::wire::Connection;
 use super::wire::etcd::Etcd;
 use super::wire::http::Http;
-use super::wire::limit::{Own, Shared};
+use super::wire::limit::{Dedicated, Shared};
 use super::wire::redis::Redis;
 use super::wire::stream::Stream;
 use norikv::Norikv;
@@ -102,7 +102,7 @@ impl System {
     /// groups, or its default.
     pub(super) async fn start(&self, folder: &Path, groups: Option<u32>) -> Result<Running> {
         let (kind, path) = (self.kind, &self.program.path);
-        let (processes, asked) = match kind {
+        let (processes, endpoint) = match kind {
             Kind::Etcd | Kind::EtcdUnshared => etcd::start(path, folder).await?,
             Kind::Redis => redis::start(path, folder).await?,
             Kind::Limit | Kind::LimitShared => limit::start(path, folder).await?,
@@ -111,7 +111,7 @@ impl System {
                 return Ok(Running::Norikv(kind, Box::new(cluster)));
             }
         };
-        Ok(Running::Peer(kind, processes, asked))
+        Ok(Running::Peer(kind, processes, endpoint))
     }
 }
 
@@ -165,7 +165,7 @@ impl Running {
             }
             Self::Peer(_, _, leader) => {
                 for _ in 0..count {
-                    connections.push(Connection::Limit(Own::connect(*leader).await?));
+                    connections.push(Connection::Limit(Dedicated::connect(*leader).await?));
                 }
             }
         }

@@ -113,7 +113,7 @@ fn ratio_table(report: &Report) -> String {
     let lines = ratios(report).into_iter().map(|ratio| {
         let cell = |clients: &u16| {
             let at = ratio.values.iter().find(|at| at.clients == *clients)?;
-            Some(judged(at.value, at.goal))
+            Some(format_with_goal(at.value, at.goal))
         };
         let cells = report.clients.iter().map(cell).collect();
         (ratio.name, cells)
@@ -131,7 +131,7 @@ fn failover(report: &Report) -> String {
                 Some(build.kills_ms.len().to_string()),
                 Some(build.kills_ms.concat().len().to_string()),
                 build.pause_ms(50).map(short),
-                p99.map(|p99| judged(p99, Some(FAILOVER_P99_MS))),
+                p99.map(|p99| format_with_goal(p99, Some(FAILOVER_P99_MS))),
                 build.pause_ms(100).map(short),
             ];
             (build.name.clone(), cells)
@@ -203,7 +203,7 @@ fn with_extremes(Spread { median, min, max }: Spread) -> String {
     }
 }
 
-fn judged(value: f64, goal: Option<Goal>) -> String {
+fn format_with_goal(value: f64, goal: Option<Goal>) -> String {
     let figure = short(value);
     let Some(goal) = goal else {
         return figure;

@@ -45,7 +45,7 @@ pub(super) enum Connection {
     Client(Client),
     Etcd(etcd::Etcd),
     Redis(redis::Redis),
-    Limit(limit::Own),
+    Limit(limit::Dedicated),
     SharedLimit(limit::Shared),
 }
 

@@ -16,19 +16,19 @@ pub(super) async fn follow(
     mut acks: impl AsyncWrite + Unpin,
     mut sync: impl FnMut(&[u8]) -> io::Result<()>,
 ) -> Result<()> {
-    let (mut buffer, mut whole, mut count) = (BytesMut::new(), Vec::new(), 0);
+    let (mut buffer, mut unsynced, mut count) = (BytesMut::new(), Vec::new(), 0);
     loop {
         buffer.reserve(READ_BYTES);
         if batches.read_buf(&mut buffer).await? == 0 {
             return Ok(());
         }
         while let Some(batch) = frame::take(&mut buffer)? {
-            whole.extend_from_slice(&batch);
+            unsynced.extend_from_slice(&batch);
             count += 1;
         }
-        if !whole.is_empty() {
-            sync(&whole).context("syncing the log")?;
-            whole.clear();
+        if !unsynced.is_empty() {
+            sync(&unsynced).context("syncing the log")?;
+            unsynced.clear();
             acks.write_u64_le(count).await?;
         }
     }

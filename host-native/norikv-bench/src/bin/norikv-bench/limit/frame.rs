@@ -25,14 +25,14 @@ pub(super) fn take(buffer: &mut BytesMut) -> Result<Option<BytesMut>> {
         length <= BYTES_MAX,
         "a frame has {length} bytes; at most {BYTES_MAX} are allowed"
     );
-    if buffer.len() < HEAD_BYTES + length {
+    if buffer.len() < HEADER_BYTES + length {
         return Ok(None);
     }
-    buffer.advance(HEAD_BYTES);
+    buffer.advance(HEADER_BYTES);
     Ok(Some(buffer.split_to(length)))
 }
 
-const HEAD_BYTES: usize = 4;
+const HEADER_BYTES: usize = 4;
 /// Far larger than a batch with one put per client at the maximum number of clients.
 const BYTES_MAX: usize = 16 << 20;
 

@@ -32,7 +32,7 @@ async fn gets_answered_with(response: &'static str) -> anyhow::Result<Cell> {
 }
 
 #[tokio::test]
-async fn a_wrong_or_missing_value_gives_no_figure() {
+async fn wrong_or_missing_value_fails_measurement() {
     let cases = [
         (
             "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nno",

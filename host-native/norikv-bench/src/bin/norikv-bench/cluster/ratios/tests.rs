@@ -61,7 +61,7 @@ fn values(report: &Report, name: &str) -> Option<Vec<(u16, f64, Option<Goal>)>> 
 }
 
 #[test]
-fn a_ratio_divides_medians_and_is_judged_by_the_goal_for_its_clients() {
+fn ratio_of_medians_is_checked_against_goal_for_client_count() {
     let report = report(&[
         ("norikv http", 1, &[900, 10, 600]),
         ("norikv http", 256, &[1_000]),
@@ -88,7 +88,7 @@ fn there_is_no_ratio_without_both_systems() {
 }
 
 #[test]
-fn the_first_build_is_compared_with_each_other() {
+fn first_build_is_compared_with_other_builds() {
     let mut report = report(&[("norikv http", 1, &[900]), ("old http", 1, &[300])]);
     report.build("old");
     let found = values(&report, "puts, rate: norikv http ÷ old http");
@@ -96,7 +96,7 @@ fn the_first_build_is_compared_with_each_other() {
 }
 
 #[test]
-fn the_pauses_of_all_kills_are_ranked_together() {
+fn pause_percentiles_cover_all_kills() {
     let mut report = report(&[]);
     let build = report.build("norikv");
     assert_eq!(build.pause_ms(50), None);

@@ -1,7 +1,7 @@
 use super::sum;
 
 #[test]
-fn both_calls_are_added_and_other_lines_are_skipped() {
+fn fsync_and_fdatasync_counts_are_summed() {
     let text = "Events enabled\nEvents disabled\n\
         3,,syscalls:sys_enter_fsync,912,100.00,,\n\
         40,,syscalls:sys_enter_fdatasync,912,100.00,,\n";

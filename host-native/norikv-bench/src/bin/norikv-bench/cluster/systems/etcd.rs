@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::cluster::processes::{Processes, free_addresses, listed};
+use crate::cluster::processes::{Processes, comma_separated, free_addresses};
 use crate::cluster::wire::etcd::Etcd;
 
 /// Starts the members and returns the leader's address.
@@ -17,7 +17,8 @@ pub(super) async fn start(program: &Path, folder: &Path) -> Result<(Processes, S
         peers = free_addresses()?;
     }
     let members = (1..).zip(peers);
-    let members = listed(members.map(|(number, peer)| format!("node-{number}=http://{peer}")));
+    let members =
+        comma_separated(members.map(|(number, peer)| format!("node-{number}=http://{peer}")));
     let mut processes = Processes::default();
     for (number, (client, peer)) in (1..).zip(clients.iter().zip(peers)) {
         let name = format!("node-{number}");

@@ -7,8 +7,8 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::cluster::processes::{Processes, free_addresses, listed};
-use crate::cluster::wire::limit::Own;
+use crate::cluster::processes::{Processes, comma_separated, free_addresses};
+use crate::cluster::wire::limit::Dedicated;
 use crate::limit::write_certificate;
 
 /// Starts the nodes and returns the leader's address.
@@ -18,11 +18,17 @@ pub(super) async fn start(harness: &Path, folder: &Path) -> Result<(Processes, S
     let mut processes = Processes::default();
     for number in ["1", "2", "3"] {
         let mut command = Command::new(harness);
-        command.args(["limit", "--node", number, "--nodes", &listed(nodes)]);
+        command.args([
+            "limit",
+            "--node",
+            number,
+            "--nodes",
+            &comma_separated(nodes),
+        ]);
         command.arg("--dir").arg(folder);
         processes.start(command, folder)?;
     }
     // The leader listens once it has reached both followers.
-    processes.until(|| Own::connect(nodes[0])).await?;
+    processes.until(|| Dedicated::connect(nodes[0])).await?;
     Ok((processes, nodes[0]))
 }

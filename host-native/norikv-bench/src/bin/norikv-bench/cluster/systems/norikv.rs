@@ -8,7 +8,7 @@ use std::process::Command;
 use anyhow::{Context, Result, anyhow, ensure};
 use norikv_client::{BearerToken, Client, Config, Security};
 
-use crate::cluster::processes::{Processes, free_addresses, listed};
+use crate::cluster::processes::{Processes, comma_separated, free_addresses};
 use crate::cluster::wire::http::Credentials;
 
 /// A running cluster.
@@ -22,31 +22,31 @@ pub(crate) struct Norikv {
 
 impl Norikv {
     /// Starts a cluster with the default settings, and waits until every group has a leader. If
-    /// `is_closed` is set, the cluster requires TLS and a token.
+    /// `requires_auth` is set, the cluster requires TLS and a token.
     pub(crate) async fn start(
         program: &Path,
         folder: &Path,
         groups: Option<u32>,
-        is_closed: bool,
+        requires_auth: bool,
     ) -> Result<Self> {
-        let (nodes, made) = (free_addresses()?, folder.join("cluster"));
-        init(program, nodes, groups, &made)?;
+        let (nodes, cluster_dir) = (free_addresses()?, folder.join("cluster"));
+        init(program, nodes, groups, &cluster_dir)?;
         let mut cluster = Self {
             processes: Processes::default(),
             nodes,
             credentials: None,
             security: Security::default(),
         };
-        if is_closed {
-            let authority = read(&made.join("authority/ca.crt"))?;
-            let token = read(&made.join("token"))?;
+        if requires_auth {
+            let authority = read(&cluster_dir.join("authority/ca.crt"))?;
+            let token = read(&cluster_dir.join("token"))?;
             cluster.credentials = Some(Credentials::new(&authority, token.trim())?);
             let token = BearerToken::parse(&token).map_err(|why| anyhow!("the token: {why}"))?;
             cluster.security = Security::trusting(&authority)?.with_token(token);
         }
         for number in 1..=nodes.len() {
-            let file = made.join(format!("node-{number}/norikv.toml"));
-            if !is_closed {
+            let file = cluster_dir.join(format!("node-{number}/norikv.toml"));
+            if !requires_auth {
                 let mut settings: toml::Table = read(&file)?.parse()?;
                 settings.remove("access");
                 fs::write(&file, settings.to_string())?;
@@ -74,7 +74,7 @@ impl Norikv {
 
 fn init(program: &Path, nodes: [SocketAddr; 3], groups: Option<u32>, out: &Path) -> Result<()> {
     let mut command = Command::new(program);
-    command.args(["init", "--nodes", &listed(nodes), "--out"]);
+    command.args(["init", "--nodes", &comma_separated(nodes), "--out"]);
     command.arg(out);
     command.args(groups.map(|groups| format!("--groups={groups}")));
     let output = command.output();

@@ -22,7 +22,7 @@ fn sample(ticks: u64, threads: &[(u32, &str, Used)]) -> Sample {
 }
 
 #[test]
-fn a_thread_has_a_name_without_its_number_and_both_kinds_of_switches() {
+fn thread_status_yields_base_name_and_context_switches() {
     let expected = ("norikv-read".to_owned(), used(2_500.0, 150.0, 7.0));
     assert_eq!(thread(STATUS, "2500000 166187 157\n"), Some(expected));
     assert_eq!(number(STATUS, "VmRSS"), Some(21_504));
@@ -31,14 +31,14 @@ fn a_thread_has_a_name_without_its_number_and_both_kinds_of_switches() {
 }
 
 #[test]
-fn ticks_are_found_behind_any_name() {
+fn ticks_are_parsed_after_any_process_name() {
     let stat = "42 (a) b (c) S 1 42 42 0 -1 4194304 90 0 0 0 31 11 5 6 20 0 9 0";
     assert_eq!(ticks(stat), Some(42));
     assert_eq!(ticks("42 (short) S 1"), None);
 }
 
 #[test]
-fn threads_of_one_name_are_added_and_a_new_one_counts_from_zero() {
+fn usage_is_summed_by_thread_name_and_new_threads_start_at_zero() {
     let before = sample(0, &[(1, "log", used(100.0, 10.0, 2.0))]);
     let threads = [
         (1, "log", used(300.0, 30.0, 4.0)),
@@ -59,7 +59,7 @@ fn the_time_of_threads_that_ended_is_taken_from_the_ticks() {
 }
 
 #[test]
-fn this_process_can_be_read_and_a_missing_one_is_named() {
+fn own_process_is_sampled_and_error_names_missing_process() {
     let sample = Sample::read(&[std::process::id()]).unwrap();
     assert!(sample.resident_bytes > 0);
     assert!(sample.threads.contains_key(&std::process::id()));

@@ -85,10 +85,10 @@ impl Messages {
     /// The next message; `None` after the last one.
     pub(super) async fn next<M: Message + Default>(&mut self) -> Result<Option<M>> {
         loop {
-            if let Some([_compressed, length @ ..]) = self.received.first_chunk::<HEAD_BYTES>() {
+            if let Some([_compressed, length @ ..]) = self.received.first_chunk::<HEADER_BYTES>() {
                 let length = usize::try_from(u32::from_be_bytes(*length))?;
-                if self.received.len() >= HEAD_BYTES + length {
-                    self.received.advance(HEAD_BYTES);
+                if self.received.len() >= HEADER_BYTES + length {
+                    self.received.advance(HEADER_BYTES);
                     return Ok(Some(M::decode(self.received.split_to(length).freeze())?));
                 }
             }
@@ -109,7 +109,7 @@ pub(super) fn method(node: SocketAddr, path: &str) -> Result<Uri> {
 /// Appends `message`, uncompressed and with its length.
 pub(super) fn encode(message: &impl Message, out: &mut BytesMut) -> Result<()> {
     let length = message.encoded_len();
-    out.reserve(HEAD_BYTES + length);
+    out.reserve(HEADER_BYTES + length);
     out.put_u8(0);
     out.put_u32(u32::try_from(length)?);
     Ok(message.encode(out)?)
@@ -121,6 +121,6 @@ fn status(trailers: &HeaderMap) -> String {
     format!("status {code} {}", text("grpc-message").unwrap_or(""))
 }
 
-const HEAD_BYTES: usize = 5;
+const HEADER_BYTES: usize = 5;
 /// Large enough that flow control never delays a response.
 const WINDOW_BYTES: u32 = 16 << 20;

@@ -52,10 +52,13 @@ impl Credentials {
 }
 
 impl Http {
-    pub(crate) async fn connect(node: SocketAddr, closed: Option<&Credentials>) -> Result<Self> {
+    pub(crate) async fn connect(
+        node: SocketAddr,
+        credentials: Option<&Credentials>,
+    ) -> Result<Self> {
         let socket = connect(node).await?;
         let mut head = format!(" HTTP/1.1\r\nhost: {node}\r\n");
-        let socket: Box<dyn Socket> = match closed {
+        let socket: Box<dyn Socket> = match credentials {
             None => Box::new(socket),
             Some(Credentials { tls, token }) => {
                 head.push_str(&format!("authorization: Bearer {token}\r\n"));
@@ -119,6 +122,6 @@ fn take_response(received: &mut BytesMut) -> Result<Option<(u16, BytesMut)>> {
     if received.len() - head_bytes < length {
         return Ok(None);
     }
-    let mut whole = received.split_to(head_bytes + length);
-    Ok(Some((status, whole.split_off(head_bytes))))
+    let mut complete = received.split_to(head_bytes + length);
+    Ok(Some((status, complete.split_off(head_bytes))))
 }

@@ -15,7 +15,7 @@ use super::{Answer, Call, connect};
 use crate::limit::frame;
 
 /// A connection of one client.
-pub(crate) struct Own {
+pub(crate) struct Dedicated {
     /// Buffered, because tokio treats a short read as a drained socket, which saves a system call.
     socket: BufReader<TcpStream>,
     request: BytesMut,
@@ -29,7 +29,7 @@ pub(crate) struct Shared {
     _tasks: Arc<JoinSet<()>>,
 }
 
-impl Own {
+impl Dedicated {
     pub(crate) async fn connect(leader: SocketAddr) -> Result<Self> {
         Ok(Self {
             socket: BufReader::new(connect(leader).await?),

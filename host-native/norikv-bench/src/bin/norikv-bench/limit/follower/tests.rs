@@ -14,7 +14,7 @@ fn batches(batches: &[&[u8]]) -> BytesMut {
 }
 
 #[tokio::test]
-async fn whole_batches_share_a_sync_and_a_partial_one_is_not_acknowledged() {
+async fn complete_batches_share_a_sync_and_partial_batch_is_not_acknowledged() {
     let stream = batches(&[b"one", b"two", b"three"]);
     let (mut acks, mut synced) = (Vec::new(), Vec::new());
     let sync = |bytes: &[u8]| {

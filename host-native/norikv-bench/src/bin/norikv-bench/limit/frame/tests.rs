@@ -3,7 +3,7 @@ use bytes::BytesMut;
 use super::{take, write};
 
 #[test]
-fn a_frame_is_taken_only_when_it_is_whole() {
+fn frame_is_returned_only_when_complete() {
     let mut written = BytesMut::new();
     write(&mut written, &[b"key", b"value"]).unwrap();
     let mut buffer = BytesMut::new();
