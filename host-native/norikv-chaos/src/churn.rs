@@ -19,7 +19,7 @@ pub use self::report::{Changed, ChurnReport};
 pub use self::rounds::Change;
 use self::rounds::Rounds;
 use crate::cluster::{Machines, Settings};
-use crate::load::{Demand, Load, Progress};
+use crate::load::{Load, LoadOptions, Progress};
 use crate::violation::Findings;
 use crate::worker::Failures;
 
@@ -49,18 +49,18 @@ pub async fn churn(
     progress: &(dyn Fn(Progress) + Sync),
 ) -> Result<ChurnReport> {
     let findings = Arc::new(Findings::new());
-    let machines = Machines::found(&options.settings, REPLACE_AFTER).await?;
+    let machines = Machines::create(&options.settings, REPLACE_AFTER).await?;
     machines.cluster.ready().await?;
     let founders: Vec<u64> = (1..=options.settings.nodes).collect();
     let whole = whole::wait(&machines.cluster, &founders).await;
     whole.map_err(|why| anyhow!("founding the cluster: {why}"))?;
-    let demand = Demand {
+    let load_options = LoadOptions {
         seed: options.seed,
         clients: options.clients,
         epoch: options.epoch,
         failures: Failures::Hidden,
     };
-    let mut load = Load::start(&machines.cluster, &findings, demand)?;
+    let mut load = Load::start(&machines.cluster, &findings, load_options)?;
 
     let started = load.started();
     let changes = Mutex::new(Vec::new());
@@ -74,13 +74,13 @@ pub async fn churn(
     };
     let done = || changes.lock().len() as u64;
     tokio::select! {
-        outcome = rounds.carry_out() => {
+        outcome = rounds.run() => {
             if let Err(violation) = outcome {
                 findings.add(violation);
             }
         }
         () = findings.first() => {}
-        () = load.keep_telling(progress, done) => {}
+        () = load.report_progress(progress, done) => {}
     }
     load.stop().await?;
     let seconds = started.elapsed().as_secs();

@@ -35,7 +35,7 @@ pub(crate) struct Cluster {
     /// Small file systems that can be filled, or the reason why they are unavailable.
     pub disks: Result<Disks, String>,
     _relays: Relays,
-    asker: Client,
+    client: Client,
 }
 
 /// Settings of a cluster.
@@ -120,7 +120,7 @@ impl Cluster {
             mesh,
             disks,
             _relays: relays,
-            asker: Client::new(config),
+            client: Client::new(config),
         };
         for node in cluster.nodes() {
             node.start().await?;
@@ -173,7 +173,7 @@ impl Cluster {
     pub(crate) async fn statuses(&self) -> Vec<Option<ClusterBody>> {
         let mut statuses = Vec::new();
         for node in self.nodes() {
-            statuses.push(self.asker.status_of(&node.http).await.ok());
+            statuses.push(self.client.status_of(&node.http).await.ok());
         }
         statuses
     }
@@ -183,19 +183,19 @@ impl Cluster {
     /// # Errors
     /// See [`Client::map`].
     pub(crate) async fn map(&self) -> Result<MapBody> {
-        let asker = Client::new(Config::new(self.endpoints(1)));
-        asker.map().await.context("asking for the map")
+        let client = Client::new(Config::new(self.endpoints(1)));
+        client.map().await.context("asking for the map")
     }
 
     /// Whether a node answers.
     pub(crate) async fn answers(&self, node: u64) -> bool {
-        self.asker.status_of(&self.node(node).http).await.is_ok()
+        self.client.status_of(&self.node(node).http).await.is_ok()
     }
 
     /// Whether a node refuses to report its status, as a removed node does.
     pub(crate) async fn is_refused_by(&self, node: &Node) -> bool {
-        let said = self.asker.status_of(&node.http).await;
-        matches!(said, Err(norikv_client::Error::Refused(_)))
+        let status = self.client.status_of(&node.http).await;
+        matches!(status, Err(norikv_client::Error::Refused(_)))
     }
 
     /// The node that claims to lead a group in the highest term.
@@ -222,22 +222,22 @@ impl Cluster {
         let ready = async {
             loop {
                 let statuses = self.statuses().await;
-                let well = |status: &Option<ClusterBody>| {
+                let is_ready = |status: &Option<ClusterBody>| {
                     status.as_ref().is_some_and(|status| status.ready)
                 };
-                if statuses.iter().all(well) {
+                if statuses.iter().all(is_ready) {
                     return;
                 }
                 tokio::time::sleep(Duration::from_millis(20)).await;
             }
         };
-        match tokio::time::timeout(PATIENCE, ready).await {
+        match tokio::time::timeout(READY_TIMEOUT, ready).await {
             Ok(()) => Ok(()),
             Err(_elapsed) => {
                 let tails: Vec<String> = self.nodes().iter().map(|node| node.tail()).collect();
                 bail!(
                     "the nodes are not ready within {} s\n{}",
-                    PATIENCE.as_secs(),
+                    READY_TIMEOUT.as_secs(),
                     tails.join("\n")
                 )
             }
@@ -271,16 +271,16 @@ impl Cluster {
     /// # Errors
     /// When a node does not exit, or exits with an error.
     pub(crate) async fn stop(&self) -> Result<()> {
-        let mut wrong = Vec::new();
+        let mut failures = Vec::new();
         for node in self.nodes() {
             if let Err(how) = node.stop(true).await {
-                wrong.push(format!("node {} {how}", node.number));
+                failures.push(format!("node {} {how}", node.number));
             }
         }
-        if wrong.is_empty() {
+        if failures.is_empty() {
             Ok(())
         } else {
-            bail!(wrong.join("\n"))
+            bail!(failures.join("\n"))
         }
     }
 }
@@ -295,9 +295,9 @@ fn run(command: &mut std::process::Command) -> Result<()> {
     if output.status.success() {
         Ok(())
     } else {
-        let said = String::from_utf8_lossy(&output.stderr);
-        bail!("{name}: {}: {}", output.status, said.trim())
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        bail!("{name}: {}: {}", output.status, stderr.trim())
     }
 }
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);

@@ -20,7 +20,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 /// Runs a plan to completion, or until Ctrl-C or SIGTERM. All processes have been killed when this
 /// returns. If the run fails, the nodes' standard error is shown.
-fn carry_out<T>(folder: &Path, plan: impl Future<Output = Result<T>>) -> Result<T> {
+fn run_until_signal<T>(folder: &Path, plan: impl Future<Output = Result<T>>) -> Result<T> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()?;
@@ -37,7 +37,7 @@ fn carry_out<T>(folder: &Path, plan: impl Future<Output = Result<T>>) -> Result<
     outcome.inspect_err(|_| show_errors(folder))
 }
 
-fn existing(binary: &Path) -> Result<PathBuf> {
+fn existing_binary(binary: &Path) -> Result<PathBuf> {
     let binary = std::path::absolute(binary)?;
     if !binary.is_file() {
         bail!("there is no binary {}", binary.display());
@@ -46,11 +46,11 @@ fn existing(binary: &Path) -> Result<PathBuf> {
 }
 
 fn fresh_folder(parent: Option<&Path>) -> Result<TempDir> {
-    let mut named = tempfile::Builder::new();
-    named.prefix("norikv-chaos-");
+    let mut builder = tempfile::Builder::new();
+    builder.prefix("norikv-chaos-");
     let folder = match parent {
-        None => named.tempdir(),
-        Some(parent) => std::fs::create_dir_all(parent).and_then(|()| named.tempdir_in(parent)),
+        None => builder.tempdir(),
+        Some(parent) => std::fs::create_dir_all(parent).and_then(|()| builder.tempdir_in(parent)),
     };
     folder.context("making a folder")
 }

@@ -109,7 +109,7 @@ impl Failover {
         ] {
             let Spread { p50, p90, p99, max } = spread;
             // Writing to a string does not fail.
-            let _whole = writeln!(text, "{name:<32} {p50:>5} {p90:>5} {p99:>5} {max:>5}");
+            let _infallible = writeln!(text, "{name:<32} {p50:>5} {p90:>5} {p99:>5} {max:>5}");
         }
         text
     }
@@ -129,23 +129,23 @@ pub async fn failover(
     let mut prng = Prng::new(options.seed);
     // Aborted when dropped.
     let mut writers = JoinSet::new();
-    let mut heard = Vec::new();
+    let mut receivers = Vec::new();
     for group in 0..GROUPS {
-        let (tell, told) = watch::channel(None);
-        heard.push(told);
+        let (written_tx, written_rx) = watch::channel(None);
+        receivers.push(written_rx);
         let endpoints = cluster.endpoints(1 + u64::from(group) % options.settings.nodes);
-        writers.spawn(write(group, placement.clone(), endpoints, tell));
+        writers.spawn(write(group, placement.clone(), endpoints, written_tx));
     }
     let mut kills = Vec::new();
     while kills.len() < usize::try_from(options.kills)? {
         cluster.ready().await?;
-        tokio::time::sleep(prng.duration(CALM_MIN, CALM_MAX)).await;
+        tokio::time::sleep(prng.duration(KILL_DELAY_MIN, KILL_DELAY_MAX)).await;
         let (node, led) = victim(&cluster, &mut prng).await?;
         let since = Instant::now();
         cluster.node(node).kill().await;
         let mut groups = Vec::new();
         for group in led {
-            let writer = &mut heard[usize::try_from(group)?];
+            let writer = &mut receivers[usize::try_from(group)?];
             let begun_after =
                 |write: &Option<Written>| write.is_some_and(|write| write.begun >= since);
             let first = tokio::time::timeout(GIVE_UP, writer.wait_for(begun_after)).await;
@@ -195,18 +195,18 @@ struct Written {
     acknowledged: Instant,
 }
 
-/// Writes to one group, one write at a time. Each write is retried every [`EVERY`], through one
-/// node after another, until it is answered.
+/// Writes to one group, one write at a time. Each write is retried every [`WRITE_INTERVAL`],
+/// through one node after another, until it is answered.
 async fn write(
     group: u32,
     placement: Placement,
     endpoints: Vec<String>,
-    tell: watch::Sender<Option<Written>>,
+    written_tx: watch::Sender<Option<Written>>,
 ) {
     let mut config = Config::new(endpoints);
-    config.attempt_timeout = ATTEMPT;
-    config.backoff = EVERY;
-    config.backoff_max = EVERY;
+    config.attempt_timeout = ATTEMPT_TIMEOUT;
+    config.backoff = WRITE_INTERVAL;
+    config.backoff_max = WRITE_INTERVAL;
     let client = Client::new(config);
     for number in 0_u64.. {
         let key = (0_u64..)
@@ -217,26 +217,26 @@ async fn write(
         let put = client.put(key.as_bytes(), key.clone(), Expect::Any);
         if put.await.is_ok() {
             let acknowledged = Instant::now();
-            tell.send_replace(Some(Written {
+            written_tx.send_replace(Some(Written {
                 begun,
                 acknowledged,
             }));
         }
-        tokio::time::sleep(EVERY).await;
+        tokio::time::sleep(WRITE_INTERVAL).await;
     }
 }
 
 /// The longest outage before the measurement fails.
 pub const GIVE_UP: Duration = Duration::from_secs(30);
 /// A writer's pause between two attempts and between two writes.
-const EVERY: Duration = Duration::from_millis(10);
+const WRITE_INTERVAL: Duration = Duration::from_millis(10);
 /// How long a writer waits for a node's answer before it asks the next one.
-const ATTEMPT: Duration = Duration::from_secs(1);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Keys that a writer writes in turn.
 const KEYS: u64 = 64;
 /// Shortest and longest time between the moment when all nodes are ready and the next kill.
-const CALM_MIN: Duration = Duration::from_millis(200);
-const CALM_MAX: Duration = Duration::from_millis(900);
+const KILL_DELAY_MIN: Duration = Duration::from_millis(200);
+const KILL_DELAY_MAX: Duration = Duration::from_millis(900);
 
 #[cfg(test)]
 mod tests;

@@ -14,7 +14,7 @@ use crate::judge::Verdicts;
 use crate::judgement::millis;
 use crate::record::{KEYS, Record};
 use crate::violation::{Findings, Violation};
-use crate::worker::{Failures, ask, patient};
+use crate::worker::{Failures, execute, retrying};
 
 /// The records of a replica.
 type Contents = BTreeMap<Bytes, (Bytes, Version)>;
@@ -40,7 +40,7 @@ pub struct Rest {
 ///
 /// # Errors
 /// The first check that fails.
-pub(crate) async fn prove(
+pub(crate) async fn verify(
     cluster: &Cluster,
     record: &Record,
     findings: &Findings,
@@ -69,7 +69,7 @@ pub(crate) async fn prove(
     let again = converge(cluster).await?;
     let mut after = contents(cluster, "after a restart of all nodes").await?;
     let records = after.len() as u64;
-    pass_over_late(&mut before, &mut after, |key, version| {
+    ignore_late_writes(&mut before, &mut after, |key, version| {
         ends.get(&record.group_of(key))
             .is_some_and(|end| version.index.0 > *end)
     });
@@ -88,27 +88,31 @@ pub(crate) async fn prove(
 /// Waits until every replica has applied the whole log of its group.
 ///
 /// # Errors
-/// When this takes longer than [`PATIENCE`].
+/// When this takes longer than [`CONVERGE_TIMEOUT`].
 async fn converge(cluster: &Cluster) -> Result<Duration, Violation> {
     let since = Instant::now();
     let mut seen = String::new();
-    while since.elapsed() < PATIENCE {
+    while since.elapsed() < CONVERGE_TIMEOUT {
         let numbers = cluster.nodes().into_iter().map(|node| node.number);
         let statuses: Vec<_> = numbers.zip(cluster.statuses().await).collect();
-        match at_rest(&statuses) {
+        match check_converged(&statuses) {
             Ok(()) => return Ok(since.elapsed()),
             Err(why) => seen = why,
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     let tails: Vec<String> = cluster.nodes().iter().map(|node| node.tail()).collect();
-    let seen = format!("{} s: {seen}\n{}", PATIENCE.as_secs(), tails.join("\n"));
+    let seen = format!(
+        "{} s: {seen}\n{}",
+        CONVERGE_TIMEOUT.as_secs(),
+        tails.join("\n")
+    );
     Err(Violation::NotConverged { seen })
 }
 
 /// Whether all replicas of a group have the same log, committed and applied, and every group has
 /// one leader.
-fn at_rest(statuses: &[(u64, Option<ClusterBody>)]) -> Result<(), String> {
+fn check_converged(statuses: &[(u64, Option<ClusterBody>)]) -> Result<(), String> {
     let mut ends: BTreeMap<u32, (u64, u64)> = BTreeMap::new();
     let mut leaders: BTreeMap<u32, u32> = BTreeMap::new();
     for (number, status) in statuses {
@@ -123,9 +127,9 @@ fn at_rest(statuses: &[(u64, Option<ClusterBody>)]) -> Result<(), String> {
                 continue;
             };
             let end = (replica.term, replica.last_index);
-            let whole = replica.commit_index == replica.last_index
+            let is_applied = replica.commit_index == replica.last_index
                 && replica.applied_index == replica.last_index;
-            if !whole || *ends.entry(group.group).or_insert(end) != end {
+            if !is_applied || *ends.entry(group.group).or_insert(end) != end {
                 return Err(format!("node {number}, group {}: {replica:?}", group.group));
             }
             *leaders.entry(group.group).or_default() += u32::from(replica.role == "leader");
@@ -139,13 +143,13 @@ fn at_rest(statuses: &[(u64, Option<ClusterBody>)]) -> Result<(), String> {
 
 /// Reads every key of every epoch, linearizably, into the histories.
 async fn read_everything(cluster: &Cluster, record: &Record, findings: &Findings) -> u64 {
-    let client = Client::new(patient(cluster.endpoints(1)));
+    let client = Client::new(retrying(cluster.endpoints(1)));
     let mut read = 0;
     for epoch in 0..record.epochs() {
         for key in 0..KEYS {
             let begun = record.begin_get(READER, epoch, key);
-            let heard = ask(&client, &begun, findings, Failures::Hidden).await;
-            record.end(begun, heard);
+            let response = execute(&client, &begun, findings, Failures::Hidden).await;
+            record.end(begun, response);
             read += 1;
         }
     }
@@ -185,7 +189,7 @@ async fn ends(cluster: &Cluster) -> BTreeMap<u32, u64> {
 /// Removes each key whose version in `after` satisfies `is_late` from both maps. Such keys come
 /// from late writes of clients that timed out. A healed link delivers the packets that it held, so
 /// these writes can still be applied.
-fn pass_over_late(
+fn ignore_late_writes(
     before: &mut Contents,
     after: &mut Contents,
     is_late: impl Fn(&[u8], Version) -> bool,
@@ -247,7 +251,7 @@ async fn scan(node: &Node, consistency: Consistency) -> Result<Contents, Violati
 }
 
 /// Maximum time for a healthy cluster to converge.
-const PATIENCE: Duration = Duration::from_secs(60);
+const CONVERGE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The client number used for the final reads.
 const READER: u64 = 1_000;
 

@@ -28,7 +28,7 @@ pub trait Outcome: Serialize {
     fn markdown(&self) -> String {
         let mut page = String::new();
         // Writing to a string does not fail.
-        let _whole = self.write(&mut page);
+        let _infallible = self.write(&mut page);
         page
     }
 }
@@ -103,19 +103,19 @@ impl Judgement {
         }
     }
 
-    /// Writes the beginning of a report. `asked` holds the command-line arguments that repeat the
+    /// Writes the beginning of a report. `args` holds the command-line arguments that repeat the
     /// run.
     pub(crate) fn write_head(
         &self,
         page: &mut String,
         title: &str,
-        asked: &str,
+        args: &str,
         seconds: u64,
     ) -> fmt::Result {
         writeln!(page, "# {title}\n")?;
         writeln!(
             page,
-            "`norikv-chaos {asked}`, {seconds} s, {} clients: **{}**.\n",
+            "`norikv-chaos {args}`, {seconds} s, {} clients: **{}**.\n",
             self.clients,
             self.verdict()
         )?;
@@ -129,11 +129,11 @@ impl Judgement {
     pub(crate) fn write_steps(
         &self,
         page: &mut String,
-        (title, asked, seconds): (&str, &str, u64),
+        (title, args, seconds): (&str, &str, u64),
         columns: &str,
         rows: impl Iterator<Item = String>,
     ) -> fmt::Result {
-        self.write_head(page, title, asked, seconds)?;
+        self.write_head(page, title, args, seconds)?;
         writeln!(page, "{columns}")?;
         for row in rows {
             writeln!(page, "{row}")?;

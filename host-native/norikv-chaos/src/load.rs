@@ -22,7 +22,7 @@ use crate::worker::{Failures, Worker};
 
 /// The parameters of a workload.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Demand {
+pub(crate) struct LoadOptions {
     /// Seed for the clients' operations.
     pub seed: u64,
     /// Number of clients, each with one call at a time.
@@ -52,13 +52,13 @@ pub(crate) struct Load {
     cluster: Arc<Cluster>,
     findings: Arc<Findings>,
     record: Arc<Record>,
-    demand: Demand,
+    load_options: LoadOptions,
     started: Instant,
     verdicts: Arc<Mutex<Verdicts>>,
     stop: watch::Sender<bool>,
-    /// Aborted when this is dropped, like the tasks in `beside`.
+    /// Aborted when this is dropped, like the tasks in `background`.
     clients: JoinSet<()>,
-    beside: JoinSet<()>,
+    background: JoinSet<()>,
 }
 
 impl Load {
@@ -69,42 +69,42 @@ impl Load {
     pub(crate) fn start(
         cluster: &Arc<Cluster>,
         findings: &Arc<Findings>,
-        demand: Demand,
+        load_options: LoadOptions,
     ) -> Result<Self> {
         let record = Arc::new(Record::new(cluster.placement()?, Arc::clone(findings)));
         let (stop, stopping) = watch::channel(false);
-        let mut prng = Prng::new(demand.seed).fork();
+        let mut prng = Prng::new(load_options.seed).fork();
         let mut clients = JoinSet::new();
-        for number in 1..=demand.clients {
+        for number in 1..=load_options.clients {
             let worker = Worker::new(
                 number,
                 prng.next_u64(),
                 Arc::clone(cluster),
                 Arc::clone(&record),
                 Arc::clone(findings),
-                demand.failures,
+                load_options.failures,
             );
             clients.spawn(worker.run(stopping.clone()));
         }
         let verdicts = Arc::new(Mutex::new(Verdicts::default()));
-        let mut beside = JoinSet::new();
-        beside.spawn(watch_over(Arc::clone(cluster), Arc::clone(findings)));
-        beside.spawn(turn_and_judge(
+        let mut background = JoinSet::new();
+        background.spawn(watch_for_exits(Arc::clone(cluster), Arc::clone(findings)));
+        background.spawn(rotate_and_check_epochs(
             Arc::clone(&record),
             Arc::clone(&verdicts),
             Arc::clone(findings),
-            demand.epoch,
+            load_options.epoch,
         ));
         Ok(Self {
             cluster: Arc::clone(cluster),
             findings: Arc::clone(findings),
             record,
-            demand,
+            load_options,
             started: Instant::now(),
             verdicts,
             stop,
             clients,
-            beside,
+            background,
         })
     }
 
@@ -121,7 +121,7 @@ impl Load {
     }
 
     /// Reports the progress periodically, until the future is dropped.
-    pub(crate) async fn keep_telling(
+    pub(crate) async fn report_progress(
         &self,
         progress: &(dyn Fn(Progress) + Sync),
         steps: impl Fn() -> u64,
@@ -134,7 +134,7 @@ impl Load {
                 steps: steps(),
                 judged: verdicts.yes + verdicts.no + verdicts.unknown,
             });
-            tokio::time::sleep(TELL_EVERY).await;
+            tokio::time::sleep(PROGRESS_INTERVAL).await;
         }
     }
 
@@ -147,7 +147,7 @@ impl Load {
         while let Some(ended) = self.clients.join_next().await {
             ended.context("a client")?;
         }
-        self.beside.shutdown().await;
+        self.background.shutdown().await;
         Ok(())
     }
 
@@ -161,7 +161,7 @@ impl Load {
         let mut at_last = Verdicts::default();
         let mut rest = Rest::default();
         if !self.findings.any() {
-            match finale::prove(&self.cluster, &self.record, &self.findings, &mut at_last).await {
+            match finale::verify(&self.cluster, &self.record, &self.findings, &mut at_last).await {
                 Ok(seen) => rest = seen,
                 Err(violation) => self.findings.add(violation),
             }
@@ -174,8 +174,8 @@ impl Load {
             });
         }
         Judgement {
-            clients: self.demand.clients,
-            epoch_seconds: self.demand.epoch.as_secs(),
+            clients: self.load_options.clients,
+            epoch_seconds: self.load_options.epoch.as_secs(),
             epochs: self.record.epochs() as u64,
             operations: self.record.counters(),
             judged: *self.verdicts.lock(),
@@ -186,13 +186,13 @@ impl Load {
     }
 }
 
-const TELL_EVERY: Duration = Duration::from_millis(250);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Reports a violation when a node exits unexpectedly.
-async fn watch_over(cluster: Arc<Cluster>, findings: Arc<Findings>) {
+async fn watch_for_exits(cluster: Arc<Cluster>, findings: Arc<Findings>) {
     loop {
         for node in cluster.nodes() {
-            if let Some(status) = node.ended_by_itself().await {
+            if let Some(status) = node.unexpected_exit().await {
                 findings.add(Violation::Ended {
                     node: node.number,
                     how: format!("exited unexpectedly with {status}\n{}", node.tail()),
@@ -204,7 +204,7 @@ async fn watch_over(cluster: Arc<Cluster>, findings: Arc<Findings>) {
 }
 
 /// Begins new epochs, and checks the completed ones.
-async fn turn_and_judge(
+async fn rotate_and_check_epochs(
     record: Arc<Record>,
     verdicts: Arc<Mutex<Verdicts>>,
     findings: Arc<Findings>,

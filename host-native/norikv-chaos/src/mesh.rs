@@ -38,7 +38,7 @@ pub(crate) struct Mesh(Mutex<State>);
 
 /// Identifies an active fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct TroubleId(u64);
+pub(crate) struct FaultId(u64);
 
 /// Counts what happened to packets.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
@@ -65,13 +65,13 @@ struct State {
 
 #[derive(Debug, Default)]
 struct LinkState {
-    troubles: Vec<Active>,
+    faults: Vec<Active>,
     held: Vec<Packet>,
 }
 
 #[derive(Debug, Clone, Copy)]
 struct Active {
-    id: TroubleId,
+    id: FaultId,
     trouble: Trouble,
     since: Instant,
 }
@@ -86,7 +86,7 @@ struct Packet {
 
 /// What to do with a packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Fate {
+enum Action {
     Pass { after: Duration, copies: u32 },
     Drop,
     Hold,
@@ -109,9 +109,9 @@ impl Mesh {
     }
 
     /// Begins a fault of some links.
-    pub(crate) fn begin(&self, links: &[Link], trouble: Trouble) -> TroubleId {
+    pub(crate) fn begin(&self, links: &[Link], trouble: Trouble) -> FaultId {
         let mut state = self.0.lock();
-        let id = TroubleId(state.next);
+        let id = FaultId(state.next);
         state.next += 1;
         let active = Active {
             id,
@@ -120,20 +120,20 @@ impl Mesh {
         };
         for link in links {
             if let Some(own) = state.links.get_mut(link) {
-                own.troubles.push(active);
+                own.faults.push(active);
             }
         }
         id
     }
 
     /// Cuts every link.
-    pub(crate) fn cut_all(&self) -> TroubleId {
+    pub(crate) fn cut_all(&self) -> FaultId {
         let links: Vec<Link> = self.0.lock().links.keys().copied().collect();
         self.begin(&links, Trouble::Cut)
     }
 
     /// Ends a fault. Packets that it held are forwarded.
-    pub(crate) fn end(&self, id: TroubleId) {
+    pub(crate) fn end(&self, id: FaultId) {
         self.end_where(|active| active.id == id);
     }
 
@@ -144,9 +144,9 @@ impl Mesh {
 
     /// Whether no link has a fault.
     #[must_use]
-    pub(crate) fn is_well(&self) -> bool {
+    pub(crate) fn is_healthy(&self) -> bool {
         let state = self.0.lock();
-        state.links.values().all(|link| link.troubles.is_empty())
+        state.links.values().all(|link| link.faults.is_empty())
     }
 
     /// The packets so far.
@@ -159,9 +159,9 @@ impl Mesh {
         let mut released = Vec::new();
         let mut state = self.0.lock();
         for link in state.links.values_mut() {
-            link.troubles.retain(|active| !ends(active));
+            link.faults.retain(|active| !ends(active));
             let clogged = |active: &Active| active.trouble == Trouble::Clog;
-            if !link.troubles.iter().any(clogged) {
+            if !link.faults.iter().any(clogged) {
                 released.append(&mut link.held);
             }
         }
@@ -173,11 +173,11 @@ impl Mesh {
     }
 
     /// Forwards, drops or holds a packet, as the faults of its link require.
-    fn carry(&self, link: Link, packet: Packet) {
+    fn dispatch(&self, link: Link, packet: Packet) {
         let mut state = self.0.lock();
-        match state.fate(link) {
-            Fate::Drop => state.counters.dropped += 1,
-            Fate::Hold => {
+        match state.action(link) {
+            Action::Drop => state.counters.dropped += 1,
+            Action::Hold => {
                 state.counters.held += 1;
                 if let Some(own) = state.links.get_mut(&link)
                     && own.held.len() < HELD_MAX
@@ -185,7 +185,7 @@ impl Mesh {
                     own.held.push(packet);
                 }
             }
-            Fate::Pass { after, copies } => {
+            Action::Pass { after, copies } => {
                 state.counters.passed += 1;
                 state.counters.duplicated += u64::from(copies > 1);
                 state.counters.delayed += u64::from(!after.is_zero());
@@ -207,23 +207,23 @@ impl Mesh {
 }
 
 impl State {
-    fn fate(&mut self, link: Link) -> Fate {
+    fn action(&mut self, link: Link) -> Action {
         let Some(state) = self.links.get(&link) else {
-            return Fate::Drop;
+            return Action::Drop;
         };
         let (mut after, mut copies, mut hold) = (Duration::ZERO, 1, false);
-        for active in &state.troubles {
+        for active in &state.faults {
             match active.trouble {
-                Trouble::Cut => return Fate::Drop,
+                Trouble::Cut => return Action::Drop,
                 Trouble::Flap { every } => {
                     let turn = active.since.elapsed().as_nanos() / every.as_nanos().max(1);
                     if turn.is_multiple_of(2) {
-                        return Fate::Drop;
+                        return Action::Drop;
                     }
                 }
                 Trouble::Lose { ppm } => {
                     if self.prng.chance_ppm(ppm) {
-                        return Fate::Drop;
+                        return Action::Drop;
                     }
                 }
                 Trouble::Duplicate { ppm } => copies += u32::from(self.prng.chance_ppm(ppm)),
@@ -235,9 +235,9 @@ impl State {
             }
         }
         if hold {
-            Fate::Hold
+            Action::Hold
         } else {
-            Fate::Pass { after, copies }
+            Action::Pass { after, copies }
         }
     }
 }

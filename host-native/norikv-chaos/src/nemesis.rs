@@ -94,7 +94,7 @@ impl Nemesis {
             if self.findings.any() {
                 return;
             }
-            let fired = self.carry_out(&planned).await;
+            let fired = self.inject(&planned).await;
             let mut tallies = self.tallies.lock();
             let tally = tallies.entry(planned.fault.kind()).or_default();
             match fired {
@@ -109,7 +109,7 @@ impl Nemesis {
 
     /// Carries out a fault and undoes it. Returns how often a node halted because of it; `None` if
     /// the fault had no target.
-    async fn carry_out(&self, planned: &Planned) -> Option<u64> {
+    async fn inject(&self, planned: &Planned) -> Option<u64> {
         let lasts = planned.lasts;
         let leader = match planned.fault {
             Fault::Kill(Target::Leader(group))
@@ -119,14 +119,15 @@ impl Nemesis {
             }
             _ => None,
         };
-        let well = self.cluster.mesh.is_well();
+        let was_healthy = self.cluster.mesh.is_healthy();
         let before = self.begun.fetch_add(1, Ordering::Relaxed) + 1;
         match planned.fault {
             Fault::Kill(target) => {
                 let nodes = self.nodes(target, leader);
                 let since = Instant::now();
                 join_all(nodes.iter().map(|node| node.kill())).await;
-                self.wait(lasts, planned, leader, since, well, before).await;
+                self.wait(lasts, planned, leader, since, was_healthy, before)
+                    .await;
                 for node in nodes {
                     self.start(&node).await;
                 }
@@ -147,25 +148,28 @@ impl Nemesis {
                 let since = Instant::now();
                 join_all(nodes.iter().map(|node| node.pause(true))).await;
                 let lasts = lasts.max(PAUSE_MIN);
-                self.wait(lasts, planned, leader, since, well, before).await;
+                self.wait(lasts, planned, leader, since, was_healthy, before)
+                    .await;
                 join_all(nodes.iter().map(|node| node.pause(false))).await;
             }
             Fault::FillDisk(number) => return Some(self.fill(number, lasts).await),
             Fault::ReplaceDisk(number) => {
-                return self.moved(self.operator.replace_disk(number).await);
+                return self.operator_outcome(self.operator.replace_disk(number).await);
             }
             Fault::Transfer { group, to } => {
-                return self.moved(Ok(self.operator.transfer(group, to).await));
+                return self.operator_outcome(Ok(self.operator.transfer(group, to).await));
             }
             Fault::Move { group, node } => {
-                return self.moved(self.operator.away_and_back(group, node, lasts).await);
+                return self
+                    .operator_outcome(self.operator.remove_and_restore(group, node, lasts).await);
             }
             Fault::Network(links, trouble) => {
                 let count = self.cluster.nodes().len() as u64;
                 let links = links.resolve(count, leader.map(|(_, node)| node));
                 let since = Instant::now();
                 let id = self.cluster.mesh.begin(&links, trouble);
-                self.wait(lasts, planned, leader, since, well, before).await;
+                self.wait(lasts, planned, leader, since, was_healthy, before)
+                    .await;
                 self.cluster.mesh.end(id);
             }
         }
@@ -179,7 +183,7 @@ impl Nemesis {
         planned: &Planned,
         leader: Option<(u32, u64)>,
         since: Instant,
-        well: bool,
+        was_healthy: bool,
         before: u64,
     ) {
         let measure = async {
@@ -188,17 +192,20 @@ impl Nemesis {
             let took_ms = took.and_then(|took| u64::try_from(took.as_millis()).ok());
             self.outages.lock().push(Outage {
                 kind: planned.fault.kind(),
-                undisturbed: well && self.begun() == before,
+                undisturbed: was_healthy && self.begun() == before,
                 took_ms,
             });
         };
         // Undoing the fault would affect a longer outage. So stop measuring, and record the outage
         // without a duration.
         let both = async { tokio::join!(tokio::time::sleep(lasts), measure) };
-        if tokio::time::timeout(lasts + LONGER, both).await.is_err() {
+        if tokio::time::timeout(lasts + MEASUREMENT_GRACE, both)
+            .await
+            .is_err()
+        {
             self.outages.lock().push(Outage {
                 kind: planned.fault.kind(),
-                undisturbed: well && self.begun() == before,
+                undisturbed: was_healthy && self.begun() == before,
                 took_ms: None,
             });
         }
@@ -212,13 +219,13 @@ impl Nemesis {
         let Ok(disks) = &self.cluster.disks else {
             return 0;
         };
-        node.may_end(true).await;
+        node.may_exit(true).await;
         let mut halts = 0;
         let full = async {
             let since = Instant::now();
             while since.elapsed() < lasts.max(self.full) && halts < 2 {
                 disks.fill(number)?;
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
                 if self.halted(&node).await {
                     halts += 1;
                     if halts == 1 {
@@ -235,16 +242,16 @@ impl Nemesis {
         if let Err(why) = outcome {
             let message = format!("the full disk of node {number}: {why:#}");
             self.findings.add(Violation::Failure { message });
-            let _told_already = disks.free(number);
+            let _already_reported = disks.free(number);
         }
         // The node may have hit the full disk just before, and still be halting.
         let freed = Instant::now();
-        while freed.elapsed() < AFTERMATH && node.has_process().await {
-            tokio::time::sleep(LOOK_EVERY).await;
+        while freed.elapsed() < HALT_GRACE && node.has_process().await {
+            tokio::time::sleep(POLL_INTERVAL).await;
             halts += u64::from(self.halted(&node).await);
         }
         if node.has_process().await {
-            node.may_end(false).await;
+            node.may_exit(false).await;
         } else {
             self.start(&node).await;
         }
@@ -267,7 +274,7 @@ impl Nemesis {
     }
 
     /// Converts the outcome of an operator's action: `None` if it did not succeed.
-    fn moved(&self, outcome: anyhow::Result<bool>) -> Option<u64> {
+    fn operator_outcome(&self, outcome: anyhow::Result<bool>) -> Option<u64> {
         match outcome {
             Ok(done) => done.then_some(0),
             Err(why) => {
@@ -297,7 +304,7 @@ impl Nemesis {
             if let Some(leader) = self.cluster.leader(group).await {
                 return Some(leader);
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         None
     }
@@ -316,7 +323,7 @@ impl Nemesis {
 
 /// The minimum length of a pause. It is longer than a lease or an election.
 const PAUSE_MIN: Duration = Duration::from_millis(1_200);
-const AFTERMATH: Duration = Duration::from_secs(2);
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const HALT_GRACE: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a fault is extended if its outage is still being measured.
-const LONGER: Duration = Duration::from_millis(500);
+const MEASUREMENT_GRACE: Duration = Duration::from_millis(500);

@@ -25,25 +25,25 @@ pub(crate) struct Operator {
     placement: Placement,
     client: Client,
     /// Held while a group lacks a voter.
-    taken: Mutex<()>,
+    voter_lock: Mutex<()>,
 }
 
 impl Operator {
     pub(crate) fn new(cluster: Arc<Cluster>, placement: Placement) -> Self {
         let mut config = Config::new(cluster.endpoints(1));
-        config.timeout = CALL;
-        config.attempt_timeout = CALL;
+        config.timeout = CALL_TIMEOUT;
+        config.attempt_timeout = CALL_TIMEOUT;
         Self {
             client: Client::new(config),
             cluster,
             placement,
-            taken: Mutex::default(),
+            voter_lock: Mutex::default(),
         }
     }
 
     /// Transfers the leadership of a group to a node; `false` if that fails.
     pub(crate) async fn transfer(&self, group: u32, to: u64) -> bool {
-        let _whole = self.taken.lock().await;
+        let _guard = self.voter_lock.lock().await;
         self.client.transfer(group, to).await.is_ok()
     }
 
@@ -52,21 +52,21 @@ impl Operator {
     ///
     /// # Errors
     /// When the replica cannot be restored.
-    pub(crate) async fn away_and_back(
+    pub(crate) async fn remove_and_restore(
         &self,
         group: u32,
         node: u64,
         lasts: Duration,
     ) -> Result<bool> {
-        let _taken = self.taken.lock().await;
-        if !self.waits_for_whole(group).await {
+        let _guard = self.voter_lock.lock().await;
+        if !self.wait_until_intact(group).await {
             return Ok(false);
         }
         // This call often times out with an unknown outcome. The next steps are correct either way.
-        let gone = self.client.change_replicas(group, &[], &[node]).await;
+        let removed = self.client.change_replicas(group, &[], &[node]).await;
         tokio::time::sleep(lasts).await;
-        self.gather(group).await?;
-        Ok(gone.is_ok())
+        self.restore_group(group).await?;
+        Ok(removed.is_ok())
     }
 
     /// Kills a node, empties its disk, restarts it, and waits until it votes again in each of its
@@ -75,10 +75,10 @@ impl Operator {
     /// # Errors
     /// When the disk cannot be emptied, or the node cannot be started or does not vote again.
     pub(crate) async fn replace_disk(&self, number: u64) -> Result<bool> {
-        let _taken = self.taken.lock().await;
+        let _guard = self.voter_lock.lock().await;
         let groups: Vec<GroupId> = self.placement.groups_of(NodeId(number)).collect();
         for group in &groups {
-            if !self.waits_for_whole(group.0).await {
+            if !self.wait_until_intact(group.0).await {
                 return Ok(false);
             }
         }
@@ -87,29 +87,29 @@ impl Operator {
         let store = node.folder().join("store");
         for entry in fs::read_dir(&store)? {
             let path = entry?.path();
-            let gone = if path.is_dir() {
+            let removed = if path.is_dir() {
                 fs::remove_dir_all(&path)
             } else {
                 fs::remove_file(&path)
             };
-            gone.with_context(|| format!("removing {}", path.display()))?;
+            removed.with_context(|| format!("removing {}", path.display()))?;
         }
         node.start_with_empty_disk().await?;
         let since = Instant::now();
         for group in groups {
             // Ask the node itself: the other nodes' logs may still have its membership from before
             // the loss.
-            while !self.votes(number, group.0).await {
-                if since.elapsed() > PATIENCE {
+            while !self.is_voter(number, group.0).await {
+                if since.elapsed() > RESTORE_TIMEOUT {
                     bail!(
                         "node {number} was given an empty disk and does not vote in group {} within {} s",
                         group.0,
-                        PATIENCE.as_secs()
+                        RESTORE_TIMEOUT.as_secs()
                     );
                 }
-                tokio::time::sleep(AGAIN).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
-            self.gather(group.0).await?;
+            self.restore_group(group.0).await?;
         }
         Ok(true)
     }
@@ -118,40 +118,43 @@ impl Operator {
     ///
     /// # Errors
     /// When that fails.
-    pub(crate) async fn gather_all(&self) -> Result<()> {
-        let _taken = self.taken.lock().await;
+    pub(crate) async fn restore_all_groups(&self) -> Result<()> {
+        let _guard = self.voter_lock.lock().await;
         for group in self.placement.groups() {
-            self.gather(group.0).await?;
+            self.restore_group(group.0).await?;
         }
         Ok(())
     }
 
     /// Adds the group's initial nodes back, and retries until all of them are voters.
-    async fn gather(&self, group: u32) -> Result<()> {
-        let home = self.home(group);
+    async fn restore_group(&self, group: u32) -> Result<()> {
+        let initial_nodes = self.initial_nodes(group);
         let since = Instant::now();
         loop {
             // Ask even if all seem to vote: an earlier call that timed out may still take effect.
-            let outcome = self.client.change_replicas(group, &home, &[]).await;
-            if outcome.is_ok() && self.whole(group).await {
+            let outcome = self
+                .client
+                .change_replicas(group, &initial_nodes, &[])
+                .await;
+            if outcome.is_ok() && self.is_intact(group).await {
                 return Ok(());
             }
-            if since.elapsed() > PATIENCE {
+            if since.elapsed() > RESTORE_TIMEOUT {
                 let last = match outcome {
                     Ok(replicas) => format!("{replicas:?}"),
                     Err(why) => why.to_string(),
                 };
                 bail!(
-                    "group {group} did not regain the voters {home:?} within {} s: {last}",
-                    PATIENCE.as_secs()
+                    "group {group} did not regain the voters {initial_nodes:?} within {} s: {last}",
+                    RESTORE_TIMEOUT.as_secs()
                 );
             }
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
     /// Whether a node is a voter in a group, according to its own log.
-    async fn votes(&self, node: u64, group: u32) -> bool {
+    async fn is_voter(&self, node: u64, group: u32) -> bool {
         let members = self.members(node, group).await;
         members.is_some_and(|now| now.voters.contains(&node))
     }
@@ -168,46 +171,46 @@ impl Operator {
         own.replica?.configuration
     }
 
-    /// Like [`Self::whole`], but waits briefly for the condition to become true.
-    async fn waits_for_whole(&self, group: u32) -> bool {
+    /// Like [`Self::is_intact`], but waits briefly for the condition to become true.
+    async fn wait_until_intact(&self, group: u32) -> bool {
         let since = Instant::now();
         loop {
-            let whole = self.whole(group).await;
-            if whole || since.elapsed() > MOMENT {
-                return whole;
+            let is_intact = self.is_intact(group).await;
+            if is_intact || since.elapsed() > INTACT_TIMEOUT {
+                return is_intact;
             }
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
     /// Whether the leader's log lists exactly the group's initial nodes as voters, with no change
     /// in progress.
-    async fn whole(&self, group: u32) -> bool {
+    async fn is_intact(&self, group: u32) -> bool {
         let Some(leader) = self.cluster.leader(group).await else {
             return false;
         };
         let members = self.members(leader, group).await;
-        members.is_some_and(|now| is_whole(&now, &self.home(group)))
+        members.is_some_and(|now| has_exact_voters(&now, &self.initial_nodes(group)))
     }
 
-    fn home(&self, group: u32) -> Vec<u64> {
+    fn initial_nodes(&self, group: u32) -> Vec<u64> {
         let replicas = self.placement.replicas(GroupId(group));
         replicas.iter().map(|node| node.0).collect()
     }
 }
 
-/// Whether exactly the nodes in `home` vote, with no change in progress.
-fn is_whole(now: &ReplicasBody, home: &[u64]) -> bool {
+/// Whether exactly the nodes in `initial_nodes` vote, with no change in progress.
+fn has_exact_voters(now: &ReplicasBody, initial_nodes: &[u64]) -> bool {
     now.outgoing.is_empty()
         && now.learners.is_empty()
-        && now.voters.len() == home.len()
-        && home.iter().all(|node| now.voters.contains(node))
+        && now.voters.len() == initial_nodes.len()
+        && initial_nodes.iter().all(|node| now.voters.contains(node))
 }
 
 /// How long one call may take.
-const CALL: Duration = Duration::from_secs(4);
+const CALL_TIMEOUT: Duration = Duration::from_secs(4);
 /// Maximum time for restoring a replica, despite other faults.
-const PATIENCE: Duration = Duration::from_secs(120);
+const RESTORE_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long to wait until a group has all voters, before skipping the action.
-const MOMENT: Duration = Duration::from_secs(3);
-const AGAIN: Duration = Duration::from_millis(200);
+const INTACT_TIMEOUT: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);

@@ -38,8 +38,8 @@ impl Probe {
     pub(crate) fn new(endpoints: Vec<String>, placement: Placement, record: Arc<Record>) -> Self {
         let client = |endpoint| {
             let mut config = Config::new([endpoint]);
-            config.timeout = ATTEMPT;
-            config.attempt_timeout = ATTEMPT;
+            config.timeout = ATTEMPT_TIMEOUT;
+            config.attempt_timeout = ATTEMPT_TIMEOUT;
             // A write must go through this node, not to a leader that was just stopped.
             Client::new(config).without_routing()
         };
@@ -65,7 +65,7 @@ impl Probe {
             .map(|(_, client)| client)
             .collect();
         let mut turn = others.iter().cycle();
-        let mut tick = tokio::time::interval(EVERY);
+        let mut tick = tokio::time::interval(WRITE_INTERVAL);
         while since.elapsed() < GIVE_UP {
             tokio::select! {
                 _ = tick.tick() => {
@@ -93,13 +93,13 @@ impl Probe {
                     continue;
                 }
                 let write = self.record.draw_write().0;
-                let mut value = vec![write.to_le_bytes()[0]; LARGE];
+                let mut value = vec![write.to_le_bytes()[0]; LARGE_VALUE_BYTES];
                 value[..8].copy_from_slice(&write.to_le_bytes());
                 let key = format!("b/{}", write % 16);
                 // The writes only fill the disk, so their outcome does not matter.
                 let _outcome = client.put(key.as_bytes(), value, Expect::Any).await;
             }
-            tokio::time::sleep(EVERY).await;
+            tokio::time::sleep(WRITE_INTERVAL).await;
         }
     }
 
@@ -113,8 +113,8 @@ impl Probe {
 }
 
 /// Bytes of a large value.
-const LARGE: usize = 256 << 10;
-const EVERY: Duration = Duration::from_millis(10);
-const ATTEMPT: Duration = Duration::from_secs(2);
+const LARGE_VALUE_BYTES: usize = 256 << 10;
+const WRITE_INTERVAL: Duration = Duration::from_millis(10);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest outage that is measured.
 pub(crate) const GIVE_UP: Duration = Duration::from_secs(30);

@@ -54,7 +54,7 @@ struct State {
 #[derive(Debug, Default)]
 struct Epoch {
     history: KeyHistory,
-    under_way: u32,
+    in_flight: u32,
     judged: bool,
     /// The last version of each key that a client has seen.
     versions: BTreeMap<u32, Version>,
@@ -150,20 +150,20 @@ impl Record {
     }
 
     /// Records the answer to an operation.
-    pub fn end(&self, begun: Begun, heard: Heard) {
+    pub fn end(&self, begun: Begun, response: Heard) {
         let mut state = self.state.lock();
         let took = begun.at.elapsed();
         if state.longest.is_none_or(|(longest, _)| longest < took) {
             state.longest = Some((took, begun.op));
         }
         let counters = state.counters.entry(begun.op.kind()).or_default();
-        match heard {
+        match response {
             Heard::Written(_) | Heard::Value(_) | Heard::Page(_) => counters.answered += 1,
             Heard::Conflict(_) => counters.conflicts += 1,
             Heard::Refused => counters.refused += 1,
             Heard::Unknown => counters.unknown += 1,
         }
-        let seen = self.settle(&mut state, &begun, heard);
+        let seen = self.record_response(&mut state, &begun, response);
         for (key, value, version) in seen {
             state.epochs[begun.epoch].versions.insert(key, version);
             if let Some(value) = value
@@ -176,7 +176,7 @@ impl Record {
                 });
             }
         }
-        state.epochs[begun.epoch].under_way -= 1;
+        state.epochs[begun.epoch].in_flight -= 1;
     }
 
     /// The history of the next completed epoch; each is returned once.
@@ -184,7 +184,7 @@ impl Record {
         let mut state = self.state.lock();
         let current = state.epochs.len() - 1;
         let mut epochs = state.epochs.iter_mut().take(current).enumerate();
-        let (number, epoch) = epochs.find(|(_, epoch)| !epoch.judged && epoch.under_way == 0)?;
+        let (number, epoch) = epochs.find(|(_, epoch)| !epoch.judged && epoch.in_flight == 0)?;
         epoch.judged = true;
         Some((number, epoch.history.clone()))
     }
@@ -235,7 +235,7 @@ impl Record {
             ValueId(0)
         };
         let own = &mut state.epochs[epoch];
-        own.under_way += 1;
+        own.in_flight += 1;
         let mut begin = |key, input| own.history.invoke(client, key, input, now);
         let operations = match op {
             _ if !op.is_judged() => Vec::new(),
@@ -261,16 +261,16 @@ impl Record {
     }
 
     /// Adds an answer to the history, and returns the versions in it.
-    fn settle(
+    fn record_response(
         &self,
         state: &mut State,
         begun: &Begun,
-        heard: Heard,
+        response: Heard,
     ) -> Vec<(u32, Option<ValueId>, Version)> {
         let now = self.now();
         let history = &mut state.epochs[begun.epoch].history;
         let mut seen = Vec::new();
-        match (begun.op, heard) {
+        match (begun.op, response) {
             (_, Heard::Unknown) => {}
             (_, Heard::Refused) => {
                 for id in &begun.operations {
@@ -288,13 +288,13 @@ impl Record {
                 }
                 let value = matches!(begun.op, Op::Put { .. }).then_some(begun.write);
                 seen.push((key, value, version));
-                self.owned(state, begun, key, version);
+                self.check_unique_version(state, begun, key, version);
             }
             (Op::Get { key, .. }, Heard::Value(held)) => {
                 let output = match held {
                     None => Output::Absent,
                     Some((bytes, version)) => {
-                        let Some(value) = self.known(begun.epoch, key, &bytes) else {
+                        let Some(value) = self.parse_value(begun.epoch, key, &bytes) else {
                             return seen;
                         };
                         seen.push((key, Some(value), version));
@@ -313,7 +313,7 @@ impl Record {
                         self.findings.add(Violation::UnknownValue { key });
                         continue;
                     };
-                    if let Some(value) = self.known(begun.epoch, key, &item.value) {
+                    if let Some(value) = self.parse_value(begun.epoch, key, &item.value) {
                         items.insert(key, (value, item.version));
                         seen.push((key, Some(value), item.version));
                     }
@@ -331,8 +331,8 @@ impl Record {
                     }
                 }
             }
-            (op, heard) => {
-                let message = format!("{op:?} was answered with {heard:?}");
+            (op, response) => {
+                let message = format!("{op:?} was answered with {response:?}");
                 self.findings.add(Violation::Failure { message });
             }
         }
@@ -340,7 +340,7 @@ impl Record {
     }
 
     /// Parses a value. Reports a violation if no client wrote it.
-    fn known(&self, epoch: usize, key: u32, bytes: &[u8]) -> Option<ValueId> {
+    fn parse_value(&self, epoch: usize, key: u32, bytes: &[u8]) -> Option<ValueId> {
         let value = ValueId::parse(bytes, VALUE_BYTES_MAX);
         if value.is_none() {
             let key = key_text(epoch, key);
@@ -350,7 +350,7 @@ impl Record {
     }
 
     /// Reports a violation if another write of the group has the same version.
-    fn owned(&self, state: &mut State, begun: &Begun, key: u32, version: Version) {
+    fn check_unique_version(&self, state: &mut State, begun: &Begun, key: u32, version: Version) {
         let text = key_text(begun.epoch, key);
         let group = self.placement.group_of(shard_of(text.as_bytes()));
         if let Some(other) = state.owners.insert((group, version), begun.write) {

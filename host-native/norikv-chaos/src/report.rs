@@ -57,7 +57,7 @@ impl Report {
         writeln!(page, "## Faults\n")?;
         writeln!(page, "| fault | injected | skipped |\n|---|--:|--:|")?;
         for kind in Kind::ALL {
-            let own = self.faults.get(&kind).copied().unwrap_or_default();
+            let tally = self.faults.get(&kind).copied().unwrap_or_default();
             match (&self.disks, kind) {
                 (Err(_), Kind::FillDisk) => {
                     writeln!(page, "| {} | not available here | |", kind.name())?;
@@ -66,15 +66,18 @@ impl Report {
                     page,
                     "| {} | {} | {} |",
                     kind.name(),
-                    own.fired,
-                    own.passed_over
+                    tally.fired,
+                    tally.passed_over
                 )?,
             }
         }
         writeln!(page)?;
         match &self.disks {
             Ok(what) => {
-                let halted = self.faults.get(&Kind::FillDisk).map_or(0, |own| own.halted);
+                let halted = self
+                    .faults
+                    .get(&Kind::FillDisk)
+                    .map_or(0, |tally| tally.halted);
                 writeln!(
                     page,
                     "Each store lay on {what}. While one was full, much was written: either its node had \
@@ -137,9 +140,9 @@ impl Outcome for Report {
     }
 
     fn write(&self, page: &mut String) -> fmt::Result {
-        let asked = format!("--seed {} --nodes {}", self.seed, self.nodes);
+        let args = format!("--seed {} --nodes {}", self.seed, self.nodes);
         let judgement = &self.judgement;
-        judgement.write_head(page, "Real processes under faults", &asked, self.seconds)?;
+        judgement.write_head(page, "Real processes under faults", &args, self.seconds)?;
         judgement.write_operations(page)?;
         self.write_faults(page)?;
         self.write_outages(page)?;
@@ -158,7 +161,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_percentile_is_one_of_the_times() {
+    fn percentiles_use_nearest_rank() {
         let times: Vec<u64> = (1..=200).collect();
         assert_eq!(percentile(&times, 50), Some(100));
         assert_eq!(percentile(&times, 99), Some(198));

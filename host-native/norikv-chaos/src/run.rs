@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use tokio::task::JoinSet;
 
 use crate::cluster::{Cluster, GROUPS, Settings, Wiring};
-use crate::load::{Demand, Load, Progress};
+use crate::load::{Load, LoadOptions, Progress};
 use crate::nemesis::Nemesis;
 use crate::operator::Operator;
 use crate::plan::{Pace, Plan, Scope};
@@ -60,13 +60,13 @@ pub async fn run(options: &Options, progress: &(dyn Fn(Progress) + Sync)) -> Res
     scope.disks = cluster.disks.is_ok();
     let plan = Plan::draw(options.seed, &scope);
 
-    let demand = Demand {
+    let load_options = LoadOptions {
         seed: options.seed,
         clients: options.clients,
         epoch: options.epoch,
         failures: Failures::Expected,
     };
-    let mut load = Load::start(&cluster, &findings, demand)?;
+    let mut load = Load::start(&cluster, &findings, load_options)?;
     let placement = cluster.placement()?;
     let operator = Arc::new(Operator::new(Arc::clone(&cluster), placement.clone()));
     let nemesis = Arc::new(Nemesis::new(
@@ -86,7 +86,7 @@ pub async fn run(options: &Options, progress: &(dyn Fn(Progress) + Sync)) -> Res
     tokio::select! {
         () = tokio::time::sleep(options.duration) => {}
         () = findings.first() => {}
-        () = load.keep_telling(progress, || nemesis.begun()) => {}
+        () = load.report_progress(progress, || nemesis.begun()) => {}
     }
     // Wait until the last faults are undone: then all nodes run and all links are healthy.
     while let Some(ended) = lanes.join_next().await {
@@ -97,7 +97,7 @@ pub async fn run(options: &Options, progress: &(dyn Fn(Progress) + Sync)) -> Res
     let seconds = load.started().elapsed().as_secs();
 
     if !findings.any()
-        && let Err(why) = wind_up(&cluster, &operator).await
+        && let Err(why) = restore_and_check_relays(&cluster, &operator).await
     {
         findings.add(Violation::Failure {
             message: format!("{why:#}"),
@@ -118,8 +118,8 @@ pub async fn run(options: &Options, progress: &(dyn Fn(Progress) + Sync)) -> Res
 }
 
 /// Restores the placement, and checks that the faults of the links were real.
-async fn wind_up(cluster: &Cluster, operator: &Operator) -> Result<()> {
+async fn restore_and_check_relays(cluster: &Cluster, operator: &Operator) -> Result<()> {
     // A move that timed out may still have taken effect.
-    operator.gather_all().await?;
+    operator.restore_all_groups().await?;
     cluster.check_relays().await
 }

@@ -17,7 +17,7 @@ pub use self::plan::{Ending, Restart, UpgradePlan};
 pub use self::report::{Restarted, UpgradeReport};
 use crate::cluster::{Cluster, Settings, Wiring};
 use crate::judgement::{LongestCall, millis};
-use crate::load::{Demand, Load, Progress};
+use crate::load::{Load, LoadOptions, Progress};
 use crate::violation::{Findings, Violation};
 use crate::worker::Failures;
 
@@ -52,17 +52,17 @@ pub async fn upgrade(
     let findings = Arc::new(Findings::new());
     let cluster = Arc::new(Cluster::start(&options.settings, Wiring::Direct).await?);
     cluster.ready().await?;
-    let demand = Demand {
+    let load_options = LoadOptions {
         seed: options.seed,
         clients: options.clients,
         epoch: options.epoch,
         failures: Failures::Hidden,
     };
-    let mut load = Load::start(&cluster, &findings, demand)?;
+    let mut load = Load::start(&cluster, &findings, load_options)?;
 
     let started = load.started();
     let restarts = Mutex::new(Vec::new());
-    let carry_out = async {
+    let run_steps = async {
         tokio::time::sleep(plan.before).await;
         for step in &plan.steps {
             let at = started.elapsed();
@@ -86,9 +86,9 @@ pub async fn upgrade(
     };
     let done = || restarts.lock().len() as u64;
     tokio::select! {
-        () = carry_out => {}
+        () = run_steps => {}
         () = findings.first() => {}
-        () = load.keep_telling(progress, done) => {}
+        () = load.report_progress(progress, done) => {}
     }
     load.stop().await?;
     let seconds = started.elapsed().as_secs();

@@ -124,8 +124,8 @@ impl fmt::Display for Violation {
             Self::Twice { write, versions } => write!(
                 f,
                 "write {write} was applied twice: as {} and as {}",
-                Shown(versions[0]),
-                Shown(versions[1])
+                DisplayVersion(versions[0]),
+                DisplayVersion(versions[1])
             ),
             Self::SharedVersion {
                 group,
@@ -136,7 +136,7 @@ impl fmt::Display for Violation {
                 "writes {} and {} of group {group} both have version {}",
                 writes[0],
                 writes[1],
-                Shown(*version)
+                DisplayVersion(*version)
             ),
             Self::Failure { message } => write!(f, "a call failed unexpectedly: {message}"),
             Self::Ended { node, how } => write!(f, "node {node} {how}"),
@@ -147,9 +147,9 @@ impl fmt::Display for Violation {
 }
 
 /// A version as `term-index`.
-struct Shown(Version);
+struct DisplayVersion(Version);
 
-impl fmt::Display for Shown {
+impl fmt::Display for DisplayVersion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}-{}", self.0.term.0, self.0.index.0)
     }

@@ -19,9 +19,9 @@ pub(crate) struct Worker {
     prng: Prng,
     cluster: Arc<Cluster>,
     /// Retries for a while.
-    patient: Client,
+    retrying: Client,
     /// Gives up soon, so the outcome of its writes is often unknown.
-    hasty: Client,
+    fail_fast: Client,
     record: Arc<Record>,
     findings: Arc<Findings>,
     failures: Failures,
@@ -48,13 +48,13 @@ impl Worker {
         findings: Arc<Findings>,
         failures: Failures,
     ) -> Self {
-        let (patient, hasty) = clients(cluster.endpoints(1 + number), failures);
+        let (retrying, fail_fast) = clients(cluster.endpoints(1 + number), failures);
         Self {
             number,
             prng: Prng::new(seed),
             cluster,
-            patient,
-            hasty,
+            retrying,
+            fail_fast,
             record,
             findings,
             failures,
@@ -66,16 +66,20 @@ impl Worker {
         while !*stop.borrow() {
             // Use the current endpoints if the members have changed.
             let endpoints = self.cluster.endpoints(1 + self.number);
-            if endpoints != self.patient.endpoints() {
-                (self.patient, self.hasty) = clients(endpoints, self.failures);
+            if endpoints != self.retrying.endpoints() {
+                (self.retrying, self.fail_fast) = clients(endpoints, self.failures);
             }
             let begun = self.record.begin(self.number, &mut self.prng);
-            let hasty = self.failures == Failures::Expected
+            let fail_fast = self.failures == Failures::Expected
                 && begun.op.is_write()
                 && self.prng.below(10) == 0;
-            let client = if hasty { &self.hasty } else { &self.patient };
-            let heard = ask(client, &begun, &self.findings, self.failures).await;
-            self.record.end(begun, heard);
+            let client = if fail_fast {
+                &self.fail_fast
+            } else {
+                &self.retrying
+            };
+            let response = execute(client, &begun, &self.findings, self.failures).await;
+            self.record.end(begun, response);
             let pause = self.prng.duration(Duration::ZERO, THINK_MAX);
             tokio::time::sleep(pause).await;
         }
@@ -83,26 +87,26 @@ impl Worker {
 }
 
 /// Carries out an operation.
-pub(crate) async fn ask(
+pub(crate) async fn execute(
     client: &Client,
     begun: &Begun,
     findings: &Findings,
     failures: Failures,
 ) -> Heard {
     let key = begun.key().unwrap_or_default();
-    let name = format!("write-{}", begun.write.0);
-    let heard = match begun.op {
+    let idempotency_key = format!("write-{}", begun.write.0);
+    let response = match begun.op {
         Op::Put { expect, .. } => client
             .put_named(
                 key.as_bytes(),
                 begun.write.bytes(VALUE_BYTES_MAX),
                 expect,
-                &name,
+                &idempotency_key,
             )
             .await
             .map(Heard::Written),
         Op::Delete { expect, .. } => client
-            .delete_named(key.as_bytes(), expect, &name)
+            .delete_named(key.as_bytes(), expect, &idempotency_key)
             .await
             .map(Heard::Written),
         Op::Get { consistency, .. } => client
@@ -114,7 +118,7 @@ pub(crate) async fn ask(
             .await
             .map(Heard::Page),
     };
-    heard.unwrap_or_else(|error| failed(&error, begun, findings, failures))
+    response.unwrap_or_else(|error| failed(&error, begun, findings, failures))
 }
 
 /// Classifies the outcome of a failed operation.
@@ -151,19 +155,19 @@ fn failed(error: &Error, begun: &Begun, findings: &Findings, failures: Failures)
 
 /// A client that retries for a while, and one that gives up soon.
 fn clients(endpoints: Vec<String>, failures: Failures) -> (Client, Client) {
-    let mut hasty = Config::new(endpoints.clone());
-    hasty.timeout = Duration::from_millis(400);
-    hasty.attempt_timeout = Duration::from_millis(400);
-    let patient = match failures {
-        Failures::Expected => patient(endpoints),
+    let mut fail_fast = Config::new(endpoints.clone());
+    fail_fast.timeout = Duration::from_millis(400);
+    fail_fast.attempt_timeout = Duration::from_millis(400);
+    let retrying = match failures {
+        Failures::Expected => retrying(endpoints),
         // The default configuration.
         Failures::Hidden => Config::new(endpoints),
     };
-    (Client::new(patient), Client::new(hasty))
+    (Client::new(retrying), Client::new(fail_fast))
 }
 
 /// The configuration of a client that retries for a while.
-pub(crate) fn patient(endpoints: Vec<String>) -> Config {
+pub(crate) fn retrying(endpoints: Vec<String>) -> Config {
     let mut config = Config::new(endpoints);
     config.timeout = Duration::from_secs(6);
     config.attempt_timeout = Duration::from_millis(1_500);

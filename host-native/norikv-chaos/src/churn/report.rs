@@ -44,8 +44,8 @@ impl Outcome for ChurnReport {
     }
 
     fn write(&self, page: &mut String) -> fmt::Result {
-        let asked = format!("cluster --seed {} --nodes {}", self.seed, self.nodes);
-        let head = ("Membership changes under load", &*asked, self.seconds);
+        let args = format!("cluster --seed {} --nodes {}", self.seed, self.nodes);
+        let head = ("Membership changes under load", &*args, self.seconds);
         let rows = self.changes.iter().map(|own| {
             format!(
                 "| {} | {} | {} | {} | {} |",

@@ -32,17 +32,17 @@ pub enum Change {
 }
 
 /// The changes of a round, in this order. A round leaves the number of members unchanged.
-const ROUND: [Turn; 6] = [
-    Turn::Lose,
-    Turn::Join,
-    Turn::Retire,
-    Turn::Join,
-    Turn::RestartAll,
-    Turn::Empty,
+const ROUND: [Step; 6] = [
+    Step::Lose,
+    Step::Join,
+    Step::Retire,
+    Step::Join,
+    Step::RestartAll,
+    Step::Empty,
 ];
 
 #[derive(Debug, Clone, Copy)]
-enum Turn {
+enum Step {
     Join,
     Lose,
     Retire,
@@ -69,27 +69,27 @@ impl Rounds<'_> {
     ///
     /// # Errors
     /// The first violation; nothing is undone.
-    pub(super) async fn carry_out(mut self) -> Result<(), Violation> {
-        for _ in 0..GROWTH {
+    pub(super) async fn run(mut self) -> Result<(), Violation> {
+        for _ in 0..INITIAL_JOINS {
             self.join().await?;
         }
-        for (nth, turn) in ROUND.iter().cycle().enumerate() {
+        for (nth, step) in ROUND.iter().cycle().enumerate() {
             if nth >= ROUND.len() && self.started.elapsed() >= self.duration {
                 break;
             }
             let members = self.members();
-            match turn {
-                Turn::Join => self.join().await?,
-                Turn::Lose => {
+            match step {
+                Step::Join => self.join().await?,
+                Step::Lose => {
                     let lost = self.draw(&members);
                     self.change(Change::Lose(lost)).await?;
                 }
-                Turn::Retire => {
+                Step::Retire => {
                     let retired = self.draw(&members);
                     self.change(Change::Retire(retired)).await?;
                 }
-                Turn::RestartAll => self.restart_all(members).await?,
-                Turn::Empty => {
+                Step::RestartAll => self.restart_all(members).await?,
+                Step::Empty => {
                     let emptied = self.draw(&members);
                     self.change(Change::Empty(emptied)).await?;
                 }
@@ -133,10 +133,10 @@ impl Rounds<'_> {
         };
         whole::wait(&self.machines.cluster, &self.members())
             .await
-            .map_err(|why| whole::never(change, &why))?;
+            .map_err(|why| whole::not_converged(change, &why))?;
         let whole = since.elapsed();
-        let calm = self.prng.duration(CALM_MIN, CALM_MAX);
-        tokio::time::sleep(calm).await;
+        let pause = self.prng.duration(PAUSE_MIN, PAUSE_MAX);
+        tokio::time::sleep(pause).await;
         self.changes.lock().push(Changed {
             at_ms: millis(at),
             node,
@@ -148,13 +148,13 @@ impl Rounds<'_> {
     }
 
     async fn lose(&self, number: u64) -> Result<u64, Violation> {
-        let node = self.machines.take_away(number);
+        let node = self.machines.detach(number);
         node.kill().await;
         // The cluster must replace its replicas without an operator.
         whole::wait(&self.machines.cluster, &self.members())
             .await
-            .map_err(|why| whole::never(Change::Lose(number), &why))?;
-        self.dismiss(&node).await?;
+            .map_err(|why| whole::not_converged(Change::Lose(number), &why))?;
+        self.remove_member(&node).await?;
         Ok(number)
     }
 
@@ -165,9 +165,9 @@ impl Rounds<'_> {
         others.retain(|other| *other != number);
         whole::wait(&self.machines.cluster, &others)
             .await
-            .map_err(|why| whole::never(Change::Retire(number), &why))?;
-        let node = self.machines.take_away(number);
-        self.dismiss(&node).await?;
+            .map_err(|why| whole::not_converged(Change::Retire(number), &why))?;
+        let node = self.machines.detach(number);
+        self.remove_member(&node).await?;
         let stopped = node.stop(true).await;
         stopped.map_err(|how| Violation::Ended { node: number, how })?;
         Ok(number)
@@ -175,27 +175,27 @@ impl Rounds<'_> {
 
     /// Removes a node that holds no replicas. Waits until the other nodes have seen the removal,
     /// and until the node itself has too, if it is running.
-    async fn dismiss(&self, node: &Node) -> Result<(), Violation> {
+    async fn remove_member(&self, node: &Node) -> Result<(), Violation> {
         let number = node.number;
         let removed = self.machines.change("remove", number).await;
         removed.map_err(failure)?;
         let since = Instant::now();
         loop {
             let map = self.machines.cluster.map().await.map_err(failure)?;
-            let knows =
+            let is_down_or_aware =
                 !node.has_process().await || self.machines.cluster.is_refused_by(node).await;
-            if map.member(number).is_none() && knows {
+            if map.member(number).is_none() && is_down_or_aware {
                 return Ok(());
             }
-            if since.elapsed() > DISMISSAL {
-                let seconds = DISMISSAL.as_secs();
+            if since.elapsed() > REMOVAL_TIMEOUT {
+                let seconds = REMOVAL_TIMEOUT.as_secs();
                 return Err(Violation::NotConverged {
                     seen: format!(
-                        "node {number} holds nothing and was removed {seconds} s ago. Node is down or has seen its removal: {knows}. The map is {map:?}"
+                        "node {number} holds nothing and was removed {seconds} s ago. Node is down or has seen its removal: {is_down_or_aware}. The map is {map:?}"
                     ),
                 });
             }
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -208,7 +208,7 @@ impl Rounds<'_> {
             }
             Ending::Killed => node.kill().await,
         }
-        tokio::time::sleep(self.prng.duration(Duration::ZERO, AWAY_MAX)).await;
+        tokio::time::sleep(self.prng.duration(Duration::ZERO, DOWNTIME_MAX)).await;
         node.start().await.map_err(failure)?;
         Ok(number)
     }
@@ -257,13 +257,13 @@ impl fmt::Display for Change {
 }
 
 /// Number of machines that join the founders.
-const GROWTH: u32 = 2;
+const INITIAL_JOINS: u32 = 2;
 /// Maximum downtime during a restart. It is too short for the cluster to replace the node's
 /// replicas.
-const AWAY_MAX: Duration = Duration::from_secs(1);
+const DOWNTIME_MAX: Duration = Duration::from_secs(1);
 /// Time between two changes.
-const CALM_MIN: Duration = Duration::from_millis(200);
-const CALM_MAX: Duration = Duration::from_millis(1_500);
+const PAUSE_MIN: Duration = Duration::from_millis(200);
+const PAUSE_MAX: Duration = Duration::from_millis(1_500);
 /// Maximum time until a removed node without replicas is no longer a member.
-const DISMISSAL: Duration = Duration::from_secs(30);
-const AGAIN: Duration = Duration::from_millis(100);
+const REMOVAL_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);

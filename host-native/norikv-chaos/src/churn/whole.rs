@@ -12,8 +12,8 @@ use crate::violation::Violation;
 /// the nodes in `holders` must hold replicas.
 ///
 /// # Errors
-/// When this takes longer than [`PATIENCE`]. The error describes the unmet condition and includes
-/// the last lines of the nodes' logs.
+/// When this takes longer than [`CONVERGE_TIMEOUT`]. The error describes the unmet condition and
+/// includes the last lines of the nodes' logs.
 pub(super) async fn wait(cluster: &Cluster, holders: &[u64]) -> Result<(), String> {
     let since = Instant::now();
     loop {
@@ -28,17 +28,17 @@ pub(super) async fn wait(cluster: &Cluster, holders: &[u64]) -> Result<(), Strin
                 }
             }
         };
-        if since.elapsed() > PATIENCE {
+        if since.elapsed() > CONVERGE_TIMEOUT {
             let tails: Vec<String> = cluster.nodes().iter().map(|node| node.tail()).collect();
-            let (seconds, tails) = (PATIENCE.as_secs(), tails.join("\n"));
+            let (seconds, tails) = (CONVERGE_TIMEOUT.as_secs(), tails.join("\n"));
             return Err(format!("{seconds} s: {seen}\n{tails}"));
         }
-        tokio::time::sleep(AGAIN).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 /// The violation for a change after which some replicas remained missing.
-pub(super) fn never(change: Change, why: &str) -> Violation {
+pub(super) fn not_converged(change: Change, why: &str) -> Violation {
     Violation::NotConverged {
         seen: format!("{change:?}: {why}"),
     }
@@ -90,7 +90,7 @@ fn check_group(plan: &GroupPlanBody, views: &[ClusterBody]) -> Result<(), String
             .flat_map(|view| &view.groups);
         let own = groups.find(|own| own.group == plan.group);
         let replica = own.and_then(|own| own.replica.as_ref());
-        if !replica.is_some_and(|replica| votes_with(replica, &plan.replicas)) {
+        if !replica.is_some_and(|replica| has_exact_voters(replica, &plan.replicas)) {
             return Err(format!("{plan:?}, and node {node} has {replica:?}"));
         }
         leaders += u32::from(replica.is_some_and(|replica| replica.role == "leader"));
@@ -103,7 +103,7 @@ fn check_group(plan: &GroupPlanBody, views: &[ClusterBody]) -> Result<(), String
 
 /// Whether a replica can serve, and its log has exactly `nodes` as voters, with no change in
 /// progress.
-fn votes_with(replica: &ReplicaBody, nodes: &[u64]) -> bool {
+fn has_exact_voters(replica: &ReplicaBody, nodes: &[u64]) -> bool {
     let configuration = replica.configuration.as_ref();
     replica.ready
         && !replica.in_doubt
@@ -116,8 +116,8 @@ fn votes_with(replica: &ReplicaBody, nodes: &[u64]) -> bool {
 }
 
 /// Maximum time to wait after a change. It allows for a busy machine.
-const PATIENCE: Duration = Duration::from_secs(120);
-const AGAIN: Duration = Duration::from_millis(100);
+const CONVERGE_TIMEOUT: Duration = Duration::from_secs(120);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[cfg(test)]
 mod tests;

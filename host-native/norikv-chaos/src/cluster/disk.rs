@@ -29,7 +29,7 @@ pub(crate) enum FileSystem {
 /// Bytes of each node's file system.
 const BYTES: u64 = 192 << 20;
 /// Bytes left free when it is full: too few for a segment, enough for a directory entry.
-const LEFT: u64 = 16 << 10;
+const FREE_BYTES_WHEN_FULL: u64 = 16 << 10;
 const BALLAST: &str = "ballast";
 
 impl Disks {
@@ -55,9 +55,10 @@ impl Disks {
     /// When the ballast file cannot be written.
     pub(crate) fn fill(&self, node: u64) -> Result<()> {
         let mount = self.of(node);
-        let room = statvfs(mount)?;
-        let room = (room.f_bavail * room.f_frsize).saturating_sub(LEFT);
-        if room == 0 {
+        let available = statvfs(mount)?;
+        let available =
+            (available.f_bavail * available.f_frsize).saturating_sub(FREE_BYTES_WHEN_FULL);
+        if available == 0 {
             return Ok(());
         }
         let file = File::options()
@@ -66,7 +67,7 @@ impl Disks {
             .open(mount.join(BALLAST))?;
         let len = file.metadata()?.len();
         // The file system needs some of the space for itself, so try smaller sizes too.
-        for part in [room, room - room / 50, room / 2] {
+        for part in [available, available - available / 50, available / 2] {
             if part > 0 && fallocate(&file, FallocateFlags::empty(), len, part).is_ok() {
                 break;
             }

@@ -37,7 +37,7 @@ impl Machines {
     ///
     /// # Errors
     /// When the cluster cannot be created or a node cannot be started.
-    pub(crate) async fn found(settings: &Settings, replace_after: Duration) -> Result<Self> {
+    pub(crate) async fn create(settings: &Settings, replace_after: Duration) -> Result<Self> {
         let folder = settings.folder.join("cluster");
         let addresses: Vec<String> = (1..=settings.nodes)
             .map(|node| address(node).to_string())
@@ -47,7 +47,7 @@ impl Machines {
             .args(["--nodes", &addresses.join(",")])
             .arg("--out")
             .arg(&folder);
-        succeed(&mut init).await?;
+        run_checked(&mut init).await?;
         let tuning = format!(
             "\n[tuning]\nreplace_after_ms = {}\n{}",
             replace_after.as_millis(),
@@ -68,7 +68,7 @@ impl Machines {
         open.args(["--timeout", "60", "--data-dir"])
             .arg(&folder)
             .args(["cluster", "set", "access", "off"]);
-        succeed(&mut open).await?;
+        run_checked(&mut open).await?;
         Ok(Self {
             cluster: Arc::new(cluster),
             folder,
@@ -89,7 +89,7 @@ impl Machines {
             .arg(self.folder.join("authority"))
             .arg("--out")
             .arg(&invitation);
-        succeed(&mut invite).await?;
+        run_checked(&mut invite).await?;
         let map = self.cluster.map().await?;
         let newest = map.members.last().filter(|member| member.role == "invited");
         let number = newest.context("no node is invited")?.node;
@@ -121,12 +121,12 @@ impl Machines {
     pub(crate) async fn change(&self, what: &str, number: u64) -> Result<()> {
         let mut change = self.norikv();
         change.args(["cluster", what, &number.to_string()]);
-        succeed(&mut change).await
+        run_checked(&mut change).await
     }
 
     /// Removes a node's machine from [`Cluster::nodes`]. Its process keeps running until it is
     /// stopped.
-    pub(crate) fn take_away(&self, number: u64) -> Arc<Node> {
+    pub(crate) fn detach(&self, number: u64) -> Arc<Node> {
         let node = self.cluster.node(number);
         let mut nodes = self.cluster.nodes.write();
         nodes.retain(|other| other.number != number);
@@ -141,21 +141,21 @@ impl Machines {
     }
 }
 
-async fn succeed(command: &mut Command) -> Result<()> {
+async fn run_checked(command: &mut Command) -> Result<()> {
     let output = command.stdin(Stdio::null()).kill_on_drop(true).output();
     let output = output.await.context("running norikv")?;
     if output.status.success() {
         return Ok(());
     }
-    let asked: Vec<_> = (command.as_std().get_args())
+    let arguments: Vec<_> = (command.as_std().get_args())
         .map(|word| word.to_string_lossy())
         .collect();
-    let said = String::from_utf8_lossy(&output.stderr);
+    let stderr = String::from_utf8_lossy(&output.stderr);
     bail!(
         "norikv {}: {}: {}",
-        asked.join(" "),
+        arguments.join(" "),
         output.status,
-        said.trim()
+        stderr.trim()
     )
 }
 

@@ -33,7 +33,7 @@ struct Process {
     /// Killed when it is dropped.
     child: Option<Child>,
     /// Whether the process may exit without being told to.
-    may_end: bool,
+    may_exit: bool,
 }
 
 impl Node {
@@ -45,7 +45,7 @@ impl Node {
             process: Mutex::new(Process {
                 binary,
                 child: None,
-                may_end: false,
+                may_exit: false,
             }),
         }
     }
@@ -72,9 +72,9 @@ impl Node {
         self.start_as(false).await
     }
 
-    /// Like [`start`](Self::start). `may_end` allows the process to exit on its own.
-    pub(crate) async fn start_as(&self, may_end: bool) -> Result<()> {
-        self.start_with(&[], may_end).await
+    /// Like [`start`](Self::start). `may_exit` allows the process to exit on its own.
+    pub(crate) async fn start_as(&self, may_exit: bool) -> Result<()> {
+        self.start_with(&[], may_exit).await
     }
 
     /// Starts its process with `--replace`, after its disk was replaced by an empty one.
@@ -111,14 +111,14 @@ impl Node {
         self.spawn(&flags, false).await
     }
 
-    async fn start_with(&self, flags: &[&str], may_end: bool) -> Result<()> {
+    async fn start_with(&self, flags: &[&str], may_exit: bool) -> Result<()> {
         let config = self.folder.join(FILE_NAME);
         let mut all = vec![OsStr::new("--config"), config.as_os_str()];
         all.extend(flags.iter().map(OsStr::new));
-        self.spawn(&all, may_end).await
+        self.spawn(&all, may_exit).await
     }
 
-    async fn spawn(&self, flags: &[&OsStr], may_end: bool) -> Result<()> {
+    async fn spawn(&self, flags: &[&OsStr], may_exit: bool) -> Result<()> {
         let mut process = self.process.lock().await;
         assert!(
             process.child.is_none(),
@@ -140,7 +140,7 @@ impl Node {
             .spawn()
             .with_context(|| format!("starting {}", process.binary.display()))?;
         process.child = Some(child);
-        process.may_end = may_end;
+        process.may_exit = may_exit;
         Ok(())
     }
 
@@ -157,7 +157,7 @@ impl Node {
     /// handle the signal yet, so termination by the signal also counts as success.
     ///
     /// # Errors
-    /// When the process does not exit successfully within [`STOP_PATIENCE`]. The error describes
+    /// When the process does not exit successfully within [`STOP_TIMEOUT`]. The error describes
     /// what happened. The process is gone in either case.
     pub(crate) async fn stop(&self, serves: bool) -> Result<(), String> {
         let mut process = self.process.lock().await;
@@ -167,7 +167,7 @@ impl Node {
         // `wait` would close standard input, which also tells the node to stop.
         let _stays_open = child.stdin.take();
         signal(&child, Signal::TERM);
-        let how = match tokio::time::timeout(STOP_PATIENCE, child.wait()).await {
+        let how = match tokio::time::timeout(STOP_TIMEOUT, child.wait()).await {
             Ok(Ok(status)) if status.success() => return Ok(()),
             Ok(Ok(status)) if !serves && status.signal() == Some(Signal::TERM.as_raw()) => {
                 return Ok(());
@@ -179,7 +179,7 @@ impl Node {
                 let _status = child.wait().await;
                 format!(
                     "was told to stop and did not exit within {} s",
-                    STOP_PATIENCE.as_secs()
+                    STOP_TIMEOUT.as_secs()
                 )
             }
         };
@@ -196,8 +196,8 @@ impl Node {
     }
 
     /// Sets whether the process may exit on its own.
-    pub(crate) async fn may_end(&self, may: bool) {
-        self.process.lock().await.may_end = may;
+    pub(crate) async fn may_exit(&self, may: bool) {
+        self.process.lock().await.may_exit = may;
     }
 
     /// Whether it has a process.
@@ -214,9 +214,9 @@ impl Node {
     }
 
     /// The exit status, if the process has exited unexpectedly.
-    pub(crate) async fn ended_by_itself(&self) -> Option<ExitStatus> {
+    pub(crate) async fn unexpected_exit(&self) -> Option<ExitStatus> {
         let mut process = self.process.lock().await;
-        if process.may_end {
+        if process.may_exit {
             return None;
         }
         let status = process.child.as_mut()?.try_wait().ok()??;
@@ -232,7 +232,7 @@ impl Node {
             let log = fs::read(self.folder.join("log").join(name)).unwrap_or_default();
             let log = String::from_utf8_lossy(&log);
             let lines: Vec<&str> = log.lines().collect();
-            let last = lines.get(lines.len().saturating_sub(LINES)..);
+            let last = lines.get(lines.len().saturating_sub(TAIL_LINES)..);
             text.push_str(&format!("--- node {} {name}\n", self.number));
             for line in last.unwrap_or_default() {
                 text.push_str(line);
@@ -252,5 +252,5 @@ fn signal(child: &Child, signal: Signal) {
 }
 
 /// How long a node may take to exit after SIGTERM.
-pub(super) const STOP_PATIENCE: Duration = Duration::from_secs(20);
-const LINES: usize = 25;
+pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(20);
+const TAIL_LINES: usize = 25;

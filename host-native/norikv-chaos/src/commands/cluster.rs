@@ -6,7 +6,7 @@ use anyhow::Result;
 use norikv_chaos::{ChurnOptions, churn};
 
 use super::common::{Common, bar};
-use super::{carry_out, existing};
+use super::{existing_binary, run_until_signal};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -18,7 +18,7 @@ pub(crate) struct Args {
 pub(crate) fn run(Args { common }: &Args) -> Result<bool> {
     let folder = common.folder()?;
     let options = ChurnOptions {
-        settings: common.settings(existing(&common.binary)?, &folder),
+        settings: common.settings(existing_binary(&common.binary)?, &folder),
         duration: common.duration(3.0)?,
         seed: common.seed,
         clients: common.clients,
@@ -26,9 +26,9 @@ pub(crate) fn run(Args { common }: &Args) -> Result<bool> {
     };
     let nodes = folder.path().join("cluster");
     let show = bar(options.duration, "changes")?;
-    let report = carry_out(&nodes, churn(&options, &show))?;
+    let report = run_until_signal(&nodes, churn(&options, &show))?;
     drop(show);
-    common.tell(folder, &report)
+    common.write_report(folder, &report)
 }
 
 /// Long enough that some epochs span a change.

@@ -66,11 +66,11 @@ impl Common {
 
     /// Prints or writes the report, and keeps the folder if there was a violation. Returns whether
     /// there was none.
-    pub(super) fn tell(&self, folder: TempDir, report: &impl Outcome) -> Result<bool> {
+    pub(super) fn write_report(&self, folder: TempDir, report: &impl Outcome) -> Result<bool> {
         let judgement = report.judgement();
         if !judgement.passed() {
             let kept = folder.keep();
-            keep_windows(&kept, &judgement.violations)?;
+            write_violations(&kept, &judgement.violations)?;
             writeln!(std::io::stderr(), "kept: {}", kept.display())?;
         }
         let mut out = std::io::stdout().lock();
@@ -102,7 +102,7 @@ pub(super) fn bar(duration: Duration, steps: &str) -> Result<impl Fn(Progress) +
 }
 
 /// Writes the operations of each violation, and their drawings, next to the data.
-fn keep_windows(folder: &Path, violations: &[Violation]) -> Result<()> {
+fn write_violations(folder: &Path, violations: &[Violation]) -> Result<()> {
     for (nth, violation) in violations.iter().enumerate() {
         std::fs::write(
             folder.join(format!("violation-{nth}.txt")),

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use norikv_chaos::{FailoverOptions, Kill, Settings, Sizes, failover};
 
-use super::{carry_out, existing, fresh_folder, progress_bar};
+use super::{existing_binary, fresh_folder, progress_bar, run_until_signal};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -33,7 +33,7 @@ pub(crate) fn run(args: &Args) -> Result<bool> {
     let folder = fresh_folder(args.dir.as_deref())?;
     let options = FailoverOptions {
         settings: Settings {
-            binary: existing(&args.binary)?,
+            binary: existing_binary(&args.binary)?,
             nodes: 3,
             folder: folder.path().to_path_buf(),
             disks: Err("not asked for".to_owned()),
@@ -48,7 +48,7 @@ pub(crate) fn run(args: &Args) -> Result<bool> {
         bar.set_position(done.into());
         bar.set_message(format!("node {}: {} ms", kill.node, kill.outage_ms()));
     };
-    let outcome = carry_out(folder.path(), failover(&options, &show))?;
+    let outcome = run_until_signal(folder.path(), failover(&options, &show))?;
     bar.finish_and_clear();
     let mut out = std::io::stdout().lock();
     if args.json {

@@ -10,7 +10,7 @@ use clap::ValueEnum;
 use norikv_chaos::{Options, Pace, Plan, Settings, run as run_faults};
 
 use super::common::{Common, bar};
-use super::{carry_out, existing};
+use super::{existing_binary, run_until_signal};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -46,7 +46,7 @@ pub(crate) fn run(args: &Args) -> Result<bool> {
     let (disks, binary) = if args.plan {
         (Ok(()), common.binary.clone())
     } else {
-        (own_namespace(args.disks)?, existing(&common.binary)?)
+        (own_namespace(args.disks)?, existing_binary(&common.binary)?)
     };
     let folder = common.folder()?;
     let (pace, epoch) = if args.short {
@@ -71,9 +71,9 @@ pub(crate) fn run(args: &Args) -> Result<bool> {
         return Ok(true);
     }
     let show = bar(options.duration, "faults")?;
-    let report = carry_out(folder.path(), run_faults(&options, &show))?;
+    let report = run_until_signal(folder.path(), run_faults(&options, &show))?;
     drop(show);
-    common.tell(folder, &report)
+    common.write_report(folder, &report)
 }
 
 /// Re-executes this process in a separate mount namespace, so that its mounts disappear however it

@@ -8,7 +8,7 @@ use anyhow::Result;
 use norikv_chaos::{UpgradeOptions, UpgradePlan, upgrade as run_upgrade};
 
 use super::common::{Common, bar};
-use super::{carry_out, existing};
+use super::{existing_binary, run_until_signal};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Args {
@@ -32,17 +32,17 @@ pub(crate) fn run(Args { from, plan, common }: &Args) -> Result<bool> {
     }
     let folder = common.folder()?;
     let options = UpgradeOptions {
-        settings: common.settings(existing(from)?, &folder),
-        newer: existing(&common.binary)?,
+        settings: common.settings(existing_binary(from)?, &folder),
+        newer: existing_binary(&common.binary)?,
         duration,
         seed: common.seed,
         clients: common.clients,
         epoch: EPOCH,
     };
     let show = bar(duration, "restarts")?;
-    let report = carry_out(folder.path(), run_upgrade(&options, &show))?;
+    let report = run_until_signal(folder.path(), run_upgrade(&options, &show))?;
     drop(show);
-    common.tell(folder, &report)
+    common.write_report(folder, &report)
 }
 
 /// Long enough that some epochs span a step.

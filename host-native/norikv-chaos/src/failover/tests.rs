@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn a_percentile_is_the_time_that_so_many_did_not_exceed() {
+fn percentiles_use_nearest_rank() {
     let spread = Spread::of((1..=100).rev().collect());
     let expected = Spread {
         p50: 50,

@@ -12,7 +12,7 @@ fn version(index: u64) -> Version {
 }
 
 /// Each operation returns before the next is invoked.
-fn one_after_the_other(operations: Vec<(Input, Output)>) -> KeyHistory {
+fn sequential_history(operations: Vec<(Input, Output)>) -> KeyHistory {
     let mut history = KeyHistory::new();
     for (input, output) in operations {
         let id = history.invoke(1, 7, input, Mono::ZERO);
@@ -35,8 +35,8 @@ fn judge(history: &KeyHistory) -> (Verdicts, Option<Violation>) {
 }
 
 #[test]
-fn a_history_in_order_is_fine() {
-    let history = one_after_the_other(vec![
+fn sequential_history_is_linearizable() {
+    let history = sequential_history(vec![
         (put(1), Output::Written(version(1))),
         (Input::Get, Output::Value(ValueId(1), version(1))),
     ]);
@@ -46,8 +46,8 @@ fn a_history_in_order_is_fine() {
 }
 
 #[test]
-fn a_lost_write_is_found_and_its_read_is_named() {
-    let history = one_after_the_other(vec![
+fn lost_write_is_detected_and_report_marks_the_read() {
+    let history = sequential_history(vec![
         (put(1), Output::Written(version(1))),
         (Input::Get, Output::Absent),
     ]);
@@ -74,7 +74,7 @@ fn a_lost_write_is_found_and_its_read_is_named() {
 
 #[test]
 fn a_stale_read_is_found() {
-    let history = one_after_the_other(vec![
+    let history = sequential_history(vec![
         (put(1), Output::Written(version(1))),
         (put(2), Output::Written(version(2))),
         (Input::Get, Output::Value(ValueId(1), version(1))),
@@ -83,7 +83,7 @@ fn a_stale_read_is_found() {
 }
 
 #[test]
-fn a_write_without_an_answer_may_show_later_but_not_twice() {
+fn unanswered_write_may_apply_late_but_only_once() {
     let mut history = KeyHistory::new();
     history.invoke(1, 7, put(1), Mono::ZERO);
     let mut then = |input, output| {

@@ -82,7 +82,7 @@ impl Relay {
                 to: self.target,
                 bytes: Bytes::copy_from_slice(&buffer[..len]),
             };
-            mesh.carry(link, packet);
+            mesh.dispatch(link, packet);
         }
     }
 }

@@ -1,6 +1,6 @@
 use super::*;
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Two nodes, played by sockets, with the relays between them.
 struct Pair {
@@ -9,7 +9,7 @@ struct Pair {
     one: UdpSocket,
     two: UdpSocket,
     /// The address of node 2's relay.
-    door: SocketAddr,
+    relay_address: SocketAddr,
 }
 
 async fn pair() -> Pair {
@@ -21,59 +21,65 @@ async fn pair() -> Pair {
         (2, two.local_addr().unwrap()),
     ]);
     let relays = Relays::start(&mesh, &nodes).await.unwrap();
-    let door = relays.address(2).unwrap();
+    let relay_address = relays.address(2).unwrap();
     Pair {
         mesh,
         _relays: relays,
         one,
         two,
-        door,
+        relay_address,
     }
 }
 
-async fn hear(socket: &UdpSocket) -> (Vec<u8>, SocketAddr) {
+async fn receive(socket: &UdpSocket) -> (Vec<u8>, SocketAddr) {
     let mut buffer = [0; 64];
-    let heard = tokio::time::timeout(PATIENCE, socket.recv_from(&mut buffer)).await;
-    let (len, from) = heard.expect("nothing arrives").unwrap();
+    let received = tokio::time::timeout(TIMEOUT, socket.recv_from(&mut buffer)).await;
+    let (len, from) = received.expect("nothing arrives").unwrap();
     (buffer[..len].to_vec(), from)
 }
 
 /// Waits until so many packets met some fate.
-async fn until(mesh: &Mesh, happened: impl Fn(PacketCounters) -> bool) {
+async fn wait_until(mesh: &Mesh, happened: impl Fn(PacketCounters) -> bool) {
     let wait = async {
         while !happened(mesh.counters()) {
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
     };
-    let waited = tokio::time::timeout(PATIENCE, wait).await;
+    let waited = tokio::time::timeout(TIMEOUT, wait).await;
     assert!(waited.is_ok(), "{:?}", mesh.counters());
 }
 
 #[tokio::test]
-async fn packets_go_there_and_back() {
+async fn relays_forward_packets_in_both_directions() {
     let pair = pair().await;
-    pair.one.send_to(b"ping", pair.door).await.unwrap();
-    let (bytes, back) = hear(&pair.two).await;
+    pair.one.send_to(b"ping", pair.relay_address).await.unwrap();
+    let (bytes, back) = receive(&pair.two).await;
     assert_eq!(bytes, b"ping");
     pair.two.send_to(b"pong", back).await.unwrap();
-    let (bytes, from) = hear(&pair.one).await;
-    assert_eq!((&bytes[..], from), (&b"pong"[..], pair.door));
+    let (bytes, from) = receive(&pair.one).await;
+    assert_eq!((&bytes[..], from), (&b"pong"[..], pair.relay_address));
 }
 
 #[tokio::test]
 async fn a_link_cut_one_way_still_carries_the_other() {
     let pair = pair().await;
-    pair.one.send_to(b"hello", pair.door).await.unwrap();
-    let (_, back) = hear(&pair.two).await;
+    pair.one
+        .send_to(b"hello", pair.relay_address)
+        .await
+        .unwrap();
+    let (_, back) = receive(&pair.two).await;
     let cut = pair.mesh.begin(&[Link { from: 1, to: 2 }], Trouble::Cut);
-    pair.one.send_to(b"lost", pair.door).await.unwrap();
-    until(&pair.mesh, |counters| counters.dropped == 1).await;
+    pair.one.send_to(b"lost", pair.relay_address).await.unwrap();
+    wait_until(&pair.mesh, |counters| counters.dropped == 1).await;
     pair.two.send_to(b"arrives", back).await.unwrap();
-    assert_eq!(hear(&pair.one).await.0, b"arrives");
+    assert_eq!(receive(&pair.one).await.0, b"arrives");
     pair.mesh.end(cut);
-    assert!(pair.mesh.is_well());
-    pair.one.send_to(b"again", pair.door).await.unwrap();
-    assert_eq!(hear(&pair.two).await.0, b"again");
+    assert!(pair.mesh.is_healthy());
+    pair.one
+        .send_to(b"again", pair.relay_address)
+        .await
+        .unwrap();
+    assert_eq!(receive(&pair.two).await.0, b"again");
 }
 
 #[tokio::test]
@@ -81,13 +87,13 @@ async fn a_clogged_link_holds_packets_until_it_is_cleared() {
     let pair = pair().await;
     pair.mesh.begin(&[Link { from: 1, to: 2 }], Trouble::Clog);
     for nth in 0..5_u8 {
-        pair.one.send_to(&[nth], pair.door).await.unwrap();
+        pair.one.send_to(&[nth], pair.relay_address).await.unwrap();
     }
-    until(&pair.mesh, |counters| counters.held == 5).await;
+    wait_until(&pair.mesh, |counters| counters.held == 5).await;
     assert_eq!(pair.mesh.counters().passed, 0);
     pair.mesh.heal();
     for nth in 0..5_u8 {
-        assert_eq!(hear(&pair.two).await.0, [nth]);
+        assert_eq!(receive(&pair.two).await.0, [nth]);
     }
 }
 
@@ -99,9 +105,12 @@ async fn a_duplicated_packet_arrives_twice_and_a_slow_one_later() {
         .begin(&links, Trouble::Duplicate { ppm: 1_000_000 });
     let max = Duration::from_millis(20);
     pair.mesh.begin(&links, Trouble::Delay { max });
-    pair.one.send_to(b"twice", pair.door).await.unwrap();
-    assert_eq!(hear(&pair.two).await.0, b"twice");
-    assert_eq!(hear(&pair.two).await.0, b"twice");
+    pair.one
+        .send_to(b"twice", pair.relay_address)
+        .await
+        .unwrap();
+    assert_eq!(receive(&pair.two).await.0, b"twice");
+    assert_eq!(receive(&pair.two).await.0, b"twice");
     assert_eq!(
         pair.mesh.counters(),
         PacketCounters {
@@ -114,12 +123,12 @@ async fn a_duplicated_packet_arrives_twice_and_a_slow_one_later() {
 }
 
 #[test]
-fn a_link_that_loses_half_of_the_packets_loses_about_half() {
+fn lossy_link_drops_packets_at_configured_rate() {
     let mesh = Mesh::new(2, 9);
     let link = Link { from: 2, to: 1 };
     mesh.begin(&[link], Trouble::Lose { ppm: 500_000 });
     let lost = (0..1_000)
-        .filter(|_| mesh.0.lock().fate(link) == Fate::Drop)
+        .filter(|_| mesh.0.lock().action(link) == Action::Drop)
         .count();
     assert!((400..600).contains(&lost), "{lost}");
 }
@@ -130,8 +139,8 @@ fn a_flapping_link_begins_with_a_cut_and_comes_back() {
     let link = Link { from: 2, to: 1 };
     let every = Duration::from_secs(10);
     mesh.begin(&[link], Trouble::Flap { every });
-    assert_eq!(mesh.0.lock().fate(link), Fate::Drop);
+    assert_eq!(mesh.0.lock().action(link), Action::Drop);
     let a_turn_ago = Instant::now().checked_sub(every).unwrap();
-    mesh.0.lock().links.get_mut(&link).unwrap().troubles[0].since = a_turn_ago;
-    assert_ne!(mesh.0.lock().fate(link), Fate::Drop);
+    mesh.0.lock().links.get_mut(&link).unwrap().faults[0].since = a_turn_ago;
+    assert_ne!(mesh.0.lock().action(link), Action::Drop);
 }

@@ -13,14 +13,14 @@ fn scope(seconds: u64, pace: Pace, disks: bool) -> Scope {
 }
 
 #[test]
-fn a_seed_has_one_plan() {
+fn seed_determines_plan() {
     let scope = scope(300, Pace::STEADY, true);
     assert_eq!(Plan::draw(7, &scope), Plan::draw(7, &scope));
     assert_ne!(Plan::draw(7, &scope), Plan::draw(8, &scope));
 }
 
 #[test]
-fn a_short_run_meets_every_kind_of_fault() {
+fn short_plan_includes_every_fault_kind() {
     for seed in 0..50 {
         let plan = Plan::draw(seed, &scope(25, Pace::SHORT, true));
         let met: BTreeSet<Kind> = plan.faults().iter().map(|each| each.fault.kind()).collect();
@@ -29,7 +29,7 @@ fn a_short_run_meets_every_kind_of_fault() {
 }
 
 #[test]
-fn no_disk_is_filled_where_none_can_be() {
+fn plan_omits_full_disk_faults_when_unavailable() {
     let plan = Plan::draw(1, &scope(1_800, Pace::STEADY, false));
     assert!(
         plan.faults()
@@ -53,7 +53,7 @@ fn faults_of_a_lane_follow_each_other_and_end_in_time() {
 }
 
 #[test]
-fn a_drawn_fault_is_of_the_kind_it_was_drawn_for_and_names_nodes_that_exist() {
+fn drawn_fault_has_requested_kind_and_valid_links() {
     let mut prng = Prng::new(5);
     for kind in Kind::ALL {
         for _ in 0..100 {

@@ -27,7 +27,7 @@ fn put(record: &Record, key: u32) -> Begun {
 }
 
 #[test]
-fn an_epoch_is_given_once_when_it_is_over_and_nothing_of_it_is_under_way() {
+fn epoch_is_returned_once_after_its_last_operation_ends() {
     let (record, _) = record();
     let begun = put(&record, 1);
     assert!(record.next_settled().is_none());
@@ -78,7 +78,7 @@ fn two_writes_with_one_version_of_a_group_are_found() {
 }
 
 #[test]
-fn bytes_that_nobody_wrote_are_found() {
+fn value_that_no_client_wrote_is_detected() {
     let (record, findings) = record();
     let begun = record.begin_get(1, 0, 6);
     let held = (Bytes::from_static(b"12345678rubbish"), version(1, 1));
@@ -88,7 +88,7 @@ fn bytes_that_nobody_wrote_are_found() {
 }
 
 #[test]
-fn a_scan_says_of_every_key_that_its_page_covers_what_it_holds() {
+fn scan_records_a_read_for_each_key_its_page_covers() {
     let (record, _) = record();
     let write = put(&record, 1);
     let (value, at) = (write.write, version(1, 1));

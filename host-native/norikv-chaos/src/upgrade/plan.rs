@@ -66,7 +66,7 @@ impl UpgradePlan {
         let before = shares.next().unwrap_or(duration);
         let steps = turns.into_iter().zip(shares);
         let steps = steps.map(|((node, ending, upgraded), share)| {
-            let away = (share * percent(&mut prng, 2, 40) / 100).min(AWAY_MAX);
+            let away = (share * percent(&mut prng, 2, 40) / 100).min(DOWNTIME_MAX);
             Restart {
                 node,
                 ending,
@@ -144,7 +144,7 @@ impl fmt::Display for Restart {
 }
 
 /// Maximum downtime of a node. By then, the other nodes have deleted the log entries that it lacks.
-const AWAY_MAX: Duration = Duration::from_secs(8);
+const DOWNTIME_MAX: Duration = Duration::from_secs(8);
 
 #[cfg(test)]
 mod tests;

@@ -48,22 +48,22 @@ impl Outcome for UpgradeReport {
     }
 
     fn write(&self, page: &mut String) -> fmt::Result {
-        let asked = format!("upgrade --seed {} --nodes {}", self.seed, self.nodes);
-        let head = ("A rolling upgrade under load", &*asked, self.seconds);
-        let rows = self.restarts.iter().map(|own| {
-            let release = if own.upgraded {
+        let args = format!("upgrade --seed {} --nodes {}", self.seed, self.nodes);
+        let head = ("A rolling upgrade under load", &*args, self.seconds);
+        let rows = self.restarts.iter().map(|restart| {
+            let release = if restart.upgraded {
                 "the newer release"
             } else {
                 "the same release"
             };
             format!(
                 "| {} | {} | {} | {release} | {} | {} | {} |",
-                own.at_ms / 1_000,
-                own.node,
-                own.ending,
-                own.away_ms,
-                own.ready_ms,
-                own.longest
+                restart.at_ms / 1_000,
+                restart.node,
+                restart.ending,
+                restart.away_ms,
+                restart.ready_ms,
+                restart.longest
             )
         });
         self.judgement.write_steps(page, head, COLUMNS, rows)

@@ -4,7 +4,7 @@ use norikv_placement::Placement;
 use super::*;
 
 #[test]
-fn a_call_that_fails_is_a_violation_only_where_repetitions_hide_every_failure() {
+fn transient_error_is_a_violation_only_if_retries_must_hide_it() {
     let unreachable = Error::Unreachable {
         endpoints: "127.0.0.1:1".to_owned(),
         seconds: 10,

@@ -15,23 +15,24 @@ use binary::norikv;
 
 /// Lets one test at a time run a cluster. An unoptimised cluster under load needs a core, and its
 /// calls time out if it shares that core with another cluster.
-fn one_cluster() -> MutexGuard<'static, ()> {
+fn lock_cluster() -> MutexGuard<'static, ()> {
     static RUNNING: Mutex<()> = Mutex::new(());
     RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Runs a plan against `binary` and returns its report. The scratch folder of a failed run stays.
-fn carry_out(plan: &mut Command, binary: &Path) -> Value {
-    let _alone = one_cluster();
+fn run_plan(plan: &mut Command, binary: &Path) -> Value {
+    let _guard = lock_cluster();
     let scratch = tempfile::tempdir().unwrap();
     plan.arg("--binary").arg(binary);
     let output = plan.arg("--dir").arg(scratch.path()).output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{said}"));
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let report: Value =
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{stderr}"));
     if !output.status.success() {
         // The scratch folder has the files to inspect after a failure.
         let kept = scratch.keep();
-        panic!("{}\n{report:#}\n{said}", kept.display());
+        panic!("{}\n{report:#}\n{stderr}", kept.display());
     }
     assert_eq!(std::fs::read_dir(scratch.path()).unwrap().count(), 0);
     report
@@ -51,7 +52,7 @@ fn assert_every_call_was_answered(report: &Value) {
 
 #[test]
 fn a_short_run_with_every_fault_has_no_violation() {
-    let _alone = one_cluster();
+    let _guard = lock_cluster();
     let scratch = tempfile::tempdir().unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"))
         .args(["--short", "--seed", "1", "--minutes", "0.4", "--json"])
@@ -61,24 +62,25 @@ fn a_short_run_with_every_fault_has_no_violation() {
         .arg(scratch.path())
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{said}"));
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let report: Value =
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{stderr}"));
     if report["violations"] != Value::Array(Vec::new()) {
         // The scratch folder has the files to inspect after a failure.
         let kept = scratch.keep();
-        panic!("{}\n{report:#}\n{said}", kept.display());
+        panic!("{}\n{report:#}\n{stderr}", kept.display());
     }
-    assert!(output.status.success(), "{said}");
+    assert!(output.status.success(), "{stderr}");
     let count = |part: &str, field: &str| report[part][field].as_u64().unwrap();
     for kind in norikv_chaos::Kind::ALL {
         let name = serde_json::to_value(kind).unwrap();
         let tally = &report["faults"][name.as_str().unwrap()];
-        let carried_out = tally["fired"].as_u64().unwrap_or(0);
-        let passed_over = tally["passed_over"].as_u64().unwrap_or(0);
+        let fired = tally["fired"].as_u64().unwrap_or(0);
+        let skipped = tally["passed_over"].as_u64().unwrap_or(0);
         if kind == norikv_chaos::Kind::FillDisk && report["disks"]["Err"].is_string() {
-            assert_eq!(carried_out, 0);
+            assert_eq!(fired, 0);
         } else {
-            assert!(carried_out + passed_over > 0, "{kind:?}: {report:#}");
+            assert!(fired + skipped > 0, "{kind:?}: {report:#}");
         }
     }
     let acknowledged = report["operations"]["put"]["answered"].as_u64().unwrap();
@@ -119,7 +121,7 @@ fn the_plan_of_a_seed_is_printed_and_always_the_same() {
 
 #[test]
 fn writes_to_every_group_that_a_killed_node_led_resume() {
-    let _alone = one_cluster();
+    let _guard = lock_cluster();
     let scratch = tempfile::tempdir().unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"))
         .args(["failover", "--kills", "4", "--json"])
@@ -129,9 +131,10 @@ fn writes_to_every_group_that_a_killed_node_led_resume() {
         .arg(scratch.path())
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "{said}");
-    let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{said}"));
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{stderr}");
+    let report: Value =
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{stderr}"));
     let kills = report["kills"].as_array().unwrap();
     assert_eq!(kills.len(), 4);
     for kill in kills {
@@ -156,7 +159,7 @@ fn an_upgrade_under_load_restarts_every_node_and_no_call_fails() {
     let binary = norikv();
     let mut plan = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"));
     plan.args(["upgrade", "--minutes", "0.3", "--json", "--from"]);
-    let report = carry_out(plan.arg(&binary), &binary);
+    let report = run_plan(plan.arg(&binary), &binary);
     let restarts = report["restarts"].as_array().unwrap();
     let upgraded = restarts.iter().filter(|own| own["upgraded"] == true);
     assert_eq!(upgraded.count(), 3, "{report:#}");
@@ -169,7 +172,7 @@ fn an_upgrade_under_load_restarts_every_node_and_no_call_fails() {
 fn no_call_fails_while_members_join_get_lost_leave_and_restart() {
     let mut plan = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"));
     plan.args(["cluster", "--minutes", "0.1", "--json"]);
-    let report = carry_out(&mut plan, &norikv());
+    let report = run_plan(&mut plan, &norikv());
     let changes = report["changes"].as_array().unwrap();
     for (what, least) in [
         ("joins by invitation", 4),

@@ -75,14 +75,14 @@ fn replica(views: &mut [ClusterBody], nth: usize) -> &mut Option<ReplicaBody> {
 }
 
 #[test]
-fn a_group_is_whole_when_all_that_are_to_hold_it_vote_by_their_own_logs() {
+fn check_passes_when_every_planned_replica_is_a_voter() {
     assert_eq!(check(&map(), &views(), &[1, 2, 3]), Ok(()));
 }
 
 #[test]
-fn whatever_is_missing_is_told() {
-    type Spoil = fn(&mut MapBody, &mut Vec<ClusterBody>);
-    let cases: [(&str, Spoil); 9] = [
+fn check_reports_each_unmet_condition() {
+    type Damage = fn(&mut MapBody, &mut Vec<ClusterBody>);
+    let cases: [(&str, Damage); 9] = [
         ("node 3 is not ready", |_, views| views[2].ready = false),
         ("node 3 is not ready", |_, views| drop(views.pop())),
         ("[2, 1, 3, 4]", |map, _| map.groups[0].replicas.push(4)),
@@ -106,16 +106,16 @@ fn whatever_is_missing_is_told() {
             views[0].map.as_mut().unwrap().replicas = vec![1, 2];
         }),
     ];
-    for (told, spoil) in cases {
+    for (expected, damage) in cases {
         let (mut map, mut views) = (map(), views());
-        spoil(&mut map, &mut views);
+        damage(&mut map, &mut views);
         let why = check(&map, &views, &[1, 2, 3]).unwrap_err();
-        assert!(why.contains(told), "{why} does not say {told}");
+        assert!(why.contains(expected), "{why} does not say {expected}");
     }
 }
 
 #[test]
-fn a_node_that_is_to_hold_something_and_does_not_yet_is_waited_for() {
+fn check_fails_while_expected_holder_has_no_replicas() {
     let mut views = views();
     views.push(view(4));
     let why = check(&map(), &views, &[1, 2, 3, 4]).unwrap_err();

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn every_node_is_upgraded_once_and_restarted_once_more_and_both_endings_occur() {
+fn plan_upgrades_then_restarts_every_node_using_both_signals() {
     for seed in 0..200 {
         let nodes = 3 + seed % 3;
         let plan = UpgradePlan::draw(seed, nodes, Duration::from_secs(180));
@@ -20,9 +20,9 @@ fn every_node_is_upgraded_once_and_restarted_once_more_and_both_endings_occur() 
             "seed {seed}: {plan}"
         );
         for ending in [Ending::Stopped, Ending::Killed] {
-            let ends_so = |step: &&Restart| step.upgraded && step.ending == ending;
+            let upgrades_with_ending = |step: &&Restart| step.upgraded && step.ending == ending;
             assert!(
-                plan.steps.iter().any(|step| ends_so(&step)),
+                plan.steps.iter().any(|step| upgrades_with_ending(&step)),
                 "seed {seed}: {plan}"
             );
         }
@@ -30,7 +30,7 @@ fn every_node_is_upgraded_once_and_restarted_once_more_and_both_endings_occur() 
 }
 
 #[test]
-fn a_plan_takes_the_time_that_it_is_given() {
+fn plan_fills_requested_duration() {
     let duration = Duration::from_secs(180);
     for seed in 0..50 {
         let plan = UpgradePlan::draw(seed, 3, duration);
