@@ -27,9 +27,9 @@ fn main() -> Result<()> {
     let mut config = Config::new();
     config.allocation_strategy(InstanceAllocationStrategy::pooling());
     let engine = Engine::new(&config)?;
-    from_a_guest(&engine, &folder)?;
+    measure_guest_calls(&engine, &folder)?;
     let pre = pre(&engine, &folder)?;
-    instantiating(&pre)?;
+    measure_instantiation(&pre)?;
     for device in [false, true] {
         let place = if device {
             "on a block file"
@@ -37,8 +37,8 @@ fn main() -> Result<()> {
             "in a directory"
         };
         println!("{place}:");
-        opening(&pre, device)?;
-        synced(&pre, directory(device)?.path())?;
+        measure_open(&pre, device)?;
+        measure_synced_sets(&pre, directory(device)?.path())?;
     }
     Ok(())
 }
@@ -101,7 +101,7 @@ fn open(pre: &InstancePre<Host>, data: &Path) -> Result<(Instance, [Duration; 2]
 }
 
 /// Creates instances one after another, as a busy host does.
-fn instantiating(pre: &InstancePre<Host>) -> Result<()> {
+fn measure_instantiation(pre: &InstancePre<Host>) -> Result<()> {
     let mut took = Vec::new();
     for _ in 0..1_000 {
         let mut store = Store::new(pre.engine(), Host::new(WasiCtx::builder().build()));
@@ -124,7 +124,7 @@ fn directory(device: bool) -> Result<TempDir> {
 
 /// Opens stores of 10 MB again and again. Each instance writes a key and is not closed, as for a
 /// request. The first one also reads the log of the instance that wrote the 10 MB.
-fn opening(pre: &InstancePre<Host>, device: bool) -> Result<()> {
+fn measure_open(pre: &InstancePre<Host>, device: bool) -> Result<()> {
     let [mut instantiated, mut first, mut later] = [(); 3].map(|()| Vec::new());
     for _ in 0..RUNS {
         let data = directory(device)?;
@@ -154,7 +154,7 @@ fn opening(pre: &InstancePre<Host>, device: bool) -> Result<()> {
 
 /// Compares synced sets with plain writes to a file of constant length, each followed by
 /// `fdatasync`.
-fn synced(pre: &InstancePre<Host>, data: &Path) -> Result<()> {
+fn measure_synced_sets(pre: &InstancePre<Host>, data: &Path) -> Result<()> {
     let plain = File::create(data.join("plain"))?;
     plain.write_all_at(&vec![0; 4 << 20], 0)?;
     plain.sync_all()?;
@@ -178,7 +178,7 @@ fn synced(pre: &InstancePre<Host>, data: &Path) -> Result<()> {
 }
 
 /// Sets and gets of a guest that is composed with the store in memory.
-fn from_a_guest(engine: &Engine, folder: &Path) -> Result<()> {
+fn measure_guest_calls(engine: &Engine, folder: &Path) -> Result<()> {
     let component = read(engine, folder, "norikv_load_store.wasm")?;
     let linker = Linker::new(engine);
     for count in [1_000, 10_000, 100_000] {

@@ -45,43 +45,43 @@ pub(crate) fn load(path: &Path, engine: &Engine) -> Result<InstancePre<Guest>> {
         add_to_linker(&mut linker, Guest::keyvalue)?;
     }
     linker.instantiate_pre(&component).map_err(|why| {
-        let foreign = foreign_imports(&component);
-        let wanted = if foreign.is_empty() {
+        let unsupported = unsupported_imports(&component);
+        let wanted = if unsupported.is_empty() {
             format!("{why:#}")
         } else {
-            format!("it imports {}", foreign.join(", "))
+            format!("it imports {}", unsupported.join(", "))
         };
         anyhow!("{file} cannot run here: {wanted}. {OFFERED}")
     })
 }
 
 /// The interfaces that `component` imports from packages that norikv-edge does not offer.
-fn foreign_imports(component: &Component) -> Vec<String> {
+fn unsupported_imports(component: &Component) -> Vec<String> {
     let ty = component.component_type();
     let imports = ty.imports(component.engine());
     let is_known = |name: &str| PACKAGES.iter().any(|package| name.starts_with(package));
-    let foreign = imports.map(|(name, _)| name).filter(|name| !is_known(name));
-    foreign.map(str::to_owned).collect()
+    let unsupported = imports.map(|(name, _)| name).filter(|name| !is_known(name));
+    unsupported.map(str::to_owned).collect()
 }
 
 impl BucketArgs {
     /// Opens the buckets selected on the command line. Also returns a description of their
     /// location.
     pub(crate) fn open(&self) -> Result<(Buckets, String)> {
-        let (storage, place) = if let Some(path) = &self.data {
-            let place = format!("in {}", path.display());
-            (Storage::Directory(path.clone()), place)
+        let (storage, location) = if let Some(path) = &self.data {
+            let location = format!("in {}", path.display());
+            (Storage::Directory(path.clone()), location)
         } else if let Some(path) = &self.device {
-            let place = format!("in {}", path.display());
-            (Storage::Device(path.clone()), place)
+            let location = format!("in {}", path.display());
+            (Storage::Device(path.clone()), location)
         } else if !self.cluster.is_empty() {
-            let place = format!("in the cluster at {}", self.cluster.join(", "));
-            (Storage::Cluster(self.client()?), place)
+            let location = format!("in the cluster at {}", self.cluster.join(", "));
+            (Storage::Cluster(self.client()?), location)
         } else {
-            let place = "in memory and end with this process; --data DIR keeps them";
-            (Storage::Memory, place.to_owned())
+            let location = "in memory and end with this process; --data DIR keeps them";
+            (Storage::Memory, location.to_owned())
         };
-        Ok((Buckets::open(&storage, &self.granted)?, place))
+        Ok((Buckets::open(&storage, &self.granted)?, location))
     }
 
     fn client(&self) -> Result<Client> {
@@ -97,9 +97,9 @@ impl BucketArgs {
         };
         let token = match &self.token_file {
             Some(path) => Some((read(path)?, path.display().to_string())),
-            None => std::env::var(TOKEN)
+            None => std::env::var(TOKEN_ENV_VAR)
                 .ok()
-                .map(|text| (text, TOKEN.to_owned())),
+                .map(|text| (text, TOKEN_ENV_VAR.to_owned())),
         };
         let security = match token.filter(|(text, _)| !text.is_empty()) {
             Some((text, from)) => {
@@ -124,7 +124,7 @@ impl LimitArgs {
     }
 }
 
-const TOKEN: &str = "NORIKV_TOKEN";
+const TOKEN_ENV_VAR: &str = "NORIKV_TOKEN";
 const PACKAGES: [&str; 8] = [
     "wasi:cli/",
     "wasi:clocks/",

@@ -17,11 +17,11 @@ use self::storage::open_store;
 
 /// The buckets that guests may open. Clones share the same buckets.
 #[derive(Debug, Clone)]
-pub struct Buckets(Place);
+pub struct Buckets(Backend);
 
 #[derive(Debug, Clone)]
-enum Place {
-    Local(norikv_buckets::Buckets, Waits),
+enum Backend {
+    Local(norikv_buckets::Buckets, WriteMode),
     Cluster(cluster::Buckets),
 }
 
@@ -31,11 +31,11 @@ enum Place {
     unreachable_pub,
     reason = "public traits of the generated bindings name it"
 )]
-pub struct Bucket(Opened);
+pub struct Bucket(BucketBackend);
 
 #[derive(Debug, Clone)]
-enum Opened {
-    Local(norikv_buckets::Bucket, Waits),
+enum BucketBackend {
+    Local(norikv_buckets::Bucket, WriteMode),
     Cluster(cluster::Bucket),
 }
 
@@ -45,19 +45,19 @@ enum Opened {
     unreachable_pub,
     reason = "public traits of the generated bindings name it"
 )]
-pub struct Cas(Seen);
+pub struct Cas(CasBackend);
 
 #[derive(Debug)]
-enum Seen {
-    Local(norikv_buckets::Cas, Waits),
+enum CasBackend {
+    Local(norikv_buckets::Cas, WriteMode),
     Cluster(cluster::Cas),
 }
 
 /// Whether a write waits for a disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Waits {
-    No,
-    ForDisk,
+enum WriteMode {
+    Inline,
+    Blocking,
 }
 
 /// Why a swap failed; nothing was written.
@@ -82,23 +82,23 @@ impl Buckets {
         let always = ["", "default"].map(String::from);
         let names = granted.into_iter().map(Into::into).chain(always);
         let names: BTreeSet<String> = names.collect();
-        let place = match storage {
+        let backend = match storage {
             Storage::Cluster(client) => {
-                Place::Cluster(cluster::Buckets::new(client.clone(), names.clone()))
+                Backend::Cluster(cluster::Buckets::new(client.clone(), names.clone()))
             }
             Storage::Memory | Storage::Directory(_) | Storage::Device(_) => {
-                let waits = match storage {
-                    Storage::Memory => Waits::No,
-                    _ => Waits::ForDisk,
+                let mode = match storage {
+                    Storage::Memory => WriteMode::Inline,
+                    _ => WriteMode::Blocking,
                 };
                 let grants = Grants::Only(names.clone());
-                Place::Local(
+                Backend::Local(
                     norikv_buckets::Buckets::new(open_store(storage)?, grants),
-                    waits,
+                    mode,
                 )
             }
         };
-        let buckets = Self(place);
+        let buckets = Self(backend);
         for name in names {
             let opened = buckets.bucket(&name);
             opened.map_err(|why| anyhow!("the bucket {name:?} cannot be granted: {why}"))?;
@@ -113,8 +113,8 @@ impl Buckets {
     /// bucket name.
     pub(crate) fn bucket(&self, name: &str) -> Result<Bucket, Error> {
         Ok(Bucket(match &self.0 {
-            Place::Local(buckets, waits) => Opened::Local(buckets.open(name)?, *waits),
-            Place::Cluster(buckets) => Opened::Cluster(buckets.open(name)?),
+            Backend::Local(buckets, mode) => BucketBackend::Local(buckets.open(name)?, *mode),
+            Backend::Cluster(buckets) => BucketBackend::Cluster(buckets.open(name)?),
         }))
     }
 }
@@ -122,97 +122,97 @@ impl Buckets {
 impl Bucket {
     pub(crate) async fn get(&self, key: &str) -> Result<Option<Bytes>, Error> {
         match &self.0 {
-            Opened::Local(bucket, _) => bucket.get(key),
-            Opened::Cluster(bucket) => bucket.get(key).await,
+            BucketBackend::Local(bucket, _) => bucket.get(key),
+            BucketBackend::Cluster(bucket) => bucket.get(key).await,
         }
     }
 
     pub(crate) async fn set(&self, key: String, value: Vec<u8>) -> Result<(), Error> {
         match &self.0 {
-            Opened::Local(bucket, waits) => {
+            BucketBackend::Local(bucket, mode) => {
                 let bucket = bucket.clone();
-                waits.write(move || bucket.set(&key, &value)).await
+                mode.write(move || bucket.set(&key, &value)).await
             }
-            Opened::Cluster(bucket) => bucket.set(&key, value).await,
+            BucketBackend::Cluster(bucket) => bucket.set(&key, value).await,
         }
     }
 
     pub(crate) async fn delete(&self, key: String) -> Result<(), Error> {
         match &self.0 {
-            Opened::Local(bucket, waits) => {
+            BucketBackend::Local(bucket, mode) => {
                 let bucket = bucket.clone();
-                waits.write(move || bucket.delete(&key)).await
+                mode.write(move || bucket.delete(&key)).await
             }
-            Opened::Cluster(bucket) => bucket.delete(&key).await,
+            BucketBackend::Cluster(bucket) => bucket.delete(&key).await,
         }
     }
 
     pub(crate) async fn keys(&self, cursor: Option<String>) -> Result<KeyPage<String>, Error> {
         match &self.0 {
-            Opened::Local(bucket, _) => bucket.keys(cursor.as_deref(), PAGE_KEYS),
-            Opened::Cluster(bucket) => bucket.keys(cursor.as_deref(), 0, PAGE_KEYS).await,
+            BucketBackend::Local(bucket, _) => bucket.keys(cursor.as_deref(), PAGE_KEYS),
+            BucketBackend::Cluster(bucket) => bucket.keys(cursor.as_deref(), 0, PAGE_KEYS).await,
         }
     }
 
     pub(crate) async fn keys_by_number(&self, cursor: Option<u64>) -> Result<KeyPage<u64>, Error> {
         match &self.0 {
-            Opened::Local(bucket, _) => bucket.keys_by_number(cursor, PAGE_KEYS),
-            Opened::Cluster(bucket) => bucket.keys_by_number(cursor, PAGE_KEYS).await,
+            BucketBackend::Local(bucket, _) => bucket.keys_by_number(cursor, PAGE_KEYS),
+            BucketBackend::Cluster(bucket) => bucket.keys_by_number(cursor, PAGE_KEYS).await,
         }
     }
 
     pub(crate) async fn increment(&self, key: String, delta: i64) -> Result<i64, Error> {
         match &self.0 {
-            Opened::Local(bucket, waits) => {
+            BucketBackend::Local(bucket, mode) => {
                 let bucket = bucket.clone();
-                waits.write(move || bucket.increment(&key, delta)).await
+                mode.write(move || bucket.increment(&key, delta)).await
             }
-            Opened::Cluster(bucket) => bucket.increment(&key, delta).await,
+            BucketBackend::Cluster(bucket) => bucket.increment(&key, delta).await,
         }
     }
 
     pub(crate) async fn increment_unsigned(&self, key: String, delta: u64) -> Result<u64, Error> {
         match &self.0 {
-            Opened::Local(bucket, waits) => {
+            BucketBackend::Local(bucket, mode) => {
                 let bucket = bucket.clone();
                 let add = move || bucket.increment_unsigned(&key, delta);
-                waits.write(add).await
+                mode.write(add).await
             }
-            Opened::Cluster(bucket) => bucket.increment_unsigned(&key, delta).await,
+            BucketBackend::Cluster(bucket) => bucket.increment_unsigned(&key, delta).await,
         }
     }
 
     pub(crate) async fn get_many(&self, keys: &[String]) -> Result<Vec<Option<Bytes>>, Error> {
         match &self.0 {
-            Opened::Local(bucket, _) => bucket.get_many(keys),
-            Opened::Cluster(bucket) => bucket.get_many(keys).await,
+            BucketBackend::Local(bucket, _) => bucket.get_many(keys),
+            BucketBackend::Cluster(bucket) => bucket.get_many(keys).await,
         }
     }
 
     pub(crate) async fn set_many(&self, pairs: Vec<(String, Vec<u8>)>) -> Result<(), Error> {
         match &self.0 {
-            Opened::Local(bucket, waits) => {
+            BucketBackend::Local(bucket, mode) => {
                 let bucket = bucket.clone();
-                waits.write(move || bucket.set_many(&pairs)).await
+                mode.write(move || bucket.set_many(&pairs)).await
             }
-            Opened::Cluster(bucket) => bucket.set_many(pairs).await,
+            BucketBackend::Cluster(bucket) => bucket.set_many(pairs).await,
         }
     }
 
     pub(crate) async fn delete_many(&self, keys: Vec<String>) -> Result<(), Error> {
         match &self.0 {
-            Opened::Local(bucket, waits) => {
+            BucketBackend::Local(bucket, mode) => {
                 let bucket = bucket.clone();
-                waits.write(move || bucket.delete_many(&keys)).await
+                mode.write(move || bucket.delete_many(&keys)).await
             }
-            Opened::Cluster(bucket) => bucket.delete_many(keys).await,
+            BucketBackend::Cluster(bucket) => bucket.delete_many(keys).await,
         }
     }
 
     pub(crate) async fn cas(&self, key: String) -> Result<Cas, Error> {
         Ok(Cas(match &self.0 {
-            Opened::Local(bucket, waits) => Seen::Local(bucket.cas(&key)?, *waits),
-            Opened::Cluster(bucket) => Seen::Cluster(bucket.cas(key).await?),
+            BucketBackend::Local(bucket, mode) => CasBackend::Local(bucket.cas(&key)?, *mode),
+            BucketBackend::Cluster(bucket) => CasBackend::Cluster(bucket.cas(key).await?),
         }))
     }
 }
@@ -220,26 +220,26 @@ impl Bucket {
 impl Cas {
     pub(crate) async fn current(&mut self) -> Result<Option<Bytes>, Error> {
         match &mut self.0 {
-            Seen::Local(cas, _) => cas.current(),
-            Seen::Cluster(cas) => cas.current().await,
+            CasBackend::Local(cas, _) => cas.current(),
+            CasBackend::Cluster(cas) => cas.current().await,
         }
     }
 
     pub(crate) async fn swap(self, value: Vec<u8>) -> Result<(), SwapError> {
         match self.0 {
-            Seen::Local(cas, waits) => {
-                let swapped = waits.write(move || cas.swap(&value)).await;
+            CasBackend::Local(cas, mode) => {
+                let swapped = mode.write(move || cas.swap(&value)).await;
                 swapped.map_err(|error| match error {
                     CasError::Store(error) => SwapError::Store(error),
-                    CasError::Failed(cas) => SwapError::Changed(Self(Seen::Local(cas, waits))),
+                    CasError::Failed(cas) => SwapError::Changed(Self(CasBackend::Local(cas, mode))),
                 })
             }
-            Seen::Cluster(cas) => cas.swap(value).await,
+            CasBackend::Cluster(cas) => cas.swap(value).await,
         }
     }
 }
 
-impl Waits {
+impl WriteMode {
     /// Runs `write`. If it waits for a disk, it runs on a thread of its own, so that concurrent writes
     /// share a sync.
     async fn write<T, E>(
@@ -251,8 +251,8 @@ impl Waits {
         E: From<Error> + Send + 'static,
     {
         match self {
-            Self::No => write(),
-            Self::ForDisk => match tokio::task::spawn_blocking(write).await {
+            Self::Inline => write(),
+            Self::Blocking => match tokio::task::spawn_blocking(write).await {
                 Ok(written) => written,
                 Err(why) => Err(Error::Other(why.to_string()).into()),
             },

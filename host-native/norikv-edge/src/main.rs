@@ -24,13 +24,13 @@ use tracing_subscriber::EnvFilter;
 use cli::{Cli, Command};
 
 fn main() -> ExitCode {
-    carry_out(Cli::parse()).unwrap_or_else(|why| {
+    run_command(Cli::parse()).unwrap_or_else(|why| {
         eprintln!("norikv-edge: {why:#}");
         ExitCode::FAILURE
     })
 }
 
-fn carry_out(cli: Cli) -> Result<ExitCode> {
+fn run_command(cli: Cli) -> Result<ExitCode> {
     let levels = EnvFilter::try_from_env("NORIKV_LOG");
     tracing_subscriber::fmt()
         .with_env_filter(levels.unwrap_or_else(|_| EnvFilter::new("warn")))

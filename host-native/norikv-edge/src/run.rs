@@ -23,7 +23,7 @@ pub(crate) async fn run(args: Run) -> Result<ExitCode> {
         .with_context(|| {
             format!("{file} is not a command; `norikv-edge serve` runs applications")
         })?;
-    let (buckets, _place) = args.buckets.open()?;
+    let (buckets, _location) = args.buckets.open()?;
     let limits = args.limits.or(u64::MAX, Duration::MAX);
     let mut wasi = WasiCtx::builder();
     wasi.inherit_stdio().arg(file.to_string());

@@ -38,7 +38,7 @@ struct Server {
     application: ProxyPre<Guest>,
     buckets: Buckets,
     limits: Limits,
-    places: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
 type Answer = Result<Response<HyperOutgoingBody>, ErrorCode>;
@@ -52,29 +52,29 @@ pub(crate) async fn run(args: Serve) -> Result<ExitCode> {
     let application = application.with_context(|| {
         format!("{file} answers no HTTP requests; `norikv-edge run` runs commands")
     })?;
-    let (buckets, place) = args.buckets.open()?;
+    let (buckets, location) = args.buckets.open()?;
     let server = Arc::new(Server {
         application,
         buckets,
-        limits: args.limits.or(FUEL, TIME),
-        places: Arc::new(Semaphore::new(args.instances as usize)),
+        limits: args.limits.or(FUEL_DEFAULT, TIMEOUT_DEFAULT),
+        permits: Arc::new(Semaphore::new(args.instances as usize)),
     });
     let (mut interrupt, mut terminate) = (
         signal(SignalKind::interrupt())?,
         signal(SignalKind::terminate())?,
     );
-    let told_to_stop = async move {
+    let shutdown_signal = async move {
         tokio::select! {
             _ = interrupt.recv() => {}
             _ = terminate.recv() => {}
         }
     };
     let address = listener.local_addr()?;
-    let said = format!("http://{address} serves {file}\nits buckets are {place}\n");
+    let banner = format!("http://{address} serves {file}\nits buckets are {location}\n");
     // The output may be closed.
-    let _unheard = std::io::stdout().write_all(said.as_bytes());
+    let _stdout_closed = std::io::stdout().write_all(banner.as_bytes());
     let answers = Router::new().fallback(move |request| Arc::clone(&server).answer(request));
-    let served = axum::serve(listener, answers).with_graceful_shutdown(told_to_stop);
+    let served = axum::serve(listener, answers).with_graceful_shutdown(shutdown_signal);
     served.await?;
     Ok(ExitCode::SUCCESS)
 }
@@ -100,7 +100,7 @@ fn engine(instances: u32) -> wasmtime::Result<Engine> {
     let mut config = application::config();
     config.allocation_strategy(InstanceAllocationStrategy::Pooling(pool));
     // If address space is limited, each instance reserves its own when it starts.
-    Engine::new(&config).or_else(|_no_room| Engine::new(&application::config()))
+    Engine::new(&config).or_else(|_no_address_space| Engine::new(&application::config()))
 }
 
 impl Server {
@@ -108,27 +108,27 @@ impl Server {
         if request.uri().authority().is_none() && !request.headers().contains_key(HOST) {
             return (StatusCode::BAD_REQUEST, "a request names its host\n").into_response();
         }
-        let place = Arc::clone(&self.places).acquire_owned();
-        let Ok(Ok(place)) = timeout(self.limits.time, place).await else {
+        let permit = Arc::clone(&self.permits).acquire_owned();
+        let Ok(Ok(permit)) = timeout(self.limits.time, permit).await else {
             let busy = "too many requests are waiting for an answer\n";
             return (StatusCode::SERVICE_UNAVAILABLE, busy).into_response();
         };
-        let asked = format!("{} {}", request.method(), request.uri());
+        let request_line = format!("{} {}", request.method(), request.uri());
         let (sender, answer) = oneshot::channel();
         // The instance may continue after the answer has begun and after the client has
         // disconnected.
-        let instance = Arc::clone(&self).instance(place, asked.clone(), request, sender);
+        let instance = Arc::clone(&self).instance(permit, request_line.clone(), request, sender);
         let instance = tokio::spawn(instance);
         match answer.await {
             Ok(Ok(response)) => response.map(Body::new),
             Ok(Err(code)) => {
-                tracing::warn!("{asked}: the application answered with an error: {code:?}");
+                tracing::warn!("{request_line}: the application answered with an error: {code:?}");
                 failed(StatusCode::BAD_GATEWAY, "answered with an error")
             }
             // The instance ended without an answer.
             Err(_gone) => match instance.await {
                 Ok(Ok(())) => {
-                    tracing::warn!("{asked}: the application gave no answer");
+                    tracing::warn!("{request_line}: the application gave no answer");
                     failed(StatusCode::INTERNAL_SERVER_ERROR, "gave no answer")
                 }
                 Ok(Err(failure)) => failure.response(),
@@ -137,19 +137,18 @@ impl Server {
         }
     }
 
-    /// Handles `request` in a new instance, and releases the permit `place` when the instance has
-    /// ended.
+    /// Handles `request` in a new instance, and releases `permit` when the instance has ended.
     async fn instance(
         self: Arc<Self>,
-        place: OwnedSemaphorePermit,
-        asked: String,
+        permit: OwnedSemaphorePermit,
+        request_line: String,
         request: Request<Body>,
         answer: oneshot::Sender<Answer>,
     ) -> Result<(), Failure> {
         let outcome = self.handle(request, answer).await;
-        drop(place);
+        drop(permit);
         if let Err(failure) = &outcome {
-            tracing::warn!("{asked}: the application failed: {failure}");
+            tracing::warn!("{request_line}: the application failed: {failure}");
         }
         outcome
     }
@@ -201,5 +200,5 @@ fn failed(status: StatusCode, how: &str) -> Response<Body> {
 }
 
 /// Enough for some seconds of computing.
-const FUEL: u64 = 10_000_000_000;
-const TIME: Duration = Duration::from_secs(30);
+const FUEL_DEFAULT: u64 = 10_000_000_000;
+const TIMEOUT_DEFAULT: Duration = Duration::from_secs(30);

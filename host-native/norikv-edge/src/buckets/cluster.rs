@@ -12,7 +12,7 @@ use norikv_buckets::{Answer, Error, KeyPage, Listings};
 use norikv_client::{Client, Consistency, Expect};
 use norikv_types::{ErrorKind, Version};
 
-use super::{Seen, SwapError};
+use super::{CasBackend, SwapError};
 
 #[derive(Debug, Clone)]
 pub(super) struct Buckets {
@@ -40,7 +40,7 @@ pub(super) struct Cas {
     bucket: Bucket,
     key: String,
     /// The version that was last read; `None` if the key had no value.
-    seen: Option<Version>,
+    read_version: Option<Version>,
 }
 
 impl Buckets {
@@ -79,14 +79,14 @@ impl Bucket {
     }
 
     /// The key in the cluster that stores `key`.
-    fn stored(&self, key: &str) -> Vec<u8> {
+    fn cluster_key(&self, key: &str) -> Vec<u8> {
         [self.prefix.as_bytes(), key.as_bytes()].concat()
     }
 
     async fn read(&self, key: &str) -> Result<Option<(Bytes, Version)>, Error> {
-        let key = self.stored(key);
+        let key = self.cluster_key(key);
         let read = self.client().get(&key, Consistency::Linearizable).await;
-        read.map_err(|why| in_words(&why))
+        read.map_err(|why| to_bucket_error(&why))
     }
 
     async fn put(
@@ -95,7 +95,10 @@ impl Bucket {
         value: Vec<u8>,
         expect: Expect,
     ) -> Result<(), norikv_client::Error> {
-        let written = self.client().put(&self.stored(key), value, expect).await;
+        let written = self
+            .client()
+            .put(&self.cluster_key(key), value, expect)
+            .await;
         written.map(|_version| ())
     }
 
@@ -105,12 +108,17 @@ impl Bucket {
 
     pub(super) async fn set(&self, key: &str, value: Vec<u8>) -> Result<(), Error> {
         let written = self.put(key, value, Expect::Any).await;
-        written.map_err(|why| in_words(&why))
+        written.map_err(|why| to_bucket_error(&why))
     }
 
     pub(super) async fn delete(&self, key: &str) -> Result<(), Error> {
-        let deleted = self.client().delete(&self.stored(key), Expect::Any).await;
-        deleted.map(|_version| ()).map_err(|why| in_words(&why))
+        let deleted = self
+            .client()
+            .delete(&self.cluster_key(key), Expect::Any)
+            .await;
+        deleted
+            .map(|_version| ())
+            .map_err(|why| to_bucket_error(&why))
     }
 
     /// Lists at most `limit` keys after `cursor`, omitting the first `skipped`, as a local bucket
@@ -123,12 +131,16 @@ impl Bucket {
     ) -> Result<KeyPage<String>, Error> {
         let mut scan = (self.client()).scan_all(self.prefix.as_bytes(), Consistency::Linearizable);
         if let Some(last) = cursor {
-            scan = scan.after(self.stored(last));
+            scan = scan.after(self.cluster_key(last));
         }
         let mut keys = Vec::new();
         while keys.len() < limit {
-            let room = u32::try_from(limit - keys.len()).unwrap_or(u32::MAX);
-            let Some(page) = scan.next(room).await.map_err(|why| in_words(&why))? else {
+            let remaining = u32::try_from(limit - keys.len()).unwrap_or(u32::MAX);
+            let Some(page) = scan
+                .next(remaining)
+                .await
+                .map_err(|why| to_bucket_error(&why))?
+            else {
                 break;
             };
             for item in page {
@@ -162,8 +174,10 @@ impl Bucket {
     }
 
     pub(super) async fn increment(&self, key: &str, delta: i64) -> Result<i64, Error> {
-        let counted = self.client().increment(&self.stored(key), delta).await;
-        counted.map(|(sum, _)| sum).map_err(|why| in_words(&why))
+        let counted = self.client().increment(&self.cluster_key(key), delta).await;
+        counted
+            .map(|(sum, _)| sum)
+            .map_err(|why| to_bucket_error(&why))
     }
 
     /// The cluster's counters are signed, so the sum has at most 63 bits. If the sum is below zero, it
@@ -178,7 +192,7 @@ impl Bucket {
     /// The values in the order of `keys`. Several reads run concurrently.
     pub(super) async fn get_many(&self, keys: &[String]) -> Result<Vec<Option<Bytes>>, Error> {
         let reads = stream::iter(keys.to_vec()).map(|key| async move { self.get(&key).await });
-        let mut reads = reads.buffered(AT_ONCE);
+        let mut reads = reads.buffered(CONCURRENCY_MAX);
         let mut answer = Answer::default();
         while let Some(value) = reads.try_next().await? {
             answer.push(value)?;
@@ -191,19 +205,19 @@ impl Bucket {
         let pairs: BTreeMap<_, _> = pairs.into_iter().collect();
         let writes =
             stream::iter(pairs).map(|(key, value)| async move { self.set(&key, value).await });
-        writes.buffer_unordered(AT_ONCE).try_collect().await
+        writes.buffer_unordered(CONCURRENCY_MAX).try_collect().await
     }
 
     pub(super) async fn delete_many(&self, keys: Vec<String>) -> Result<(), Error> {
         let writes = stream::iter(keys).map(|key| async move { self.delete(&key).await });
-        writes.buffer_unordered(AT_ONCE).try_collect().await
+        writes.buffer_unordered(CONCURRENCY_MAX).try_collect().await
     }
 
     pub(super) async fn cas(&self, key: String) -> Result<Cas, Error> {
         let mut cas = Cas {
             bucket: self.clone(),
             key,
-            seen: None,
+            read_version: None,
         };
         cas.current().await?;
         Ok(cas)
@@ -213,26 +227,26 @@ impl Bucket {
 impl Cas {
     pub(super) async fn current(&mut self) -> Result<Option<Bytes>, Error> {
         let found = self.bucket.read(&self.key).await?;
-        self.seen = found.as_ref().map(|(_, version)| *version);
+        self.read_version = found.as_ref().map(|(_, version)| *version);
         Ok(found.map(|(value, _)| value))
     }
 
     pub(super) async fn swap(mut self, value: Vec<u8>) -> Result<(), SwapError> {
-        let expect = self.seen.map_or(Expect::Absent, Expect::Version);
+        let expect = self.read_version.map_or(Expect::Absent, Expect::Version);
         match self.bucket.put(&self.key, value, expect).await {
             Ok(()) => Ok(()),
             Err(norikv_client::Error::Refused(body))
                 if body.code == ErrorKind::PreconditionFailed =>
             {
                 self.current().await.map_err(SwapError::Store)?;
-                Err(SwapError::Changed(super::Cas(Seen::Cluster(self))))
+                Err(SwapError::Changed(super::Cas(CasBackend::Cluster(self))))
             }
-            Err(why) => Err(SwapError::Store(in_words(&why))),
+            Err(why) => Err(SwapError::Store(to_bucket_error(&why))),
         }
     }
 }
 
-fn in_words(error: &norikv_client::Error) -> Error {
+fn to_bucket_error(error: &norikv_client::Error) -> Error {
     match error {
         norikv_client::Error::Refused(body)
             if matches!(body.code, ErrorKind::Forbidden | ErrorKind::Unauthenticated) =>
@@ -244,4 +258,4 @@ fn in_words(error: &norikv_client::Error) -> Error {
 }
 
 /// Maximum number of concurrent calls in a batch.
-const AT_ONCE: usize = 16;
+const CONCURRENCY_MAX: usize = 16;

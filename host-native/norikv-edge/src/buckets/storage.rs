@@ -100,8 +100,8 @@ fn device(path: &Path) -> Result<ExtentStore> {
 
 fn is_empty(device: &dyn BlockDevice) -> Result<bool> {
     let unit = device.geometry().unit as usize;
-    let looked_at = device.blocks().min(((1 << 20) / unit) as u64);
-    let mut start = vec![0; unit * usize::try_from(looked_at)?];
+    let block_count = device.blocks().min(((1 << 20) / unit) as u64);
+    let mut start = vec![0; unit * usize::try_from(block_count)?];
     device.read(0, &mut start)?;
     Ok(start.iter().all(|byte| *byte == 0))
 }

@@ -107,7 +107,7 @@ macro_rules! get_many {
 }
 
 /// Converts a bucket error to the draft's error type.
-macro_rules! error_from_ours {
+macro_rules! impl_from_bucket_error {
     () => {
         impl From<Error> for store::Error {
             fn from(error: Error) -> Self {

@@ -66,4 +66,4 @@ impl batch::Host for KeyValue<'_> {
     write_many!();
 }
 
-error_from_ours!();
+impl_from_bucket_error!();

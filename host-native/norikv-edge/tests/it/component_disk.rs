@@ -15,7 +15,7 @@ pub(crate) struct Disk {
     /// Changes so far, and syncs.
     pub(crate) changes: u64,
     /// Ends the instance before (2 n) or after (2 n + 1) change n.
-    end_at: Option<u64>,
+    crash_at: Option<u64>,
     /// Bytes read and written so far.
     pub(crate) bytes: u64,
     /// Syncs of files so far.
@@ -48,20 +48,20 @@ impl Disk {
         sized.expect("nothing ends it").expect("it grows");
         let synced = disk.sync(file).and_then(|_| disk.sync_names());
         synced.expect("nothing ends it").expect("it is synced");
-        disk.killed()
+        disk.after_kill()
     }
 
     /// A copy that ends its instance before (2 n) or after (2 n + 1) change n.
-    pub(crate) fn ending(&self, at: u64) -> Self {
+    pub(crate) fn crashing_at(&self, at: u64) -> Self {
         Self {
-            end_at: Some(at),
-            ..self.killed()
+            crash_at: Some(at),
+            ..self.after_kill()
         }
     }
 
     /// The directory after a power cut: what was not synced is gone.
-    pub(crate) fn cut(&self) -> Self {
-        let mut disk = self.killed();
+    pub(crate) fn after_power_cut(&self) -> Self {
+        let mut disk = self.after_kill();
         disk.names = disk.synced_names.clone();
         for file in &mut disk.files {
             file.now = file.synced.clone();
@@ -70,10 +70,10 @@ impl Disk {
     }
 
     /// The directory after its instance was killed: all that was written is there.
-    pub(crate) fn killed(&self) -> Self {
+    pub(crate) fn after_kill(&self) -> Self {
         Self {
             changes: 0,
-            end_at: None,
+            crash_at: None,
             bytes: 0,
             syncs: 0,
             ..self.clone()
@@ -87,11 +87,11 @@ impl Disk {
     fn change<T>(&mut self, change: impl FnOnce(&mut Self) -> Result<T, ErrorCode>) -> Answer<T> {
         let number = self.changes;
         self.changes += 1;
-        if self.end_at == Some(2 * number) {
+        if self.crash_at == Some(2 * number) {
             wasmtime::bail!("ended before change {number}");
         }
         let changed = change(self);
-        if self.end_at == Some(2 * number + 1) {
+        if self.crash_at == Some(2 * number + 1) {
             wasmtime::bail!("ended after change {number}");
         }
         Ok(changed)
@@ -181,14 +181,14 @@ impl Content {
         let mut rest = bytes;
         while !rest.is_empty() {
             let (page, skip) = (at / PAGE as u64, usize::try_from(at).expect("small") % PAGE);
-            let (now, behind) = rest.split_at(rest.len().min(PAGE - skip));
+            let (now, tail) = rest.split_at(rest.len().min(PAGE - skip));
             let page = self
                 .pages
                 .entry(page)
                 .or_insert_with(|| Arc::new([0; PAGE]));
             Arc::make_mut(page)[skip..skip + now.len()].copy_from_slice(now);
             at += now.len() as u64;
-            rest = behind;
+            rest = tail;
         }
         self.len = self.len.max(at);
     }

@@ -10,14 +10,14 @@ fn open(disk: Disk, random: u64) -> Instance {
 }
 
 #[test]
-fn of_two_instances_in_one_directory_the_newer_has_it_and_all_that_was_acknowledged() {
+fn newer_instance_fences_older_and_keeps_acknowledged_writes() {
     for disk in [Disk::default(), Disk::with_device(64 << 20)] {
         let mut older = open(disk, 1);
         older.set("k", b"older").expect("it is alone");
-        let mut newer = open(older.store.data().disk.killed(), 2);
+        let mut newer = open(older.store.data().disk.after_kill(), 2);
         assert_eq!(newer.get("k").expect("get").as_deref(), Some(&b"older"[..]));
         // The older instance now sees the disk as the newer one left it.
-        older.store.data_mut().disk = newer.store.data().disk.killed();
+        older.store.data_mut().disk = newer.store.data().disk.after_kill();
         match older.set("k", b"too late") {
             Err(Failure::Refused(why)) => {
                 assert!(why.contains("open already"), "{why}");
@@ -34,7 +34,7 @@ fn of_two_instances_in_one_directory_the_newer_has_it_and_all_that_was_acknowled
 }
 
 #[test]
-fn a_file_that_serves_as_a_device_keeps_what_was_acknowledged_through_a_power_cut() {
+fn block_file_keeps_acknowledged_writes_through_power_cut() {
     let mut disk = Disk::with_device(64 << 20);
     for round in 0..3 {
         let mut instance = open(disk, round);
@@ -46,19 +46,19 @@ fn a_file_that_serves_as_a_device_keeps_what_was_acknowledged_through_a_power_cu
             instance.keys().expect("list").len() as u64,
             10 * (round + 1)
         );
-        disk = instance.into_disk().cut();
+        disk = instance.into_disk().after_power_cut();
     }
     let names: Vec<_> = disk.names().collect();
     assert_eq!(names, ["norikv.blocks"]);
 }
 
 #[test]
-fn opening_moves_no_more_than_a_segment_of_the_log() {
+fn open_does_at_most_one_log_segment_of_io() {
     let mut instance = open(Disk::default(), 1);
     for n in 0..10_000 {
         instance.set(&format!("{n:08}"), &[7; 1_000]).expect("set");
     }
-    let mut instance = open(instance.into_disk().killed(), 2);
+    let mut instance = open(instance.into_disk().after_kill(), 2);
     let bytes = instance.store.data().disk.bytes;
     assert!(bytes < 9 << 20, "opening moved {bytes} bytes");
     assert!(instance.get("00005000").expect("get").is_some());
@@ -70,7 +70,7 @@ fn the_log_stays_short_when_each_write_has_its_own_instance() {
         for n in 0..300 {
             let mut instance = open(disk, n);
             instance.set(&format!("{n:03}"), b"v").expect("it has room");
-            disk = instance.into_disk().cut();
+            disk = instance.into_disk().after_power_cut();
             let segments = disk.names().filter(|name| name.ends_with(".log")).count();
             assert!(segments <= 12, "{segments} segments after {n} instances");
         }
@@ -79,10 +79,10 @@ fn the_log_stays_short_when_each_write_has_its_own_instance() {
 }
 
 #[test]
-fn opening_a_device_reserves_no_segment_and_most_sets_flush_it_once() {
+fn opening_device_preallocates_no_segment_and_most_sets_sync_once() {
     let mut instance = open(Disk::with_device(64 << 20), 1);
     instance.set("k", b"v").expect("set");
-    let mut instance = open(instance.into_disk().killed(), 2);
+    let mut instance = open(instance.into_disk().after_kill(), 2);
     let disk = &instance.store.data().disk;
     // Both slots of the device's table are read, 1 MiB each.
     assert!(disk.bytes < 3 << 20, "opening moved {} bytes", disk.bytes);
@@ -95,6 +95,6 @@ fn opening_a_device_reserves_no_segment_and_most_sets_flush_it_once() {
 }
 
 #[test]
-fn the_storage_of_the_component_passes_the_suite_that_every_store_passes() {
+fn component_storage_passes_store_conformance_suite() {
     check_storage(Disk::with_device(16 << 20)).expect("no check fails");
 }

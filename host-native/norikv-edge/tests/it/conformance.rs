@@ -6,7 +6,7 @@ use wasmtime::component::{Linker, ResourceTable};
 use wasmtime::{Engine, Store};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn applications_get_buckets_that_keep_to_the_wit_files() {
+async fn application_buckets_pass_conformance_suite() {
     let engine = Engine::default();
     let mut linker = Linker::<(Buckets, ResourceTable)>::new(&engine);
     add_to_linker(&mut linker, |host| KeyValue::new(&host.0, &mut host.1)).unwrap();

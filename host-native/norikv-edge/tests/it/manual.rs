@@ -11,7 +11,7 @@ use crate::server::Cluster;
 const EDGE: &str = include_str!("../../../../docs/edge.md");
 
 /// Runs the first console of the section `title`; `changes` are made to its text.
-fn carry_out(title: &str, cluster: Option<&Cluster>, changes: &[(&str, &str)]) {
+fn run_console_example(title: &str, cluster: Option<&Cluster>, changes: &[(&str, &str)]) {
     let folder = tempfile::tempdir().unwrap();
     let link = |from, name| symlink(from, folder.path().join(name)).unwrap();
     link(env!("CARGO_BIN_EXE_norikv-edge").into(), "norikv-edge");
@@ -48,15 +48,15 @@ fn carry_out(title: &str, cluster: Option<&Cluster>, changes: &[(&str, &str)]) {
         let (line, expected) = step.split_once('\n').unwrap_or((step, ""));
         if let Some(line) = line.strip_suffix(" &") {
             let mut server = shell(line).stdout(Stdio::piped()).spawn().unwrap();
-            let mut said = String::new();
+            let mut printed = String::new();
             let stdout = server.stdout.take().unwrap();
             running.0.push(server);
-            BufReader::new(stdout).read_line(&mut said).unwrap();
-            assert!(said.contains("serves"), "{line}: {said}");
+            BufReader::new(stdout).read_line(&mut printed).unwrap();
+            assert!(printed.contains("serves"), "{line}: {printed}");
         } else {
             let output = shell(line).output().unwrap();
-            let said = String::from_utf8(output.stdout).unwrap();
-            assert_eq!(said.trim_end(), expected, "{line}");
+            let printed = String::from_utf8(output.stdout).unwrap();
+            assert_eq!(printed.trim_end(), expected, "{line}");
         }
     }
 }
@@ -74,15 +74,15 @@ impl Drop for Running {
 }
 
 /// An address that nobody listens on.
-fn free() -> String {
+fn free_address() -> String {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     listener.local_addr().unwrap().to_string()
 }
 
 #[test]
 fn an_application_is_served() {
-    let address = free();
-    carry_out(
+    let address = free_address();
+    run_console_example(
         "Serve an application",
         None,
         &[("127.0.0.1:8080", &address)],
@@ -91,12 +91,12 @@ fn an_application_is_served() {
 
 #[test]
 fn a_command_is_run() {
-    carry_out("Command guests", None, &[]);
+    run_console_example("Command guests", None, &[]);
 }
 
 #[test]
 fn an_application_is_served_from_a_cluster() {
-    let (cluster, address) = (Cluster::start(), free());
+    let (cluster, address) = (Cluster::start(), free_address());
     let changes = [
         ("norikv dev &\n$ ", ""),
         (
@@ -105,5 +105,5 @@ fn an_application_is_served_from_a_cluster() {
         ),
         ("127.0.0.1:8080", &*address),
     ];
-    carry_out("From a cluster", Some(&cluster), &changes);
+    run_console_example("From a cluster", Some(&cluster), &changes);
 }

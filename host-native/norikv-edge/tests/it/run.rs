@@ -21,7 +21,7 @@ fn text(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn a_command_finds_what_it_wrote_and_its_exit_code_is_passed_on() {
+fn command_keeps_data_across_runs_and_exit_code_is_propagated() {
     let folder = tempfile::tempdir().unwrap();
     for line in ["run 1\n", "run 2\n"] {
         let output = run(folder.path(), &[]);
@@ -57,7 +57,7 @@ fn many_runs_of_a_command_fill_neither_a_device_nor_a_directory() {
 }
 
 #[test]
-fn limits_hold_for_commands_too() {
+fn fuel_limit_applies_to_commands() {
     let folder = tempfile::tempdir().unwrap();
     let output = run(folder.path(), &["--fuel", "1000"]);
     assert_eq!(output.status.code(), Some(1));
@@ -68,16 +68,16 @@ fn limits_hold_for_commands_too() {
 }
 
 #[test]
-fn a_store_that_does_not_open_gives_the_reason_once() {
+fn store_open_error_prints_its_cause_once() {
     let folder = tempfile::tempdir().unwrap();
     assert!(run(folder.path(), &[]).status.success());
     fs::create_dir(folder.path().join("00000000000000000099.log")).unwrap();
-    let said = text(&run(folder.path(), &[]).stderr);
-    assert_eq!(said.matches("Is a directory").count(), 1, "{said}");
+    let stderr = text(&run(folder.path(), &[]).stderr);
+    assert_eq!(stderr.matches("Is a directory").count(), 1, "{stderr}");
 }
 
 #[test]
-fn what_cannot_run_is_told_why() {
+fn startup_errors_explain_their_cause() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
     let guest = |name: &str| component_path(name).to_str().unwrap().to_owned();
@@ -145,8 +145,8 @@ fn what_cannot_run_is_told_why() {
     ] {
         let output = edge().args(args).output().unwrap();
         assert!(!output.status.success(), "{args:?}");
-        let said = text(&output.stderr);
-        assert!(said.contains(why), "{args:?}: {said}");
+        let stderr = text(&output.stderr);
+        assert!(stderr.contains(why), "{args:?}: {stderr}");
     }
     assert!(fs::read(path("photo")).unwrap().starts_with(b"a photo"));
 }

@@ -7,24 +7,24 @@ use std::thread;
 use crate::server::{Cluster, Server};
 
 #[test]
-fn a_counter_counts_on_after_a_kill_in_a_directory() {
+fn counter_in_directory_survives_kill() {
     let folder = tempfile::tempdir().unwrap();
-    counts_on(&["--data".as_ref(), folder.path().as_os_str()]);
+    assert_counter_survives_kill(&["--data".as_ref(), folder.path().as_os_str()]);
 }
 
 #[test]
-fn a_counter_counts_on_after_a_kill_in_a_block_file() {
+fn counter_in_block_file_survives_kill() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("device");
     File::create(&path).unwrap().set_len(256 << 20).unwrap();
-    counts_on(&["--device".as_ref(), path.as_os_str()]);
+    assert_counter_survives_kill(&["--device".as_ref(), path.as_os_str()]);
 }
 
 #[test]
-fn a_counter_counts_on_after_a_kill_in_a_cluster_whose_keys_are_those_of_the_buckets() {
+fn counter_in_cluster_survives_kill_and_bucket_keys_map_to_cluster_keys() {
     let cluster = Cluster::start();
     let flags = ["--cluster", &cluster.endpoint];
-    counts_on(&flags.map(OsStr::new));
+    assert_counter_survives_kill(&flags.map(OsStr::new));
     assert_eq!(cluster.norikv(&["get", "/a"]), "103");
 
     // Compare-and-swap and `batch`, in the bucket "default".
@@ -41,13 +41,13 @@ fn a_counter_counts_on_after_a_kill_in_a_cluster_whose_keys_are_those_of_the_buc
 }
 
 /// Each request has a new instance, and every answer is one more than the one before it.
-fn counts_on(flags: &[&OsStr]) {
+fn assert_counter_survives_kill(flags: &[&OsStr]) {
     let server = Server::start("visits", flags);
     assert_eq!(server.get("/a"), (200, "1\n".into()));
     assert_eq!(server.get("/a"), (200, "2\n".into()));
     assert_eq!(server.get("/b"), (200, "1\n".into()));
-    let said = server.kill();
-    assert_eq!(said, "");
+    let stderr = server.kill();
+    assert_eq!(stderr, "");
 
     let server = Server::start("visits", flags);
     // No concurrent increment is lost.
@@ -65,7 +65,7 @@ fn counts_on(flags: &[&OsStr]) {
 }
 
 #[test]
-fn an_application_that_was_made_for_spin_has_spins_batch() {
+fn spin_application_gets_spin_batch_interface() {
     let server = Server::start("spin", &[""; 0]);
     assert_eq!(server.get("/n?one").1, "/n Some(\"one\")\n/missing None\n");
     assert_eq!(
@@ -75,7 +75,7 @@ fn an_application_that_was_made_for_spin_has_spins_batch() {
 }
 
 #[test]
-fn an_instance_that_fails_gets_an_answer_and_a_line_and_the_server_goes_on() {
+fn failed_instance_yields_error_response_and_log_line_and_server_survives() {
     let flags = ["--timeout", "1", "--memory", "16", "--fuel", "100000000"];
     let server = Server::start("faults", &flags);
     for (path, status, answer) in [
@@ -88,7 +88,7 @@ fn an_instance_that_fails_gets_an_answer_and_a_line_and_the_server_goes_on() {
         assert_eq!(server.get(path), (status, answer.into()));
         assert_eq!(server.get("/"), (200, "well\n".into()), "after {path}");
     }
-    let said = server.kill();
+    let stderr = server.kill();
     for line in [
         "GET /loop: the application failed: it used up its 100000000 units of fuel; --fuel grants more",
         "GET /sleep: the application failed: it took longer than 1s; --timeout grants more",
@@ -96,12 +96,12 @@ fn an_instance_that_fails_gets_an_answer_and_a_line_and_the_server_goes_on() {
         "GET /trap: the application failed: ",
         "GET /silent: the application gave no answer",
     ] {
-        assert!(said.contains(line), "{line}\n{said}");
+        assert!(stderr.contains(line), "{line}\n{stderr}");
     }
 }
 
 #[test]
-fn the_host_collects_no_answer_of_more_than_128_mib() {
+fn host_refuses_results_over_128_mib() {
     let cluster = Cluster::start();
     for flags in [&[][..], &["--cluster", &cluster.endpoint]] {
         let (status, answer) = Server::start("faults", flags).get("/many");
@@ -111,7 +111,7 @@ fn the_host_collects_no_answer_of_more_than_128_mib() {
 }
 
 #[test]
-fn an_instance_that_loops_ends_with_its_time_while_others_are_answered() {
+fn looping_instance_times_out_without_blocking_other_requests() {
     let flags = ["--timeout", "1", "--fuel", "18446744073709551615"];
     let server = Server::start("faults", &flags);
     thread::scope(|scope| {

@@ -65,10 +65,10 @@ impl Server {
     pub(crate) fn kill(mut self) -> String {
         self.process.kill().unwrap();
         self.process.wait().unwrap();
-        let mut said = String::new();
+        let mut printed = String::new();
         let mut stderr = self.process.stderr.take().unwrap();
-        stderr.read_to_string(&mut said).unwrap();
-        said
+        stderr.read_to_string(&mut printed).unwrap();
+        printed
     }
 }
 

@@ -13,7 +13,7 @@ fn open(name: &str) -> Store {
 }
 
 #[test]
-fn a_bucket_is_a_map_through_flushes_and_compactions() {
+fn bucket_matches_model_through_flushes_and_compactions() {
     let mut store = open("model");
     let mut model: BTreeMap<String, Vec<u8>> = BTreeMap::new();
     let seed = 11;
@@ -58,7 +58,7 @@ fn a_bucket_is_a_map_through_flushes_and_compactions() {
 }
 
 #[test]
-fn what_is_over_a_limit_is_refused_by_its_name_and_changes_nothing() {
+fn oversized_write_is_refused_with_its_limit_and_changes_nothing() {
     let mut store = open("limits");
     store.set("k", b"before").expect("set");
     for (key, value, limit) in [
@@ -82,7 +82,7 @@ fn what_is_over_a_limit_is_refused_by_its_name_and_changes_nothing() {
 }
 
 #[test]
-fn a_component_that_is_none_is_refused() {
+fn invalid_component_is_refused() {
     let engine = deterministic_engine().expect("wasmtime runs here");
     assert!(matches!(
         Store::open(&engine, b"nonsense", "x"),
