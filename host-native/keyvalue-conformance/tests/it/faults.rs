@@ -6,15 +6,15 @@ use wasmtime::Engine;
 use crate::model;
 
 #[tokio::test]
-async fn a_provider_that_breaks_one_rule_is_found_out_by_that_rule() {
+async fn each_rule_detects_a_provider_that_breaks_it() {
     let engine = Engine::default();
     let suite = Suite::new(&engine).expect("the guests compile");
     let (linker, store) = model::provider(&engine, None);
-    let right = suite.check(&linker, store).await.expect("both drafts");
-    assert_eq!(right.violations().count(), 0, "{right}");
+    let baseline = suite.check(&linker, store).await.expect("both drafts");
+    assert_eq!(baseline.violations().count(), 0, "{baseline}");
 
     let mut rules = 0;
-    for finding in right.findings {
+    for finding in baseline.findings {
         let name = &finding.rule.name;
         if finding.rule.quote.is_none() {
             assert!(matches!(finding.outcome, Outcome::Answered(_)), "{name}");
@@ -35,11 +35,11 @@ async fn a_provider_that_breaks_one_rule_is_found_out_by_that_rule() {
 }
 
 #[tokio::test]
-async fn rules_about_functions_that_a_host_lacks_are_neither_obeyed_nor_violated() {
+async fn rules_for_missing_functions_are_reported_absent() {
     let engine = Engine::default();
     let suite = Suite::new(&engine).expect("the guests compile");
     let (_, store) = model::provider(&engine, None);
-    let report = suite.check(&model::store_alone(&engine), store).await;
+    let report = suite.check(&model::store_only_linker(&engine), store).await;
     for finding in report.expect("one draft").findings {
         let of_store = ["store.", "bucket."]
             .iter()

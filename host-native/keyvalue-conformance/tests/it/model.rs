@@ -55,7 +55,7 @@ pub(crate) fn provider(
 }
 
 /// The model with `store@0.2.0-draft2` and nothing else.
-pub(crate) fn store_alone(engine: &Engine) -> Linker<Model> {
+pub(crate) fn store_only_linker(engine: &Engine) -> Linker<Model> {
     let mut linker = Linker::new(engine);
     draft2::store::add_to_linker::<_, HasSelf<_>>(&mut linker, |model| model)
         .expect("no name twice");
@@ -68,7 +68,7 @@ impl Model {
     }
 
     /// The key under which `key` is kept.
-    fn kept(&self, bucket: &Resource<Handle>, key: &str) -> Result<String> {
+    fn storage_key(&self, bucket: &Resource<Handle>, key: &str) -> Result<String> {
         let Handle(number) = self.table.get(bucket)?;
         Ok(match self.broken.as_deref() {
             Some("distinct-keys") => key.to_lowercase(),
@@ -216,7 +216,7 @@ impl Position for String {
 }
 
 /// Answers the calls of one draft. `$cas` is what its `atomics` have besides `increment`.
-macro_rules! answer_calls {
+macro_rules! impl_host {
     ($draft:ident, $cursor:ty, $number:ty, { $($cas:tt)* }) => {
         impl $draft::store::Host for Model {
             fn open(&mut self, name: String) -> Answer<Resource<Handle>, $draft::store::Error> {
@@ -234,7 +234,7 @@ macro_rules! answer_calls {
                 bucket: Resource<Handle>,
                 key: String,
             ) -> Answer<Option<Vec<u8>>, $draft::store::Error> {
-                let key = self.kept(&bucket, &key)?;
+                let key = self.storage_key(&bucket, &key)?;
                 Ok(Ok(self.read(&key)?))
             }
 
@@ -244,7 +244,7 @@ macro_rules! answer_calls {
                 key: String,
                 value: Vec<u8>,
             ) -> Answer<(), $draft::store::Error> {
-                let key = self.kept(&bucket, &key)?;
+                let key = self.storage_key(&bucket, &key)?;
                 self.write(key, value);
                 Ok(Ok(()))
             }
@@ -254,7 +254,7 @@ macro_rules! answer_calls {
                 bucket: Resource<Handle>,
                 key: String,
             ) -> Answer<(), $draft::store::Error> {
-                let key = self.kept(&bucket, &key)?;
+                let key = self.storage_key(&bucket, &key)?;
                 Ok(self.remove(key).map_err(Into::into))
             }
 
@@ -263,7 +263,7 @@ macro_rules! answer_calls {
                 bucket: Resource<Handle>,
                 key: String,
             ) -> Answer<bool, $draft::store::Error> {
-                let key = self.kept(&bucket, &key)?;
+                let key = self.storage_key(&bucket, &key)?;
                 Ok(Ok(self.has(&key)))
             }
 
@@ -290,7 +290,7 @@ macro_rules! answer_calls {
                 key: String,
                 delta: $number,
             ) -> Answer<$number, $draft::store::Error> {
-                let key = self.kept(&bucket, &key)?;
+                let key = self.storage_key(&bucket, &key)?;
                 let sum = self.add(key, delta.into());
                 let sum = sum.and_then(|sum| sum.try_into().map_err(|_large| "overflow".to_owned()));
                 Ok(sum.map_err(Into::into))
@@ -352,8 +352,8 @@ macro_rules! answer_calls {
     };
 }
 
-answer_calls!(draft, u64, u64, {});
-answer_calls!(draft2, String, i64, {
+impl_host!(draft, u64, u64, {});
+impl_host!(draft2, String, i64, {
     fn swap(
         &mut self,
         swap: Resource<Swap>,
@@ -375,7 +375,7 @@ impl draft2::atomics::HostCas for Model {
         bucket: Resource<Handle>,
         key: String,
     ) -> Answer<Resource<Swap>, draft2::store::Error> {
-        let key = self.kept(&bucket, &key)?;
+        let key = self.storage_key(&bucket, &key)?;
         let swap = self.begin(key);
         Ok(Ok(self.table.push(swap)?))
     }

@@ -15,7 +15,7 @@ use wasmtime::component::Component;
 use crate::wasmtime_provider;
 
 #[tokio::test]
-async fn the_documented_table_is_what_the_providers_do() {
+async fn documented_table_matches_provider_results() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let folder = env::var_os("NORIKV_COMPONENTS")
         .map_or_else(|| root.join("target/components"), PathBuf::from);
@@ -42,9 +42,9 @@ async fn the_documented_table_is_what_the_providers_do() {
     let head = table.lines().next().expect("a head");
     let (before, old) = page.split_at(page.find(&head[..8]).expect("a table"));
     let (_, after) = old.split_once("\n\n").expect("text behind the table");
-    let right = format!("{before}{table}\n{after}");
-    if page != right {
-        fs::write(&path, right).expect("written");
+    let expected = format!("{before}{table}\n{after}");
+    if page != expected {
+        fs::write(&path, expected).expect("written");
         panic!(
             "{} was outdated and is now right: commit it",
             path.display()

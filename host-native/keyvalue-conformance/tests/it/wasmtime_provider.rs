@@ -26,7 +26,7 @@ pub(crate) async fn report(engine: &Engine) -> Report {
 }
 
 #[tokio::test]
-async fn each_open_gives_a_copy_of_its_own_and_that_is_all_it_violates() {
+async fn wasmtime_provider_violates_only_rules_on_shared_bucket_state() {
     let report = report(&Engine::default()).await;
     let violated: Vec<&str> = report
         .violations()
