@@ -48,11 +48,11 @@ impl Collector {
         let exchange = async {
             let answer = self.connections.request(request).await;
             let (head, body) = answer.map_err(|why| cause(&why))?.into_parts();
-            let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
+            let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;
             let body = body.map_err(|why| why.to_string())?.to_bytes();
             if !head.status.is_success() {
-                let said = String::from_utf8_lossy(&body);
-                return Err(format!("{path}: {} {}", head.status, said.trim()));
+                let message_text = String::from_utf8_lossy(&body);
+                return Err(format!("{path}: {} {}", head.status, message_text.trim()));
             }
             // The response for traces has the same fields.
             let answer = ExportMetricsServiceResponse::decode(body).unwrap_or_default();
@@ -64,8 +64,10 @@ impl Collector {
                 _ => Ok(()),
             }
         };
-        let outcome = tokio::time::timeout(PATIENCE, exchange).await;
-        outcome.unwrap_or_else(|_late| Err(format!("no answer within {} s", PATIENCE.as_secs())))
+        let outcome = tokio::time::timeout(REQUEST_TIMEOUT, exchange).await;
+        outcome.unwrap_or_else(|_late| {
+            Err(format!("no answer within {} s", REQUEST_TIMEOUT.as_secs()))
+        })
     }
 }
 
@@ -79,6 +81,6 @@ fn cause(error: &dyn std::error::Error) -> String {
 }
 
 /// Timeout of one request to the collector.
-const PATIENCE: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum size of a response body.
-const ANSWER_BYTES_MAX: usize = 64 << 10;
+const RESPONSE_BYTES_MAX: usize = 64 << 10;

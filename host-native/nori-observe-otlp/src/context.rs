@@ -28,13 +28,13 @@ impl SpanContext {
         let span = hex::<16>(fields.next()?)?;
         let flags = hex::<2>(fields.next()?)?;
         // Later versions may add fields after another dash.
-        let is_whole = match version {
+        let is_well_formed = match version {
             0 => fields.next().is_none(),
             0xff => false,
             _ => true,
         };
         let is_sampled = flags & 1 == 1;
-        (is_whole && is_sampled && trace != 0 && span != 0).then_some(Self {
+        (is_well_formed && is_sampled && trace != 0 && span != 0).then_some(Self {
             trace: TraceId(trace),
             span: SpanId(u64::try_from(span).ok()?),
         })

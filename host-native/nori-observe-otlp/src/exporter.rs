@@ -11,7 +11,7 @@ use tokio::time::MissedTickBehavior;
 
 use crate::collector::Collector;
 use crate::metrics::Period;
-use crate::outage::{News, Outage};
+use crate::outage::{Outage, Transition};
 use crate::{Span, metrics, spans};
 
 /// The configuration of an exporter.
@@ -99,11 +99,13 @@ impl Exporter {
             };
             let outcome = self.push(read()).await;
             let endpoint = self.collector.endpoint();
-            match (self.outage.note(outcome.is_ok(), Instant::now()), outcome) {
-                (Some(News::Began), Err(why)) => {
+            match (self.outage.record(outcome.is_ok(), Instant::now()), outcome) {
+                (Some(Transition::Began), Err(why)) => {
                     tracing::warn!(endpoint, "telemetry export failed: {why}");
                 }
-                (Some(News::Ended), _) => tracing::info!(endpoint, "telemetry export resumed"),
+                (Some(Transition::Ended), _) => {
+                    tracing::info!(endpoint, "telemetry export resumed");
+                }
                 _ => {}
             }
             if is_last {
@@ -119,12 +121,12 @@ impl Exporter {
             end: unix_ns(),
         };
         let metrics = metrics::request(&samples, self.resource.clone(), period);
-        let taken = self.collector.post("/v1/metrics", &metrics).await;
+        let pushed = self.collector.post("/v1/metrics", &metrics).await;
         if spans.is_empty() {
-            return taken;
+            return pushed;
         }
         let spans = spans::request(spans, self.resource.clone());
-        taken.and(self.collector.post("/v1/traces", &spans).await)
+        pushed.and(self.collector.post("/v1/traces", &spans).await)
     }
 }
 

@@ -4,7 +4,7 @@ const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 const SPAN: &str = "b7ad6b7169203331";
 
 #[test]
-fn a_sampled_parent_is_taken() {
+fn sampled_traceparent_is_parsed() {
     let parent = SpanContext::of_traceparent(&format!("00-{TRACE}-{SPAN}-01"));
     let expected = SpanContext {
         trace: TraceId(0x0af7_6519_16cd_43dd_8448_eb21_1c80_319c),
@@ -16,7 +16,7 @@ fn a_sampled_parent_is_taken() {
 }
 
 #[test]
-fn what_is_malformed_or_not_recorded_counts_as_none() {
+fn malformed_or_unsampled_traceparent_is_ignored() {
     let (zeros, upper) = ("0".repeat(32), TRACE.to_uppercase());
     for header in [
         String::new(),

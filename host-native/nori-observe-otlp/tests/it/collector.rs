@@ -39,7 +39,7 @@ impl Collector {
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
                 let sender = sender.clone();
-                thread::spawn(move || take(&client, &sender));
+                thread::spawn(move || handle_request(&client, &sender));
             }
         });
         Self { endpoint, pushes }
@@ -52,7 +52,7 @@ impl Collector {
     }
 }
 
-fn take(client: &TcpStream, sender: &Sender<Push>) -> Option<()> {
+fn handle_request(client: &TcpStream, sender: &Sender<Push>) -> Option<()> {
     let mut from = BufReader::new(client);
     let mut head = String::new();
     while !head.ends_with("\r\n\r\n") {

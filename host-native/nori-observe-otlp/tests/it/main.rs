@@ -34,7 +34,7 @@ fn meter() -> Meter {
 }
 
 /// Runs an exporter of `reading` until its final push.
-fn push_last(endpoint: &str, reading: Reading) {
+fn run_until_final_push(endpoint: &str, reading: Reading) {
     let exporter = Exporter::new(config(endpoint)).expect("an exporter");
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     runtime.block_on(exporter.run(move || reading.clone(), async {}));
@@ -53,7 +53,7 @@ fn metrics_arrive_under_the_names_and_units_of_the_openmetrics_page() {
     let collector = Collector::start(([127, 0, 0, 1], 0).into());
     let meter = meter();
     let samples = meter.snapshot();
-    push_last(
+    run_until_final_push(
         &collector.endpoint,
         Reading {
             samples,
@@ -94,7 +94,7 @@ fn metrics_arrive_under_the_names_and_units_of_the_openmetrics_page() {
 }
 
 #[test]
-fn spans_arrive_behind_the_metrics() {
+fn spans_arrive_with_their_ids_times_and_status() {
     let collector = Collector::start(([127, 0, 0, 1], 0).into());
     let context = |trace, span| SpanContext {
         trace: TraceId(trace),
@@ -112,7 +112,7 @@ fn spans_arrive_behind_the_metrics() {
         failure: Some("no leader".to_owned()),
     };
     let spans = vec![span];
-    push_last(
+    run_until_final_push(
         &collector.endpoint,
         Reading {
             spans,
@@ -140,7 +140,7 @@ fn spans_arrive_behind_the_metrics() {
 }
 
 #[test]
-fn what_a_collector_missed_arrives_when_it_is_there() {
+fn metrics_arrive_once_collector_starts_listening() {
     let held = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = held.local_addr().expect("bound");
     drop(held);
@@ -166,7 +166,7 @@ fn what_a_collector_missed_arrives_when_it_is_there() {
 }
 
 #[test]
-fn an_endpoint_that_cannot_be_reached_by_http_is_refused_by_name() {
+fn non_http_endpoint_and_zero_interval_are_refused() {
     for endpoint in ["127.0.0.1:4318", "https://127.0.0.1:4318", "http://", ""] {
         let refused = Exporter::new(config(endpoint)).expect_err(endpoint);
         assert_eq!(refused, Error::Endpoint(endpoint.to_owned()));
