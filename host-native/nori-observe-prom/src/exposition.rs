@@ -37,7 +37,7 @@ impl Collector for Exposition {
         let samples = self.0.snapshot();
         for family in samples.chunk_by(|one, next| one.name() == next.name()) {
             if let Some(first) = family.first() {
-                let (name, unit) = named(first);
+                let (name, unit) = name_and_unit(first);
                 let kind = metric_type(first.value().kind());
                 let metric = encoder.encode_descriptor(name, &escaped(first.help()), unit, kind)?;
                 encode_family(metric, family)?;
@@ -48,7 +48,7 @@ impl Collector for Exposition {
 }
 
 /// Returns the name without its unit suffix, and the unit. The encoder appends the suffix itself.
-fn named(sample: &Sample) -> (&str, Option<&'static PromUnit>) {
+fn name_and_unit(sample: &Sample) -> (&str, Option<&'static PromUnit>) {
     match sample.unit() {
         Unit::AsNamed => (sample.name(), None),
         Unit::NanosecondsAsSeconds => {

@@ -11,7 +11,7 @@ fn an_empty_meter_is_an_empty_exposition() {
 }
 
 #[test]
-fn series_stand_in_order_under_one_descriptor_each() -> Result<(), Error> {
+fn series_are_sorted_and_share_one_descriptor_per_name() -> Result<(), Error> {
     let meter = Meter::new();
     meter
         .gauge("members", "Members by state.", &[("state", "faulty")])?
@@ -77,7 +77,7 @@ fn timers_are_shown_in_seconds_with_their_unit() -> Result<(), Error> {
 }
 
 #[test]
-fn bucket_counts_grow_to_the_count_whatever_was_recorded() -> Result<(), Error> {
+fn bucket_counts_are_cumulative_up_to_total_count() -> Result<(), Error> {
     let meter = Meter::new();
     let histogram = meter.histogram("bytes", "", &[])?;
     for exponent in 0..64 {
@@ -103,7 +103,7 @@ fn bucket_counts_grow_to_the_count_whatever_was_recorded() -> Result<(), Error> 
 }
 
 #[test]
-fn series_do_not_come_and_go_with_values() -> Result<(), Error> {
+fn set_of_series_is_independent_of_recorded_values() -> Result<(), Error> {
     let meter = Meter::new();
     let timer = meter.timer("t_seconds", "", &[])?;
     let names = |meter: &Meter| {
