@@ -419,7 +419,7 @@ pub(crate) enum Bench {
 
 impl Target {
     /// How long a call may take.
-    pub(crate) fn patience(&self) -> Duration {
+    pub(crate) fn timeout(&self) -> Duration {
         Duration::try_from_secs_f64(self.timeout).unwrap_or(Duration::from_secs(10))
     }
 }

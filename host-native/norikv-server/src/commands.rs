@@ -142,7 +142,7 @@ fn lock_client(target: &Target, ttl: Duration) -> Result<Client> {
 
 fn client_with(target: &Target, adjust: impl FnOnce(&mut Config)) -> Result<Client> {
     let mut config = Config::new(endpoints(target)?);
-    config.timeout = target.patience();
+    config.timeout = target.timeout();
     adjust(&mut config);
     config.check()?;
     Ok(Client::secured(config, security(target)?))

@@ -11,7 +11,7 @@ use anyhow::{Context, Error, Result, ensure};
 use super::cargo::Workspace;
 use super::markdown::{self, Code, Command};
 use super::notes::{Note, Page};
-use super::terminal::{Ended, PATIENCE, Terminal};
+use super::terminal::{Ended, TIMEOUT, Terminal};
 use super::{pages, sizes};
 
 pub(super) struct Reader<'a> {
@@ -252,7 +252,7 @@ fn repeat(mut attempt: impl FnMut() -> Result<Result<()>>) -> Result<()> {
     let start = Instant::now();
     loop {
         match attempt()? {
-            Err(_) if start.elapsed() < PATIENCE => sleep(Duration::from_millis(100)),
+            Err(_) if start.elapsed() < TIMEOUT => sleep(Duration::from_millis(100)),
             result => return result,
         }
     }

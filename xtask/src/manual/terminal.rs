@@ -75,7 +75,7 @@ impl Terminal {
     /// Runs `line` to its end.
     pub(super) fn run(&self, line: &str) -> Result<Ended> {
         let output = self.folder.path().join("output");
-        let status = self.spawn(line, PATIENCE, File::create(&output)?)?.wait()?;
+        let status = self.spawn(line, TIMEOUT, File::create(&output)?)?.wait()?;
         let said = String::from_utf8_lossy(&fs::read(output)?).into_owned();
         match status.code() {
             Some(TIMED_OUT) | None => bail!("`{line}` did not end:\n{said}"),
@@ -99,7 +99,7 @@ impl Terminal {
         let output = self.folder.path().join(name);
         // With `exec`, the signal that stops it reaches the program and not a shell.
         let line = format!("exec env {line}");
-        let child = self.spawn(&line, 10 * PATIENCE, File::create(&output)?)?;
+        let child = self.spawn(&line, 10 * TIMEOUT, File::create(&output)?)?;
         self.started.push(child);
         Ok(output)
     }
@@ -165,7 +165,7 @@ pub(super) fn foreign_host(line: &str) -> Option<&str> {
 }
 
 /// How long a command or a condition may take. Only a failure waits this long.
-pub(super) const PATIENCE: Duration = Duration::from_secs(180);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(180);
 /// The status with which `timeout` reports that it ended the command.
 const TIMED_OUT: i32 = 124;
 const FUNCTIONS: &str = include_str!("terminal.sh");
