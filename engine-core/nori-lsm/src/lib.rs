@@ -40,6 +40,9 @@ mod store;
 #[cfg(feature = "fuzzing")]
 pub mod fuzz;
 
+// Former names.
+mod compat;
+
 pub use base::bounds::KeyBounds;
 pub use base::compaction_filter::{CompactionFilter, FilterDecision};
 pub use base::error::{Damage, Error};

@@ -97,7 +97,7 @@ impl Tree {
         let mut table = self.context.options.table.clone();
         table.bits_per_key = filter_bits.unwrap_or(table.bits_per_key);
         let extractor = table.prefix_extractor;
-        table.prefix_extractor = extractor.map(|it| it.behind(keys::ID_LENGTH));
+        table.prefix_extractor = extractor.map(|it| it.with_offset(keys::ID_LENGTH));
         Ok(TableBuilder::new(
             object,
             self.context.entropy.draw(),

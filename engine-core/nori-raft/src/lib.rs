@@ -45,6 +45,7 @@
 
 extern crate alloc;
 
+mod compat;
 mod election;
 mod log;
 mod membership;
@@ -56,12 +57,14 @@ mod repair;
 mod replica;
 mod replication;
 
+#[expect(deprecated, reason = "the former name stays available")]
+pub use compat::Stretch;
 pub use protocol::{
     Append, AppendOutcome, AppendReply, Body, Change, Config, ConfigFault, Configuration,
-    ConfigurationFault, Entries, Entry, Error, Event, HardState, Input, JointQuorum, LogPiece,
-    MajorityQuorum, MembershipChange, Message, Misuse, Output, PRIORITY_MAX, Payload, PeerState,
-    PeerStatus, Persist, ProposalId, Quiesce, ReadId, ReadIndex, ReadMode, Reader, Recovery,
-    RecoveryFault, Refusal, Restored, RestoredFault, Role, SnapshotMeta, Status, Stretch,
+    ConfigurationFault, Entries, Entry, Error, Event, HardState, IndexRange, Input, JointQuorum,
+    LogPiece, MajorityQuorum, MembershipChange, Message, Misuse, Output, PRIORITY_MAX, Payload,
+    PeerState, PeerStatus, Persist, ProposalId, Quiesce, ReadId, ReadIndex, ReadMode, Reader,
+    Recovery, RecoveryFault, Refusal, Restored, RestoredFault, Role, SnapshotMeta, Status,
     VoteResult, WriteId,
 };
 pub use raft::{Common, Raft};

@@ -22,7 +22,7 @@ pub use self::config::{Config, PRIORITY_MAX};
 pub use self::configuration::{Change, Configuration, ConfigurationFault, MembershipChange};
 pub(crate) use self::entries::Buffers;
 pub use self::entries::Entries;
-pub use self::entry::{Entry, HardState, Payload, Restored, SnapshotMeta, Stretch};
+pub use self::entry::{Entry, HardState, IndexRange, Payload, Restored, SnapshotMeta};
 pub use self::error::{ConfigFault, Error, Misuse, RestoredFault};
 pub use self::event::Event;
 pub use self::io::{

@@ -35,8 +35,8 @@ use crate::election::{Ballot, ElectionTimer};
 use crate::log::{Applier, Durability, Log};
 use crate::membership::Membership;
 use crate::protocol::{
-    Config, Configuration, Error, Event, HardState, Input, Outbox, Output, Payload, Restored, Role,
-    Status, Stretch,
+    Config, Configuration, Error, Event, HardState, IndexRange, Input, Outbox, Output, Payload,
+    Restored, Role, Status,
 };
 use crate::quiescence::Quiescence;
 use crate::reads::{FollowerReads, clock_jumped};
@@ -101,7 +101,7 @@ impl Raft {
         let commit_index = restored.hard_state.commit_index.max(restored.applied);
         let repair = Repair::new(&restored, now);
         let mut outbox = Outbox::default();
-        for &Stretch { from, up_to } in &restored.damaged {
+        for &IndexRange { from, up_to } in &restored.damaged {
             outbox.event(Event::EntriesDamaged { from, up_to });
         }
         // The commit index may lie in the lost end of the log.

@@ -33,7 +33,7 @@ use norikv_types::{LogIndex, Mono, NodeId, Term};
 use self::hole::{Hole, HoleEnd};
 use crate::log::{Durability, Log};
 use crate::protocol::{
-    Config, Configuration, Entries, Entry, Event, INDEX_MAX, Outbox, Restored, Stretch,
+    Config, Configuration, Entries, Entry, Event, INDEX_MAX, IndexRange, Outbox, Restored,
 };
 
 pub(crate) use self::accept::{Offer, Verdict};
@@ -89,7 +89,7 @@ impl Repair {
             }
         };
         let (mut holes, mut lost) = (Vec::new(), None);
-        for &Stretch { from, up_to } in &restored.damaged {
+        for &IndexRange { from, up_to } in &restored.damaged {
             if from > last {
                 let term = restored.hard_state.term;
                 lost = Some(Lost { up_to, term });
@@ -116,7 +116,7 @@ impl Repair {
     /// others.
     pub(crate) fn damaged(
         &mut self,
-        stretch: Stretch,
+        stretch: IndexRange,
         log: &Log,
         durability: &mut Durability,
         now: Mono,
@@ -158,7 +158,7 @@ impl Repair {
         config: &Config,
         now: Mono,
         outbox: &mut Outbox,
-    ) -> Option<(NodeId, Stretch)> {
+    ) -> Option<(NodeId, IndexRange)> {
         let damage = self
             .damage
             .as_mut()
@@ -275,7 +275,7 @@ impl Repair {
     }
 
     /// Whether the term or the vote may be lost.
-    pub(crate) fn is_amnesic(&self) -> bool {
+    pub(crate) fn is_in_doubt(&self) -> bool {
         self.damage.as_ref().is_some_and(|damage| damage.amnesia)
     }
 
@@ -334,13 +334,13 @@ impl Damage {
     }
 
     /// The range to request next. `last` is the log's last index.
-    fn wanted(&self, last: LogIndex) -> Option<Stretch> {
+    fn wanted(&self, last: LogIndex) -> Option<IndexRange> {
         match self.holes.iter().find(|hole| !hole.is_filled()) {
-            Some(hole) if hole.end == HoleEnd::Asked => Some(Stretch {
+            Some(hole) if hole.end == HoleEnd::Asked => Some(IndexRange {
                 from: hole.up_to.next(),
                 up_to: hole.up_to.next(),
             }),
-            Some(hole) => Some(Stretch {
+            Some(hole) => Some(IndexRange {
                 from: hole.filled.next(),
                 // If the term is unknown, the entry after the stretch is needed to verify the
                 // stretch's last entry.
@@ -353,7 +353,7 @@ impl Damage {
             None => self
                 .lost
                 .filter(|lost| lost.up_to > last)
-                .map(|lost| Stretch {
+                .map(|lost| IndexRange {
                     from: last.next(),
                     up_to: lost.up_to,
                 }),

@@ -148,11 +148,11 @@ impl Replica {
         }
     }
 
-    /// See [`Raft::is_amnesic`].
+    /// See [`Raft::is_in_doubt`].
     #[must_use]
-    pub fn is_amnesic(&self) -> bool {
+    pub fn is_in_doubt(&self) -> bool {
         match &self.state {
-            State::Active(raft) => raft.is_amnesic(),
+            State::Active(raft) => raft.is_in_doubt(),
             State::Dormant(_) => false,
         }
     }

@@ -16,6 +16,7 @@ mod block;
 mod block_builder;
 mod builder;
 mod cache;
+mod compat;
 mod cursor;
 mod error;
 mod filter;

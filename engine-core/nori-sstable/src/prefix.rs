@@ -39,7 +39,7 @@ impl PrefixExtractor {
     /// The extractor for the same keys with `bytes` more bytes in front of them. Those bytes become
     /// part of the prefix.
     #[must_use]
-    pub const fn behind(self, bytes: u16) -> Self {
+    pub const fn with_offset(self, bytes: u16) -> Self {
         match self {
             Self::Fixed(length) => Self::Fixed(length.saturating_add(bytes)),
             Self::Separator { byte, skip } => Self::Separator {

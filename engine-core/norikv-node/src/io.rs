@@ -82,7 +82,7 @@ pub enum Input {
         /// Their group.
         group: GroupId,
         /// The entries.
-        stretch: raft::Stretch,
+        stretch: raft::IndexRange,
     },
     /// A [`Output::ScrubLog`] is done.
     Scrubbed {

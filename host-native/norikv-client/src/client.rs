@@ -37,7 +37,7 @@ use self::keyed::{Get, Put};
 pub use self::lock::Lock;
 use self::name::IdempotencyKey;
 pub use self::scan::Scan;
-pub use self::transactions::{Held, Transacted};
+pub use self::transactions::{StoredValue, Transacted};
 pub use self::watch::{Watch, Watched};
 use crate::config::{Scheme, split};
 use crate::exchange::{Answer, Connections, Failed, exchange};

@@ -6,6 +6,7 @@
 
 mod admin;
 mod client;
+mod compat;
 mod config;
 mod error;
 mod exchange;
@@ -14,7 +15,9 @@ mod link;
 mod routes;
 mod security;
 
-pub use client::{Client, Expiry, Held, Lock, Scan, Transacted, Watch, Watched};
+pub use client::{Client, Expiry, Lock, Scan, StoredValue, Transacted, Watch, Watched};
+#[expect(deprecated, reason = "the former name stays available")]
+pub use compat::Held;
 pub use config::Config;
 pub use error::Error;
 pub use norikv_api::BearerToken;

@@ -168,7 +168,7 @@ fn forbidden_key<'a>(token: &Token, call: &'a Call) -> Option<&'a Bytes> {
 /// Whether the cluster accepts requests without TLS. A cluster that requires tokens also requires
 /// TLS, because an eavesdropper could otherwise read the tokens.
 #[must_use]
-pub fn takes_readable(known: &KnownAccess) -> bool {
+pub fn accepts_plaintext(known: &KnownAccess) -> bool {
     match known {
         KnownAccess::Founding(access) | KnownAccess::Map(access) => {
             access.mode != AccessMode::Required
@@ -179,7 +179,7 @@ pub fn takes_readable(known: &KnownAccess) -> bool {
 
 /// Refuses a request without TLS if the cluster requires TLS.
 pub(crate) fn check_tls(known: &KnownAccess, plaintext: Option<&Plaintext>) -> Result<(), Failure> {
-    if plaintext.is_none() || takes_readable(known) {
+    if plaintext.is_none() || accepts_plaintext(known) {
         return Ok(());
     }
     let why = "this cluster accepts requests only over TLS; use https://, and trust the cluster's authority \

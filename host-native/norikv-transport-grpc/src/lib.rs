@@ -10,6 +10,7 @@ mod access;
 mod admin;
 mod batch;
 mod budget;
+mod compat;
 mod connections;
 mod events;
 mod grpc;
@@ -24,8 +25,10 @@ mod transactions;
 pub mod v1;
 mod watch;
 
-pub use access::{Caller, Guarded, takes_readable};
+pub use access::{Caller, Guarded, accepts_plaintext};
 pub use budget::{Budget, Charge};
+#[expect(deprecated, reason = "the former name stays available")]
+pub use compat::takes_readable;
 pub use connections::{
     Certificate, Client, ConnectionLimits, Connections, Duplex, Protocol, RateLimit, Visitor, serve,
 };

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures::future::join_all;
 use norikv_api::BearerToken;
 use norikv_node::Failure;
-use norikv_transport_grpc::{Budget, Caller, Guarded, Service, Visitor, takes_readable};
+use norikv_transport_grpc::{Budget, Caller, Guarded, Service, Visitor, accepts_plaintext};
 use norikv_types::ErrorKind;
 use tokio::time::Instant;
 
@@ -136,7 +136,7 @@ impl<S: Service> Session<S> {
 
     /// Returns `command`, unless the client must first use TLS or authenticate.
     async fn admit(&self, command: Command) -> Result<Command, Reply> {
-        if self.is_plaintext && !takes_readable(&self.service.access()) {
+        if self.is_plaintext && !accepts_plaintext(&self.service.access()) {
             let why = "DENIED this cluster accepts requests only over TLS; connect with rediss:// or \
                        `redis-cli --tls --cacert FILE`, and trust the cluster's authority";
             return Err(Reply::Error(why.to_owned()));

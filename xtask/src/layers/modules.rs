@@ -16,7 +16,7 @@ const MODULES: [(&str, &[&str]); 2] = [
     (
         "nori-lsm",
         &[
-            "base", "varint", "tree", "memory", "read", "write", "jobs", "store", "fuzz",
+            "base", "varint", "tree", "memory", "read", "write", "jobs", "store", "fuzz", "compat",
         ],
     ),
     (
@@ -32,6 +32,7 @@ const MODULES: [(&str, &[&str]); 2] = [
             "quiescence",
             "raft",
             "replica",
+            "compat",
         ],
     ),
 ];
@@ -207,6 +208,8 @@ fn find_foreign_impls(sources: &Sources) -> Vec<String> {
         }
     }
     extended.retain(|(path, name)| !defined.contains(&(module_of(path), name.clone())));
+    // `compat` is the highest module, and only adds former names.
+    extended.retain(|(path, _)| module_of(path) != "compat");
     let describe = |(path, name)| format!("{path} extends {name}");
     extended.into_iter().map(describe).collect()
 }

@@ -296,7 +296,7 @@ impl Cursor {
     /// Returns a key after the range, such that the keyspace has no record between the range and
     /// this key. It is the lowest key with a record, or for a prefix the first key after the
     /// prefix. `None` until the cursor has moved forward past the end of the range.
-    pub(crate) fn behind(&self) -> Option<Bytes> {
+    pub(crate) fn key_after_range(&self) -> Option<Bytes> {
         if self.is_valid() || self.direction == Direction::Backward {
             return None;
         }

@@ -112,8 +112,8 @@ impl Iter {
     /// a prefix it is the first key after the prefix, whether it exists or not. Call this once
     /// [`next`](Self::next) has returned `None`, for a range that does not end before it begins.
     #[must_use]
-    pub fn behind(&self) -> Option<Bytes> {
-        self.front.cursor.behind()
+    pub fn key_after_range(&self) -> Option<Bytes> {
+        self.front.cursor.key_after_range()
     }
 
     /// Whether both ends have reached one key, or gone past each other.

@@ -75,7 +75,7 @@ fn check(lsm: &Lsm, snapshot: &Snapshot, model: &Model, from: Bound<Bytes>, to: 
 /// Checks that `behind` returns no later key than the first one after the range.
 fn check_behind(mut iter: Iter, model: &Model, to: &Bound<Bytes>) {
     while iter.next().unwrap().is_some() {}
-    let behind = iter.behind();
+    let behind = iter.key_after_range();
     let first = match to {
         Bound::Included(to) => model
             .range((Bound::Excluded(to.clone()), Bound::Unbounded))

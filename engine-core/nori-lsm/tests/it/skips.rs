@@ -137,6 +137,6 @@ fn prefix_iterator_skips_tables_excluded_by_filter() {
         assert!(forward(lsm.iter_prefix(b"user", &snapshot)).is_err());
         let mut none = lsm.iter_prefix(b"user 00004/", &snapshot);
         assert_eq!(none.next().unwrap(), None);
-        assert_eq!(none.behind().unwrap(), "user 000040");
+        assert_eq!(none.key_after_range().unwrap(), "user 000040");
     }
 }

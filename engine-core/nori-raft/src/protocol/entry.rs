@@ -59,7 +59,7 @@ pub struct SnapshotMeta {
 
 /// Consecutive indexes of a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Stretch {
+pub struct IndexRange {
     /// The first one.
     pub from: LogIndex,
     /// The last one.
@@ -82,7 +82,7 @@ pub struct Restored {
     pub entries: Vec<Entry>,
     /// Entries that were in the log and cannot be read, as separate stretches in ascending order.
     /// If the last stretch is at the log's end, it gives the log's former last index.
-    pub damaged: Vec<Stretch>,
+    pub damaged: Vec<IndexRange>,
     /// The newest term or vote may be lost: the replica has forgotten what it promised. It takes no
     /// part in the group until it is erased and starts again as a learner.
     pub amnesia: bool,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::configuration::{Configuration, ConfigurationFault, MembershipChange};
 use super::entries::Entries;
-use super::entry::{HardState, SnapshotMeta, Stretch};
+use super::entry::{HardState, IndexRange, SnapshotMeta};
 use super::event::Event;
 use super::message::Message;
 use super::recovery::Recovery;
@@ -144,7 +144,7 @@ pub enum Input {
     },
     /// Durable entries cannot be read back from the log any more. They are written again, from
     /// memory or from what peers send.
-    Damaged(Stretch),
+    Damaged(IndexRange),
     /// Forget entries at or below this index, which is not above the last `Applied`.
     Compact(LogIndex),
     /// An [`Output::ExportSnapshot`] was done; `None`: it failed.

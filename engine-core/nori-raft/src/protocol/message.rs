@@ -9,7 +9,7 @@ use norikv_types::{LogIndex, Term, Version};
 use serde::{Deserialize, Serialize};
 
 use super::entries::Entries;
-use super::entry::Stretch;
+use super::entry::IndexRange;
 
 /// One message; the host adds the sender.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,7 +84,7 @@ pub enum Body {
         index: LogIndex,
     },
     /// The sender lost these entries of its log and asks for them.
-    FetchEntries(Stretch),
+    FetchEntries(IndexRange),
     /// The answer, as far as the log reaches.
     Entries(LogPiece),
 }

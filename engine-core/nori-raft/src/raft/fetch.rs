@@ -7,7 +7,7 @@
 use norikv_types::LogIndex;
 
 use super::Raft;
-use crate::protocol::{Entries, Reader, Stretch};
+use crate::protocol::{Entries, IndexRange, Reader};
 
 impl Raft {
     /// The host read entries back, or could not.
@@ -18,7 +18,7 @@ impl Raft {
         entries: Option<Entries>,
     ) {
         if entries.is_none() {
-            self.damaged(Stretch { from, up_to: from });
+            self.damaged(IndexRange { from, up_to: from });
         }
         let entries = entries.filter(|entries| self.log.contains_all(from, entries));
         match reader {

@@ -131,7 +131,7 @@ impl Raft {
     fn reply(&mut self, needs: u64, reply: AppendReply) {
         // Even a rejection counts as support for the leader. A replica that may have forgotten a
         // vote in a later term must not support the leader.
-        if let Some(leader) = self.leader.filter(|_| !self.is_amnesic()) {
+        if let Some(leader) = self.leader.filter(|_| !self.is_in_doubt()) {
             self.send_after(needs, leader, Body::AppendReply(reply));
         }
     }

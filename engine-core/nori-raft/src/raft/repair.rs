@@ -4,7 +4,7 @@ use norikv_types::{NodeId, Term, Version};
 
 use super::Raft;
 use super::role::RoleState;
-use crate::protocol::{Body, Entries, LogPiece, Payload, Stretch};
+use crate::protocol::{Body, Entries, IndexRange, LogPiece, Payload};
 use crate::repair::{Offer, Verdict, read_piece};
 
 impl Raft {
@@ -17,12 +17,12 @@ impl Raft {
     /// Whether the replica may have forgotten its term or its vote. If so, it never answers a
     /// leader or a candidate again.
     #[must_use]
-    pub fn is_amnesic(&self) -> bool {
-        self.repair.is_amnesic()
+    pub fn is_in_doubt(&self) -> bool {
+        self.repair.is_in_doubt()
     }
 
     /// Stored entries cannot be read.
-    pub(super) fn damaged(&mut self, stretch: Stretch) {
+    pub(super) fn damaged(&mut self, stretch: IndexRange) {
         self.repair.damaged(
             stretch,
             &self.log,
@@ -48,7 +48,7 @@ impl Raft {
     }
 
     /// A peer asks for entries that it lost.
-    pub(super) fn receive_fetch(&mut self, from: NodeId, wanted: Stretch) {
+    pub(super) fn receive_fetch(&mut self, from: NodeId, wanted: IndexRange) {
         let start = self.log.start().index;
         if wanted.from <= start {
             // They are compacted here: a leader sends a snapshot instead.
@@ -64,7 +64,7 @@ impl Raft {
             .durable_index()
             .min(self.repair.intact_index());
         let up_to = wanted.up_to.min(self.log.last_index().min(durable));
-        let wanted = Stretch { up_to, ..wanted };
+        let wanted = IndexRange { up_to, ..wanted };
         if let Some(entries) = read_piece(from, wanted, &self.log, &self.config, &mut self.outbox) {
             self.send_piece(from, entries);
         }

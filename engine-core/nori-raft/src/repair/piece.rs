@@ -4,12 +4,12 @@ use norikv_types::{NodeId, Term, Version};
 
 use crate::log::Log;
 use crate::protocol::{
-    Config, Entries, INDEX_MAX, LogPiece, Misuse, Outbox, Output, Reader, Stretch,
+    Config, Entries, INDEX_MAX, IndexRange, LogPiece, Misuse, Outbox, Output, Reader,
 };
 
 /// # Errors
 /// A stretch that is empty or out of range.
-pub(crate) fn check_fetch(wanted: Stretch) -> Result<(), Misuse> {
+pub(crate) fn check_fetch(wanted: IndexRange) -> Result<(), Misuse> {
     let is_sound = wanted.from.0 > 0 && wanted.from <= wanted.up_to && wanted.up_to <= INDEX_MAX;
     is_sound.then_some(()).ok_or(Misuse::OutOfRange)
 }
@@ -40,12 +40,12 @@ pub(crate) fn check_piece(term: Term, piece: &LogPiece) -> Result<(), Misuse> {
 /// read the entries back first.
 pub(crate) fn read_piece(
     peer: NodeId,
-    wanted: Stretch,
+    wanted: IndexRange,
     log: &Log,
     config: &Config,
     outbox: &mut Outbox,
 ) -> Option<Entries> {
-    let Stretch { from, up_to } = wanted;
+    let IndexRange { from, up_to } = wanted;
     if from > up_to {
         return None;
     }

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use nori_raft::{
-    Configuration, Entries, Entry, HardState, Payload, Persist, Restored, SnapshotMeta, Stretch,
+    Configuration, Entries, Entry, HardState, IndexRange, Payload, Persist, Restored, SnapshotMeta,
 };
 use norikv_types::{LogIndex, Term};
 
@@ -73,12 +73,12 @@ impl Disk {
         LogIndex(self.base.index.0 + self.entries.len() as u64)
     }
 
-    fn stretches(&self) -> Vec<Stretch> {
-        let mut stretches: Vec<Stretch> = Vec::new();
+    fn stretches(&self) -> Vec<IndexRange> {
+        let mut stretches: Vec<IndexRange> = Vec::new();
         for &index in &self.damaged {
             match stretches.last_mut() {
                 Some(last) if last.up_to.next() == index => last.up_to = index,
-                _ => stretches.push(Stretch {
+                _ => stretches.push(IndexRange {
                     from: index,
                     up_to: index,
                 }),
@@ -166,10 +166,10 @@ impl Disk {
             let before = self.lost.map_or(end, |(reached, _)| reached.max(end));
             self.lost = Some((before, term));
         }
-        let mut damaged: Vec<Stretch> = self.stretches();
+        let mut damaged: Vec<IndexRange> = self.stretches();
         if let Some((up_to, _)) = self.lost.filter(|(reached, _)| *reached > self.last()) {
             let from = self.last().next();
-            damaged.push(Stretch { from, up_to });
+            damaged.push(IndexRange { from, up_to });
         }
         let entries = self.entries.iter();
         let entries = entries.filter(|entry| !self.damaged.contains(&entry.index));

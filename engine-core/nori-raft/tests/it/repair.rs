@@ -1,7 +1,7 @@
 //! What a replica that lost entries of its log must not do until it has them again.
 
 use nori_raft::{
-    AppendOutcome, Body, Entry, Input, LogPiece, Output, Persist, Reader, Restored, Stretch,
+    AppendOutcome, Body, Entry, IndexRange, Input, LogPiece, Output, Persist, Reader, Restored,
 };
 use norikv_types::{LogIndex, Mutant, NodeId, Term};
 
@@ -22,8 +22,8 @@ fn damaged(terms: &[u64], commit_index: u64, from: u64, up_to: u64) -> Bench {
     bench
 }
 
-fn stretch(from: u64, up_to: u64) -> Stretch {
-    Stretch {
+fn stretch(from: u64, up_to: u64) -> IndexRange {
+    IndexRange {
         from: LogIndex(from),
         up_to: LogIndex(up_to),
     }
@@ -58,7 +58,7 @@ fn versions(entries: &[Entry]) -> Vec<(u64, u64)> {
 type Places = Vec<(u64, u64)>;
 
 /// The node that it asks for lost entries, and the stretch.
-fn repair_request(outputs: &[Output]) -> Option<(u64, Stretch)> {
+fn repair_request(outputs: &[Output]) -> Option<(u64, IndexRange)> {
     sent(outputs)
         .into_iter()
         .find_map(|(to, message)| match message.body {

@@ -28,7 +28,7 @@ use alloc::vec::Vec;
 
 use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Entropy, IoErrorKind};
-use nori_raft::{Entry, HardState, Stretch};
+use nori_raft::{Entry, HardState, IndexRange};
 use nori_wal::{Lsn, Wal};
 use norikv_types::{GroupId, LogIndex, Version};
 
@@ -448,7 +448,7 @@ impl ReplicatedLog for WalLog {
         &self,
         group: GroupId,
         up_to: LogIndex,
-    ) -> Result<Vec<(GroupId, Stretch)>, PortError> {
+    ) -> Result<Vec<(GroupId, IndexRange)>, PortError> {
         let mut state = self.state.lock();
         state.restored.remove(&group);
         if let Some(group_state) = state.groups.get_mut(&group) {

@@ -129,7 +129,7 @@ pub(crate) fn mark_missing_up_to(replica: &mut raft::Restored, since: Version) {
     }
     match replica.damaged.last_mut() {
         Some(end) if end.from > last => end.up_to = end.up_to.max(up_to),
-        _ => replica.damaged.push(raft::Stretch {
+        _ => replica.damaged.push(raft::IndexRange {
             from: last.next(),
             up_to,
         }),

@@ -4,7 +4,7 @@
 //! piece at a time. An unreadable entry is reported to its group's Raft, which restores it from
 //! memory or from peers. Uncommitted entries are left out: they may still be truncated.
 
-use nori_raft::{self as raft, Stretch};
+use nori_raft::{self as raft, IndexRange};
 use norikv_types::{GroupId, LogIndex, Mono};
 
 use super::context::Context;
@@ -89,7 +89,7 @@ impl Scrub {
             Err(_unreadable) => {
                 self.next = from.next();
                 let up_to = from;
-                replicas.input(cx, group, raft::Input::Damaged(Stretch { from, up_to }));
+                replicas.input(cx, group, raft::Input::Damaged(IndexRange { from, up_to }));
             }
         }
         self.schedule(cx);

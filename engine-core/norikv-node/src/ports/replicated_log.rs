@@ -4,7 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
-use nori_raft::{Entry, HardState, Persist, Stretch};
+use nori_raft::{Entry, HardState, IndexRange, Persist};
 use norikv_types::{GroupId, LogIndex, Version};
 
 use crate::PortError;
@@ -52,7 +52,7 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug {
         &self,
         group: GroupId,
         up_to: LogIndex,
-    ) -> Result<Vec<(GroupId, Stretch)>, PortError>;
+    ) -> Result<Vec<(GroupId, IndexRange)>, PortError>;
 
     /// Makes the log of `group` begin after `at`. Entries up to there are not needed, and may be
     /// damaged; later entries stay. Durable when this returns.
@@ -120,7 +120,7 @@ pub struct GroupLog {
     /// The entries after `start`, ascending. The only gaps are those in `damaged`.
     pub entries: Vec<Entry>,
     /// Unreadable entries, in ascending, disjoint ranges. The last range may be the end of the log.
-    pub damaged: Vec<Stretch>,
+    pub damaged: Vec<IndexRange>,
     /// The newest hard state, and newer entries, may have been in the damaged bytes.
     pub is_doubtful: bool,
 }

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use nori_env::{MemStore, Owner};
-use nori_raft::{Entry, HardState, Stretch};
+use nori_raft::{Entry, HardState, IndexRange};
 use norikv_node::adapters::LsmStorage;
 use norikv_node::{
     GroupLog, LogReport, Maintenance, PersistRef, PortError, PortErrorKind, ReplicatedLog, Storage,
@@ -113,11 +113,11 @@ impl MemoryLog {
     }
 
     /// Makes some entries in the middle of a group's log unreadable.
-    pub(crate) fn damage(&self, group: GroupId) -> Stretch {
+    pub(crate) fn damage(&self, group: GroupId) -> IndexRange {
         let mut inner = self.inner.lock().unwrap();
         let log = inner.groups.get_mut(&group).unwrap();
         let last = log.entries.last().unwrap().index;
-        let stretch = Stretch {
+        let stretch = IndexRange {
             from: LogIndex(last.0 - 4),
             up_to: LogIndex(last.0 - 2),
         };
@@ -178,12 +178,12 @@ impl ReplicatedLog for MemoryLog {
                     Some(held) if held.index == entry.index => *held = entry.clone(),
                     _ => log.entries.insert(place, entry.clone()),
                 }
-                let around = |stretch: Stretch| {
-                    let below = Stretch {
+                let around = |stretch: IndexRange| {
+                    let below = IndexRange {
                         up_to: stretch.up_to.min(entry.index.prev()),
                         ..stretch
                     };
-                    let above = Stretch {
+                    let above = IndexRange {
                         from: stretch.from.max(entry.index.next()),
                         ..stretch
                     };
@@ -221,7 +221,7 @@ impl ReplicatedLog for MemoryLog {
         if from <= log.start.index {
             return Ok(Vec::new());
         }
-        let lost = |stretch: &Stretch| (stretch.from..=stretch.up_to).contains(&from);
+        let lost = |stretch: &IndexRange| (stretch.from..=stretch.up_to).contains(&from);
         if log.damaged.iter().any(lost) {
             let detail = "an entry does not verify";
             return Err(PortError::new(PortErrorKind::Corrupt, detail));
@@ -246,7 +246,7 @@ impl ReplicatedLog for MemoryLog {
         &self,
         group: GroupId,
         up_to: LogIndex,
-    ) -> Result<Vec<(GroupId, Stretch)>, PortError> {
+    ) -> Result<Vec<(GroupId, IndexRange)>, PortError> {
         let mut inner = self.inner.lock().unwrap();
         let log = inner.groups.get_mut(&group).unwrap();
         if let Some(last) = log.entries.iter().find(|entry| entry.index == up_to) {

@@ -18,7 +18,7 @@ use crate::routes::Target;
 
 /// A value as it was read.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Held {
+pub struct StoredValue {
     /// The value.
     pub value: Bytes,
     /// The version of the write that stored it.
@@ -66,7 +66,11 @@ impl Client {
     ///
     /// # Errors
     /// See [`Error`].
-    pub async fn read(&self, key: &[u8], consistency: Consistency) -> Result<Option<Held>, Error> {
+    pub async fn read(
+        &self,
+        key: &[u8],
+        consistency: Consistency,
+    ) -> Result<Option<StoredValue>, Error> {
         // Only the HTTP response includes the remaining time to live, measured by the node's clock.
         let call = Get { key, consistency }.http();
         let (endpoint, answer) = match self.call(&call).await {
@@ -77,7 +81,7 @@ impl Client {
         let version = version_of(&answer).map_err(|why| foreign(&endpoint, why))?;
         let ttl_ms = answer.headers.get(TTL_MS);
         let ttl_ms = ttl_ms.and_then(|text| text.to_str().ok()?.parse().ok());
-        Ok(Some(Held {
+        Ok(Some(StoredValue {
             value: answer.body,
             version,
             ttl: ttl_ms.map(Duration::from_millis),

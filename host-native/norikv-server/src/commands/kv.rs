@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, anyhow, bail};
 use bytes::Bytes;
 use norikv_api::{ItemBody, WatchLine, WrittenBody, etag};
-use norikv_client::{Client, Consistency, Expect, Held, Item};
+use norikv_client::{Client, Consistency, Expect, Item, StoredValue};
 use norikv_types::{Version, WallMs};
 
 use crate::cli::{Put, Scan};
@@ -52,7 +52,7 @@ pub(super) async fn get(
     let Some(held) = client.read(key, consistency).await? else {
         return Err(anyhow!("there is no key {}", output::text(key)));
     };
-    let Held {
+    let StoredValue {
         value,
         version,
         ttl,

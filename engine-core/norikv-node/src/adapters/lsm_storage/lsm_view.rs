@@ -62,7 +62,7 @@ impl Cursor for LsmCursor {
     }
 
     fn key_after_range(&self) -> Option<Bytes> {
-        self.0.behind()
+        self.0.key_after_range()
     }
 }
 

@@ -7,7 +7,7 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
-use nori_raft::{Entry, Stretch};
+use nori_raft::{Entry, IndexRange};
 use nori_wal::SegmentInfo;
 use norikv_types::{GroupId, LogIndex};
 
@@ -28,7 +28,7 @@ impl WalLog {
     ///
     /// # Errors
     /// `Corrupt` when a live entry is not where it should be; I/O. The segment stays.
-    pub(super) fn relocate_oldest(&self) -> Result<Option<Vec<(GroupId, Stretch)>>, PortError> {
+    pub(super) fn relocate_oldest(&self) -> Result<Option<Vec<(GroupId, IndexRange)>>, PortError> {
         let segments = self.wal.segments();
         let [oldest, .., _active] = segments.as_slice() else {
             return Ok(None);
@@ -63,7 +63,7 @@ impl WalLog {
                 let spans = group_state.spans_in(oldest.number);
                 spans.map(move |span| {
                     let (from, up_to) = (span.low, span.high);
-                    (group, Stretch { from, up_to })
+                    (group, IndexRange { from, up_to })
                 })
             });
             return Ok(Some(stretches.collect()));

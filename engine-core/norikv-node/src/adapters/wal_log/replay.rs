@@ -16,7 +16,7 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
-use nori_raft::{HardState, Stretch};
+use nori_raft::{HardState, IndexRange};
 use nori_wal::{Lsn, Replayed, SegmentInfo};
 use norikv_types::{GroupId, LogIndex, Term, Version};
 
@@ -50,7 +50,7 @@ struct ReplayedGroup {
     last: LogIndex,
     entries: Runs,
     /// Entries from before damage, which may have been replaced by a damaged record.
-    suspect: Option<Stretch>,
+    suspect: Option<IndexRange>,
     is_doubtful: bool,
 }
 
@@ -289,24 +289,24 @@ impl ReplayedGroup {
         self.is_doubtful = true;
         let from = self.hard_state.commit_index.max(self.start.index).next();
         let up_to = self.last;
-        self.suspect = (from <= up_to).then_some(Stretch { from, up_to });
+        self.suspect = (from <= up_to).then_some(IndexRange { from, up_to });
     }
 
     /// Validates suspect entries by log matching, given that the log holds `at` after the damage.
     fn validate_suspects(&mut self, at: Version) {
-        let Some(Stretch { from, up_to }) = self.suspect else {
+        let Some(IndexRange { from, up_to }) = self.suspect else {
             return;
         };
         if at.index < from || at.term.0 == 0 {
             return;
         }
-        let mut suspects = self.entries.range(Stretch {
+        let mut suspects = self.entries.range(IndexRange {
             from,
             up_to: up_to.min(at.index),
         });
         if let Some(proven) = suspects.rfind(|entry| entry.term == at.term) {
             let from = proven.index.next();
-            self.suspect = (from <= up_to).then_some(Stretch { from, up_to });
+            self.suspect = (from <= up_to).then_some(IndexRange { from, up_to });
         }
         if let Some(suspect) = &mut self.suspect {
             // Entries at and above `at` are not from before the damage.
@@ -332,13 +332,13 @@ impl ReplayedGroup {
     }
 
     /// The ranges of missing entries, up to the last index.
-    fn damaged(&self) -> Vec<Stretch> {
+    fn damaged(&self) -> Vec<IndexRange> {
         let mut stretches = Vec::new();
         let mut next = self.start.index.next();
         let indexes = self.entries.iter().map(|(_, entry)| entry.index);
         for index in indexes.chain([self.last.next()]) {
             if index > next {
-                stretches.push(Stretch {
+                stretches.push(IndexRange {
                     from: next,
                     up_to: index.prev(),
                 });

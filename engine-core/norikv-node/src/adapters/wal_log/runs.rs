@@ -8,7 +8,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use nori_raft::{Entry, Stretch};
+use nori_raft::{Entry, IndexRange};
 use nori_wal::Lsn;
 use norikv_types::LogIndex;
 
@@ -64,7 +64,7 @@ impl Runs {
     }
 
     /// Drops the entries in `stretch`. Takes time linear in the number of entries.
-    pub(super) fn remove(&mut self, stretch: Stretch) {
+    pub(super) fn remove(&mut self, stretch: IndexRange) {
         let before = core::mem::take(&mut self.runs);
         for (lsn, entry) in before.into_values().flatten() {
             if !(stretch.from..=stretch.up_to).contains(&entry.index) {
@@ -94,7 +94,7 @@ impl Runs {
     /// The entries in `from..=up_to`. The range must not be empty.
     pub(super) fn range(
         &self,
-        Stretch { from, up_to }: Stretch,
+        IndexRange { from, up_to }: IndexRange,
     ) -> impl DoubleEndedIterator<Item = &Entry> {
         let first = self.runs.range(..=from).next_back();
         let first = first.map_or(from, |(first, _)| *first);

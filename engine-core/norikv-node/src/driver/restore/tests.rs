@@ -26,7 +26,7 @@ fn replica_with_entries(entries: u64) -> raft::Restored {
 fn empty_replica_marks_leaders_entries_missing_and_adopts_its_term() {
     let lacks = |from| {
         let (from, up_to) = (LogIndex(from), SINCE.index);
-        [raft::Stretch { from, up_to }]
+        [raft::IndexRange { from, up_to }]
     };
     for (entries, from) in [(0, 1), (3, 4)] {
         let replica = replica_with_entries(entries);

@@ -130,7 +130,7 @@ impl LocalReplica {
     /// Whether damage in the log may have destroyed its latest vote. The replica then counts as
     /// lost until an empty one replaces it.
     pub(crate) fn is_in_doubt(&self) -> bool {
-        self.raft.is_amnesic()
+        self.raft.is_in_doubt()
     }
 
     /// Whether it can serve: its vote is not in doubt, and it has applied an entry of the present

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
 
 use bytes::Bytes;
-use nori_raft::{Configuration, Entry, Payload, Stretch};
+use nori_raft::{Configuration, Entry, IndexRange, Payload};
 use norikv_node::{
     Answer, Beginning, Command, Decided, Export, GroupLog, LogReport, Operation, Origin, Outcome,
     PersistRef, PortErrorKind, Pressure, Query, ReplicatedLog, Staging,
@@ -109,7 +109,7 @@ impl ReplicatedLog for FakePorts {
         &self,
         _group: GroupId,
         _up_to: LogIndex,
-    ) -> Result<Vec<(GroupId, Stretch)>, PortError> {
+    ) -> Result<Vec<(GroupId, IndexRange)>, PortError> {
         Ok(Vec::new())
     }
 

@@ -51,7 +51,7 @@ fn runs_agree_with_a_btree_map_model() {
                 }
                 _ => {
                     let up_to = index + prng.below(1_500);
-                    let stretch = Stretch {
+                    let stretch = IndexRange {
                         from: LogIndex(index),
                         up_to: LogIndex(up_to),
                     };

@@ -1,7 +1,7 @@
 //! A flipped bit in the log: entries that are returned are right, and damaged ones are reported.
 
 use nori_env::{BlockStore, ObjectId, ObjectKind};
-use nori_raft::Stretch;
+use nori_raft::IndexRange;
 
 use super::*;
 
@@ -162,7 +162,7 @@ fn rewritten_entries_survive_a_restart() {
     );
     let log = salvaged(&disk, 2);
     let read = log.restore(group).unwrap().unwrap();
-    let [Stretch { from, up_to }] = read.damaged[..] else {
+    let [IndexRange { from, up_to }] = read.damaged[..] else {
         panic!("{:?}", read.damaged);
     };
     assert!(from > LogIndex(1) && up_to < LogIndex(30) && !read.is_doubtful);
