@@ -212,9 +212,10 @@ impl Node {
                 .needs_tick(&self.cx, &self.replicas, id, answer)
         {
             let tick = self.requests.await_tick(id);
-            return self.start(tick);
+            self.start(tick);
+        } else {
+            self.finish(id, result);
         }
-        self.finish(id, result);
         self.lifecycle.note_read_completed(&mut self.cx, read);
     }
 

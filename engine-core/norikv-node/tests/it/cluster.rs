@@ -49,6 +49,8 @@ pub(crate) struct Cluster {
     /// A node whose applier stands still, and what waits for it.
     pub(crate) stalled: Option<NodeId>,
     pub(crate) unapplied: Vec<ApplyTask>,
+    /// How long a lookup in the storage takes, in milliseconds.
+    pub(crate) lookup_ms: u64,
     /// If set, no node is told when another one stops or starts.
     pub(crate) silent: bool,
     /// The connections that there were: a node, its start, and the other node.
@@ -108,6 +110,7 @@ impl Cluster {
             records: Vec::new(),
             stalled: None,
             unapplied: Vec::new(),
+            lookup_ms: 1,
             silent: false,
             met: BTreeSet::new(),
         };
@@ -363,8 +366,10 @@ impl Cluster {
                     inputs.extend(pressure.map(|input| (2, input)));
                 }
                 Task::Read(task) => {
-                    server.lookups += u64::from(matches!(task, ReadTask::Query { .. }));
-                    inputs.push((1, running.read.run(&task)));
+                    let is_lookup = matches!(task, ReadTask::Query { .. });
+                    server.lookups += u64::from(is_lookup);
+                    let millis = if is_lookup { self.lookup_ms } else { 1 };
+                    inputs.push((millis, running.read.run(&task)));
                 }
                 Task::Snapshot(task) => {
                     inputs.extend(running.snapshot.run(&task).map(|input| (3, input)));

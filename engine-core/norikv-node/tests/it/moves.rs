@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use norikv_node::{Admin, Answer, Call, Consistency, Failure, Input, Lane, Replicas};
-use norikv_types::{ErrorKind, GroupId, NodeId, Term, Version};
+use norikv_node::{Admin, Answer, Call, Consistency, Expect, Failure, Input, Lane, Replicas};
+use norikv_types::{ErrorKind, GroupId, NodeId, Term, Version, WallMs};
 
 use crate::cluster::{Cluster, HELLO};
 
@@ -521,4 +521,42 @@ fn leaving_node_transfers_all_leadership_and_keeps_serving() {
         assert!(most <= Some(2), "{most:?}");
         cluster.put(leaves, "key", "value");
     }
+}
+
+#[test]
+fn replica_is_erased_after_a_slow_read_of_an_expired_value() {
+    let mut cluster = four_node_cluster(1);
+    for id in (1..=4).map(NodeId) {
+        cluster.input(id, Input::Wall(WallMs(1_000_000)));
+    }
+    let leader = cluster.leader(HELLO).unwrap();
+    let leaving = *voters(&cluster).iter().find(|id| **id != leader).unwrap();
+    let put = Call::Put {
+        key: "hello".into(),
+        value: "v".into(),
+        expect: Expect::Any,
+        idempotency: None,
+        ttl_ms: Some(500),
+    };
+    cluster.call(leader, put).unwrap();
+    cluster.run_for(Duration::from_millis(600));
+
+    // The lookup finds the value, and is still in flight when the replica is removed.
+    cluster.lookup_ms = 5_000;
+    let (key, consistency) = ("hello".into(), Consistency::Follower);
+    let read = cluster.begin(
+        leaving,
+        Call::Get { key, consistency },
+        Duration::from_secs(20),
+    );
+    cluster.run_for(Duration::from_millis(100));
+    cluster.lookup_ms = 1;
+    change(&mut cluster, leader, &[], &[leaving]).unwrap();
+    cluster.run_until(Duration::from_secs(4), "removal", |cluster| {
+        !holds(cluster, leaving)
+    });
+    assert!(!cluster.replies.contains_key(&read));
+
+    assert_eq!(cluster.finish(read), Ok(Answer::Absent));
+    until_erased(&mut cluster, leaving);
 }
