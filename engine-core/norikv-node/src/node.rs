@@ -76,7 +76,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// A node with the standard parts: the cluster's fixed plan and SWIM. `restored` has one entry
+    /// A node with the standard ports: the cluster's fixed plan and SWIM. `restored` has one entry
     /// for each of [`groups_of`](Self::groups_of).
     ///
     /// # Errors
@@ -152,7 +152,8 @@ impl Node {
     /// Handles one input. Its outputs come from [`poll_output`](Self::poll_output).
     pub fn handle_input(&mut self, now: Mono, input: Input) {
         if now < self.cx.now {
-            // The node's time never goes back, so the groups would not notice the jump by themselves.
+            // The node's time never goes back, so the groups would not notice the jump by
+            // themselves.
             self.replicas
                 .input_where(&mut self.cx, &raft::Input::ClockJumped, |_| true);
         }

@@ -242,7 +242,8 @@ impl Node {
         Failure::new(kind, applied, message)
     }
 
-    /// Retries the requests whose attempts are lost for this reason, or fails them if that is unsafe.
+    /// Retries the requests whose attempts are lost for this reason, or fails them if that is
+    /// unsafe.
     pub(super) fn retry_if_safe(&mut self, ids: Vec<PendingId>, why: &'static str) {
         self.advance_all(ids, &Action::RetryIfSafe(why));
     }

@@ -1,8 +1,8 @@
 //! Decides whether this node can serve.
 //!
 //! **Invariant: a node that started empty in an existing cluster is ready only once it votes in
-//! every group of its plan, and every other group has replaced it.** Operators replace the next disk
-//! when this node is ready. Before that, a group has no vote to spare.
+//! every group of its plan, and every other group has replaced it.** Operators replace the next
+//! disk when this node is ready. Before that, a group has no vote to spare.
 //!
 //! The map records the end of that wait, so a restart does not end it: the node's entry gets the id
 //! of the new directory only after the node has regained its votes. An invited node has no votes to

@@ -1,7 +1,7 @@
 //! This node's replicas, and the deadlines of their Rafts.
 //!
-//! **Invariant: a replica that has taken an input is dirty until its Raft is drained.** Its deadline
-//! is registered again after that.
+//! **Invariant: a replica that has taken an input is dirty until its Raft is drained.** Its
+//! deadline is registered again after that.
 
 mod local_replica;
 mod release;
@@ -114,7 +114,8 @@ impl LocalReplicas {
         Ok(replicas)
     }
 
-    /// Starts the replica of a group that this node founds. Its election timeout counts from `since`.
+    /// Starts the replica of a group that this node founds. Its election timeout counts from
+    /// `since`.
     pub(crate) fn found(&mut self, cx: &mut Context, group: GroupId, since: Mono) {
         // The host has already stored this state, with `driver::begin`.
         let beginning = cx.config.beginning.filter(|_| group != GroupId::MAP);

@@ -6,9 +6,8 @@
 use nori_raft as raft;
 use norikv_types::{GroupId, Term, Version};
 
-use super::{Lifecycle, Transition};
+use super::{Lifecycle, Transition, persist_state};
 use crate::parts::context::Context;
-use crate::parts::lifecycle;
 use crate::parts::replicas::{LocalReplica, LocalReplicas};
 use crate::{Origin, Output};
 
@@ -63,7 +62,7 @@ impl Lifecycle {
             term,
             ..raft::HardState::default()
         };
-        lifecycle::persist_state(cx, id, hard_state, None);
+        persist_state(cx, id, hard_state, None);
     }
 
     /// Begins a replica without history.

@@ -71,7 +71,8 @@ impl Requests {
         to: NodeId,
     ) -> Option<Action> {
         let pending = self.table.get(id)?;
-        // If `to` sent it, it does not consider itself the leader. Wait until either node knows more.
+        // If `to` sent it, it does not consider itself the leader. Wait until either node knows
+        // more.
         if liveness.is_down(to) || matches!(pending.client, Client::Peer { node, .. } if node == to)
         {
             return Some(Action::Park);
