@@ -13,6 +13,7 @@ mod kv;
 mod listen;
 mod lock;
 mod shard;
+mod signals;
 mod sim;
 mod start;
 mod tokens;

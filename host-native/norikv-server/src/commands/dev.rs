@@ -17,9 +17,9 @@ use anyhow::{Context, Result, bail, ensure};
 use fs4::TryLockError;
 use norikv_client::{Client, Config};
 use serde::Serialize;
-use tokio::signal::unix::{SignalKind, signal};
 
 use crate::cli::{Dev, DevMore, Target};
+use crate::commands::signals::StopSignals;
 use crate::config::Begin;
 use crate::output::{self, Output};
 use crate::shell;
@@ -45,7 +45,7 @@ pub(super) async fn run(
         );
         return add_node::run(target, args.restart, output).await;
     }
-    let mut stop = Stop::new()?;
+    let mut stop = StopSignals::install()?;
     std::fs::create_dir_all(data_dir)
         .with_context(|| format!("creating {}", data_dir.display()))?;
     let _lock = lock(data_dir)?;
@@ -60,7 +60,7 @@ pub(super) async fn run(
 /// Runs the nodes of `layout` until Ctrl-C.
 async fn keep_running(
     layout: &Layout,
-    stop: &mut Stop,
+    stop: &mut StopSignals,
     restart: bool,
     what: &str,
     output: Output,
@@ -76,7 +76,7 @@ async fn keep_running(
 async fn supervise(
     nodes: &mut Nodes,
     layout: &Layout,
-    stop: &mut Stop,
+    stop: &mut StopSignals,
     restart: bool,
     what: &str,
     output: Output,
@@ -85,7 +85,7 @@ async fn supervise(
     tokio::select! {
         ready = wait_until_ready(layout) => ready?,
         died = nodes.next_death() => return Err(died.into_error()),
-        () = stop.requested() => return Ok(()),
+        () = stop.received() => return Ok(()),
     }
     match output {
         Output::Json => output::json(&serde_json::json!({ "ready": true }))?,
@@ -97,7 +97,7 @@ async fn supervise(
     }
     loop {
         tokio::select! {
-            () = stop.requested() => return Ok(()),
+            () = stop.received() => return Ok(()),
             death = nodes.next_death() => {
                 match output {
                     Output::Json => output::json(&death)?,
@@ -189,28 +189,6 @@ fn lock(data_dir: &Path) -> Result<File> {
         ),
         Err(TryLockError::Error(why)) => {
             Err(why).with_context(|| format!("locking {}", path.display()))
-        }
-    }
-}
-
-/// Ctrl-C or SIGTERM.
-struct Stop {
-    interrupt: tokio::signal::unix::Signal,
-    terminate: tokio::signal::unix::Signal,
-}
-
-impl Stop {
-    fn new() -> Result<Self> {
-        Ok(Self {
-            interrupt: signal(SignalKind::interrupt())?,
-            terminate: signal(SignalKind::terminate())?,
-        })
-    }
-
-    async fn requested(&mut self) {
-        tokio::select! {
-            _ = self.interrupt.recv() => {}
-            _ = self.terminate.recv() => {}
         }
     }
 }

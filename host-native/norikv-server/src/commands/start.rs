@@ -29,12 +29,12 @@ use norikv_types::NodeId;
 use sd_notify::NotifyState;
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 use self::client_threads::ClientThreads;
 use crate::cli::Start;
 use crate::commands::listen::Listen;
+use crate::commands::signals::StopSignals;
 use crate::config::NodeFile;
 use crate::log;
 use crate::telemetry::Telemetry;
@@ -115,6 +115,8 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
             }) => anyhow!(Listen::quic(&file, path).refused(source)),
             _ => anyhow::Error::from(error).context(format!("node {node} cannot start")),
         })?;
+    // Before anything reports that the node runs: a signal may follow that report at once.
+    let mut signals = StopSignals::install().context("installing the handlers of signals")?;
     let handle = runtime.handle().clone();
     let connections = Connections::new(limits, handle.metrics()).context("counting connections")?;
     let certificate = certificates::keep_current(folder.join("tls"), handle.clone())?;
@@ -162,7 +164,8 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     let clients = threads.spawn(connections.serve(listener, routes, stopped()));
     service_manager::notify(node, NotifyState::Ready);
     let failed = tokio::select! {
-        () = shutdown_requested(args.until_stdin_ends) => None,
+        () = signals.received() => None,
+        () = end_of_stdin(), if args.until_stdin_ends => None,
         why = handle.failed() => Some(why),
     };
     tracing::info!(node, "stopping");
@@ -241,33 +244,11 @@ fn runtime_config(
     })
 }
 
-/// Waits until the node is told to stop: by Ctrl-C, SIGTERM or, if requested, the end of standard
-/// input.
-async fn shutdown_requested(until_stdin_ends: bool) {
-    let signalled = async {
-        let (Ok(mut interrupt), Ok(mut terminate)) = (
-            signal(SignalKind::interrupt()),
-            signal(SignalKind::terminate()),
-        ) else {
-            return std::future::pending().await;
-        };
-        tokio::select! {
-            _ = interrupt.recv() => {}
-            _ = terminate.recv() => {}
-        }
-    };
-    let orphaned = async {
-        if !until_stdin_ends {
-            return std::future::pending().await;
-        }
-        let mut buffer = [0; 64];
-        let mut stdin = tokio::io::stdin();
-        while !matches!(stdin.read(&mut buffer).await, Ok(0) | Err(_)) {}
-    };
-    tokio::select! {
-        () = signalled => {}
-        () = orphaned => {}
-    }
+/// Waits until standard input is closed.
+async fn end_of_stdin() {
+    let mut buffer = [0; 64];
+    let mut stdin = tokio::io::stdin();
+    while !matches!(stdin.read(&mut buffer).await, Ok(0) | Err(_)) {}
 }
 
 /// Exposes the running node to the client transports.

@@ -1,14 +1,16 @@
 //! Stopping a node as systemd does.
 
 use std::os::unix::net::UnixDatagram;
+use std::path::Path;
 use std::time::Duration;
 
-use crate::cluster::{Cluster, signal};
+use crate::cluster::{Cluster, Started, signal};
 use crate::{http, norikv, wait_for};
 
 const UNIT: &str = include_str!("../../../../docs/deploy/norikv.service");
 
-/// A node that the unit's own command starts.
+/// The unit's own command starts the node. The signal arrives at the earliest moment at which a
+/// service manager could send it: while the node reports that it is ready.
 #[test]
 fn service_manager_is_notified_of_ready_and_stopping() {
     let cluster = Cluster::start();
@@ -34,12 +36,25 @@ fn service_manager_is_notified_of_ready_and_stopping() {
         .replace("/var/lib/norikv", node.folder.to_str().unwrap());
     let mut command = norikv();
     command.args(start.split(' ').skip(1));
-    let mut started = command.env("NOTIFY_SOCKET", &socket).spawn().unwrap();
+    let queued = fill_queue(&socket);
+    let mut started = Started(command.env("NOTIFY_SOCKET", &socket).spawn().unwrap());
+    wait_for("the node to listen", || http::get(&node.http, "/livez"));
+    signal(started.0.id(), "TERM");
+    (0..queued).for_each(|_| drop(next_notification()));
     assert_eq!(next_notification(), "READY=1");
-    assert!(http::get(&node.http, "/livez").is_some());
-    signal(started.id(), "TERM");
     assert_eq!(next_notification(), "STOPPING=1");
-    assert!(started.wait().unwrap().success());
+    assert!(started.0.wait().unwrap().success());
+}
+
+/// Fills the queue of a datagram socket, so that the next sender blocks. Returns its length.
+fn fill_queue(socket: &Path) -> usize {
+    // One sender's buffer may be full before the queue is, so each datagram has its own sender.
+    let send = || {
+        let sender = UnixDatagram::unbound().unwrap();
+        sender.set_nonblocking(true).unwrap();
+        sender.send_to(b"filler", socket).ok()
+    };
+    std::iter::from_fn(send).count()
 }
 
 #[test]

@@ -5,12 +5,13 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, ensure};
 use norikv_client::{Client, Config};
 
+use super::keep_running;
 use super::layout::{Layout, NodeLayout};
 use super::ports::Ports;
-use super::{Stop, keep_running};
 use crate::cli::Target;
 use crate::commands::cluster::invite;
 use crate::commands::security;
+use crate::commands::signals::StopSignals;
 use crate::commands::start::join;
 use crate::config::{self, Advertise};
 use crate::folders;
@@ -19,7 +20,7 @@ use crate::output::Output;
 /// Adds a new node to the cluster in `data_dir`, and supervises it until told to stop.
 pub(super) async fn run(target: &Target, restart: bool, output: Output) -> Result<ExitCode> {
     let data_dir = &target.data_dir;
-    let mut stop = Stop::new()?;
+    let mut stop = StopSignals::install()?;
     ensure!(
         data_dir.join(folders::MADE).exists(),
         "there is no cluster in {}; start one with `norikv dev`, or name its folder with --data-dir",
