@@ -10,7 +10,7 @@ use std::path::Path;
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 
 /// What each engine crate may depend on, besides `norikv-types`.
-const ENGINE: [(&str, &[&str]); 14] = [
+const ENGINE: [(&str, &[&str]); 15] = [
     ("norikv-types", &[]),
     ("nori-env", &[]),
     ("nori-skiplist", &[]),
@@ -25,6 +25,7 @@ const ENGINE: [(&str, &[&str]); 14] = [
     ("nori-raft", &[]),
     ("nori-swim", &[]),
     ("norikv-placement", &[]),
+    ("norikv-protocol", &["norikv-placement"]),
     ("norikv-testkit", &["nori-env"]),
     (
         "norikv-node",
@@ -37,6 +38,7 @@ const ENGINE: [(&str, &[&str]); 14] = [
             "nori-raft",
             "nori-swim",
             "norikv-placement",
+            "norikv-protocol",
         ],
     ),
     (
@@ -50,6 +52,7 @@ const ENGINE: [(&str, &[&str]); 14] = [
             "nori-raft",
             "nori-swim",
             "norikv-placement",
+            "norikv-protocol",
             "norikv-node",
             "norikv-testkit",
         ],

@@ -11,10 +11,9 @@ use core::fmt;
 use bytes::Bytes;
 use nori_raft::Recovery;
 use norikv_placement::{ClusterMap, MapChange};
+use norikv_protocol::{Consistency, Expect, Page, StepAnswer, Transaction, WatchEvent};
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, NodeId, ShardId, Version, WallMs};
 use serde::{Deserialize, Serialize};
-
-use crate::{StepAnswer, Transaction};
 
 /// One request of a client.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -184,34 +183,6 @@ pub struct Replicas {
     pub leader: Option<NodeId>,
 }
 
-/// The condition of a compare-and-set, evaluated when the write is applied.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Expect {
-    /// No condition.
-    Any,
-    /// The key must not exist.
-    Absent,
-    /// The key must have exactly this version.
-    Version(Version),
-}
-
-/// How fresh a read must be.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Consistency {
-    /// Sees every write acknowledged before it, confirmed by a majority.
-    Linearizable,
-    /// Linearizable as long as clocks drift less than the configured bound and no clock stops.
-    /// Contacts no other node. [`RaftOptions::lease_reads`](crate::RaftOptions::lease_reads) turns
-    /// it off.
-    Lease,
-    /// Reads the applied state of the nearest replica, which may be stale.
-    StaleOk,
-    /// Linearizable, served by the nearest replica: it asks the leader for the read index and
-    /// answers once it has applied up to that index. The leader reads no data.
-    Follower,
-}
-
 /// The answer to a successful [`Call`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Answer {
@@ -264,34 +235,6 @@ pub enum Answer {
     Map(Box<ClusterMap>),
 }
 
-/// Part of a scan's result. The next page is asked for with the last key as `after`.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Page {
-    /// In byte order of their keys.
-    pub items: Vec<Item>,
-    /// Whether there are keys after the last one. A page with `more` is never empty.
-    pub more: bool,
-    /// The index at which each group was read, sorted by group. The page reflects every change up
-    /// to that index and none after it. If the call had a cursor, each group has the lower of the
-    /// two positions. A watch that starts at this cursor misses no change, but it repeats changes
-    /// that later pages include. An event is such a repetition if its version is not above the
-    /// version of the key's item.
-    pub cursor: Vec<(GroupId, LogIndex)>,
-}
-
-/// One key of a scan.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Item {
-    /// The key.
-    pub key: Bytes,
-    /// Its value.
-    pub value: Bytes,
-    /// The version of the write that stored it.
-    pub version: Version,
-    /// When it expires, by the replicated time.
-    pub expires_at: Option<WallMs>,
-}
-
 /// Part of a watch. The next page is asked for with its cursor.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WatchPage {
@@ -299,34 +242,6 @@ pub struct WatchPage {
     pub events: Vec<WatchEvent>,
     /// The position that the watch has reached in each group, sorted by group.
     pub cursor: Vec<(GroupId, LogIndex)>,
-}
-
-/// A change of a key. Expiry produces no event: the event that stored the value says when it
-/// expires.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WatchEvent {
-    /// The group of the key.
-    pub group: GroupId,
-    /// The key.
-    pub key: Bytes,
-    /// The version that it made; its index ascends within a group.
-    pub version: Version,
-    /// What happened.
-    pub change: Change,
-}
-
-/// What happened to a key.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Change {
-    /// A value was stored.
-    Put {
-        /// The value.
-        value: Bytes,
-        /// When it expires, by the replicated time.
-        expires_at: Option<WallMs>,
-    },
-    /// The key was removed; it may have been absent before.
-    Delete,
 }
 
 /// Why a [`Call`] did not succeed, and whether its write took effect.

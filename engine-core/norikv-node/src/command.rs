@@ -20,11 +20,10 @@
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
+use norikv_protocol::{Expect, StepAnswer, Transaction};
 use norikv_types::{Version, WallMs};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
-
-use crate::{Expect, StepAnswer, Transaction};
 
 /// One replicated write.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,10 +4,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use nori_raft as raft;
+use norikv_protocol::Member;
 use norikv_types::{GroupId, LogIndex, NodeId, Version};
 use serde::{Deserialize, Serialize};
 
-use crate::{FoundingRole, Member, Mismatch, PortError};
+use crate::{FoundingRole, Mismatch, PortError};
 
 /// An event in a node. An observer can build its view of the node from these alone.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

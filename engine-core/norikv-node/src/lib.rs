@@ -10,7 +10,6 @@ extern crate alloc;
 #[cfg(test)]
 extern crate std;
 
-mod access;
 pub mod adapters;
 mod beginning;
 mod call;
@@ -27,15 +26,10 @@ mod parts;
 mod ports;
 mod state_machine;
 mod status;
-mod transaction;
 mod wire;
 
-pub use access::KnownAccess;
 pub use beginning::Beginning;
-pub use call::{
-    Admin, Answer, Call, Change, Consistency, Expect, Failure, Item, Page, Replicas, WatchEvent,
-    WatchPage,
-};
+pub use call::{Admin, Answer, Call, Failure, Replicas, WatchPage};
 pub use command::{Command, CommandError, Decided, Operation, Outcome};
 pub use config::{Limits, NodeConfig, RaftOptions, ScrubOptions, SnapshotOptions, SwimOptions};
 #[expect(deprecated, reason = "the former name stays available")]
@@ -49,12 +43,16 @@ pub use node::Node;
 #[expect(deprecated, reason = "the former name stays available")]
 pub use ports::LogRecord;
 pub use ports::{
-    Export, GroupLog, LogReport, Maintenance, Member, MemberState, Membership, MembershipOutput,
-    Origin, PersistRef, PortError, PortErrorKind, Pressure, Query, ReplicatedLog, Router, Staging,
-    Storage,
+    Export, GroupLog, LogReport, Maintenance, Membership, MembershipOutput, Origin, PersistRef,
+    PortError, PortErrorKind, Pressure, Query, ReplicatedLog, Router, Staging, Storage,
 };
 pub use status::{GroupStatus, MapStatus, NodeStatus, ReplicaStatus};
-pub use transaction::{Check, Compare, Step, StepAnswer, Transaction};
+
+// The values that calls and answers carry.
+pub use norikv_protocol::{
+    Change, Check, Compare, Consistency, Expect, Item, KnownAccess, Member, MemberState, Page,
+    Step, StepAnswer, Transaction, WatchEvent,
+};
 
 #[cfg(test)]
 mod tests;

@@ -12,7 +12,7 @@ mod router;
 mod storage;
 
 pub use error::{PortError, PortErrorKind};
-pub use membership::{Member, MemberState, Membership, MembershipOutput};
+pub use membership::{Membership, MembershipOutput};
 #[expect(deprecated, reason = "the former name stays available")]
 pub use replicated_log::LogRecord;
 pub use replicated_log::{GroupLog, LogReport, PersistRef, ReplicatedLog};

@@ -3,10 +3,9 @@
 use alloc::vec::Vec;
 
 use nori_raft::{Configuration, PeerStatus, Role};
+use norikv_protocol::Member;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term};
 use serde::{Deserialize, Serialize};
-
-use crate::Member;
 
 /// A node's view of itself and its cluster, for `cluster status`, `/meta/cluster` and the page.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -13,11 +13,12 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_raft as raft;
+use norikv_protocol::Consistency;
 use norikv_types::{GroupId, LogIndex, NodeId, ShardId, Version};
 use postcard::ser_flavors::Flavor;
 use serde::{Deserialize, Serialize};
 
-use crate::{Answer, Command, Consistency, Failure, FrameRefusal, Lane};
+use crate::{Answer, Command, Failure, FrameRefusal, Lane};
 
 pub(crate) use self::introduction::Introduction;
 pub(crate) use self::snapshot::{

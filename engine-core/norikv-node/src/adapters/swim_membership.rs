@@ -4,9 +4,10 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_swim::{Config, Error, Event, Input, Output, Swim};
+use norikv_protocol::{Member, MemberState};
 use norikv_types::{Mono, NodeId};
 
-use crate::{Member, MemberState, Membership, MembershipOutput, NodeConfig};
+use crate::{Membership, MembershipOutput, NodeConfig};
 
 /// A member of a SWIM cluster. It joins by asking every configured node.
 #[derive(Debug)]

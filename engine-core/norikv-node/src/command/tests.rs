@@ -1,10 +1,10 @@
 use std::format;
 use std::vec;
 
+use norikv_protocol::{Check, Compare, Step};
 use norikv_types::{LogIndex, Term};
 
 use super::*;
-use crate::{Check, Compare, Step};
 
 fn sample() -> Command {
     Command {

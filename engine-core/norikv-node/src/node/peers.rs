@@ -1,13 +1,14 @@
 //! Handles the peers' connections, frames and gossip.
 
 use bytes::Bytes;
+use norikv_protocol::{Member, MemberState};
 use norikv_types::{ErrorKind, NodeId, Term, Version};
 
 use super::Node;
 use crate::parts::lifecycle;
 use crate::parts::requests::Action;
 use crate::wire::{FrameReader, Item, Reply, Request};
-use crate::{Event, Failure, FrameRefusal, Member, MemberState};
+use crate::{Event, Failure, FrameRefusal};
 
 impl Node {
     pub(super) fn drain_membership(&mut self) {

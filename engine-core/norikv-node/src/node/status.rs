@@ -1,12 +1,13 @@
 //! What a host can ask a node.
 
 use norikv_placement::ClusterMap;
+use norikv_protocol::KnownAccess;
 use norikv_types::{GroupId, Mono};
 
 use super::Node;
 use crate::parts::ids::{PendingId, WatchId};
 use crate::parts::{readiness, report};
-use crate::{KnownAccess, NodeConfig, NodeStatus, ReadToken};
+use crate::{NodeConfig, NodeStatus, ReadToken};
 
 impl Node {
     /// The newest map of the cluster that this node knows.

@@ -11,11 +11,12 @@ use core::fmt::Write as _;
 
 use bytes::Bytes;
 use norikv_placement::SHARD_COUNT;
+use norikv_protocol::{Step, Transaction};
 use norikv_types::{ErrorKind, GroupId, LogIndex};
 
 use super::context::Context;
 use crate::command::UNTIL;
-use crate::{Call, Failure, Step, Transaction};
+use crate::{Call, Failure};
 
 pub(crate) fn check(cx: &Context, call: &Call) -> Result<(), Failure> {
     match call {

@@ -14,6 +14,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_raft as raft;
+use norikv_protocol::{Member, MemberState};
 use norikv_types::{Mono, NodeId};
 
 use super::context::Context;
@@ -23,7 +24,7 @@ use super::map::MapCopy;
 use super::mutants;
 use super::replicas::{LocalReplica, LocalReplicas};
 use crate::wire::Item;
-use crate::{Lane, Member, MemberState, Membership, MembershipOutput, Output, RaftOptions};
+use crate::{Lane, Membership, MembershipOutput, Output, RaftOptions};
 
 /// What this node knows of its peers' health, and when it next sends `Alive`.
 #[derive(Debug)]

@@ -14,13 +14,14 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_placement::ClusterMap;
+use norikv_protocol::KnownAccess;
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use super::context::Context;
 use super::founding::Founding;
 use crate::mismatch::Ids;
 use crate::wire::Item;
-use crate::{Answer, Event, Failure, KnownAccess, Lane, NodeConfig, Output};
+use crate::{Answer, Event, Failure, Lane, NodeConfig, Output};
 
 /// This node's copy of the map, and the revisions of its peers' copies.
 #[derive(Debug)]

@@ -10,6 +10,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use norikv_placement::{ClusterMap, NodeRole};
+use norikv_protocol::MemberState;
 use norikv_types::{GroupId, Mono, NodeId};
 
 use self::survey::Survey;
@@ -18,7 +19,6 @@ use super::founding::Founding;
 use super::liveness::Liveness;
 use super::map::MapCopy;
 use super::map_tasks::MapGoal;
-use crate::MemberState;
 use crate::config::VERSION;
 
 /// The planner's inputs besides the map.

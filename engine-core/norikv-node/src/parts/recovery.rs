@@ -10,6 +10,7 @@ use alloc::format;
 
 use nori_raft as raft;
 use norikv_placement::MapChange;
+use norikv_protocol::MemberState;
 use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId, Term, Version};
 
 use super::context::Context;
@@ -17,7 +18,7 @@ use super::lifecycle::Lifecycle;
 use super::liveness::Liveness;
 use super::map::MapCopy;
 use super::replicas::LocalReplicas;
-use crate::{Failure, MemberState};
+use crate::Failure;
 
 /// Refuses a recovery that no replica may carry out.
 pub(crate) fn check(

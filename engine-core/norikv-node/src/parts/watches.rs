@@ -20,6 +20,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use nori_raft::Entries;
+use norikv_protocol::WatchEvent;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
 use self::interest::Interest;
@@ -31,7 +32,7 @@ use super::mutants;
 use super::replicas::LocalReplicas;
 use super::requests::{Client, NewRequest, PendingRequest};
 use crate::wire::Work;
-use crate::{Answer, Failure, Output, Query, RequestId, WatchEvent, WatchPage};
+use crate::{Answer, Failure, Output, Query, RequestId, WatchPage};
 
 /// Watches under way.
 #[derive(Debug, Default)]

@@ -7,11 +7,12 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_raft::{Entry, Payload};
 use norikv_placement::shard_for;
+use norikv_protocol::WatchEvent;
 use norikv_types::{GroupId, ShardId, WallMs};
 
 #[cfg(feature = "mutants")]
 use super::mutants;
-use crate::{Command, Decided, Outcome, PortError, WatchEvent};
+use crate::{Command, Decided, Outcome, PortError};
 
 use super::changes::Changes;
 use super::records::{GroupRecord, encode_configuration, encode_group};

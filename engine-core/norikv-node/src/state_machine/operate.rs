@@ -8,14 +8,12 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_placement::shard_for;
+use norikv_protocol::{Change, Check, Compare, Expect, Step, StepAnswer, Transaction, WatchEvent};
 use norikv_types::WallMs;
 
 #[cfg(feature = "mutants")]
 use super::mutants;
-use crate::{
-    Change, Check, Compare, Expect, Operation, Outcome, PortError, Step, StepAnswer, Transaction,
-    WatchEvent,
-};
+use crate::{Operation, Outcome, PortError};
 
 use super::ANSWER_BYTES_MAX;
 use super::apply::StateMachine;

@@ -4,9 +4,10 @@
 
 use nori_raft::{Entry, Payload};
 use norikv_placement::shard_for;
+use norikv_protocol::{Expect, Step};
 use norikv_types::{GroupId, WallMs};
 
-use crate::{Command, Expect, Operation, Step};
+use crate::{Command, Operation};
 
 use super::keys::data_key;
 use super::sessions::Sessions;

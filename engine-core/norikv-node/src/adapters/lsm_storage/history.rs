@@ -8,11 +8,11 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
+use norikv_protocol::WatchEvent;
 use norikv_types::LogIndex;
 
 #[cfg(feature = "mutants")]
 use super::mutants;
-use crate::WatchEvent;
 
 /// The latest events of one group.
 #[derive(Debug)]
@@ -127,8 +127,8 @@ impl History {
 /// The size that an event is charged against the history's limit.
 fn cost(event: &WatchEvent) -> u64 {
     let value = match &event.change {
-        crate::Change::Put { value, .. } => value.len(),
-        crate::Change::Delete => 0,
+        norikv_protocol::Change::Put { value, .. } => value.len(),
+        norikv_protocol::Change::Delete => 0,
     };
     (event.key.len() + value) as u64 + EVENT_BYTES
 }

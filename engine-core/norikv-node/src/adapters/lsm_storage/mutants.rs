@@ -7,11 +7,12 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_env::Clock;
+use norikv_protocol::WatchEvent;
 use norikv_types::{GroupId, LogIndex, Mutant, breaks};
 
 use super::lsm_view::LsmCursor;
+use crate::PortError;
 use crate::state_machine::{Cursor as _, GroupRecord, slots_range};
-use crate::{PortError, WatchEvent};
 
 /// Lets a watch continue across a snapshot, although the events in between are missing.
 pub(super) fn watches_over_snapshot() -> bool {

@@ -4,11 +4,12 @@ use std::vec;
 use nori_lsm::TableOptions;
 use nori_raft::Payload;
 use norikv_placement::shard_of;
+use norikv_protocol::{Check, Compare, Expect, Item, Step, Transaction};
 use norikv_testkit::{DiskOptions, SimDisk, SimEntropy, VirtualClock};
 use norikv_types::{NodeId, Prng, Term, WallMs};
 
 use super::*;
-use crate::{Check, Command, Compare, Expect, Item, Operation, Outcome, Step, Transaction};
+use crate::{Command, Operation, Outcome};
 
 const GROUP: GroupId = GroupId(3);
 const CHUNK_BYTES: u32 = 2_000;

@@ -7,10 +7,10 @@
 
 use alloc::vec::Vec;
 
+use norikv_protocol::MemberState;
 use norikv_types::{GroupId, NodeId};
 
 use super::{Changes, FOREVER, Step, next_step};
-use crate::MemberState;
 use crate::parts::context::Context;
 use crate::parts::liveness::Liveness;
 use crate::parts::map::MapCopy;

@@ -5,9 +5,10 @@ use core::time::Duration;
 
 use nori_observe::{Counter, Error, Gauge, Histogram, Meter};
 use nori_raft as raft;
+use norikv_protocol::{Member, MemberState};
 use norikv_types::{ErrorKind, GroupId, LogIndex};
 
-use crate::{Answer, Call, Event, Failure, FrameRefusal, Member, MemberState};
+use crate::{Answer, Call, Event, Failure, FrameRefusal};
 
 /// The kind of a call, as a label of metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

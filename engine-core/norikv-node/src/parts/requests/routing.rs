@@ -3,17 +3,18 @@
 use alloc::vec::Vec;
 
 use nori_raft as raft;
+use norikv_protocol::{Consistency, MemberState};
 use norikv_types::{ErrorKind, NodeId};
 
 use super::pending::{Client, PendingRequest, Stage};
 use super::{Action, Requests};
+use crate::Command;
 use crate::parts::context::Context;
 use crate::parts::ids::PendingId;
 use crate::parts::liveness::Liveness;
 use crate::parts::map::MapCopy;
 use crate::parts::replicas::{LocalReplica, LocalReplicas};
 use crate::wire::Work;
-use crate::{Command, Consistency, MemberState};
 
 impl Requests {
     pub(crate) fn dispatch(

@@ -6,6 +6,7 @@
 
 use alloc::vec::Vec;
 
+use norikv_protocol::Consistency;
 use norikv_types::GroupId;
 
 use super::pending::{Client, Stage};
@@ -14,7 +15,7 @@ use crate::parts::context::Context;
 use crate::parts::ids::PendingId;
 use crate::parts::replicas::LocalReplicas;
 use crate::wire::Work;
-use crate::{Answer, Command, Consistency, Failure, Operation};
+use crate::{Answer, Command, Failure, Operation};
 
 impl Requests {
     /// Whether a read must wait for a tick, because `answer` has a value that should have expired.

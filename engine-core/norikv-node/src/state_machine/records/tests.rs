@@ -1,9 +1,9 @@
 use std::vec;
 
+use norikv_protocol::StepAnswer;
 use norikv_types::{LogIndex, Term};
 
 use super::*;
-use crate::StepAnswer;
 
 const VERSION: Version = Version {
     term: Term(3),

@@ -1,10 +1,10 @@
 use bytes::Bytes;
+use norikv_protocol::Change;
 use norikv_types::{GroupId, Mutant, Term, Version};
 use std::string::ToString;
 use std::vec;
 
 use super::*;
-use crate::Change;
 
 fn event(index: u64, key: &str) -> WatchEvent {
     WatchEvent {

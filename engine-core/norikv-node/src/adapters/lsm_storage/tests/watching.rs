@@ -1,7 +1,8 @@
 //! The events that watchers get of applied entries.
 
+use norikv_protocol::{Change, WatchEvent};
+
 use super::*;
-use crate::{Change, WatchEvent};
 
 fn watch(replica: &Replica, after: u64, limit: u32) -> Answer {
     let query = Query::Watch {

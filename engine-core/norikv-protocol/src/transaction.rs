@@ -119,7 +119,8 @@ impl Transaction {
     }
 
     /// Bytes of its keys and values.
-    pub(crate) fn bytes(&self) -> usize {
+    #[must_use]
+    pub fn bytes(&self) -> usize {
         let compared = self.compares.iter().map(|compare| {
             compare.key.len()
                 + match &compare.check {
