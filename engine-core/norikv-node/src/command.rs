@@ -27,6 +27,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// One replicated write.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Command {
     /// The wall clock of the leader that proposed it; 0 if the leader did not know the time.
     pub stamp: WallMs,
@@ -39,6 +40,7 @@ pub struct Command {
 
 /// What a [`Command`] does.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum Operation {
     /// Stores a value.
     Put {
@@ -73,6 +75,7 @@ pub enum Operation {
 
 /// The outcome of one applied entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub enum Outcome {
     /// The write happened, now or when its idempotency key was first seen.
     Written {
@@ -130,6 +133,7 @@ pub enum Outcome {
 
 /// An applied entry and its outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
 pub struct Decided {
     /// The entry's (term, index).
     pub version: Version,
@@ -150,6 +154,14 @@ pub enum CommandError {
         /// Bytes given.
         len: u64,
     },
+}
+
+impl Decided {
+    /// The `outcome` of the entry at `version`.
+    #[must_use]
+    pub const fn new(version: Version, outcome: Outcome) -> Self {
+        Self { version, outcome }
+    }
 }
 
 impl Command {

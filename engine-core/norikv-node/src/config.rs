@@ -7,14 +7,14 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use norikv_placement::{Access, ClusterMap, NodeEntry};
 use norikv_types::NodeId;
-use serde::{Deserialize, Serialize};
 
 use crate::wire::Introduction;
 use crate::{Beginning, Directory, InitialCluster};
 
-/// Everything a [`Node`](crate::Node) is configured with. The same on every node of a cluster,
+/// Everything a [`Node`](crate::node::Node) is configured with. The same on every node of a cluster,
 /// except `id`, `directory`, `map`, `entry`, `access`, `boot`, `address` and `seed`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct NodeConfig {
     /// This node.
     pub id: NodeId,
@@ -70,7 +70,8 @@ pub struct NodeConfig {
 }
 
 /// Timing and bounds of a Raft group.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct RaftOptions {
     /// Shortest time without a leader after which a follower campaigns.
     pub election_timeout_min: Duration,
@@ -97,7 +98,8 @@ pub struct RaftOptions {
 }
 
 /// Timing of failure detection.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct SwimOptions {
     /// How often a member is probed.
     pub probe_interval: Duration,
@@ -110,7 +112,8 @@ pub struct SwimOptions {
 }
 
 /// Limits on the requests that a node accepts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Limits {
     /// Longest key, bytes.
     pub key_bytes_max: u32,
@@ -127,7 +130,8 @@ pub struct Limits {
 }
 
 /// Limits and timeouts of snapshot transfers.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct SnapshotOptions {
     /// Bytes of one chunk.
     pub chunk_bytes: u32,
@@ -151,7 +155,8 @@ pub struct SnapshotOptions {
 
 /// Settings for scrubbing, which rereads the log to detect damage. The defaults read 512 MiB in
 /// half an hour.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct ScrubOptions {
     /// The interval between the reads of two pieces. `None` disables scrubbing.
     pub interval: Option<Duration>,

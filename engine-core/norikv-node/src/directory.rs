@@ -42,10 +42,6 @@ pub enum FoundingRole {
     Joined,
 }
 
-/// The former name of [`FoundingRole`].
-#[deprecated(note = "use `FoundingRole`")]
-pub type Standing = FoundingRole;
-
 /// Tells a node with an empty directory whether the cluster exists, like etcd's
 /// `--initial-cluster-state`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,13 +9,17 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_raft as raft;
 use norikv_placement::ClusterMap;
+use norikv_protocol::{Answer, Call, Failure};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
-use crate::{Answer, Call, Decided, Directory, Event, Failure, Origin, PortError, Pressure, Query};
+use crate::command::Decided;
+use crate::ports::Query;
+use crate::{Directory, Event, Origin, PortError, Pressure};
 
 /// An input of a node.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
 pub enum Input {
     /// A client asks for something.
     Call {
@@ -46,7 +50,7 @@ pub enum Input {
     PeerUp {
         /// The peer, as the transport knows it.
         peer: NodeId,
-        /// Its [`NodeConfig::introduction`](crate::NodeConfig::introduction); `None` from the first
+        /// Its [`NodeConfig::introduction`](crate::config::NodeConfig::introduction); `None` from the first
         /// release, which sends none.
         introduction: Option<Bytes>,
     },
@@ -82,7 +86,7 @@ pub enum Input {
         /// Their group.
         group: GroupId,
         /// The entries.
-        stretch: raft::IndexRange,
+        range: raft::IndexRange,
     },
     /// A [`Output::ScrubLog`] is done.
     Scrubbed {
@@ -156,7 +160,7 @@ pub enum Input {
     /// The host is about to stop. The node tells the others that it did not fail, and hands its
     /// leaderships over to them. It serves until it is stopped.
     Leave,
-    /// The deadline that [`Node::poll_timeout`](crate::Node::poll_timeout) gave has come.
+    /// The deadline that [`Node::poll_timeout`](crate::node::Node::poll_timeout) gave has come.
     Timeout,
     /// The time of day. It may jump. Between two such inputs the node extrapolates with its
     /// monotonic clock.
@@ -164,7 +168,8 @@ pub enum Input {
 }
 
 /// An output of a node. After every input drain them all, in order.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
 pub enum Output {
     /// Make this durable, then answer with [`Input::Durable`]. Writes must reach the log in order.
     Persist {

@@ -12,43 +12,45 @@ extern crate std;
 
 pub mod adapters;
 mod beginning;
-mod call;
-mod command;
-mod config;
+pub mod command;
+pub mod compat;
+pub mod config;
 mod directory;
-pub mod driver;
 mod error;
 mod event;
-mod io;
+pub mod host;
+pub mod io;
 mod mismatch;
-mod node;
+pub mod node;
 mod parts;
-mod ports;
+pub mod ports;
 mod state_machine;
-mod status;
 mod wire;
 
 pub use beginning::Beginning;
-pub use call::{Admin, Answer, Call, Failure, Replicas, WatchPage};
-pub use command::{Command, CommandError, Decided, Operation, Outcome};
-pub use config::{Limits, NodeConfig, RaftOptions, ScrubOptions, SnapshotOptions, SwimOptions};
-#[expect(deprecated, reason = "the former name stays available")]
-pub use directory::Standing;
+pub use command::CommandError;
 pub use directory::{Directory, DirectoryId, FoundingRole, InitialCluster};
 pub use error::Error;
 pub use event::{Event, FrameRefusal};
-pub use io::{Chunk, Input, Lane, Output, ReadToken, RequestId, SessionId};
+pub use io::{Chunk, Lane, ReadToken, RequestId, SessionId};
 pub use mismatch::{Mismatch, Setting};
-pub use node::Node;
-#[expect(deprecated, reason = "the former name stays available")]
-pub use ports::LogRecord;
 pub use ports::{
     Export, GroupLog, LogReport, Maintenance, Membership, MembershipOutput, Origin, PersistRef,
-    PortError, PortErrorKind, Pressure, Query, ReplicatedLog, Router, Staging, Storage,
+    PortError, PortErrorKind, Pressure, ReplicatedLog, Router, Staging,
 };
-pub use status::{GroupStatus, MapStatus, NodeStatus, ReplicaStatus};
 
-// The values that calls and answers carry.
+// Released paths. Today's types of these names are in the modules above and in `norikv-protocol`.
+#[expect(deprecated, reason = "the released paths stay available")]
+pub use compat::{
+    calls::{Admin, Answer, Call, Failure, Replicas, WatchPage},
+    command::{Command, Decided, Operation, Outcome},
+    config::{Limits, NodeConfig, RaftOptions, ScrubOptions, SnapshotOptions, SwimOptions},
+    driver,
+    io::{Input, Output},
+    node::{LogRecord, Node, Standing},
+    status::{GroupStatus, MapStatus, NodeStatus, ReplicaStatus},
+    storage::{Query, Storage},
+};
 pub use norikv_protocol::{
     Change, Check, Compare, Consistency, Expect, Item, KnownAccess, Member, MemberState, Page,
     Step, StepAnswer, Transaction, WatchEvent,

@@ -1,4 +1,4 @@
-//! The dispatcher: passes each input to the [parts](crate::parts), and carries out their effects.
+//! The dispatcher: passes each input to the parts, and carries out their effects.
 //!
 //! **Invariant: everything the node does follows from an input, and drains through
 //! [`Node::poll_output`].** Only this module and its children have an `impl Node`.
@@ -20,7 +20,9 @@ use nori_raft as raft;
 use norikv_types::{GroupId, Mono};
 
 use crate::adapters::{PlacementRouter, SwimMembership};
-use crate::driver::Stored;
+use crate::config::NodeConfig;
+use crate::host::Stored;
+use crate::io::{Input, Output};
 use crate::parts::changes::Changes;
 use crate::parts::context::{Context, all_groups};
 use crate::parts::founding::Founding;
@@ -36,12 +38,12 @@ use crate::parts::scans::Scans;
 use crate::parts::scrub::Scrub;
 use crate::parts::snapshots::Snapshots;
 use crate::parts::watches::Watches;
-use crate::{Error, Event, Input, Membership, NodeConfig, Output, PortError, Router};
+use crate::{Error, Event, Membership, PortError, Router};
 
 /// One server.
 ///
 /// # The host's duties
-/// 1. Build it from what [`driver::restore`](crate::driver::restore) read back.
+/// 1. Build it from what [`host::restore`](crate::host::restore) read back.
 /// 2. Tell it the time of day with [`Input::Wall`] at the start and from time to time. Leaders
 ///    stamp commands with it, and values expire by these stamps.
 /// 3. Feed [`handle_input`](Self::handle_input), with `now` read after the input was taken off its
@@ -88,7 +90,7 @@ impl Node {
         now: Mono,
     ) -> Result<Self, Error> {
         let router = Box::new(PlacementRouter::of(&config)?);
-        let membership = Box::new(SwimMembership::new(&config, now)?);
+        let membership = Box::new(SwimMembership::from_config(&config, now)?);
         Self::compose(config, router, membership, restored, meter, now)
     }
 
@@ -213,8 +215,8 @@ impl Node {
                 };
                 replicas.input(cx, group, input);
             }
-            Input::LogDamaged { group, stretch } => {
-                replicas.input(cx, group, raft::Input::Damaged(stretch));
+            Input::LogDamaged { group, range } => {
+                replicas.input(cx, group, raft::Input::Damaged(range));
             }
             Input::Scrubbed {
                 group,

@@ -1,7 +1,7 @@
 //! The ports: what a node needs from outside.
 //!
 //! **Invariant: the node core calls no storage port; it learns the results through inputs only.**
-//! The [`driver`](crate::driver) calls [`Storage`] and [`ReplicatedLog`] on the host's threads. The
+//! The [`host`](crate::host) calls [`Storage`] and [`ReplicatedLog`] on the host's threads. The
 //! transport is outputs and inputs and needs no trait. [`Membership`] and [`Router`] do no I/O and
 //! live inside the core.
 
@@ -13,8 +13,6 @@ mod storage;
 
 pub use error::{PortError, PortErrorKind};
 pub use membership::{Membership, MembershipOutput};
-#[expect(deprecated, reason = "the former name stays available")]
-pub use replicated_log::LogRecord;
 pub use replicated_log::{GroupLog, LogReport, PersistRef, ReplicatedLog};
 pub use router::Router;
 pub use storage::{Export, Maintenance, Origin, Pressure, Query, Staging, Storage};

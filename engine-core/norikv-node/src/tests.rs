@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use serde::de::value::Error;
 use serde::de::{Deserialize, Deserializer, Error as _, Visitor};
 
-use crate::Operation;
+use crate::command::Operation;
 use crate::wire::{Item, Work};
 
 const PEER_FRAMES: &str = include_str!("../../../docs/formats/peer-frames.md");

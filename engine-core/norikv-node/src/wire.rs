@@ -7,6 +7,7 @@
 //! the frame. A frame is self-contained; a stream transport adds its length.
 
 mod introduction;
+mod result;
 mod snapshot;
 
 use alloc::vec::Vec;
@@ -18,9 +19,11 @@ use norikv_types::{GroupId, LogIndex, NodeId, ShardId, Version};
 use postcard::ser_flavors::Flavor;
 use serde::{Deserialize, Serialize};
 
-use crate::{Answer, Command, Failure, FrameRefusal, Lane};
+use crate::command::Command;
+use crate::{FrameRefusal, Lane};
 
 pub(crate) use self::introduction::Introduction;
+use self::result::WireResult;
 pub(crate) use self::snapshot::{
     NoExport, SnapshotChunk, SnapshotFetch, SnapshotOffer, SnapshotProgress, SnapshotState,
     StreamId,
@@ -177,7 +180,7 @@ pub(crate) struct Reply {
     /// The group's leader, as far as the sender knows.
     pub(crate) leader: Option<NodeId>,
     /// The answer or the failure.
-    pub(crate) result: Result<Answer, Failure>,
+    pub(crate) result: WireResult,
 }
 
 impl Work {

@@ -5,11 +5,27 @@
 extern crate alloc;
 
 mod access;
+mod admin;
+mod answer;
+mod call;
+mod failure;
 mod member;
+mod reads;
+mod replica;
+mod status;
 mod transaction;
 mod values;
+mod writes;
 
 pub use access::KnownAccess;
+pub use admin::{Admin, Recovery};
+pub use answer::{Answer, Replicas, WatchPage};
+pub use call::Call;
+pub use failure::Failure;
 pub use member::{Member, MemberState};
+pub use reads::{Get, Scan, ScanShards, Watch};
+pub use replica::{Configuration, PeerState, PeerStatus, ReplicaStatus, Role};
+pub use status::{GroupStatus, MapStatus, NodeStatus};
 pub use transaction::{Check, Compare, Step, StepAnswer, Transaction};
 pub use values::{Change, Consistency, Expect, Item, Page, WatchEvent};
+pub use writes::{Delete, Expiry, Idempotency, Increment, Put, Transact};

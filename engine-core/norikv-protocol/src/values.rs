@@ -88,3 +88,16 @@ pub enum Change {
     /// The key was removed; it may have been absent before.
     Delete,
 }
+
+impl Consistency {
+    /// Its name in requests.
+    #[must_use]
+    pub const fn word(self) -> &'static str {
+        match self {
+            Self::Linearizable => "linearizable",
+            Self::Lease => "lease",
+            Self::StaleOk => "stale_ok",
+            Self::Follower => "follower",
+        }
+    }
+}

@@ -3,12 +3,14 @@
 //! **Invariant: the hash covers every node input and output, in order, as little-endian bytes.**
 //! Two runs with the same hash behaved identically.
 
+mod encoding;
+
 use alloc::vec::Vec;
 
-use norikv_node::{Input, Output};
+use norikv_node::io::{Input, Output};
 use norikv_types::{Mono, NodeId};
-use serde::Serialize;
 
+pub(crate) use self::encoding::Encode;
 use crate::SimConfig;
 use crate::recording::{Fingerprint, Record, RecordKind, Recorder};
 
@@ -63,13 +65,10 @@ impl Trace {
         self.fingerprint.value()
     }
 
-    fn record(&mut self, kind: RecordKind, at: Mono, node: NodeId, body: &impl Serialize) {
+    fn record(&mut self, kind: RecordKind, at: Mono, node: NodeId, body: &impl Encode) {
         let mut bytes = core::mem::take(&mut self.body);
         bytes.clear();
-        bytes = match postcard::to_extend(body, bytes) {
-            Ok(bytes) => bytes,
-            Err(error) => unreachable!("a growing buffer takes everything: {error}"),
-        };
+        body.encode(&mut bytes);
         let record = Record {
             kind,
             at,

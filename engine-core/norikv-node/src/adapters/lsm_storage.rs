@@ -31,17 +31,17 @@ use nori_lsm::{
 };
 use nori_raft::{Configuration, Entry};
 use norikv_placement::Placement;
+use norikv_protocol::{Answer, WatchPage};
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 
+use crate::command::Decided;
+use crate::ports::{Query, Storage};
 use crate::state_machine::{
     self, ANSWER_BYTES_MAX, Executed, GroupRecord, KEY_BYTES_MAX, ScanQuery, Sessions,
     StateMachine, StateView as _, VALUE_BYTES_MAX, configuration_key, data_range,
     decode_configuration, encode_group, group_key, group_record, metadata_range, reads_only_cached,
 };
-use crate::{
-    Answer, Beginning, Decided, Export, Maintenance, Origin, PortError, Pressure, Query, Staging,
-    Storage, WatchPage,
-};
+use crate::{Beginning, Export, Maintenance, Origin, PortError, Pressure, Staging};
 
 use self::errors::{from_io, from_lsm};
 use self::expiry_filter::ExpiryFilter;

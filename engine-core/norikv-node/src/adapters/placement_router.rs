@@ -16,7 +16,7 @@ pub struct PlacementRouter {
 
 impl PlacementRouter {
     /// The initial plan of the cluster that `config` describes.
-    pub(crate) fn of(config: &crate::NodeConfig) -> Result<Self, crate::Error> {
+    pub(crate) fn of(config: &crate::config::NodeConfig) -> Result<Self, crate::Error> {
         Self::new(&config.nodes, config.groups, config.replication).map_err(crate::Error::Placement)
     }
 

@@ -7,7 +7,8 @@ use nori_swim::{Config, Error, Event, Input, Output, Swim};
 use norikv_protocol::{Member, MemberState};
 use norikv_types::{Mono, NodeId};
 
-use crate::{Membership, MembershipOutput, NodeConfig};
+use crate::config::NodeConfig;
+use crate::{Membership, MembershipOutput};
 
 /// A member of a SWIM cluster. It joins by asking every configured node.
 #[derive(Debug)]
@@ -20,7 +21,7 @@ impl SwimMembership {
     ///
     /// # Errors
     /// Those of [`Swim::new`]: a setting is out of range. Nothing was made.
-    pub fn new(config: &NodeConfig, now: Mono) -> Result<Self, Error> {
+    pub fn from_config(config: &NodeConfig, now: Mono) -> Result<Self, Error> {
         // Use a different seed than the Raft groups do.
         let mut settings = Config::new(config.id, config.cluster, config.seed.rotate_left(17));
         settings.metadata = config.address.clone();

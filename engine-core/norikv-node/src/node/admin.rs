@@ -1,15 +1,16 @@
 //! Starts the changes of replicas and leaders: those of operators, and those that the map causes.
 
+use norikv_protocol::{Admin, Failure};
 use norikv_types::{GroupId, Mono};
 
 use super::Node;
+use crate::RequestId;
 use crate::parts::context::metrics::CallKind;
 use crate::parts::map_tasks::{MapGoal, Requester};
 use crate::parts::replicas::LocalReplica;
 use crate::parts::requests::{Client, NewRequest};
-use crate::parts::{changes, recovery};
+use crate::parts::{changes, limits, recovery};
 use crate::wire::Work;
-use crate::{Admin, Failure, RequestId};
 
 impl Node {
     /// Starts an operator's call.
@@ -41,6 +42,7 @@ impl Node {
                 self.start(NewRequest::new(group, Work::no_change(), client, deadline));
                 return Ok(());
             }
+            _ => return Err(limits::unsupported()),
         };
         changes::check(&self.cx, &self.map, group, &work)?;
         if self.map.get().is_some() {

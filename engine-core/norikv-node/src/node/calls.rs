@@ -3,16 +3,18 @@
 use alloc::format;
 use alloc::vec::Vec;
 
+use norikv_protocol::{Answer, Call, Failure};
 use norikv_types::{Applied, ErrorKind, GroupId, Mono};
 
 use super::Node;
+use crate::io::Output;
 use crate::parts::context::metrics::CallKind;
 use crate::parts::ids::{PendingId, WatchId};
 use crate::parts::requests::{Action, Client, NewRequest};
 use crate::parts::watches::Watch;
 use crate::parts::{calls, limits};
 use crate::wire::{Reply, Work};
-use crate::{Answer, Call, Failure, Output, PortError, ReadToken, RequestId};
+use crate::{PortError, ReadToken, RequestId};
 
 impl Node {
     pub(super) fn handle_call(&mut self, request: RequestId, call: Call, deadline: Mono) {
@@ -53,29 +55,20 @@ impl Node {
                 self.cx.reply_to_host(request, kind, self.cx.now, Ok(map));
             }
             Call::ChangeMap(change) => self.change_map(request, change, deadline)?,
-            Call::Watch {
-                prefix,
-                cursor,
-                limit,
-            } => {
-                let watch = Watch::of_host(&self.cx, request, deadline, prefix, &cursor, limit);
+            Call::Watch(call) => {
+                let (prefix, cursor, limit) = (call.prefix, &call.cursor, call.limit);
+                let watch = Watch::of_host(&self.cx, request, deadline, prefix, cursor, limit);
                 self.start_watch(watch);
             }
-            Call::Scan {
-                prefix,
-                after,
-                limit,
-                consistency,
-                cursor,
-            } => {
-                let (scan, limit) = self.scans.start(&self.cx, request, limit, cursor);
+            Call::Scan(call) => {
+                let (scan, limit) = self.scans.start(&self.cx, request, call.limit, call.cursor);
                 let work = Work::Scan {
-                    prefix,
-                    after,
+                    prefix: call.prefix,
+                    after: call.after,
                     limit,
-                    consistency,
+                    consistency: call.consistency,
                 };
-                for group in (0..self.cx.router.groups()).map(GroupId) {
+                for group in self.cx.data_groups() {
                     let client = Client::Scan(scan);
                     self.start(NewRequest::new(group, work.clone(), client, deadline));
                 }
@@ -172,7 +165,7 @@ impl Node {
                     token,
                     boot,
                     leader,
-                    result,
+                    result: result.into(),
                 };
                 self.cx.reply_to_peer(node, reply);
             }

@@ -1,6 +1,7 @@
 //! Drives the work on the cluster's map.
 
 use norikv_placement::{ClusterMap, MapChange};
+use norikv_protocol::{Answer, Failure};
 use norikv_types::{GroupId, Mono, NodeId};
 
 use super::Node;
@@ -8,7 +9,7 @@ use crate::parts::ids::MapTaskId;
 use crate::parts::map::no_map;
 use crate::parts::map_tasks::{MAP_TIMEOUT, MapGoal, Requester, TaskStep};
 use crate::parts::{planner, readiness, recovery};
-use crate::{Answer, Event, Failure, RequestId};
+use crate::{Event, RequestId};
 
 impl Node {
     /// Does the regular work on the map.

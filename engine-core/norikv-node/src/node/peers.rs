@@ -1,14 +1,14 @@
 //! Handles the peers' connections, frames and gossip.
 
 use bytes::Bytes;
-use norikv_protocol::{Member, MemberState};
+use norikv_protocol::{Failure, Member, MemberState};
 use norikv_types::{ErrorKind, NodeId, Term, Version};
 
 use super::Node;
 use crate::parts::lifecycle;
 use crate::parts::requests::Action;
 use crate::wire::{FrameReader, Item, Reply, Request};
-use crate::{Event, Failure, FrameRefusal};
+use crate::{Event, FrameRefusal};
 
 impl Node {
     pub(super) fn drain_membership(&mut self) {
@@ -191,6 +191,6 @@ impl Node {
         {
             self.resume_parked(group);
         }
-        self.advance(id, Action::after_reply(reply.result));
+        self.advance(id, Action::after_reply(reply.result.into()));
     }
 }

@@ -4,6 +4,8 @@ use nori_raft as raft;
 use norikv_types::{GroupId, NodeId, Version, WallMs};
 
 use super::Node;
+use crate::command::Decided;
+use crate::io::Output;
 use crate::parts::ids::PendingId;
 use crate::parts::lifecycle::Completed;
 #[cfg(feature = "mutants")]
@@ -11,7 +13,7 @@ use crate::parts::mutants;
 use crate::parts::requests::Action;
 use crate::parts::{changes, lifecycle};
 use crate::wire::Item;
-use crate::{Decided, Event, Lane, Output, PortError, SessionId};
+use crate::{Event, Lane, PortError, SessionId};
 
 impl Node {
     pub(super) fn drain_raft(&mut self, group: GroupId) {

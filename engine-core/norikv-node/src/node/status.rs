@@ -1,13 +1,14 @@
 //! What a host can ask a node.
 
 use norikv_placement::ClusterMap;
-use norikv_protocol::KnownAccess;
+use norikv_protocol::{KnownAccess, NodeStatus};
 use norikv_types::{GroupId, Mono};
 
 use super::Node;
+use crate::ReadToken;
+use crate::config::NodeConfig;
 use crate::parts::ids::{PendingId, WatchId};
 use crate::parts::{readiness, report};
-use crate::{NodeConfig, NodeStatus, ReadToken};
 
 impl Node {
     /// The newest map of the cluster that this node knows.
@@ -17,15 +18,15 @@ impl Node {
     }
 
     /// The clients' access rules. Once the node has a map, they change only with
-    /// [`Output::Map`](crate::Output::Map).
+    /// [`Output::Map`](crate::io::Output::Map).
     #[must_use]
     pub fn access(&self) -> KnownAccess {
         self.map.access(&self.cx, &self.founding)
     }
 
-    /// When the request behind an [`Output::Read`](crate::Output::Read) times out; `None` if it
+    /// When the request behind an [`Output::Read`](crate::io::Output::Read) times out; `None` if it
     /// has no deadline of its own. After that time a host may skip the lookup: it feeds
-    /// [`Input::Timeout`](crate::Input::Timeout), and then reports the read as failed.
+    /// [`Input::Timeout`](crate::io::Input::Timeout), and then reports the read as failed.
     #[must_use]
     pub fn read_deadline(&self, read: ReadToken) -> Option<Mono> {
         if WatchId::of(read).is_some() {
@@ -58,22 +59,17 @@ impl Node {
     /// The node's view of itself and its cluster.
     #[must_use]
     pub fn status(&self) -> NodeStatus {
-        let groups = (0..self.cx.router.groups()).map(GroupId);
-        let groups = groups
-            .map(|group| report::group_status(&self.cx, &self.replicas, &self.map, group))
-            .collect();
-        NodeStatus {
-            node: self.cx.config.id,
-            cluster: self.cx.config.cluster,
-            boot: self.cx.config.boot,
-            ready: self.ready(),
-            halted: self.halted.is_some(),
-            calls: u32::try_from(self.requests.table().len()).unwrap_or(u32::MAX),
-            groups,
-            members: self.liveness.members(&self.map),
-            map: report::map_status(&self.cx, &self.replicas, &self.map, &self.planner),
-            stored_bytes: 0,
-        }
+        let (cx, replicas, map) = (&self.cx, &self.replicas, &self.map);
+        let group_status = |group| report::group_status(cx, replicas, map, group);
+        let mut status = NodeStatus::new(cx.config.id, cx.config.cluster);
+        status.boot = cx.config.boot;
+        status.ready = self.ready();
+        status.halted = self.halted.is_some();
+        status.calls = u32::try_from(self.requests.table().len()).unwrap_or(u32::MAX);
+        status.groups = cx.data_groups().map(group_status).collect();
+        status.members = self.liveness.members(map);
+        status.map = report::map_status(cx, replicas, map, &self.planner);
+        status
     }
 
     /// The node's configuration.

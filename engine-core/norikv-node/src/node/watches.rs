@@ -1,12 +1,12 @@
 //! Carries out the effects of watches.
 
+use norikv_protocol::{Answer, Failure};
 use norikv_types::{Applied, GroupId};
 
 use super::Node;
 use crate::parts::ids::{PendingId, WatchId};
 use crate::parts::watches;
 use crate::parts::watches::{Watch, WatchEffect};
-use crate::{Answer, Failure};
 
 impl Node {
     pub(super) fn start_watch(&mut self, watch: Watch) {

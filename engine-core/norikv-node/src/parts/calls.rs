@@ -1,43 +1,38 @@
 //! Turns a call that concerns one group into the work for that group.
 
+use norikv_protocol::{Call, Expiry, Put};
 use norikv_types::GroupId;
 
 use super::context::Context;
+use crate::command::{Command, Operation};
 use crate::wire::Work;
-use crate::{Call, Command, Operation};
 
 /// The group and the work of a write, a get or a scan of shards. The call has passed the limits.
 /// `version` is the cluster's.
 pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work) {
     match call {
-        Call::Get { key, consistency } => (cx.group_of(&key), Work::Get { key, consistency }),
-        Call::ScanShards {
-            shard,
-            prefix,
-            after,
-            limit,
-            consistency,
-        } => {
-            let work = Work::ScanShards {
-                shard,
-                prefix,
-                after,
-                limit,
-                consistency,
-            };
-            (cx.router.group_of(shard), work)
+        Call::Get(get) => {
+            let (key, consistency) = (get.key, get.consistency);
+            (cx.group_of(&key), Work::Get { key, consistency })
         }
-        // Older members cannot read commands that carry an age.
-        Call::Aged { write, age_ms } => write_of(
-            cx,
-            *write,
-            (version >= KEY_AGE_VERSION_MIN).then_some(age_ms),
-        ),
-        write => write_of(cx, write, None),
+        Call::ScanShards(scan) => {
+            let work = Work::ScanShards {
+                shard: scan.shard,
+                prefix: scan.prefix,
+                after: scan.after,
+                limit: scan.limit,
+                consistency: scan.consistency,
+            };
+            (cx.router.group_of(scan.shard), work)
+        }
+        write => write_of(cx, version, write),
     }
 }
 
-fn write_of(cx: &Context, write: Call, age_ms: Option<u64>) -> (GroupId, Work) {
+fn write_of(cx: &Context, version: u16, write: Call) -> (GroupId, Work) {
+    // Older members cannot read commands that carry an age.
+    let age_ms = write.idempotency().and_then(|own| own.age_ms);
+    let age_ms = age_ms.filter(|_| version >= KEY_AGE_VERSION_MIN);
     let command = command_of(cx, write);
     let Some(group) = command.operation.keys().next().map(|key| cx.group_of(key)) else {
         unreachable!("a checked write names a key");
@@ -50,56 +45,37 @@ fn write_of(cx: &Context, write: Call, age_ms: Option<u64>) -> (GroupId, Work) {
 }
 
 fn command_of(cx: &Context, write: Call) -> Command {
-    match write {
-        Call::Put {
-            key,
-            value,
-            expect,
-            idempotency,
-            ttl_ms,
-        } => Command::new(
-            Operation::Put {
-                key,
-                value,
-                expect,
-                ttl_ms,
-            },
-            idempotency,
-        ),
-        Call::PutUntil {
-            key,
-            value,
-            expect,
-            idempotency,
-            expires_at,
-        } => {
-            let ttl_ms = Some(expires_at.0.saturating_sub(cx.wall().0));
-            Command::new(
-                Operation::Put {
-                    key,
-                    value,
-                    expect,
-                    ttl_ms,
-                },
-                idempotency,
-            )
-            .until(expires_at)
+    let (operation, idempotency) = match write {
+        Call::Put(put) => return command_of_put(cx, put),
+        Call::Delete(delete) => {
+            let (key, expect) = (delete.key, delete.expect);
+            (Operation::Delete { key, expect }, delete.idempotency)
         }
-        Call::Delete {
-            key,
-            expect,
-            idempotency,
-        } => Command::new(Operation::Delete { key, expect }, idempotency),
-        Call::Increment {
-            key,
-            by,
-            idempotency,
-        } => Command::new(Operation::Increment { key, by }, idempotency),
-        Call::Transaction {
-            transaction,
-            idempotency,
-        } => Command::new(Operation::Transaction(transaction), idempotency),
+        Call::Increment(increment) => {
+            let (key, by) = (increment.key, increment.by);
+            (Operation::Increment { key, by }, increment.idempotency)
+        }
+        Call::Transact(call) => (Operation::Transaction(call.transaction), call.idempotency),
         call => unreachable!("{call:?} is no write"),
+    };
+    Command::new(operation, idempotency.key)
+}
+
+fn command_of_put(cx: &Context, put: Put) -> Command {
+    let operation = Operation::Put {
+        key: put.key,
+        value: put.value,
+        expect: put.expect,
+        ttl_ms: match put.expiry {
+            Expiry::AfterMs(ttl_ms) => Some(ttl_ms),
+            Expiry::At(at) => Some(at.0.saturating_sub(cx.wall().0)),
+            _ => None,
+        },
+    };
+    let command = Command::new(operation, put.idempotency.key);
+    match put.expiry {
+        Expiry::At(at) => command.until(at),
+        _ => command,
     }
 }
 

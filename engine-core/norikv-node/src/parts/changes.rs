@@ -15,6 +15,7 @@ use core::time::Duration;
 
 use nori_raft::{self as raft, Change, MembershipChange, PeerState};
 use norikv_placement::ClusterMap;
+use norikv_protocol::{Answer, Failure};
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use super::context::Context;
@@ -24,7 +25,6 @@ use super::map::MapCopy;
 use super::replicas::{LocalReplica, LocalReplicas};
 use super::requests::{Action, Client, NewRequest, Requests};
 use crate::wire::Work;
-use crate::{Answer, Failure};
 
 /// The moves and leadership transfers that this node has started by the map.
 #[derive(Debug, Default)]

@@ -7,13 +7,14 @@ use alloc::collections::VecDeque;
 
 use nori_observe::Meter;
 use nori_raft as raft;
+use norikv_protocol::{Answer, Failure};
 use norikv_types::{GroupId, Mono, NodeId, WallMs};
 
 use self::metrics::{CallKind, NodeMetrics};
+use crate::config::NodeConfig;
+use crate::io::Output;
 use crate::wire::{FrameWriter, Item, Reply, Request};
-use crate::{
-    Answer, Error, Event, Failure, FoundingRole, Lane, NodeConfig, Output, RequestId, Router,
-};
+use crate::{Error, Event, FoundingRole, Lane, RequestId, Router};
 
 /// The surroundings of the parts. It holds no part.
 #[derive(Debug)]
@@ -115,7 +116,7 @@ impl Context {
         leader: Option<NodeId>,
         failure: Failure,
     ) {
-        let (token, boot, result) = (request.token, request.boot, Err(failure));
+        let (token, boot, result) = (request.token, request.boot, Err(failure).into());
         self.reply_to_peer(
             peer,
             Reply {
@@ -125,6 +126,11 @@ impl Context {
                 result,
             },
         );
+    }
+
+    /// The groups that hold keys: all but the map's.
+    pub(crate) fn data_groups(&self) -> impl Iterator<Item = GroupId> + use<> {
+        (0..self.router.groups()).map(GroupId)
     }
 
     pub(crate) fn pop_output(&mut self) -> Option<Output> {

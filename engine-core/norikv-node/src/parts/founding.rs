@@ -30,19 +30,18 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
+use norikv_protocol::Failure;
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use super::context::Context;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::replicas::LocalReplicas;
-use crate::config::VERSION;
+use crate::config::{NodeConfig, VERSION};
+use crate::io::Output;
 use crate::mismatch::Ids;
 use crate::wire::{Introduction, Item};
-use crate::{
-    Directory, DirectoryId, Event, Failure, FoundingRole, InitialCluster, Lane, Mismatch,
-    NodeConfig, Output, Setting,
-};
+use crate::{Directory, DirectoryId, Event, FoundingRole, InitialCluster, Lane, Mismatch, Setting};
 
 /// The peers' introductions, and the progress of the decision to found or join.
 #[derive(Debug)]
@@ -319,7 +318,7 @@ impl Founding {
             self.query_at = None;
             cx.emit_event(Event::Settled(role));
             if role == FoundingRole::Founder {
-                self.begin_founding_replicas(cx, replicas, (0..cx.router.groups()).map(GroupId));
+                self.begin_founding_replicas(cx, replicas, cx.data_groups());
             }
         }
         if cx.config.directory.has_map() {

@@ -42,8 +42,9 @@ use super::context::Context;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::replicas::LocalReplicas;
-use crate::driver::empty_log_state;
-use crate::{Event, Origin, Output};
+use crate::host::empty_log_state;
+use crate::io::Output;
+use crate::{Event, Origin};
 
 /// Replicas that are being created or removed.
 #[derive(Debug, Default)]

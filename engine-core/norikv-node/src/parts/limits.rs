@@ -11,71 +11,42 @@ use core::fmt::Write as _;
 
 use bytes::Bytes;
 use norikv_placement::SHARD_COUNT;
-use norikv_protocol::{Step, Transaction};
+use norikv_protocol::{
+    Call, Delete, Expiry, Failure, Get, Increment, Scan, ScanShards, Step, Transaction, Watch,
+};
 use norikv_types::{ErrorKind, GroupId, LogIndex};
 
 use super::context::Context;
 use crate::command::UNTIL;
-use crate::{Call, Failure};
 
 pub(crate) fn check(cx: &Context, call: &Call) -> Result<(), Failure> {
+    let idempotency = call.idempotency();
+    if idempotency.is_some_and(|own| own.key.is_none() && own.age_ms.is_some()) {
+        let message = "an age belongs to the idempotency key of a write, and there is none";
+        return Err(Failure::refused(ErrorKind::Invalid, message));
+    }
     match call {
-        Call::Put {
-            key,
-            value,
-            idempotency,
-            ttl_ms,
-            ..
-        } => {
-            check_key(cx, key)?;
-            check_value(cx, value)?;
-            check_ttl(*ttl_ms)?;
-            check_idempotency_key(cx, idempotency.as_ref())?;
+        Call::Put(put) => {
+            check_key(cx, &put.key)?;
+            check_value(cx, &put.value)?;
+            check_expiry(put.expiry)?;
         }
-        Call::PutUntil {
-            key,
-            value,
-            idempotency,
-            expires_at,
-            ..
-        } => {
-            check_key(cx, key)?;
-            check_value(cx, value)?;
-            if expires_at.0 & UNTIL != 0 {
-                let message = format!("an end {} ms after 1970 is too late", expires_at.0);
-                return Err(Failure::refused(ErrorKind::Invalid, message));
-            }
-            check_idempotency_key(cx, idempotency.as_ref())?;
-        }
-        Call::Delete {
-            key, idempotency, ..
-        }
-        | Call::Increment {
-            key, idempotency, ..
-        } => {
-            check_key(cx, key)?;
-            check_idempotency_key(cx, idempotency.as_ref())?;
-        }
-        Call::Transaction {
-            transaction,
-            idempotency,
-        } => {
-            check_transaction(cx, transaction)?;
-            check_idempotency_key(cx, idempotency.as_ref())?;
-        }
-        Call::Get { key, .. } => check_key(cx, key)?,
-        Call::Scan { limit: 0, .. }
-        | Call::ScanShards { limit: 0, .. }
-        | Call::Watch { limit: 0, .. } => {
+        Call::Delete(Delete { key, .. })
+        | Call::Increment(Increment { key, .. })
+        | Call::Get(Get { key, .. }) => check_key(cx, key)?,
+        Call::Transact(call) => check_transaction(cx, &call.transaction)?,
+        Call::Scan(Scan { limit: 0, .. })
+        | Call::ScanShards(ScanShards { limit: 0, .. })
+        | Call::Watch(Watch { limit: 0, .. }) => {
             let message = "a page of 0 items was asked for";
             return Err(Failure::refused(ErrorKind::Invalid, message));
         }
-        Call::ScanShards { shard, .. } if shard.0 >= SHARD_COUNT => {
+        Call::ScanShards(ScanShards { shard, .. }) if shard.0 >= SHARD_COUNT => {
             let message = format!("there is no {shard}, only {SHARD_COUNT} shards");
             return Err(Failure::refused(ErrorKind::Invalid, message));
         }
-        Call::Admin(_) | Call::Map | Call::ChangeMap(_) | Call::ScanShards { .. } => {}
-        Call::Scan { cursor, .. } => {
+        Call::Admin(_) | Call::Map | Call::ChangeMap(_) | Call::ScanShards(_) => {}
+        Call::Scan(Scan { cursor, .. }) => {
             check_cursor(cx, cursor)?;
             let groups = cx.router.groups();
             let named: BTreeSet<GroupId> = cursor.iter().map(|(group, _)| *group).collect();
@@ -86,14 +57,16 @@ pub(crate) fn check(cx: &Context, call: &Call) -> Result<(), Failure> {
                 return Err(Failure::refused(ErrorKind::Invalid, message));
             }
         }
-        Call::Watch { cursor, .. } => check_cursor(cx, cursor)?,
-        Call::Aged { write, .. } if write.idempotency().is_some() => return check(cx, write),
-        Call::Aged { .. } => {
-            let message = "an age belongs to the idempotency key of a write, and there is none";
-            return Err(Failure::refused(ErrorKind::Invalid, message));
-        }
+        Call::Watch(watch) => check_cursor(cx, &watch.cursor)?,
+        _ => return Err(unsupported()),
     }
-    Ok(())
+    check_idempotency_key(cx, idempotency.and_then(|own| own.key.as_ref()))
+}
+
+/// The failure of a call or an option that the protocol has, and this node does not.
+pub(crate) fn unsupported() -> Failure {
+    let message = "this node does not support the call; upgrade it";
+    Failure::refused(ErrorKind::Invalid, message)
 }
 
 /// Cuts a prefix or a start key that is longer than any key. The call matches the same keys,
@@ -101,10 +74,9 @@ pub(crate) fn check(cx: &Context, call: &Call) -> Result<(), Failure> {
 pub(crate) fn clamp(cx: &Context, mut call: Call) -> Call {
     let key_max = cx.config.limits.key_bytes_max as usize;
     let (prefix, after) = match &mut call {
-        Call::Scan { prefix, after, .. } | Call::ScanShards { prefix, after, .. } => {
-            (prefix, after.as_mut())
-        }
-        Call::Watch { prefix, .. } => (prefix, None),
+        Call::Scan(scan) => (&mut scan.prefix, scan.after.as_mut()),
+        Call::ScanShards(scan) => (&mut scan.prefix, scan.after.as_mut()),
+        Call::Watch(watch) => (&mut watch.prefix, None),
         _ => return call,
     };
     // With one byte more than the longest key, the prefix still matches nothing.
@@ -170,7 +142,7 @@ fn check_transaction(cx: &Context, transaction: &Transaction) -> Result<(), Fail
     for step in transaction.steps() {
         if let Step::Put { value, ttl_ms, .. } = step {
             check_value(cx, value)?;
-            check_ttl(*ttl_ms)?;
+            check_expiry(Expiry::from_ttl_ms(*ttl_ms))?;
         }
     }
     within("a transaction", transaction.bytes(), TRANSACTION_BYTES_MAX)?;
@@ -221,15 +193,17 @@ fn within(what: &str, len: usize, max: u32) -> Result<(), Failure> {
     Err(Failure::refused(ErrorKind::TooLarge, message))
 }
 
-fn check_ttl(ttl_ms: Option<u64>) -> Result<(), Failure> {
-    if ttl_ms == Some(0) {
-        let message = "a time to live of 0 ms was asked for";
-        return Err(Failure::refused(ErrorKind::Invalid, message));
-    }
-    Ok(())
+fn check_expiry(expiry: Expiry) -> Result<(), Failure> {
+    let message = match expiry {
+        Expiry::AfterMs(0) => "a time to live of 0 ms was asked for".into(),
+        Expiry::At(at) if at.0 & UNTIL != 0 => format!("an end {} ms after 1970 is too late", at.0),
+        Expiry::Never | Expiry::AfterMs(_) | Expiry::At(_) => return Ok(()),
+        _ => return Err(unsupported()),
+    };
+    Err(Failure::refused(ErrorKind::Invalid, message))
 }
 
-/// A merged page holds at most this many times [`Limits::scan_bytes_max`](crate::Limits).
+/// A merged page holds at most this many times [`Limits::scan_bytes_max`](crate::config::Limits).
 pub(crate) const PARTS_PER_PAGE: u32 = 8;
 /// The maximum number of comparisons and steps in a transaction.
 const PARTS_MAX: u64 = 128;

@@ -23,8 +23,10 @@ use super::map::MapCopy;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::replicas::{LocalReplica, LocalReplicas};
+use crate::config::RaftOptions;
+use crate::io::Output;
 use crate::wire::Item;
-use crate::{Lane, Membership, MembershipOutput, Output, RaftOptions};
+use crate::{Lane, Membership, MembershipOutput};
 
 /// What this node knows of its peers' health, and when it next sends `Alive`.
 #[derive(Debug)]

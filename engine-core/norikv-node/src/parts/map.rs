@@ -14,14 +14,16 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_placement::ClusterMap;
-use norikv_protocol::KnownAccess;
+use norikv_protocol::{Answer, Failure, KnownAccess};
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use super::context::Context;
 use super::founding::Founding;
+use crate::config::NodeConfig;
+use crate::io::Output;
 use crate::mismatch::Ids;
 use crate::wire::Item;
-use crate::{Answer, Event, Failure, Lane, NodeConfig, Output};
+use crate::{Event, Lane};
 
 /// This node's copy of the map, and the revisions of its peers' copies.
 #[derive(Debug)]

@@ -10,7 +10,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use norikv_placement::{ClusterMap, MapChange};
-use norikv_protocol::{Consistency, Expect};
+use norikv_protocol::{Answer, Consistency, Expect, Failure};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
 use super::context::Context;
@@ -20,8 +20,9 @@ use super::ids::MapTaskId;
 use super::map::{MapCopy, no_map};
 use super::replicas::LocalReplicas;
 use super::requests::{Client, NewRequest};
+use crate::RequestId;
+use crate::command::{Command, Operation};
 use crate::wire::Work;
-use crate::{Answer, Command, Failure, Operation, RequestId};
 
 /// The pending reads and changes of the map.
 #[derive(Debug, Default)]

@@ -4,7 +4,7 @@
 
 use norikv_types::{LogIndex, Mutant, Term, breaks};
 
-use crate::Decided;
+use crate::command::Decided;
 
 /// Moves a watch's cursor past events that the watch has not read.
 pub(crate) fn watch_skips_unread() -> bool {

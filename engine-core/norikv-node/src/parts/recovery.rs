@@ -10,7 +10,7 @@ use alloc::format;
 
 use nori_raft as raft;
 use norikv_placement::MapChange;
-use norikv_protocol::MemberState;
+use norikv_protocol::{Failure, MemberState, Recovery};
 use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId, Term, Version};
 
 use super::context::Context;
@@ -18,7 +18,6 @@ use super::lifecycle::Lifecycle;
 use super::liveness::Liveness;
 use super::map::MapCopy;
 use super::replicas::LocalReplicas;
-use crate::Failure;
 
 /// Refuses a recovery that no replica may carry out.
 pub(crate) fn check(
@@ -26,7 +25,7 @@ pub(crate) fn check(
     liveness: &Liveness,
     map: &MapCopy,
     group: GroupId,
-    recovery: &raft::Recovery,
+    recovery: &Recovery,
 ) -> Result<(), Failure> {
     let own = cx.config.id;
     if map.get().is_none() {
@@ -49,7 +48,7 @@ pub(crate) fn begin(
     replicas: &mut LocalReplicas,
     lifecycle: &mut Lifecycle,
     group: GroupId,
-    recovery: raft::Recovery,
+    recovery: Recovery,
     empty: bool,
 ) -> Result<(), Failure> {
     let own = cx.config.id;
@@ -85,7 +84,11 @@ pub(crate) fn begin(
     // A sleeping replica does not notice that its leader is gone.
     let heard = cx.now;
     replicas.input(cx, group, raft::Input::Wake { heard });
-    let input = raft::Input::Recover(recovery);
+    let input = raft::Input::Recover(raft::Recovery {
+        gone: recovery.gone,
+        term: recovery.term,
+        committed: recovery.committed,
+    });
     if let Err(error) = replicas.try_input(cx.now, group, input) {
         let kind = match error {
             // A replica takes a moment to notice that its leader is gone.

@@ -15,6 +15,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use nori_raft::{self as raft, Entries};
+use norikv_protocol::Failure;
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, Version, WallMs};
 
 pub(crate) use self::local_replica::LocalReplica;
@@ -24,8 +25,11 @@ use super::ids::PendingId;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::time::newest_stamp;
-use crate::driver::{Stored, mark_missing_up_to};
-use crate::{Beginning, Decided, Error, Event, Failure, NodeConfig, Output, Pressure};
+use crate::command::Decided;
+use crate::config::NodeConfig;
+use crate::host::{Stored, mark_missing_up_to};
+use crate::io::Output;
+use crate::{Beginning, Error, Event, Pressure};
 
 /// The replicas on this node.
 #[derive(Debug)]
@@ -77,7 +81,7 @@ impl LocalReplicas {
             pressure: Pressure::None,
         };
         for (id, restored) in restored {
-            let founders = restored.founders(&cx.config, id, cx.router.replicas(id));
+            let founders = restored.first_members(&cx.config, id, cx.router.replicas(id));
             // A node that was never invited has no replica, even if its log is damaged: an
             // invitation is stored before the replica votes or acknowledges anything.
             let raft = &restored.raft;

@@ -2,13 +2,16 @@
 
 use alloc::vec::Vec;
 
+use nori_raft as raft;
+use norikv_protocol::{
+    Configuration, GroupStatus, MapStatus, PeerState, PeerStatus, ReplicaStatus, Role,
+};
 use norikv_types::{GroupId, NodeId};
 
 use super::context::Context;
 use super::map::MapCopy;
 use super::planner::Planner;
 use super::replicas::{LocalReplica, LocalReplicas};
-use crate::{GroupStatus, MapStatus, ReplicaStatus};
 
 pub(crate) fn group_status(
     cx: &Context,
@@ -16,12 +19,10 @@ pub(crate) fn group_status(
     map: &MapCopy,
     group: GroupId,
 ) -> GroupStatus {
-    GroupStatus {
-        group,
-        replicas: members_of(cx, replicas, map, group),
-        leader: replicas.leader_of(group),
-        replica: replicas.get(group).map(replica_status),
-    }
+    let members = members_of(cx, replicas, map, group);
+    let mut status = GroupStatus::new(group, members, replicas.leader_of(group));
+    status.replica = replicas.get(group).map(replica_status);
+    status
 }
 
 /// The members of a group by the local replica's configuration, or by the plan if there is
@@ -46,32 +47,67 @@ pub(crate) fn map_status(
     planner: &Planner,
 ) -> Option<MapStatus> {
     let current = map.get()?;
-    Some(MapStatus {
-        revision: current.revision,
-        version: current.version,
-        awaited: planner.awaited(current),
-        removed: map.is_dismissed(),
-        group: group_status(cx, replicas, map, GroupId::MAP),
-    })
+    let group = group_status(cx, replicas, map, GroupId::MAP);
+    let mut status = MapStatus::new(current.revision, current.version, group);
+    status.awaited = planner.awaited(current);
+    status.removed = map.is_dismissed();
+    Some(status)
 }
 
 fn replica_status(replica: &LocalReplica) -> ReplicaStatus {
-    let status = replica.raft.status();
-    ReplicaStatus {
-        role: status.role,
-        term: status.term,
-        last_index: status.last.index,
-        last_term: status.last.term,
-        commit_index: status.commit_index,
-        commit_term: status.commit_term,
-        applied_index: replica.applied.index,
-        flushed_index: replica.retention.flushed(),
-        released_index: replica.retention.released(),
-        ready: replica.ready(),
-        in_doubt: replica.is_in_doubt(),
-        asleep: replica.asleep,
-        configuration: status.configuration,
-        lease_until: status.lease_until,
-        peers: status.peers,
+    let raft = replica.raft.status();
+    let mut status = ReplicaStatus::default();
+    status.role = role(raft.role);
+    status.term = raft.term;
+    status.last_index = raft.last.index;
+    status.last_term = raft.last.term;
+    status.commit_index = raft.commit_index;
+    status.commit_term = raft.commit_term;
+    status.applied_index = replica.applied.index;
+    status.flushed_index = replica.retention.flushed();
+    status.released_index = replica.retention.released();
+    status.ready = replica.ready();
+    status.in_doubt = replica.is_in_doubt();
+    status.asleep = replica.asleep;
+    status.configuration = raft.configuration.as_ref().map(configuration);
+    status.lease_until = raft.lease_until;
+    status.peers = raft.peers.iter().map(peer_status).collect();
+    status
+}
+
+fn peer_status(peer: &raft::PeerStatus) -> PeerStatus {
+    let mut status = PeerStatus::new(peer.id);
+    status.state = peer_state(peer.state);
+    status.match_index = peer.match_index;
+    status.next_index = peer.next_index;
+    status.last_contact = peer.last_contact;
+    status
+}
+
+pub(crate) fn configuration(members: &raft::Configuration) -> Configuration {
+    let mut status = Configuration::default();
+    status.voters = members.voters().to_vec();
+    status.outgoing = members.outgoing().to_vec();
+    status.learners = members.learners().to_vec();
+    status.learners_next = members.learners_next().to_vec();
+    status.witnesses = members.witnesses().to_vec();
+    status.auto_leave = members.leaves_by_itself();
+    status
+}
+
+pub(crate) const fn role(role: raft::Role) -> Role {
+    match role {
+        raft::Role::Follower => Role::Follower,
+        raft::Role::PreCandidate => Role::PreCandidate,
+        raft::Role::Candidate => Role::Candidate,
+        raft::Role::Leader => Role::Leader,
+    }
+}
+
+pub(crate) const fn peer_state(state: raft::PeerState) -> PeerState {
+    match state {
+        raft::PeerState::Probe => PeerState::Probe,
+        raft::PeerState::Replicate => PeerState::Replicate,
+        raft::PeerState::Snapshot => PeerState::Snapshot,
     }
 }

@@ -30,6 +30,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use nori_raft as raft;
+use norikv_protocol::{Answer, Failure};
 use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId, Version};
 
 use self::forwarding::SeenRequests;
@@ -42,7 +43,6 @@ use super::ids::PendingId;
 use super::mutants;
 use super::replicas::LocalReplicas;
 use crate::wire::Work;
-use crate::{Answer, Failure};
 
 /// The requests in progress on this node.
 #[derive(Debug, Default)]

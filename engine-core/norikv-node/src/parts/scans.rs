@@ -9,14 +9,14 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_protocol::{Item, Page};
+use norikv_protocol::{Answer, Failure, Item, Page};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
 use super::context::Context;
 use super::context::metrics::CallKind;
 use super::ids::ScanId;
 use super::limits::PARTS_PER_PAGE;
-use crate::{Answer, Failure, RequestId};
+use crate::RequestId;
 
 /// The scans in progress.
 #[derive(Debug, Default)]

@@ -9,7 +9,9 @@ use norikv_types::{GroupId, LogIndex, Mono};
 
 use super::context::Context;
 use super::replicas::LocalReplicas;
-use crate::{Output, PortError, ScrubOptions};
+use crate::PortError;
+use crate::config::ScrubOptions;
+use crate::io::Output;
 
 /// The position of the scrub.
 #[derive(Debug)]

@@ -37,7 +37,8 @@ use self::queue::TransferQueue;
 use self::rate_limit::RateLimiter;
 use super::context::Context;
 use super::replicas::LocalReplicas;
-use crate::{SessionId, SnapshotOptions};
+use crate::SessionId;
+use crate::config::SnapshotOptions;
 
 /// Every transfer of this node.
 #[derive(Debug, Default)]

@@ -11,7 +11,7 @@ pub(crate) mod history;
 use nori_raft::{Entry, Payload};
 use norikv_types::{Mono, WallMs};
 
-use crate::Command;
+use crate::command::Command;
 
 /// An estimate of a group's time: the highest stamp in its log, advanced by this node's monotonic
 /// clock.

@@ -20,7 +20,7 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use nori_raft::Entries;
-use norikv_protocol::WatchEvent;
+use norikv_protocol::{Answer, Failure, WatchEvent, WatchPage};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
 use self::interest::Interest;
@@ -31,8 +31,10 @@ use super::ids::{PendingId, WatchId};
 use super::mutants;
 use super::replicas::LocalReplicas;
 use super::requests::{Client, NewRequest, PendingRequest};
+use crate::RequestId;
+use crate::io::Output;
+use crate::ports::Query;
 use crate::wire::Work;
-use crate::{Answer, Failure, Output, Query, RequestId, WatchPage};
 
 /// Watches under way.
 #[derive(Debug, Default)]
@@ -409,10 +411,7 @@ impl Watch {
 
     fn page(&self, events: Vec<WatchEvent>) -> WatchPage {
         let seen = |(group, seen): (&GroupId, &Option<LogIndex>)| Some((*group, (*seen)?));
-        WatchPage {
-            events,
-            cursor: self.cursor.iter().filter_map(seen).collect(),
-        }
+        WatchPage::new(events, self.cursor.iter().filter_map(seen).collect())
     }
 
     fn has_all_positions(&self) -> bool {

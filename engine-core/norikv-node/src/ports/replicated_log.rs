@@ -82,10 +82,6 @@ pub struct PersistRef<'a> {
     pub entries: &'a [Entry],
 }
 
-/// The former name of [`PersistRef`].
-#[deprecated(note = "use `PersistRef`")]
-pub type LogRecord<'a> = PersistRef<'a>;
-
 impl<'a> PersistRef<'a> {
     pub(crate) fn new(group: GroupId, persist: &'a Persist) -> Self {
         Self {

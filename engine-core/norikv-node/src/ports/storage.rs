@@ -6,10 +6,12 @@ use core::fmt;
 
 use bytes::Bytes;
 use nori_raft::{Configuration, Entry};
+use norikv_protocol::Answer;
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
-use crate::{Answer, Beginning, Chunk, Decided, PortError};
+use crate::command::Decided;
+use crate::{Beginning, Chunk, PortError};
 
 /// Applies commands, answers queries, exports and installs whole groups.
 ///
@@ -183,7 +185,8 @@ pub trait Staging: Send + fmt::Debug {
 }
 
 /// A lookup.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Query {
     /// One key. Answered by `Value` or `Absent`.
     Get {

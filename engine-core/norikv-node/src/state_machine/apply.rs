@@ -12,7 +12,8 @@ use norikv_types::{GroupId, ShardId, WallMs};
 
 #[cfg(feature = "mutants")]
 use super::mutants;
-use crate::{Command, Decided, Outcome, PortError};
+use crate::PortError;
+use crate::command::{Command, Decided, Outcome};
 
 use super::changes::Changes;
 use super::records::{GroupRecord, encode_configuration, encode_group};

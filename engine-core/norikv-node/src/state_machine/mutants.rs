@@ -9,7 +9,8 @@ use super::apply::StateMachine;
 use super::keys::data_key;
 use super::records::{GroupRecord, StoredValue, decode_value};
 use super::view::StateView;
-use crate::{Outcome, PortError};
+use crate::PortError;
+use crate::command::Outcome;
 
 /// Applies a compare-and-set without comparing.
 pub(super) fn skips_comparison() -> bool {

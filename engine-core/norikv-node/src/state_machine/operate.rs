@@ -13,7 +13,8 @@ use norikv_types::WallMs;
 
 #[cfg(feature = "mutants")]
 use super::mutants;
-use crate::{Operation, Outcome, PortError};
+use crate::PortError;
+use crate::command::{Operation, Outcome};
 
 use super::ANSWER_BYTES_MAX;
 use super::apply::StateMachine;

@@ -7,10 +7,9 @@ use norikv_placement::shard_for;
 use norikv_protocol::{Expect, Step};
 use norikv_types::{GroupId, WallMs};
 
-use crate::{Command, Operation};
-
 use super::keys::data_key;
 use super::sessions::Sessions;
+use crate::command::{Command, Operation};
 
 /// Whether executing `entry` reads only keys for which `is_cached` holds.
 pub(crate) fn reads_only_cached(

@@ -26,7 +26,8 @@ use norikv_types::{Version, WallMs};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::{Outcome, PortError, PortErrorKind};
+use crate::command::Outcome;
+use crate::{PortError, PortErrorKind};
 
 /// The last applied entry and the replicated time of a group.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

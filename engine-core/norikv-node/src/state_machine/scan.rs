@@ -7,12 +7,12 @@ use alloc::collections::BinaryHeap;
 use alloc::vec::Vec;
 
 use norikv_placement::shard_for;
-use norikv_protocol::{Item, Page};
+use norikv_protocol::{Answer, Item, Page};
 use norikv_types::{GroupId, LogIndex, ShardId, WallMs};
 
 #[cfg(feature = "mutants")]
 use super::mutants;
-use crate::{Answer, PortError};
+use crate::PortError;
 
 use super::keys::{data_key, group_key, shard_in, successor, user_key};
 use super::records::{GroupRecord, decode_group, decode_value};

@@ -19,7 +19,8 @@ use alloc::collections::{BTreeMap, VecDeque};
 use norikv_types::{GroupId, WallMs};
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::{Outcome, PortError};
+use crate::PortError;
+use crate::command::Outcome;
 
 use super::apply::StateMachine;
 use super::keys;

@@ -6,13 +6,14 @@ use std::vec::Vec;
 use bytes::Bytes;
 use nori_raft::{Entry, Payload};
 use norikv_placement::{Placement, shard_of};
-use norikv_protocol::{Check, Compare, Expect, Step, StepAnswer, Transaction};
+use norikv_protocol::{Answer, Check, Compare, Expect, Step, StepAnswer, Transaction};
 use norikv_types::{GroupId, LogIndex, Mutant, NodeId, Prng, ShardId, Term, Version, WallMs};
 
 use super::changes::Changes;
 use super::sessions::SESSION_AGE_MS;
 use super::*;
-use crate::{Answer, Command, Decided, Operation, Outcome, PortError, PortErrorKind};
+use crate::command::{Command, Decided, Operation, Outcome};
+use crate::{PortError, PortErrorKind};
 
 pub(super) const GROUP: GroupId = GroupId(5);
 /// How many named writes the group remembers.

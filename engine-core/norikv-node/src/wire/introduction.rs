@@ -11,7 +11,8 @@ use norikv_types::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::append;
-use crate::{Beginning, Directory, DirectoryId, FoundingRole, NodeConfig};
+use crate::config::NodeConfig;
+use crate::{Beginning, Directory, DirectoryId, FoundingRole};
 
 /// The settings with which a node was founded, or would be, and the versions that it understands.
 #[derive(Debug, Clone, PartialEq, Eq)]

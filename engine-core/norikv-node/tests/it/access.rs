@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use norikv_node::{InitialCluster, KnownAccess};
+use norikv_node::InitialCluster;
 use norikv_placement::{Access, AccessMode, MapChange, Scope, Token, TokenId};
+use norikv_protocol::KnownAccess;
 use norikv_types::{NodeId, WallMs};
 
 use crate::cluster::Cluster;

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{
-    Beginning, Call, Consistency, Directory, DirectoryId, Event, Expect, Input, NodeConfig, Setting,
-};
+use norikv_node::config::NodeConfig;
+use norikv_node::io::Input;
+use norikv_node::{Beginning, Directory, DirectoryId, Event, Setting};
+use norikv_protocol::{Call, Consistency, Expect, Expiry, Put, Watch};
 use norikv_types::{ErrorKind, LogIndex, NodeId, Term, Version, WallMs};
 
 use crate::cluster::{Cluster, HELLO, put_if, written};
@@ -37,11 +38,11 @@ fn old_versions_and_cursors_are_out_of_date_in_a_restored_cluster() {
     let refused = put_if("hello", "late", Expect::Version(old), None);
     let refused = cluster.call(NodeId(2), refused).unwrap_err();
     assert_eq!(refused.kind, ErrorKind::PreconditionFailed, "{refused}");
-    let watch = Call::Watch {
-        prefix: Bytes::new(),
-        cursor: vec![(HELLO, LogIndex(70_000))],
-        limit: 100,
-    };
+    let watch = Call::Watch(Watch::new(
+        Bytes::new(),
+        vec![(HELLO, LogIndex(70_000))],
+        100,
+    ));
     let refused = cluster.call(NodeId(3), watch).unwrap_err();
     assert_eq!(refused.kind, ErrorKind::Compacted, "{refused}");
 }
@@ -54,13 +55,10 @@ fn values_expired_before_a_restore_stay_expired() {
         cluster.input(id, Input::Wall(WallMs(1_000)));
     }
     for (end, there) in [(BEGINNING.time.0, false), (BEGINNING.time.0 + 60_000, true)] {
-        let write = Call::PutUntil {
-            key: Bytes::from_static(b"hello"),
-            value: Bytes::from_static(b"world"),
-            expect: Expect::Any,
-            idempotency: None,
-            expires_at: WallMs(end),
-        };
+        let write = Call::Put(
+            Put::new(Bytes::from_static(b"hello"), Bytes::from_static(b"world"))
+                .with_expiry(Expiry::At(WallMs(end))),
+        );
         written(cluster.call(NodeId(1), write));
         let found = cluster.get(NodeId(2), "hello", Consistency::Linearizable);
         assert_eq!(found.is_some(), there, "{end}");

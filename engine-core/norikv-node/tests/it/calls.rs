@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Consistency, Expect};
+use norikv_protocol::{Answer, Call, Consistency, Delete, Expect, Scan};
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, NodeId, Term, Version};
 
 use crate::cluster::{Cluster, put, put_if, written};
@@ -50,11 +50,7 @@ fn a_deleted_key_is_absent_and_deleting_it_again_is_a_write() {
     let mut cluster = Cluster::new(3, 2);
     cluster.until_ready();
     cluster.put(NodeId(1), "k", "v");
-    let delete = Call::Delete {
-        key: Bytes::from_static(b"k"),
-        expect: Expect::Any,
-        idempotency: None,
-    };
+    let delete = Call::Delete(Delete::new(Bytes::from_static(b"k")));
     let first = written(cluster.call(NodeId(2), delete.clone()));
     assert_eq!(cluster.get(NodeId(3), "k", Consistency::Linearizable), None);
     let second = written(cluster.call(NodeId(3), delete));
@@ -135,13 +131,9 @@ fn a_scan_pages_through_every_group_in_byte_order() {
         let mut seen = Vec::new();
         let mut after = None;
         loop {
-            let call = Call::Scan {
-                prefix: Bytes::from_static(b"p/"),
-                after,
-                limit,
-                consistency,
-                cursor: Vec::new(),
-            };
+            let call = Call::Scan(
+                Scan::new(Bytes::from_static(b"p/"), limit, consistency).with_after(after),
+            );
             let Ok(Answer::Page(page)) = cluster.call(NodeId(2), call) else {
                 panic!("no page");
             };
@@ -170,13 +162,8 @@ fn scan_paged_by_the_byte_limit_misses_no_key() {
     let mut seen = Vec::new();
     let mut after = None;
     loop {
-        let call = Call::Scan {
-            prefix: Bytes::new(),
-            after,
-            limit: 1_000,
-            consistency: Consistency::Linearizable,
-            cursor: Vec::new(),
-        };
+        let call =
+            Call::Scan(Scan::new(Bytes::new(), 1_000, Consistency::Linearizable).with_after(after));
         let Ok(Answer::Page(page)) = cluster.call(NodeId(3), call) else {
             panic!("no page");
         };
@@ -208,13 +195,11 @@ fn node_without_a_replica_serves_any_key() {
     }
     let page = cluster.call(
         NodeId(4),
-        Call::Scan {
-            prefix: Bytes::from_static(b"key-"),
-            after: None,
-            limit: 100,
-            consistency: Consistency::StaleOk,
-            cursor: Vec::new(),
-        },
+        Call::Scan(Scan::new(
+            Bytes::from_static(b"key-"),
+            100,
+            Consistency::StaleOk,
+        )),
     );
     assert!(matches!(page, Ok(Answer::Page(page)) if !page.items.is_empty()));
 }
@@ -322,13 +307,10 @@ fn a_prefix_or_start_longer_than_any_key_matches_the_same_keys_and_is_not_copied
     cluster.put(at, "q", "v");
     cluster.sent_bytes = 0;
     let mut scan = |prefix: usize, after: usize| {
-        let call = Call::Scan {
-            prefix: "p".repeat(prefix).into(),
-            after: (after > 0).then(|| "p".repeat(after).into()),
-            limit: 10,
-            consistency: Consistency::Linearizable,
-            cursor: Vec::new(),
-        };
+        let call = Call::Scan(
+            Scan::new("p".repeat(prefix).into(), 10, Consistency::Linearizable)
+                .with_after((after > 0).then(|| "p".repeat(after).into())),
+        );
         let Ok(Answer::Page(page)) = cluster.call(at, call) else {
             panic!("no page");
         };

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Consistency, Expect, Input};
+use norikv_node::io::Input;
+use norikv_protocol::{Answer, Call, Consistency, Delete, Expect, Expiry, Get, Put};
 use norikv_types::{Mutant, NodeId, WallMs};
 
 use crate::cluster::{Cluster, HELLO, put, written};
@@ -17,13 +18,11 @@ fn set_wall_clocks(cluster: &mut Cluster, wall: u64) {
 }
 
 fn lock(ttl_ms: u64) -> Call {
-    Call::Put {
-        key: Bytes::from_static(b"hello"),
-        value: Bytes::from_static(b"mine"),
-        expect: Expect::Absent,
-        idempotency: None,
-        ttl_ms: Some(ttl_ms),
-    }
+    Call::Put(
+        Put::new(Bytes::from_static(b"hello"), Bytes::from_static(b"mine"))
+            .with_expect(Expect::Absent)
+            .with_expiry(Expiry::AfterMs(ttl_ms)),
+    )
 }
 
 /// Takes a lock of three seconds: whether it is held after two, and after four.
@@ -48,11 +47,7 @@ fn with_clocks_set_back(seed: u64) -> Cluster {
     set_wall_clocks(&mut cluster, 2 * HOUR_MS);
     cluster.put(NodeId(1), "hello", "0");
     set_wall_clocks(&mut cluster, HOUR_MS);
-    let delete = Call::Delete {
-        key: Bytes::from_static(b"hello"),
-        expect: Expect::Any,
-        idempotency: None,
-    };
+    let delete = Call::Delete(Delete::new(Bytes::from_static(b"hello")));
     written(cluster.call(NodeId(1), delete));
     cluster.run_for(Duration::from_secs(1));
     cluster
@@ -115,7 +110,7 @@ fn snapshot_carries_the_group_time() {
     cluster.start(new);
     set_wall_clocks(&mut cluster, HOUR_MS);
     cluster.run_for(Duration::from_secs(5));
-    let admin = norikv_node::Admin::Transfer {
+    let admin = norikv_protocol::Admin::Transfer {
         group: HELLO,
         to: new,
     };
@@ -128,17 +123,14 @@ fn snapshot_carries_the_group_time() {
 fn absolute_expiry_is_kept_after_the_leaders_clock_is_set_back() {
     let mut cluster = with_clocks_set_back(5);
     let end = WallMs(2 * HOUR_MS + 10_000);
-    let until = Call::PutUntil {
-        key: Bytes::from_static(b"hello"),
-        value: Bytes::from_static(b"v"),
-        expect: Expect::Any,
-        idempotency: None,
-        expires_at: end,
-    };
+    let until = Call::Put(
+        Put::new(Bytes::from_static(b"hello"), Bytes::from_static(b"v"))
+            .with_expiry(Expiry::At(end)),
+    );
     written(cluster.call(NodeId(1), until));
     let key = Bytes::from_static(b"hello");
     let consistency = Consistency::Linearizable;
-    let read = cluster.call(NodeId(1), Call::Get { key, consistency });
+    let read = cluster.call(NodeId(1), Call::Get(Get::new(key, consistency)));
     assert!(
         matches!(read, Ok(Answer::Value { expires_at: Some(at), .. }) if at == end),
         "{read:?}"
@@ -155,7 +147,7 @@ fn read_alone(lease_reads: bool) -> bool {
     cluster.partition(&[leader]);
     let key = Bytes::from_static(b"hello");
     let consistency = Consistency::Lease;
-    let call = Call::Get { key, consistency };
+    let call = Call::Get(Get::new(key, consistency));
     let request = cluster.begin(leader, call, Duration::from_secs(5));
     let answered = cluster.finish(request).is_ok();
     cluster.heal();

@@ -6,14 +6,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use nori_observe::Meter;
-use norikv_node::driver::{
+use norikv_node::config::NodeConfig;
+use norikv_node::host::{
     ApplyTask, ApplyWorker, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker, SnapshotTask,
     SnapshotWorker, Task, begin, restore, route,
 };
-use norikv_node::{
-    Answer, Call, Consistency, Directory, DirectoryId, Event, Expect, Failure, FoundingRole, Input,
-    Lane, Maintenance, Node, NodeConfig, NodeStatus, RequestId,
-};
+use norikv_node::io::Input;
+use norikv_node::node::Node;
+use norikv_node::{Directory, DirectoryId, Event, FoundingRole, Lane, Maintenance, RequestId};
+use norikv_protocol::{Answer, Call, Consistency, Expect, Failure, Get, NodeStatus, Put};
 use norikv_types::{GroupId, Mono, NodeId, Prng, Version};
 
 use crate::allocator;
@@ -312,7 +313,7 @@ impl Cluster {
             .filter_map(|(id, server)| Some((*id, server.running.as_ref()?.node.status())))
             .filter_map(|(id, status)| {
                 let replica = status.groups.into_iter().nth(group.0 as usize)?.replica?;
-                (replica.role == nori_raft::Role::Leader).then_some((replica.term, id))
+                (replica.role == norikv_protocol::Role::Leader).then_some((replica.term, id))
             })
             .max()
             .map(|(_, id)| id)
@@ -399,6 +400,7 @@ impl Cluster {
                     assert!(before.is_none(), "{request:?} was answered twice");
                 }
                 Task::Event(event) => self.events.push((id, event)),
+                task => panic!("the test cluster cannot run {task:?}"),
             }
         }
         let running = self.servers.get_mut(&id).unwrap().running.as_mut().unwrap();
@@ -635,7 +637,7 @@ impl Cluster {
         consistency: Consistency,
     ) -> Option<String> {
         let key = Bytes::copy_from_slice(key.as_bytes());
-        match self.call(at, Call::Get { key, consistency }) {
+        match self.call(at, Call::Get(Get::new(key, consistency))) {
             Ok(Answer::Value { value, .. }) => Some(String::from_utf8(value.to_vec()).unwrap()),
             Ok(Answer::Absent) => None,
             other => panic!("{other:?}"),
@@ -648,13 +650,14 @@ pub(crate) fn put(key: &str, value: &str) -> Call {
 }
 
 pub(crate) fn put_if(key: &str, value: &str, expect: Expect, idempotency: Option<&str>) -> Call {
-    Call::Put {
-        key: Bytes::copy_from_slice(key.as_bytes()),
-        value: Bytes::copy_from_slice(value.as_bytes()),
-        expect,
-        idempotency: idempotency.map(|key| Bytes::copy_from_slice(key.as_bytes())),
-        ttl_ms: None,
-    }
+    Call::Put(
+        Put::new(
+            Bytes::copy_from_slice(key.as_bytes()),
+            Bytes::copy_from_slice(value.as_bytes()),
+        )
+        .with_expect(expect)
+        .with_idempotency(idempotency.map(|key| Bytes::copy_from_slice(key.as_bytes()))),
+    )
 }
 
 pub(crate) fn written(result: Result<Answer, Failure>) -> Version {

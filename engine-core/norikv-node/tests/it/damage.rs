@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use norikv_node::{Consistency, Event};
+use norikv_node::Event;
+use norikv_protocol::Consistency;
 use norikv_types::NodeId;
 
 use crate::cluster::{Cluster, HELLO};

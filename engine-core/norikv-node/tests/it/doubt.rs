@@ -3,7 +3,8 @@
 
 use std::time::Duration;
 
-use norikv_node::{Admin, Answer, Call, Consistency, Event};
+use norikv_node::Event;
+use norikv_protocol::{Admin, Answer, Call, Consistency};
 use norikv_types::{ErrorKind, NodeId};
 
 use crate::cluster::{Cluster, HELLO, put};
@@ -16,7 +17,7 @@ fn voters(cluster: &Cluster) -> Vec<NodeId> {
     };
     let replica = cluster.status(leader).groups[2].replica.clone();
     let configuration = replica.and_then(|replica| replica.configuration);
-    configuration.map_or_else(Vec::new, |own| own.voters().to_vec())
+    configuration.map_or_else(Vec::new, |own| own.voters)
 }
 
 fn is_in_doubt(cluster: &Cluster, id: NodeId) -> bool {

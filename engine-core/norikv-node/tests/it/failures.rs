@@ -1,6 +1,8 @@
 use std::time::Duration;
 
-use norikv_node::{Consistency, Event, Expect, Input, MemberState, PortError, PortErrorKind};
+use norikv_node::io::Input;
+use norikv_node::{Event, PortError, PortErrorKind};
+use norikv_protocol::{Consistency, Expect, MemberState};
 use norikv_types::{Applied, ErrorKind, NodeId};
 
 use crate::cluster::{Cluster, HELLO, put, put_if, written};

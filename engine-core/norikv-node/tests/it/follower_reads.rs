@@ -3,16 +3,17 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Admin, Call, Consistency, Expect, Input};
+use norikv_node::io::Input;
+use norikv_protocol::{Admin, Call, Consistency, Expiry, Get, Put};
 use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Remedy, WallMs};
 
 use crate::cluster::{Cluster, HELLO, put};
 
 fn get_hello() -> Call {
-    Call::Get {
-        key: Bytes::from_static(b"hello"),
-        consistency: Consistency::Follower,
-    }
+    Call::Get(Get::new(
+        Bytes::from_static(b"hello"),
+        Consistency::Follower,
+    ))
 }
 
 fn follower_of(leader: NodeId) -> NodeId {
@@ -135,16 +136,10 @@ fn a_node_without_a_replica_passes_the_read_to_one_that_has_it() {
 fn follower_read_does_not_return_an_expired_value() {
     let mut cluster = Cluster::new(3, 4);
     cluster.until_ready();
-    let Call::Put { key, value, .. } = put("hello", "v") else {
+    let Call::Put(Put { key, value, .. }) = put("hello", "v") else {
         unreachable!();
     };
-    let put_with_ttl = Call::Put {
-        key,
-        value,
-        expect: Expect::Any,
-        idempotency: None,
-        ttl_ms: Some(500),
-    };
+    let put_with_ttl = Call::Put(Put::new(key, value).with_expiry(Expiry::AfterMs(500)));
     for id in (1..=3).map(NodeId) {
         cluster.input(id, Input::Wall(WallMs(1_000_000)));
     }

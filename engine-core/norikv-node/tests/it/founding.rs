@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use norikv_node::{
-    Call, Consistency, Directory, DirectoryId, Event, FoundingRole, InitialCluster, Input,
-    NodeConfig, Setting,
-};
+use norikv_node::config::NodeConfig;
+use norikv_node::io::Input;
+use norikv_node::{Directory, DirectoryId, Event, FoundingRole, InitialCluster, Setting};
+use norikv_protocol::{Call, Consistency, Get};
 use norikv_types::{ErrorKind, NodeId};
 
 use crate::cluster::{Cluster, HELLO, put};
@@ -32,7 +32,7 @@ fn awaited(cluster: &Cluster, id: NodeId) -> Option<Vec<NodeId>> {
 fn voters(cluster: &Cluster) -> Vec<NodeId> {
     let leader = cluster.leader(HELLO).unwrap();
     let replica = cluster.status(leader).groups[2].replica.clone().unwrap();
-    replica.configuration.unwrap().voters().to_vec()
+    replica.configuration.unwrap().voters
 }
 
 const ALL: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
@@ -289,5 +289,9 @@ fn running_cluster_refuses_a_node_with_a_different_node_list() {
     assert_eq!(refused.kind, ErrorKind::NoLeader);
     let key = bytes::Bytes::from_static(b"hello");
     let consistency = Consistency::StaleOk;
-    assert!(cluster.call(wrong, Call::Get { key, consistency }).is_err());
+    assert!(
+        cluster
+            .call(wrong, Call::Get(Get::new(key, consistency)))
+            .is_err()
+    );
 }

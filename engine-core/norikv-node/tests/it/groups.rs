@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use norikv_node::NodeConfig;
+use norikv_node::config::NodeConfig;
 use norikv_types::{GroupId, Mutant, NodeId};
 
 use crate::cluster::{Cluster, put, written};
@@ -128,7 +128,7 @@ fn led_after_a_quick_restart() -> usize {
     // The restarted node does not campaign within this time: its own timeouts have just begun.
     cluster.run_for(Duration::from_millis(160));
     let seen = [NodeId(2), NodeId(3)].map(|id| cluster.status(id).groups);
-    let awake = |group: &norikv_node::GroupStatus| !group.replica.as_ref().unwrap().asleep;
+    let awake = |group: &norikv_protocol::GroupStatus| !group.replica.as_ref().unwrap().asleep;
     let both = seen[0].iter().zip(&seen[1]);
     both.filter(|(a, b)| awake(a) && awake(b)).count()
 }

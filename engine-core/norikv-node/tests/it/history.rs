@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Consistency, Expect, Failure, RequestId};
+use norikv_node::RequestId;
+use norikv_protocol::{Answer, Call, Consistency, Delete, Expect, Failure, Get, Put};
 use norikv_testkit::{
     Expect as ModelExpect, History, OperationId, Verdict, VersionedInput, VersionedKey,
     VersionedOutput, linearizable,
@@ -98,32 +99,27 @@ impl Clients {
                 } else {
                     Consistency::Lease
                 };
-                let call = Call::Get {
-                    key: bytes,
-                    consistency,
-                };
+                let call = Call::Get(Get::new(bytes, consistency));
                 (VersionedInput::Get, call)
             }
             4 => (
                 VersionedInput::Delete { expect: modelled },
-                Call::Delete {
-                    key: bytes,
-                    expect,
-                    idempotency,
-                },
+                Call::Delete(
+                    Delete::new(bytes)
+                        .with_expect(expect)
+                        .with_idempotency(idempotency),
+                ),
             ),
             _ => (
                 VersionedInput::Put {
                     value: self.values,
                     expect: modelled,
                 },
-                Call::Put {
-                    key: bytes,
-                    value: Bytes::from(format!("{}", self.values)),
-                    expect,
-                    idempotency,
-                    ttl_ms: None,
-                },
+                Call::Put(
+                    Put::new(bytes, Bytes::from(format!("{}", self.values)))
+                        .with_expect(expect)
+                        .with_idempotency(idempotency),
+                ),
             ),
         };
         let operation = self.history.invoke(client, key, input, cluster.now);

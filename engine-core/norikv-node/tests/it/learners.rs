@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use nori_raft::Configuration;
-use norikv_node::{Admin, Answer, Call, Consistency, Event};
+use norikv_node::Event;
+use norikv_protocol::{Admin, Answer, Call, Configuration, Consistency};
 use norikv_types::NodeId;
 
 use crate::cluster::{Cluster, HELLO};
@@ -15,7 +15,7 @@ fn configuration(cluster: &Cluster) -> Option<Configuration> {
 }
 
 fn votes(cluster: &Cluster, node: NodeId) -> bool {
-    configuration(cluster).is_some_and(|own| own.voters().contains(&node))
+    configuration(cluster).is_some_and(|own| own.voters.contains(&node))
 }
 
 /// A cluster in which a follower with an empty disk is a learner; also the leader and this node.
@@ -26,14 +26,14 @@ fn with_a_learner(nodes: u64, seed: u64) -> (Cluster, NodeId, NodeId) {
         cluster.put(NodeId(1), "hello", &format!("{n}"));
     }
     let leader = cluster.leader(HELLO).unwrap();
-    let voters = configuration(&cluster).unwrap().voters().to_vec();
+    let voters = configuration(&cluster).unwrap().voters;
     let wiped = voters.into_iter().find(|id| *id != leader).unwrap();
     cluster.kill(wiped);
     cluster.lose_disk(wiped);
     cluster.run_for(Duration::from_secs(1));
     cluster.start(wiped);
     cluster.run_until(Duration::from_secs(10), "learner", |cluster| {
-        configuration(cluster).is_some_and(|own| own.is_learner(wiped))
+        configuration(cluster).is_some_and(|own| own.learners.contains(&wiped))
     });
     (cluster, leader, wiped)
 }
@@ -104,7 +104,7 @@ fn node_drops_its_replica_after_all_voters_were_replaced() {
     let mut cluster = Cluster::new(6, 1);
     cluster.until_ready();
     cluster.put(NodeId(1), "hello", "old");
-    let old = configuration(&cluster).unwrap().voters().to_vec();
+    let old = configuration(&cluster).unwrap().voters;
     let new: Vec<NodeId> = (1..=6).map(NodeId).filter(|id| !old.contains(id)).collect();
     let leader = cluster.leader(HELLO).unwrap();
     let away = old.iter().copied().find(|id| *id != leader).unwrap();
@@ -141,7 +141,7 @@ fn delayed_no_replica_message_does_not_demote_a_voter() {
             cluster.recorded = Some(wiped);
             cluster.start(wiped);
             cluster.run_until(Duration::from_secs(10), "learner", |cluster| {
-                configuration(cluster).is_some_and(|own| own.is_learner(wiped))
+                configuration(cluster).is_some_and(|own| own.learners.contains(&wiped))
             });
             cluster.recorded = None;
             cluster.run_until(Duration::from_secs(10), "third voter", |cluster| {

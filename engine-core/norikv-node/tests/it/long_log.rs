@@ -7,8 +7,11 @@ use nori_env::MemStore;
 use nori_observe::Meter;
 use nori_raft::{Entry, HardState, Payload};
 use norikv_node::adapters::WalLog;
-use norikv_node::driver::{ApplyWorker, LogWorker, Task, restore, route};
-use norikv_node::{FoundingRole, Input, Node, NodeConfig, PersistRef, ReplicatedLog};
+use norikv_node::config::NodeConfig;
+use norikv_node::host::{ApplyWorker, LogWorker, Task, restore, route};
+use norikv_node::io::Input;
+use norikv_node::node::Node;
+use norikv_node::{FoundingRole, PersistRef, ReplicatedLog};
 use norikv_testkit::SimEntropy;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term};
 

@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use norikv_node::{
-    Admin, Answer, Call, Consistency, Directory, DirectoryId, Event, Failure, InitialCluster,
-    NodeConfig, Setting,
-};
+use norikv_node::config::NodeConfig;
+use norikv_node::{Directory, DirectoryId, Event, InitialCluster, Setting};
 use norikv_placement::{ClusterMap, MapChange, NodeRole};
+use norikv_protocol::{Admin, Answer, Call, Consistency, Failure};
 use norikv_types::{ErrorKind, GroupId, NodeId, WallMs};
 
 use crate::cluster::{Cluster, HELLO, put};
@@ -50,8 +49,8 @@ pub(crate) fn holders(cluster: &Cluster, group: GroupId) -> Option<(Vec<NodeId>,
     let status = cluster.status(leader);
     let replica = status.groups[group.0 as usize].replica.clone()?;
     let configuration = replica.configuration?;
-    let is_plain = !configuration.is_joint() && configuration.learners().is_empty();
-    is_plain.then(|| (configuration.voters().to_vec(), leader))
+    let is_plain = configuration.outgoing.is_empty() && configuration.learners.is_empty();
+    is_plain.then_some((configuration.voters, leader))
 }
 
 /// Waits until every group has the replicas and the leader that the map plans for it.

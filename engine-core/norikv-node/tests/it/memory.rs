@@ -7,8 +7,9 @@ use bytes::Bytes;
 use nori_env::{MemStore, Owner};
 use nori_raft::{Entry, HardState, IndexRange};
 use norikv_node::adapters::LsmStorage;
+use norikv_node::ports::Storage;
 use norikv_node::{
-    GroupLog, LogReport, Maintenance, PersistRef, PortError, PortErrorKind, ReplicatedLog, Storage,
+    GroupLog, LogReport, Maintenance, PersistRef, PortError, PortErrorKind, ReplicatedLog,
 };
 use norikv_placement::Placement;
 use norikv_testkit::{SimEntropy, VirtualClock};

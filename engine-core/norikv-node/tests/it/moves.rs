@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use norikv_node::{Admin, Answer, Call, Consistency, Expect, Failure, Input, Lane, Replicas};
+use norikv_node::Lane;
+use norikv_node::io::Input;
+use norikv_protocol::{Admin, Answer, Call, Consistency, Expiry, Failure, Get, Put, Replicas};
 use norikv_types::{ErrorKind, GroupId, NodeId, Term, Version, WallMs};
 
 use crate::cluster::{Cluster, HELLO};
@@ -36,7 +38,7 @@ fn change(
 fn voters(cluster: &Cluster) -> Vec<NodeId> {
     let leader = cluster.leader(HELLO).unwrap();
     let replica = cluster.status(leader).groups[2].replica.clone().unwrap();
-    replica.configuration.unwrap().voters().to_vec()
+    replica.configuration.unwrap().voters
 }
 
 fn non_voter(cluster: &Cluster) -> NodeId {
@@ -196,7 +198,7 @@ fn removed_replica_with_an_uncommitted_configuration_is_erased() {
         // It gets the configuration with the learner, but does not learn that it is committed.
         cluster.run_until(Duration::from_secs(5), "learner", |cluster| {
             let replica = cluster.status(gone).groups[2].replica.clone().unwrap();
-            replica.configuration.unwrap().learners().contains(&new)
+            replica.configuration.unwrap().learners.contains(&new)
         });
         cluster.partition(&[gone]);
         assert!(cluster.finish(request).is_ok());
@@ -324,7 +326,7 @@ fn node_with_a_new_disk_becomes_a_voter_again() {
                 let status = cluster.status(leader);
                 let replica = status.groups[group.0 as usize].replica.as_ref().unwrap();
                 let configuration = replica.configuration.as_ref().unwrap();
-                let votes = configuration.voters().contains(&wiped);
+                let votes = configuration.voters.contains(&wiped);
                 let begun = cluster.status(wiped).groups[group.0 as usize]
                     .replica
                     .is_some();
@@ -531,13 +533,7 @@ fn replica_is_erased_after_a_slow_read_of_an_expired_value() {
     }
     let leader = cluster.leader(HELLO).unwrap();
     let leaving = *voters(&cluster).iter().find(|id| **id != leader).unwrap();
-    let put = Call::Put {
-        key: "hello".into(),
-        value: "v".into(),
-        expect: Expect::Any,
-        idempotency: None,
-        ttl_ms: Some(500),
-    };
+    let put = Call::Put(Put::new("hello".into(), "v".into()).with_expiry(Expiry::AfterMs(500)));
     cluster.call(leader, put).unwrap();
     cluster.run_for(Duration::from_millis(600));
 
@@ -546,7 +542,7 @@ fn replica_is_erased_after_a_slow_read_of_an_expired_value() {
     let (key, consistency) = ("hello".into(), Consistency::Follower);
     let read = cluster.begin(
         leaving,
-        Call::Get { key, consistency },
+        Call::Get(Get::new(key, consistency)),
         Duration::from_secs(20),
     );
     cluster.run_for(Duration::from_millis(100));

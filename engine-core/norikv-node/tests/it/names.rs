@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Consistency, Expect, Failure, Input};
+use norikv_node::io::Input;
+use norikv_protocol::{Answer, Call, Consistency, Expect, Failure, Idempotency, Increment};
 use norikv_types::{Applied, ErrorKind, GroupId, Mono, Mutant, NodeId, WallMs};
 
 use crate::cluster::{Cluster, put_if};
@@ -39,14 +40,12 @@ fn count(
     idempotency_key: &str,
     created_at: Mono,
 ) -> Result<i64, Failure> {
-    let write = Box::new(Call::Increment {
-        key: Bytes::from_static(b"hello"),
-        by: 1,
-        idempotency: Some(Bytes::copy_from_slice(idempotency_key.as_bytes())),
-    });
+    let key = Some(Bytes::copy_from_slice(idempotency_key.as_bytes()));
     let age = cluster.now.since(created_at).as_millis();
     let age_ms = u64::try_from(age).unwrap();
-    match cluster.call(at, Call::Aged { write, age_ms })? {
+    let increment = Increment::new(Bytes::from_static(b"hello"), 1);
+    let increment = increment.with_idempotency(Idempotency::new(key, Some(age_ms)));
+    match cluster.call(at, Call::Increment(increment))? {
         Answer::Counted { value, .. } => Ok(value),
         other => panic!("{other:?}"),
     }

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{
-    Admin, Answer, Call, Change, Check, Compare, Consistency, Expect, Failure, Input, Step,
-    StepAnswer, Storage, Transaction, WatchEvent,
+use norikv_node::io::Input;
+use norikv_node::ports::Storage;
+use norikv_protocol::{
+    Admin, Answer, Call, Change, Check, Compare, Consistency, Delete, Expect, Expiry, Failure, Get,
+    Increment, Put, Step, StepAnswer, Transact, Transaction, Watch, WatchEvent,
 };
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, NodeId, Prng, WallMs};
 
@@ -17,21 +19,11 @@ fn bytes(text: &str) -> Bytes {
 }
 
 fn incr(key: &str, by: i64, idempotency_key: Option<&str>) -> Call {
-    Call::Increment {
-        key: bytes(key),
-        by,
-        idempotency: idempotency_key.map(bytes),
-    }
+    Call::Increment(Increment::new(bytes(key), by).with_idempotency(idempotency_key.map(bytes)))
 }
 
 fn put_for(key: &str, value: &str, ttl_ms: u64) -> Call {
-    Call::Put {
-        key: bytes(key),
-        value: bytes(value),
-        expect: Expect::Any,
-        idempotency: None,
-        ttl_ms: Some(ttl_ms),
-    }
+    Call::Put(Put::new(bytes(key), bytes(value)).with_expiry(Expiry::AfterMs(ttl_ms)))
 }
 
 fn step_put(key: &str, value: &str) -> Step {
@@ -169,10 +161,9 @@ fn transaction_is_atomic_and_applied_once_across_leader_changes() {
                 ],
                 otherwise: vec![Step::Get { key: bytes(from) }],
             };
-            let call = Call::Transaction {
-                transaction,
-                idempotency: Some(bytes(&format!("t{n}"))),
-            };
+            let call = Call::Transact(
+                Transact::new(transaction).with_idempotency(bytes(&format!("t{n}"))),
+            );
             let dead = (n % 4 == 3).then(|| kill_leader(&mut cluster, group));
             let at = NodeId(dead.map_or(n % 3, |dead| dead.0) % 3 + 1);
             let first = cluster.call(at, call.clone());
@@ -211,10 +202,7 @@ fn a_transaction_over_several_groups_is_refused_and_names_the_shards() {
         then: vec![step_put("hello", "1"), step_put("world", "2")],
         ..Transaction::default()
     };
-    let call = Call::Transaction {
-        transaction,
-        idempotency: None,
-    };
+    let call = Call::Transact(Transact::new(transaction));
     let failure = cluster.call(NodeId(1), call).unwrap_err();
     assert_eq!(failure.kind, ErrorKind::SeveralGroups);
     for shard in ["309", "752"] {
@@ -267,17 +255,17 @@ fn absolute_expiry_is_the_same_under_any_leader() {
     let mut cluster = Cluster::new(3, 8);
     cluster.until_ready();
     let end = WallMs(1_700_000);
-    let put_until = |idempotency_key: &str, value: &str| Call::PutUntil {
-        key: bytes("hello"),
-        value: bytes(value),
-        expect: Expect::Any,
-        idempotency: Some(bytes(idempotency_key)),
-        expires_at: end,
+    let put_until = |idempotency_key: &str, value: &str| {
+        Call::Put(
+            Put::new(bytes("hello"), bytes(value))
+                .with_expiry(Expiry::At(end))
+                .with_idempotency(bytes(idempotency_key)),
+        )
     };
     let stored_expiry = |cluster: &mut Cluster| {
         let key = bytes("hello");
         let consistency = Consistency::Linearizable;
-        match cluster.call(NodeId(2), Call::Get { key, consistency }) {
+        match cluster.call(NodeId(2), Call::Get(Get::new(key, consistency))) {
             Ok(Answer::Value { expires_at, .. }) => expires_at,
             other => panic!("{other:?}"),
         }
@@ -327,10 +315,7 @@ fn leader_with_a_lagging_clock_does_not_revive_expired_values() {
     written(cluster.call(at, put_for("hello", "w", 1_000)));
     let read = cluster.call(
         at,
-        Call::Get {
-            key: bytes("hello"),
-            consistency: Consistency::Linearizable,
-        },
+        Call::Get(Get::new(bytes("hello"), Consistency::Linearizable)),
     );
     let Ok(Answer::Value { expires_at, .. }) = read else {
         panic!("{read:?}");
@@ -407,11 +392,7 @@ impl Watcher {
     }
 
     fn page(&mut self, cluster: &mut Cluster, at: NodeId) -> Result<usize, Failure> {
-        let call = Call::Watch {
-            prefix: bytes("key"),
-            cursor: self.cursor.clone(),
-            limit: 5,
-        };
+        let call = Call::Watch(Watch::new(bytes("key"), self.cursor.clone(), 5));
         let request = cluster.begin(at, call, Duration::from_millis(700));
         let page = match cluster.finish(request)? {
             Answer::Watched(page) => page,
@@ -443,15 +424,11 @@ fn watcher_sees_every_version_once_across_leaders_and_nodes() {
             }
             let key = format!("key-{}", prng.below(10));
             let call = match prng.below(4) {
-                0 => Call::Delete {
-                    key: bytes(&key),
-                    expect: Expect::Any,
-                    idempotency: None,
-                },
+                0 => Call::Delete(Delete::new(bytes(&key))),
                 1 => put(&format!("other-{n}"), "x"),
                 _ => put_if(&key, &format!("{n}"), Expect::Any, Some(&format!("n{n}"))),
             };
-            let watched = !matches!(&call, Call::Put { key, .. } if key.starts_with(b"other"));
+            let watched = !matches!(&call, Call::Put(put) if put.key.starts_with(b"other"));
             let group = GroupId(u32::from(
                 norikv_placement::shard_of(key.as_bytes()).0 / 128,
             ));
@@ -505,11 +482,7 @@ fn watch_blocks_until_a_matching_write_or_its_deadline() {
     let mut cluster = Cluster::new(3, 4);
     cluster.until_ready();
     let mut watcher = Watcher::new(&mut cluster);
-    let call = Call::Watch {
-        prefix: bytes("key"),
-        cursor: watcher.cursor.clone(),
-        limit: 5,
-    };
+    let call = Call::Watch(Watch::new(bytes("key"), watcher.cursor.clone(), 5));
     let waiting = cluster.begin(NodeId(2), call, Duration::from_secs(20));
     cluster.run_for(Duration::from_secs(1));
     assert!(!cluster.replies.contains_key(&waiting));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Call, Consistency, Expect};
+use norikv_protocol::{Call, Consistency, Expect, Get};
 use norikv_types::{Applied, ErrorKind, NodeId};
 
 use crate::cluster::{Cluster, HELLO, put, put_if, written};
@@ -132,10 +132,10 @@ fn pending_calls_proceed_as_soon_as_a_peer_connects() {
         cluster.run_for(Duration::from_secs(2));
         cluster.partition(&[asked]);
         cluster.start(asked);
-        let call = Call::Get {
-            key: Bytes::from_static(b"hello"),
-            consistency: Consistency::Linearizable,
-        };
+        let call = Call::Get(Get::new(
+            Bytes::from_static(b"hello"),
+            Consistency::Linearizable,
+        ));
         let (answer, took) = timed(&mut cluster, |cluster| {
             let request = cluster.begin(asked, call, Duration::from_secs(5));
             cluster.run_for(Duration::from_millis(50));

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use norikv_node::{Consistency, Lane};
+use norikv_node::Lane;
 use norikv_placement::MapChange;
+use norikv_protocol::Consistency;
 use norikv_types::{GroupId, NodeId};
 
 use crate::cluster::Cluster;

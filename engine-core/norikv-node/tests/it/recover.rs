@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use nori_raft::{Recovery, VoteResult};
-use norikv_node::{Admin, Answer, Call, Consistency, Event, Failure, GroupStatus, ReplicaStatus};
+use norikv_node::Event;
 use norikv_placement::MapChange;
+use norikv_protocol::{
+    Admin, Answer, Call, Consistency, Failure, GroupStatus, Recovery, ReplicaStatus,
+};
 use norikv_types::{ErrorKind, GroupId, NodeId, Term, Version};
 
 use crate::cluster::{Cluster, HELLO, put};
@@ -64,8 +66,11 @@ fn recover_group(cluster: &mut Cluster, group: GroupId, gone: &[NodeId]) -> bool
     let newest = survivors
         .first()
         .and_then(|(_, replica)| replica.configuration.as_ref());
-    let left = |id| Some(!gone.contains(&id));
-    if newest.is_some_and(|members| members.quorum().vote_result(left) == VoteResult::Won) {
+    let has_majority = |voters: &Vec<NodeId>| {
+        let left = voters.iter().filter(|id| !gone.contains(id)).count();
+        voters.is_empty() || left > voters.len() / 2
+    };
+    if newest.is_some_and(|it| has_majority(&it.voters) && has_majority(&it.outgoing)) {
         return false;
     }
     let committed = survivors.iter().map(|(_, replica)| Version {
@@ -76,11 +81,11 @@ fn recover_group(cluster: &mut Cluster, group: GroupId, gone: &[NodeId]) -> bool
     let terms = survivors.iter().map(|(_, replica)| replica.term);
     let admin = Admin::Recover {
         group,
-        recovery: Recovery {
-            gone: gone.to_vec(),
-            term: terms.max().unwrap_or(Term(9)),
-            committed: committed.max_by_key(|at| at.index).unwrap_or_default(),
-        },
+        recovery: Recovery::new(
+            gone.to_vec(),
+            terms.max().unwrap_or(Term(9)),
+            committed.max_by_key(|at| at.index).unwrap_or_default(),
+        ),
         empty,
     };
     let spare = running(cluster)[0];
@@ -263,11 +268,7 @@ fn interrupted_recovery_can_be_completed() {
         let replica = survivors(&cluster, HELLO).remove(0).1;
         let admin = Admin::Recover {
             group: HELLO,
-            recovery: Recovery {
-                gone: gone.to_vec(),
-                term: replica.term,
-                committed: Version::default(),
-            },
+            recovery: Recovery::new(gone.to_vec(), replica.term, Version::default()),
             empty: false,
         };
         cluster.begin(NodeId(1), Call::Admin(admin), SOON);
@@ -285,10 +286,12 @@ fn interrupted_recovery_can_be_completed() {
 #[test]
 fn recovery_is_refused_for_live_nodes_and_groups_with_a_leader() {
     let mut cluster = cluster(3, 1);
-    let recovery = |gone: &[u64]| Recovery {
-        gone: gone.iter().copied().map(NodeId).collect(),
-        term: Term(0),
-        committed: Version::default(),
+    let recovery = |gone: &[u64]| {
+        Recovery::new(
+            gone.iter().copied().map(NodeId).collect(),
+            Term(0),
+            Version::default(),
+        )
     };
     let admin = |gone: &[u64]| {
         Call::Admin(Admin::Recover {
@@ -318,11 +321,7 @@ fn a_cluster_without_a_map_is_not_recovered() {
     cluster.until_ready();
     let gone = [2, 3].map(NodeId);
     lose(&mut cluster, &gone);
-    let recovery = Recovery {
-        gone: gone.to_vec(),
-        term: Term(0),
-        committed: Version::default(),
-    };
+    let recovery = Recovery::new(gone.to_vec(), Term(0), Version::default());
     let admin = Admin::Recover {
         group: HELLO,
         recovery,

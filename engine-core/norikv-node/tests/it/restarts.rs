@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use norikv_node::Consistency;
+use norikv_protocol::Consistency;
 use norikv_types::{GroupId, LogIndex, NodeId};
 
 use crate::cluster::{Cluster, put, written};

@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Change, Consistency, Expect, Item, Page, RequestId, WatchEvent};
+use norikv_node::RequestId;
+use norikv_protocol::{
+    Answer, Call, Change, Consistency, Delete, Item, Page, Scan, Watch, WatchEvent,
+};
 use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId, Prng, Version};
 
 use crate::cluster::{Cluster, put, written};
@@ -35,11 +38,7 @@ impl Writer {
                     std::str::from_utf8(&key).unwrap(),
                     std::str::from_utf8(value).unwrap(),
                 ),
-                None => Call::Delete {
-                    key: key.clone(),
-                    expect: Expect::Any,
-                    idempotency: None,
-                },
+                None => Call::Delete(Delete::new(key.clone())),
             };
             let at = NodeId(1 + self.prng.below(3));
             let request = cluster.begin(at, call, Duration::from_secs(20));
@@ -94,13 +93,11 @@ fn scan(
     consistency: Consistency,
     cursor: Positions,
 ) -> Page {
-    let call = Call::Scan {
-        prefix: Bytes::from_static(b"k/"),
-        after,
-        limit,
-        consistency,
-        cursor,
-    };
+    let call = Call::Scan(
+        Scan::new(Bytes::from_static(b"k/"), limit, consistency)
+            .with_after(after)
+            .with_cursor(cursor),
+    );
     match cluster.call(at, call) {
         Ok(Answer::Page(page)) => page,
         other => panic!("{other:?}"),
@@ -116,11 +113,11 @@ fn watch(
 ) -> Vec<WatchEvent> {
     let mut events = Vec::new();
     while cursor.iter().zip(until).any(|(seen, end)| seen.1 < end.1) {
-        let call = Call::Watch {
-            prefix: Bytes::from_static(b"k/"),
+        let call = Call::Watch(Watch::new(
+            Bytes::from_static(b"k/"),
             cursor,
-            limit: 1 + prng.below(20) as u32,
-        };
+            1 + prng.below(20) as u32,
+        ));
         let at = NodeId(1 + prng.below(3));
         match cluster.call(at, call) {
             Ok(Answer::Watched(page)) => {
@@ -248,13 +245,10 @@ fn empty_page_carries_a_cursor() {
     let mut cluster = Cluster::new(3, 1);
     cluster.until_ready();
     let version = cluster.put(NodeId(1), "hello", "v");
-    let call = Call::Scan {
-        prefix: Bytes::from_static(b"k/"),
-        after: Some(Bytes::from_static(b"z")),
-        limit: 1,
-        consistency: Consistency::Linearizable,
-        cursor: Vec::new(),
-    };
+    let call = Call::Scan(
+        Scan::new(Bytes::from_static(b"k/"), 1, Consistency::Linearizable)
+            .with_after(Some(Bytes::from_static(b"z"))),
+    );
     let Ok(Answer::Page(page)) = cluster.call(NodeId(2), call) else {
         panic!("no page");
     };
@@ -271,13 +265,8 @@ fn a_cursor_of_another_number_of_groups_is_refused() {
         (vec![(GroupId(0), LogIndex(1))], "1 of 8 groups"),
     ];
     for (cursor, message_part) in cursors {
-        let call = Call::Scan {
-            prefix: Bytes::new(),
-            after: None,
-            limit: 1,
-            consistency: Consistency::Linearizable,
-            cursor,
-        };
+        let call =
+            Call::Scan(Scan::new(Bytes::new(), 1, Consistency::Linearizable).with_cursor(cursor));
         let failure = cluster.call(NodeId(1), call).unwrap_err();
         assert_eq!(failure.kind, ErrorKind::Invalid);
         assert!(

@@ -1,20 +1,19 @@
 //! Reads of one group, shard by shard.
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Consistency, Failure};
 use norikv_placement::shard_of;
+use norikv_protocol::{Answer, Call, Consistency, Failure, ScanShards};
 use norikv_types::{ErrorKind, NodeId, ShardId};
 
 use crate::cluster::{Cluster, HELLO};
 
 fn keys(cluster: &mut Cluster, at: NodeId, shard: u16) -> Result<Vec<Bytes>, Failure> {
-    let call = Call::ScanShards {
-        shard: ShardId(shard),
-        prefix: Bytes::new(),
-        after: None,
-        limit: 10,
-        consistency: Consistency::Linearizable,
-    };
+    let call = Call::ScanShards(ScanShards::new(
+        ShardId(shard),
+        Bytes::new(),
+        10,
+        Consistency::Linearizable,
+    ));
     match cluster.call(at, call)? {
         Answer::Page(page) => Ok(page.items.into_iter().map(|item| item.key).collect()),
         other => panic!("{other:?}"),

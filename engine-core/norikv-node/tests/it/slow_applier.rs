@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use norikv_node::driver::ApplyTask;
+use norikv_node::host::ApplyTask;
 use norikv_types::{Applied, ErrorKind, NodeId};
 
 use crate::cluster::{Cluster, HELLO, put, written};

@@ -1,6 +1,7 @@
 use std::time::Duration;
 
-use norikv_node::{Consistency, Event};
+use norikv_node::Event;
+use norikv_protocol::Consistency;
 use norikv_types::{GroupId, NodeId};
 
 use crate::cluster::Cluster;

@@ -3,18 +3,19 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, RequestId, WatchPage};
+use norikv_node::RequestId;
+use norikv_protocol::{Answer, Call, Watch, WatchPage};
 use norikv_types::{GroupId, LogIndex, NodeId};
 
 use crate::cluster::{Cluster, HELLO};
 
 /// Begins `count` watches of a prefix at a node, from the beginning of the log on.
 fn watch(cluster: &mut Cluster, at: NodeId, prefix: &str, count: u32) -> Vec<RequestId> {
-    let call = Call::Watch {
-        prefix: Bytes::copy_from_slice(prefix.as_bytes()),
-        cursor: (0..8).map(|group| (GroupId(group), LogIndex(1))).collect(),
-        limit: 100,
-    };
+    let call = Call::Watch(Watch::new(
+        Bytes::copy_from_slice(prefix.as_bytes()),
+        (0..8).map(|group| (GroupId(group), LogIndex(1))).collect(),
+        100,
+    ));
     let watches = (0..count).map(|_| cluster.begin(at, call.clone(), Duration::from_secs(10)));
     watches.collect()
 }

@@ -7,14 +7,16 @@
 mod hearing;
 mod probe;
 
-use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::format;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Consistency, Expect, Failure, Input, Node, RequestId};
+use norikv_node::RequestId;
+use norikv_node::io::Input;
+use norikv_node::node::Node;
+use norikv_protocol::{Answer, Call, Consistency, Expect, Failure, Put};
 use norikv_testkit::{OperationId, ValueId};
 use norikv_types::{GroupId, Mono, Prng, Version, WallMs};
 
@@ -394,13 +396,10 @@ impl Simulation {
 
     /// Sends a write for a visitor of the demo page. The result appears in the events of the view.
     pub fn put(&mut self, key: &[u8], value: &[u8]) -> RequestId {
-        let call = Call::Put {
-            key: Bytes::copy_from_slice(key),
-            value: Bytes::copy_from_slice(value),
-            expect: Expect::Any,
-            idempotency: None,
-            ttl_ms: None,
-        };
+        let call = Call::Put(Put::new(
+            Bytes::copy_from_slice(key),
+            Bytes::copy_from_slice(value),
+        ));
         let writes = Some(self.group_of(key));
         let host = self.pick_host();
         self.send_call(Caller::Visitor, host, call, writes)
@@ -423,7 +422,7 @@ impl Simulation {
                 let drops_age = |node: &Node| {
                     node.map().is_none() && forgets_idempotency_keys_early(&self.config)
                 };
-                let has_age = matches!(call, Call::Aged { .. });
+                let has_age = call.idempotency().is_some_and(|own| own.age_ms.is_some());
                 let process = machine.process.as_mut();
                 let process = process.filter(|own| !has_age || !drops_age(&own.node));
                 let Some(process) = process else {
@@ -515,7 +514,7 @@ impl Simulation {
             return;
         }
         active.attempts += 1;
-        let call = active
+        let mut call = active
             .op
             .call(active.idempotency_key.clone(), value_bytes_max, &self.tags);
         // An upper bound on the age of the call when it reaches a node.
@@ -527,31 +526,11 @@ impl Simulation {
             Duration::ZERO
         };
         let has_idempotency_key = active.op.is_write() && !active.op.is_once();
-        let writes = match &call {
-            Call::Put { key, .. }
-            | Call::PutUntil { key, .. }
-            | Call::Delete { key, .. }
-            | Call::Increment { key, .. } => Some(self.group_of(key)),
-            Call::Transaction { transaction, .. } => {
-                transaction.keys().next().map(|key| self.group_of(key))
-            }
-            Call::Get { .. }
-            | Call::Scan { .. }
-            | Call::ScanShards { .. }
-            | Call::Watch { .. }
-            | Call::Admin(_)
-            | Call::Map
-            | Call::ChangeMap(_)
-            | Call::Aged { .. } => None,
-        };
-        let call = if has_idempotency_key {
-            Call::Aged {
-                write: Box::new(call),
-                age_ms: u64::try_from(age.as_millis()).unwrap_or(u64::MAX),
-            }
-        } else {
-            call
-        };
+        let written = call.keys().next().filter(|_| call.is_write());
+        let writes = written.map(|key| self.group_of(key));
+        if let Some(idempotency) = call.idempotency_mut().filter(|_| has_idempotency_key) {
+            idempotency.age_ms = Some(u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
+        }
         let host = self.pick_host();
         let request = self.send_call(Caller::Client(client), host, call, writes);
         if let Some(active) = &mut self.clients.clients[client].active {

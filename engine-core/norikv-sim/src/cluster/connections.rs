@@ -9,7 +9,7 @@
 
 use core::time::Duration;
 
-use norikv_node::Input;
+use norikv_node::io::Input;
 use norikv_types::NodeId;
 
 use crate::cluster::Simulation;

@@ -6,7 +6,7 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use nori_raft::Role;
+use norikv_protocol::Role;
 use serde::{Deserialize, Serialize};
 
 use crate::Tally;
@@ -148,16 +148,18 @@ impl Simulation {
                     holds(match replica.role {
                         Role::Leader => Phase::Leading,
                         Role::Candidate | Role::PreCandidate => Phase::Campaigning,
-                        Role::Follower => Phase::Following,
+                        _ => Phase::Following,
                     });
                 }
                 if own && replica.asleep {
                     holds(Phase::Asleep);
                 }
-                let lags =
-                    |peer: &nori_raft::PeerStatus| peer.match_index.0 + LAG < replica.last_index.0;
-                let installs =
-                    |peer: &nori_raft::PeerStatus| peer.state == nori_raft::PeerState::Snapshot;
+                let lags = |peer: &norikv_protocol::PeerStatus| {
+                    peer.match_index.0 + LAG < replica.last_index.0
+                };
+                let installs = |peer: &norikv_protocol::PeerStatus| {
+                    peer.state == norikv_protocol::PeerState::Snapshot
+                };
                 if replica.peers.iter().any(installs) {
                     holds(Phase::Snapshot);
                 }

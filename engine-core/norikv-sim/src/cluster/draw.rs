@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use norikv_node::Consistency;
+use norikv_protocol::Consistency;
 use norikv_testkit::{Delay, LinkFaults};
 use norikv_types::Prng;
 

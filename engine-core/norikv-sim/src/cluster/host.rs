@@ -14,13 +14,17 @@ use nori_env::Clock;
 use nori_observe::Meter;
 use nori_wal::{Lsn, Options as LogOptions};
 use norikv_node::adapters::{LsmStorage, PlacementRouter, WalLog};
-use norikv_node::driver::{
+use norikv_node::config::NodeConfig;
+use norikv_node::host::{
     ApplyTask, ApplyWorker, JobTask, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker,
     SnapshotTask, SnapshotWorker, restore,
 };
+use norikv_node::io::Input;
+use norikv_node::node::Node;
+use norikv_node::ports::Storage;
 use norikv_node::{
-    Directory, DirectoryId, GroupLog, InitialCluster, Input, Maintenance, Node, NodeConfig,
-    PortError, ReplicatedLog, RequestId, Router as _, Storage,
+    Directory, DirectoryId, GroupLog, InitialCluster, Maintenance, PortError, ReplicatedLog,
+    RequestId, Router as _,
 };
 use norikv_placement::{ClusterMap, NodeEntry};
 use norikv_testkit::{DiskOptions, SimDisk, SimEntropy, VirtualClock};
@@ -282,7 +286,7 @@ impl Host {
             .into_iter()
             .map(|(group, log)| {
                 let stored = &restored[&group];
-                let founders = stored.founders(&node_config, group, router.replicas(group));
+                let founders = stored.first_members(&node_config, group, router.replicas(group));
                 RecoveredGroup {
                     group,
                     log,

@@ -35,7 +35,9 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use nori_raft as raft;
-use norikv_node::{Decided, SessionId, WatchPage};
+use norikv_node::SessionId;
+use norikv_node::command::Decided;
+use norikv_protocol::WatchPage;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version};
 
 use self::applied::AppliedHistory;

@@ -14,8 +14,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use norikv_node::{Admin, Answer, Call};
 use norikv_placement::{ClusterMap, MapChange, NodeRole};
+use norikv_protocol::{Admin, Answer, Call};
 use norikv_types::{GroupId, Mono, NodeId, Prng};
 
 use crate::cluster::client::{CallResult, Caller};

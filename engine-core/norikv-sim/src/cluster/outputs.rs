@@ -6,8 +6,9 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use norikv_node::driver::{Task, route};
-use norikv_node::{Directory, Event, FoundingRole, Input, Lane, Output, Router as _};
+use norikv_node::host::{Task, route};
+use norikv_node::io::{Input, Output};
+use norikv_node::{Directory, Event, FoundingRole, Lane, Router as _};
 use norikv_types::{GroupId, NodeId, Prng};
 
 use crate::cluster::host::{Queues, RecoveredGroup, Worker};
@@ -184,6 +185,7 @@ impl Simulation {
             Task::Read(task) => self.queue(host, |queues| queues.read.push_back(task)),
             Task::Snapshot(task) => self.queue(host, |queues| queues.snapshot.push_back(task)),
             Task::Job(task) => self.queue(host, |queues| queues.job.push_back(task)),
+            task => unreachable!("the simulator has no worker for {task:?}"),
         }
     }
 

@@ -4,7 +4,8 @@
 //! datagram is dropped, and a corrupt frame closes its connection.
 
 use bytes::Bytes;
-use norikv_node::{Input, Lane};
+use norikv_node::Lane;
+use norikv_node::io::Input;
 use norikv_testkit::{Channel, Message, Payload};
 use norikv_types::{Mono, NodeId, Prng};
 

@@ -6,7 +6,7 @@
 
 use alloc::vec::Vec;
 
-use norikv_node::Consistency;
+use norikv_protocol::Consistency;
 use norikv_testkit::LinkFaults;
 use serde::{Deserialize, Serialize};
 

@@ -9,7 +9,8 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_node::adapters::PlacementRouter;
-use norikv_node::{Directory, Input, PortErrorKind, Router};
+use norikv_node::io::Input;
+use norikv_node::{Directory, PortErrorKind, Router};
 use norikv_testkit::{Message, Network, Schedule};
 use norikv_types::{GroupId, Mono, NodeId, Prng};
 
@@ -22,7 +23,7 @@ use crate::cluster::packet::Packet;
 use crate::cluster::view::EventLog;
 use crate::cluster::workload::Tags;
 use crate::cluster::{SimConfig, Violation};
-use crate::trace::Trace;
+use crate::trace::{Encode, Trace};
 
 /// A deterministic simulation of a cluster.
 ///
@@ -479,7 +480,8 @@ impl Simulation {
     fn digest(&mut self) {
         for host in &self.hosts {
             let status = host.process.as_ref().map(|process| process.node.status());
-            let bytes = postcard::to_allocvec(&status).unwrap_or_default();
+            let mut bytes = Vec::new();
+            status.encode(&mut bytes);
             let state = xxhash_rust::xxh3::xxh3_64(&bytes);
             for digest in [state, host.log_disk.digest(), host.data_disk.digest()] {
                 self.trace.digest(self.now, host.id, digest);

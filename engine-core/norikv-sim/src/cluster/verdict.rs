@@ -10,8 +10,10 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use nori_raft::Role;
-use norikv_node::{Answer, Item, MemberState, Node, PortErrorKind, Query};
+use norikv_node::PortErrorKind;
+use norikv_node::node::Node;
+use norikv_node::ports::Query;
+use norikv_protocol::{Answer, Item, MemberState, Role};
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use crate::cluster::host::Host;

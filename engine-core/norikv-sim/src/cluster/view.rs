@@ -2,12 +2,17 @@
 //! view.
 //!
 //! **Invariant: a view changes nothing.** A run with views has the same trace as one without.
+#![expect(
+    deprecated,
+    reason = "the view is released, and closed over the released status and answers"
+)]
 
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use norikv_node::compat::Frozen;
 use norikv_node::{Answer, Event, Failure, NodeStatus, RequestId};
 use norikv_testkit::{DiskCounters, SimDisk};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term};
@@ -230,7 +235,7 @@ impl Simulation {
         let status = machine
             .process
             .as_ref()
-            .map(|process| process.node.status());
+            .and_then(|process| NodeStatus::downgrade(process.node.status()));
         NodeView {
             node: machine.id,
             alive: machine.process.is_some(),

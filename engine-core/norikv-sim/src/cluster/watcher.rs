@@ -8,7 +8,8 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Consistency, Page, RequestId, WatchPage};
+use norikv_node::RequestId;
+use norikv_protocol::{Answer, Call, Consistency, Page, Scan, Watch, WatchPage};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Prng};
 
 use crate::cluster::Simulation;
@@ -48,19 +49,17 @@ impl Simulation {
         }
         let limit = 1 + u32::try_from(self.clients.prng.below(40)).unwrap_or(0);
         let call = if watcher.cursor.is_empty() && nth.is_multiple_of(2) {
-            Call::Scan {
-                prefix: watcher.prefix.clone(),
-                after: None,
+            Call::Scan(Scan::new(
+                watcher.prefix.clone(),
                 limit,
-                consistency: Consistency::StaleOk,
-                cursor: Vec::new(),
-            }
+                Consistency::StaleOk,
+            ))
         } else {
-            Call::Watch {
-                prefix: watcher.prefix.clone(),
-                cursor: watcher.cursor.clone(),
+            Call::Watch(Watch::new(
+                watcher.prefix.clone(),
+                watcher.cursor.clone(),
                 limit,
-            }
+            ))
         };
         let host = self.pick_host();
         let request = self.send_call(Caller::Watcher(nth), host, call, None);

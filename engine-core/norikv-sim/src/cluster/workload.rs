@@ -8,7 +8,10 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Check, Compare, Consistency, Expect, Failure, Page, StepAnswer};
+use norikv_protocol::{
+    Answer, Call, Check, Compare, Consistency, Delete, Expect, Expiry, Failure, Get, Increment,
+    Page, Put, Scan, StepAnswer, Transact,
+};
 use norikv_testkit as testkit;
 use norikv_testkit::{
     CounterInput, CounterOutput, MortalInput, OperationId, TransactionOutput, ValueId,
@@ -121,73 +124,54 @@ impl Op {
                 value,
                 expect,
                 once,
-            } => Call::Put {
-                key: key_bytes(key),
-                value: bytes(value),
-                expect,
-                idempotency: (!once).then_some(idempotency_key),
-                ttl_ms: None,
-            },
-            Self::Delete { key, expect } => Call::Delete {
-                key: key_bytes(key),
-                expect,
-                idempotency: Some(idempotency_key),
-            },
-            Self::Get { key, consistency } => Call::Get {
-                key: key_bytes(key),
-                consistency,
-            },
-            Self::Scan { consistency } => Call::Scan {
-                prefix: Bytes::from_static(PREFIX),
-                after: None,
-                limit: 10_000,
-                consistency,
-                cursor: Vec::new(),
-            },
+            } => Call::Put(
+                Put::new(key_bytes(key), bytes(value))
+                    .with_expect(expect)
+                    .with_idempotency((!once).then_some(idempotency_key)),
+            ),
+            Self::Delete { key, expect } => Call::Delete(
+                Delete::new(key_bytes(key))
+                    .with_expect(expect)
+                    .with_idempotency(idempotency_key),
+            ),
+            Self::Get { key, consistency } => Call::Get(Get::new(key_bytes(key), consistency)),
+            Self::Scan { consistency } => {
+                Call::Scan(Scan::new(Bytes::from_static(PREFIX), 10_000, consistency))
+            }
             Self::Lend {
                 key,
                 value,
                 until: Some(expires_at),
                 expect,
                 ..
-            } => Call::PutUntil {
-                key: expiring_key_bytes(key),
-                value: bytes(value),
-                expect,
-                idempotency: Some(idempotency_key),
-                expires_at,
-            },
+            } => Call::Put(
+                Put::new(expiring_key_bytes(key), bytes(value))
+                    .with_expect(expect)
+                    .with_expiry(Expiry::At(expires_at))
+                    .with_idempotency(idempotency_key),
+            ),
             Self::Lend {
                 key,
                 value,
                 ttl_ms,
                 until: None,
                 expect,
-            } => Call::Put {
-                key: expiring_key_bytes(key),
-                value: bytes(value),
-                expect,
-                idempotency: Some(idempotency_key),
-                ttl_ms: Some(ttl_ms),
-            },
-            Self::TakeBack { key } => Call::Delete {
-                key: expiring_key_bytes(key),
-                expect: Expect::Any,
-                idempotency: Some(idempotency_key),
-            },
-            Self::Look { key, consistency } => Call::Get {
-                key: expiring_key_bytes(key),
-                consistency,
-            },
-            Self::Add { key, by } => Call::Increment {
-                key: number_bytes(key),
-                by,
-                idempotency: Some(idempotency_key),
-            },
-            Self::Count { key, consistency } => Call::Get {
-                key: number_bytes(key),
-                consistency,
-            },
+            } => Call::Put(
+                Put::new(expiring_key_bytes(key), bytes(value))
+                    .with_expect(expect)
+                    .with_expiry(Expiry::AfterMs(ttl_ms))
+                    .with_idempotency(idempotency_key),
+            ),
+            Self::TakeBack { key } => {
+                Call::Delete(Delete::new(expiring_key_bytes(key)).with_idempotency(idempotency_key))
+            }
+            Self::Look { key, consistency } => {
+                Call::Get(Get::new(expiring_key_bytes(key), consistency))
+            }
+            Self::Add { key, by } => Call::Increment(
+                Increment::new(number_bytes(key), by).with_idempotency(idempotency_key),
+            ),
+            Self::Count { key, consistency } => Call::Get(Get::new(number_bytes(key), consistency)),
             Self::Transact { tag, .. } => {
                 let model = self.transaction();
                 let compare = |(key, comparison): &(u8, testkit::Comparison<ValueId>)| Compare {
@@ -199,26 +183,26 @@ impl Op {
                     },
                 };
                 let step = |action: &testkit::Action<u8, ValueId>| match action {
-                    testkit::Action::Get(key) => norikv_node::Step::Get {
+                    testkit::Action::Get(key) => norikv_protocol::Step::Get {
                         key: tags.key(tag, *key),
                     },
-                    testkit::Action::Put(key, value) => norikv_node::Step::Put {
+                    testkit::Action::Put(key, value) => norikv_protocol::Step::Put {
                         key: tags.key(tag, *key),
                         value: bytes(*value),
                         ttl_ms: None,
                     },
-                    testkit::Action::Delete(key) => norikv_node::Step::Delete {
+                    testkit::Action::Delete(key) => norikv_protocol::Step::Delete {
                         key: tags.key(tag, *key),
                     },
                 };
-                Call::Transaction {
-                    transaction: norikv_node::Transaction {
+                Call::Transact(
+                    Transact::new(norikv_protocol::Transaction {
                         compares: model.compare.iter().map(compare).collect(),
                         then: model.then.iter().map(step).collect(),
                         otherwise: model.otherwise.iter().map(step).collect(),
-                    },
-                    idempotency: Some(idempotency_key),
-                }
+                    })
+                    .with_idempotency(idempotency_key),
+                )
             }
         }
     }

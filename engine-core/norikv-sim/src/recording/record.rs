@@ -26,9 +26,9 @@ pub struct Record<Body = Bytes> {
 #[repr(u8)]
 #[non_exhaustive]
 pub enum RecordKind {
-    /// A `norikv_node::Input`.
+    /// A `norikv_node::io::Input`.
     Input = 1,
-    /// A `norikv_node::Output`.
+    /// A `norikv_node::io::Output`.
     Output = 2,
     /// An xxh3-64 digest. Every 1,000 steps each node gets three of these records: for its state,
     /// its log disk and its table disk, in that order.

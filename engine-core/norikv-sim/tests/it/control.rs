@@ -1,4 +1,5 @@
 //! Controls a simulation as the web page does: kill, restart, partition, heal, write, view.
+#![expect(deprecated, reason = "the view has the released status and answers")]
 
 use core::time::Duration;
 

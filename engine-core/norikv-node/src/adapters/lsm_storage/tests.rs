@@ -9,7 +9,7 @@ use norikv_testkit::{DiskOptions, SimDisk, SimEntropy, VirtualClock};
 use norikv_types::{NodeId, Prng, Term, WallMs};
 
 use super::*;
-use crate::{Command, Operation, Outcome};
+use crate::command::{Command, Operation, Outcome};
 
 const GROUP: GroupId = GroupId(3);
 const CHUNK_BYTES: u32 = 2_000;

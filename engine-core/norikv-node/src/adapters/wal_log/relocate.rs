@@ -59,14 +59,14 @@ impl WalLog {
             let mut state = self.state.lock();
             state.unreadable = Some((oldest.number, left));
             let groups = state.groups.iter();
-            let stretches = groups.flat_map(|(&group, group_state)| {
+            let ranges = groups.flat_map(|(&group, group_state)| {
                 let spans = group_state.spans_in(oldest.number);
                 spans.map(move |span| {
                     let (from, up_to) = (span.low, span.high);
                     (group, IndexRange { from, up_to })
                 })
             });
-            return Ok(Some(stretches.collect()));
+            return Ok(Some(ranges.collect()));
         }
         let number = oldest.number;
         let detail = format!("log: {left} entries that count are not in segment {number}");

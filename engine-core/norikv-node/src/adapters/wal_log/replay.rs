@@ -130,12 +130,10 @@ impl Replay {
                 state.add_replayed(entry, place, after_damage);
                 before = *lsn;
             }
-            let reached = damaged
-                .last()
-                .filter(|stretch| stretch.up_to > state.last());
-            state.lost = reached.map(|stretch| Version {
+            let reached = damaged.last().filter(|range| range.up_to > state.last());
+            state.lost = reached.map(|range| Version {
                 term: hard_state.term,
-                index: stretch.up_to,
+                index: range.up_to,
             });
             state.is_doubtful = is_doubtful;
             let log = GroupLog {
@@ -333,19 +331,19 @@ impl ReplayedGroup {
 
     /// The ranges of missing entries, up to the last index.
     fn damaged(&self) -> Vec<IndexRange> {
-        let mut stretches = Vec::new();
+        let mut ranges = Vec::new();
         let mut next = self.start.index.next();
         let indexes = self.entries.iter().map(|(_, entry)| entry.index);
         for index in indexes.chain([self.last.next()]) {
             if index > next {
-                stretches.push(IndexRange {
+                ranges.push(IndexRange {
                     from: next,
                     up_to: index.prev(),
                 });
             }
             next = index.next();
         }
-        stretches
+        ranges
     }
 
     /// Whether every entry above `start` up to the last index is present.

@@ -63,11 +63,11 @@ impl Runs {
         }
     }
 
-    /// Drops the entries in `stretch`. Takes time linear in the number of entries.
-    pub(super) fn remove(&mut self, stretch: IndexRange) {
+    /// Drops the entries in `range`. Takes time linear in the number of entries.
+    pub(super) fn remove(&mut self, range: IndexRange) {
         let before = core::mem::take(&mut self.runs);
         for (lsn, entry) in before.into_values().flatten() {
-            if !(stretch.from..=stretch.up_to).contains(&entry.index) {
+            if !(range.from..=range.up_to).contains(&entry.index) {
                 self.insert(lsn, entry);
             }
         }

@@ -5,10 +5,10 @@ use core::time::Duration;
 
 use nori_observe::{Counter, Error, Gauge, Histogram, Meter};
 use nori_raft as raft;
-use norikv_protocol::{Member, MemberState};
+use norikv_protocol::{Answer, Call, Failure, Member, MemberState};
 use norikv_types::{ErrorKind, GroupId, LogIndex};
 
-use crate::{Answer, Call, Event, Failure, FrameRefusal};
+use crate::{Event, FrameRefusal};
 
 /// The kind of a call, as a label of metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -224,15 +224,14 @@ impl CallKind {
 
     pub(crate) fn of(call: &Call) -> Self {
         match call {
-            Call::Put { .. } | Call::PutUntil { .. } => Self::Put,
-            Call::Delete { .. } => Self::Delete,
-            Call::Get { .. } => Self::Get,
-            Call::Scan { .. } | Call::ScanShards { .. } => Self::Scan,
-            Call::Increment { .. } => Self::Increment,
-            Call::Transaction { .. } => Self::Transaction,
-            Call::Watch { .. } => Self::Watch,
-            Call::Admin(_) | Call::Map | Call::ChangeMap(_) => Self::Admin,
-            Call::Aged { write, .. } => Self::of(write),
+            Call::Put(_) => Self::Put,
+            Call::Delete(_) => Self::Delete,
+            Call::Get(_) => Self::Get,
+            Call::Scan(_) | Call::ScanShards(_) => Self::Scan,
+            Call::Increment(_) => Self::Increment,
+            Call::Transact(_) => Self::Transaction,
+            Call::Watch(_) => Self::Watch,
+            _ => Self::Admin,
         }
     }
 

@@ -7,9 +7,10 @@ use nori_raft as raft;
 use norikv_types::{GroupId, Term, Version};
 
 use super::{Lifecycle, Transition, persist_state};
+use crate::Origin;
+use crate::io::Output;
 use crate::parts::context::Context;
 use crate::parts::replicas::{LocalReplica, LocalReplicas};
-use crate::{Origin, Output};
 
 impl Lifecycle {
     /// Whether to tell the sender of `message` that the group has no replica here: it leads, and

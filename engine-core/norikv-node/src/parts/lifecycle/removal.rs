@@ -10,11 +10,12 @@ use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, NodeId};
 
 use super::{Lifecycle, Transition};
+use crate::io::Output;
 use crate::parts::context::Context;
 use crate::parts::map::MapCopy;
 use crate::parts::replicas::{LocalReplica, LocalReplicas};
 use crate::wire::Item;
-use crate::{Lane, Origin, Output, ReadToken};
+use crate::{Lane, Origin, ReadToken};
 
 /// The outputs of a removed replica that the host has not completed yet.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -6,6 +6,7 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use norikv_protocol::{Answer, Failure, Replicas};
 use norikv_types::{GroupId, NodeId};
 
 use super::Planner;
@@ -14,7 +15,6 @@ use crate::parts::map::MapCopy;
 use crate::parts::map_tasks::MAP_TIMEOUT;
 use crate::parts::requests::{Client, NewRequest};
 use crate::wire::Work;
-use crate::{Answer, Failure, Replicas};
 
 /// The answers so far; empty where no survey is under way.
 #[derive(Debug, Default)]

@@ -8,15 +8,17 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use nori_raft::{self as raft, Replica, Role};
+use norikv_protocol::Replicas;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version, WallMs};
 
 use self::bookkeeping::Bookkeeping;
 use super::retention::Retention;
+use crate::Error;
+use crate::config::NodeConfig;
 use crate::parts::context::metrics::NodeMetrics;
 use crate::parts::ids::PendingId;
 use crate::parts::time::history::TimeHistory;
 use crate::parts::time::{GroupTime, newest_stamp};
-use crate::{Error, NodeConfig, Replicas};
 
 /// A replica of a group on this node.
 #[derive(Debug)]
@@ -205,16 +207,15 @@ impl LocalReplica {
 
     /// The members and the leader of its group.
     pub(crate) fn members(&self) -> Replicas {
-        let Some(configuration) = self.raft.configuration() else {
-            return Replicas::default();
-        };
-        Replicas {
-            voters: configuration.voters().to_vec(),
-            outgoing: configuration.outgoing().to_vec(),
-            learners: configuration.learners().to_vec(),
+        let mut members = Replicas::default();
+        if let Some(configuration) = self.raft.configuration() {
+            members.voters = configuration.voters().to_vec();
+            members.outgoing = configuration.outgoing().to_vec();
+            members.learners = configuration.learners().to_vec();
             // Ask Raft itself: `self.leader` may not have the newest leader yet.
-            leader: self.raft.leader(),
+            members.leader = self.raft.leader();
         }
+        members
     }
 
     /// Whether its configuration has `node`.

@@ -3,11 +3,13 @@
 use alloc::format;
 
 use nori_raft as raft;
+use norikv_protocol::{Answer, Failure};
 use norikv_types::{ErrorKind, GroupId, LogIndex};
 
 use super::LocalReplicas;
+use crate::Event;
+use crate::io::Output;
 use crate::parts::context::Context;
-use crate::{Answer, Event, Failure, Output};
 
 impl LocalReplicas {
     pub(crate) fn handle_flushed(&mut self, id: GroupId, index: LogIndex) {

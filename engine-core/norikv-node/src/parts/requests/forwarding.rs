@@ -7,16 +7,18 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::format;
 use core::time::Duration;
 
+use norikv_protocol::{Answer, Failure};
 use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId};
 
 use super::pending::{Client, PendingRequest, Stage};
 use super::{Action, NewRequest, Requests};
+use crate::Lane;
+use crate::command::Command;
 use crate::parts::context::Context;
 use crate::parts::founding::Founding;
 use crate::parts::ids::PendingId;
 use crate::parts::liveness::Liveness;
 use crate::wire::{Item, Reply, Request, Work};
-use crate::{Answer, Command, Failure, Lane};
 
 /// The tokens of recent requests, by sender and boot. Used to drop duplicates.
 #[derive(Debug, Default)]

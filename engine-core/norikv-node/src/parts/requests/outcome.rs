@@ -6,12 +6,13 @@
 use alloc::format;
 use alloc::string::ToString;
 
+use norikv_protocol::{Answer, Failure};
 use norikv_types::{Applied, ErrorKind, LogIndex, Term};
 
 use super::Action;
+use crate::command::{Decided, Outcome};
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
-use crate::{Answer, Decided, Failure, Outcome};
 
 impl Action {
     /// The action for a proposal at `index` and `term`, after a batch with these `results`.

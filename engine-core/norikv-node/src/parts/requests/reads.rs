@@ -8,14 +8,16 @@ use norikv_types::LogIndex;
 
 use super::pending::Stage;
 use super::{Action, Requests};
+use crate::ReadToken;
+use crate::io::Output;
 use crate::parts::context::Context;
 use crate::parts::ids::PendingId;
 use crate::parts::limits::share_bytes;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
 use crate::parts::replicas::LocalReplicas;
+use crate::ports::Query;
 use crate::wire::Work;
-use crate::{Output, Query, ReadToken};
 
 impl Requests {
     /// Handles a read whose index Raft has confirmed.

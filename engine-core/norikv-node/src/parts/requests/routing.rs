@@ -8,7 +8,7 @@ use norikv_types::{ErrorKind, NodeId};
 
 use super::pending::{Client, PendingRequest, Stage};
 use super::{Action, Requests};
-use crate::Command;
+use crate::command::Command;
 use crate::parts::context::Context;
 use crate::parts::ids::PendingId;
 use crate::parts::liveness::Liveness;

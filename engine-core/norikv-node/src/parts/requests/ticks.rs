@@ -6,16 +6,16 @@
 
 use alloc::vec::Vec;
 
-use norikv_protocol::Consistency;
+use norikv_protocol::{Answer, Consistency, Failure};
 use norikv_types::GroupId;
 
 use super::pending::{Client, Stage};
 use super::{Action, NewRequest, Requests};
+use crate::command::{Command, Operation};
 use crate::parts::context::Context;
 use crate::parts::ids::PendingId;
 use crate::parts::replicas::LocalReplicas;
 use crate::wire::Work;
-use crate::{Answer, Command, Failure, Operation};
 
 impl Requests {
     /// Whether a read must wait for a tick, because `answer` has a value that should have expired.

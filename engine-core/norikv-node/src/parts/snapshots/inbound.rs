@@ -11,13 +11,15 @@ use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version};
 
 use super::Snapshots;
+use crate::config::SnapshotOptions;
+use crate::io::Output;
 use crate::parts::context::Context;
 use crate::parts::replicas::LocalReplicas;
 use crate::wire::{
     Item, NoExport, SnapshotChunk, SnapshotFetch, SnapshotOffer, SnapshotProgress, SnapshotState,
     StreamId,
 };
-use crate::{Event, Lane, Output, PortError, SessionId, SnapshotOptions};
+use crate::{Event, Lane, PortError, SessionId};
 
 /// A transfer of a group's snapshot.
 #[derive(Debug)]

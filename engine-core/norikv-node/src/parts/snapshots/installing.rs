@@ -8,10 +8,11 @@ use norikv_types::{GroupId, NodeId};
 
 use super::Snapshots;
 use super::inbound::Phase;
+use crate::SessionId;
+use crate::io::Output;
 use crate::parts::context::Context;
 use crate::parts::replicas::LocalReplicas;
 use crate::wire::SnapshotState;
-use crate::{Output, SessionId};
 
 /// A snapshot whose transfer has ended with its install.
 #[derive(Debug)]

@@ -10,11 +10,12 @@ use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version};
 
 use super::Snapshots;
+use crate::Lane;
+use crate::config::SnapshotOptions;
 use crate::parts::context::Context;
 use crate::parts::liveness::Liveness;
 use crate::parts::replicas::LocalReplicas;
 use crate::wire::{Item, SnapshotOffer, SnapshotProgress, SnapshotState};
-use crate::{Lane, SnapshotOptions};
 
 /// An offer to a follower.
 #[derive(Debug)]

@@ -9,10 +9,12 @@ use alloc::vec::Vec;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Version};
 
 use super::Snapshots;
+use crate::config::SnapshotOptions;
+use crate::io::Output;
 use crate::parts::context::Context;
 use crate::parts::replicas::LocalReplicas;
 use crate::wire::{Item, NoExport, SnapshotChunk, SnapshotFetch, StreamId};
-use crate::{Chunk, Event, Lane, Output, PortError, SessionId, SnapshotOptions};
+use crate::{Chunk, Event, Lane, PortError, SessionId};
 
 /// An export and its one receiver.
 #[derive(Debug)]

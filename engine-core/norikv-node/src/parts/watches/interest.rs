@@ -10,7 +10,7 @@ use bytes::Bytes;
 use nori_raft::{Entry, Payload};
 use norikv_types::GroupId;
 
-use crate::Command;
+use crate::command::Command;
 use crate::parts::ids::WatchId;
 
 /// Watches by their group, `None` for those of all groups, and by their prefix.

@@ -6,7 +6,9 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use norikv_node::{Answer, Failure, RequestId};
+use norikv_node::RequestId;
+use norikv_node::compat::downgrade_result;
+use norikv_protocol::{Answer, Failure};
 use norikv_types::{Applied, ErrorKind, Remedy, Version};
 
 use super::{CallResult, Caller, PendingCall};
@@ -41,7 +43,7 @@ impl Simulation {
             self.events.push(self.now, || Happened::Visitor {
                 request,
                 node,
-                result: match call_result {
+                result: downgrade_result(match call_result {
                     CallResult::Answered(result) => result,
                     CallResult::NotConnected => Err(Failure::refused(
                         ErrorKind::NoLeader,
@@ -52,7 +54,7 @@ impl Simulation {
                         Applied::Unknown,
                         "no answer",
                     )),
-                },
+                }),
             });
             return;
         };

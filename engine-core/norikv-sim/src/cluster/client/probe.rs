@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Call, Consistency, Expect};
+use norikv_protocol::{Call, Consistency, Get, Put};
 use norikv_types::GroupId;
 
 use super::Caller;
@@ -22,17 +22,10 @@ impl Simulation {
         let asleep = self.now + Duration::from_millis(self.config.quiesce_after_ms);
         self.run_until(asleep + IDLE);
         let keys = self.key_of_each_group();
-        self.probe(&keys, "read", |key| Call::Get {
-            key,
-            consistency: Consistency::Linearizable,
+        self.probe(&keys, "read", |key| {
+            Call::Get(Get::new(key, Consistency::Linearizable))
         });
-        self.probe(&keys, "write", |key| Call::Put {
-            key,
-            value: Bytes::new(),
-            expect: Expect::Any,
-            idempotency: None,
-            ttl_ms: None,
-        });
+        self.probe(&keys, "write", |key| Call::Put(Put::new(key, Bytes::new())));
     }
 
     /// Sends a call to every group, and repeats it like a client: links still lose messages.

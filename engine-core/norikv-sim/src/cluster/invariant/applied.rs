@@ -10,7 +10,7 @@
 use alloc::vec::Vec;
 
 use nori_raft::Entry;
-use norikv_node::{Decided, Outcome};
+use norikv_node::command::{Decided, Outcome};
 use norikv_types::{GroupId, LogIndex, NodeId, Term, Version};
 use xxhash_rust::xxh3::xxh3_64;
 

@@ -3,7 +3,8 @@
 
 use alloc::collections::BTreeMap;
 
-use norikv_node::{PortError, Storage};
+use norikv_node::PortError;
+use norikv_node::ports::Storage;
 use norikv_types::{GroupId, LogIndex, NodeId, Version};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 

@@ -4,7 +4,7 @@ use alloc::collections::BTreeMap;
 
 use bytes::Bytes;
 use nori_raft::{Entry, Payload};
-use norikv_node::{Command, Decided, Outcome};
+use norikv_node::command::{Command, Decided, Outcome};
 use norikv_types::{GroupId, Version};
 
 use crate::cluster::Violation;

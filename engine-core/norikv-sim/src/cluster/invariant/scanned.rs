@@ -3,7 +3,7 @@
 //! nothing, and repeats nothing that the scan showed.
 
 use bytes::Bytes;
-use norikv_node::{Item, Page};
+use norikv_protocol::{Item, Page};
 use norikv_types::{GroupId, LogIndex};
 use xxhash_rust::xxh3::xxh3_64;
 

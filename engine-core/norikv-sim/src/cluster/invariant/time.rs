@@ -5,7 +5,7 @@
 use alloc::collections::BTreeMap;
 
 use nori_raft::{Entry, Payload};
-use norikv_node::Command;
+use norikv_node::command::Command;
 use norikv_types::{GroupId, Mono, Version, WallMs};
 
 use crate::cluster::Violation;
@@ -73,7 +73,7 @@ fn stamp_of(bytes: &[u8]) -> Option<WallMs> {
     let command = Command::decode(bytes).ok()?;
     let ended = matches!(
         command.operation,
-        norikv_node::Operation::Put {
+        norikv_node::command::Operation::Put {
             ttl_ms: Some(0),
             ..
         }

@@ -7,7 +7,8 @@ use core::ops::Bound;
 
 use bytes::Bytes;
 use nori_raft::{Entry, Payload};
-use norikv_node::{Change, Command, Decided, Operation, Outcome, Step, WatchEvent, WatchPage};
+use norikv_node::command::{Command, Decided, Operation, Outcome};
+use norikv_protocol::{Change, Step, WatchEvent, WatchPage};
 use norikv_types::{GroupId, LogIndex, Version};
 use xxhash_rust::xxh3::xxh3_64;
 

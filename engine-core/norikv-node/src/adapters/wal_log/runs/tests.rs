@@ -51,15 +51,15 @@ fn runs_agree_with_a_btree_map_model() {
                 }
                 _ => {
                     let up_to = index + prng.below(1_500);
-                    let stretch = IndexRange {
+                    let range = IndexRange {
                         from: LogIndex(index),
                         up_to: LogIndex(up_to),
                     };
                     let part = map.range(index..=up_to);
                     let part: Vec<_> = part.map(|(index, term)| (*index, *term)).collect();
-                    assert_eq!(indexes_and_terms(runs.range(stretch)), part, "seed {seed}");
+                    assert_eq!(indexes_and_terms(runs.range(range)), part, "seed {seed}");
                     if prng.below(3) == 0 {
-                        runs.remove(stretch);
+                        runs.remove(range);
                         map.retain(|held, _| !(index..=up_to).contains(held));
                     }
                 }

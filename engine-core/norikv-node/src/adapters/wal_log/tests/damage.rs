@@ -65,7 +65,7 @@ fn written(log: &WalLog, prng: &mut Prng) -> BTreeMap<GroupId, Model> {
 fn check(read: &GroupLog, model: &Model) -> u64 {
     let is_damaged = |index: &LogIndex| {
         let mut damaged = read.damaged.iter();
-        damaged.any(|stretch| (stretch.from..=stretch.up_to).contains(index))
+        damaged.any(|range| (range.from..=range.up_to).contains(index))
     };
     for entry in &read.entries {
         assert_eq!(model.entries.get(&entry.index), Some(entry));
@@ -289,7 +289,7 @@ fn damaged_range_of_group_in_doubt_extends_to_its_commit_index() {
         }])
         .unwrap();
     });
-    let reached = read.damaged.last().map(|stretch| stretch.up_to);
+    let reached = read.damaged.last().map(|range| range.up_to);
     assert_eq!(reached, Some(read.hard_state.commit_index));
     assert_eq!(reached, Some(LogIndex(6)));
 }
@@ -351,12 +351,12 @@ fn relocation_moves_intact_entries_and_reports_damaged_ones() {
         }
     };
     assert!(disk.flip_bit(segment, 8 * 12_000));
-    let [(group, stretch)] = until(true)[..] else {
-        panic!("one stretch");
+    let [(group, range)] = until(true)[..] else {
+        panic!("one range");
     };
     assert_eq!(group, idle);
     let read = |from| log.read(idle, LogIndex(from), LogIndex(4), u64::MAX);
-    let first = stretch.from.0;
+    let first = range.from.0;
     assert!(first > 1 && read(first).is_err());
     assert_eq!(
         read(1).unwrap().len() as u64,
@@ -364,7 +364,7 @@ fn relocation_moves_intact_entries_and_reports_damaged_ones() {
         "they were written again"
     );
     // Once the lost entries are written again, the old segment can be freed.
-    let again: Vec<Entry> = (first..=stretch.up_to.0)
+    let again: Vec<Entry> = (first..=range.up_to.0)
         .map(|index| entry(1, index, 400))
         .collect();
     log.append(&[PersistRef {

@@ -10,7 +10,8 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use nori_raft::{Body, HardState, Message, Payload, Persist, Role, WriteId};
-use norikv_node::{Answer, Consistency, Failure, Lane, PortError, PortErrorKind, RequestId};
+use norikv_node::{Lane, PortError, PortErrorKind, RequestId};
+use norikv_protocol::{Answer, Consistency, Failure};
 use norikv_testkit::ValueId;
 use norikv_types::{ErrorKind, Mono, NodeId, Term};
 

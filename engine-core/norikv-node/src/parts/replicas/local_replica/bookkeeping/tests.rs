@@ -1,7 +1,7 @@
 use norikv_types::{GroupId, Mono, Mutant, Term, WallMs};
 
 use super::*;
-use crate::NodeConfig;
+use crate::config::NodeConfig;
 use crate::parts::replicas::local_replica::common_of;
 
 const GROUP: GroupId = GroupId(3);

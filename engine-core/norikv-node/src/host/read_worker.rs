@@ -5,7 +5,9 @@ use alloc::sync::Arc;
 use nori_raft as raft;
 
 use super::ReadTask;
-use crate::{Input, ReplicatedLog, Storage};
+use crate::ReplicatedLog;
+use crate::io::Input;
+use crate::ports::Storage;
 
 /// Answers queries, and reads log entries back for the node. Any number of them may run at once.
 #[derive(Debug, Clone)]

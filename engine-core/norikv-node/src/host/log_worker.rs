@@ -4,7 +4,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::PersistTask;
-use crate::{Input, PersistRef, ReplicatedLog};
+use crate::io::Input;
+use crate::{PersistRef, ReplicatedLog};
 
 /// Runs the log: however many tasks are waiting, one group commit serves them all.
 ///

@@ -8,7 +8,9 @@ use alloc::vec::Vec;
 use norikv_types::{GroupId, LogIndex};
 
 use super::JobTask;
-use crate::{Input, Maintenance, Pressure, ReplicatedLog, Storage};
+use crate::io::Input;
+use crate::ports::Storage;
+use crate::{Maintenance, Pressure, ReplicatedLog};
 
 /// Runs the storage's jobs in bounded pieces and tells the node how far its groups are flushed.
 #[derive(Debug)]
@@ -52,7 +54,7 @@ impl JobWorker {
             }
             JobTask::ReleaseLog { group, up_to } => match self.log.release(group, up_to) {
                 Ok(damaged) => {
-                    let to_input = |(group, stretch)| Input::LogDamaged { group, stretch };
+                    let to_input = |(group, range)| Input::LogDamaged { group, range };
                     damaged.into_iter().map(to_input).collect()
                 }
                 Err(error) => {

@@ -3,7 +3,9 @@
 use alloc::sync::Arc;
 
 use super::ApplyTask;
-use crate::{Input, Pressure, Storage};
+use crate::Pressure;
+use crate::io::Input;
+use crate::ports::Storage;
 
 /// The ordered applier: it alone decides compare-and-set and idempotency.
 ///

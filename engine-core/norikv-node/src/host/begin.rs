@@ -6,16 +6,16 @@ use norikv_types::{GroupId, LogIndex};
 
 use super::restore::read_group_log;
 use crate::adapters::PlacementRouter;
-use crate::{
-    FoundingRole, NodeConfig, Origin, PersistRef, PortError, ReplicatedLog, Router as _, Storage,
-};
+use crate::config::NodeConfig;
+use crate::ports::Storage;
+use crate::{FoundingRole, Origin, PersistRef, PortError, ReplicatedLog, Router as _};
 
 /// Durably stores the [`beginning`](NodeConfig::beginning) in this node's founding replicas. Skips
 /// replicas that have something stored. Does nothing without a beginning, or if the node is not a
 /// founder.
 ///
 /// A host calls it before [`restore`](super::restore()), and between storing the decision about the
-/// founding and [`Input::Settled`](crate::Input::Settled). A crash between these steps therefore
+/// founding and [`Input::Settled`](crate::io::Input::Settled). A crash between these steps therefore
 /// cannot lose the beginning.
 ///
 /// # Errors

@@ -7,7 +7,9 @@ use alloc::sync::Arc;
 use norikv_types::WallMs;
 
 use super::SnapshotTask;
-use crate::{Export, Input, PortError, PortErrorKind, SessionId, Staging, Storage};
+use crate::io::Input;
+use crate::ports::Storage;
+use crate::{Export, PortError, PortErrorKind, SessionId, Staging};
 
 /// Runs exports and installs. It owns the open exports and the staged snapshots, and drops them
 /// when it is dropped.

@@ -10,10 +10,9 @@ use alloc::vec::Vec;
 use nori_raft as raft;
 use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 
-use crate::{
-    FoundingRole, GroupLog, NodeConfig, Origin, PersistRef, PortError, PortErrorKind,
-    ReplicatedLog, Storage,
-};
+use crate::config::NodeConfig;
+use crate::ports::Storage;
+use crate::{FoundingRole, GroupLog, Origin, PersistRef, PortError, PortErrorKind, ReplicatedLog};
 
 /// A replica's state, restored from the log and the storage.
 #[derive(Debug, Clone, PartialEq)]
@@ -44,7 +43,7 @@ impl Stored {
     /// The first members of the `group`, if this replica is one of them. `plan` is the placement
     /// with which the group was made.
     #[must_use]
-    pub fn founders<'a>(
+    pub fn first_members<'a>(
         &self,
         config: &NodeConfig,
         group: GroupId,
@@ -246,9 +245,9 @@ fn reset(
 /// Skips damaged entries that are already applied: the log is taken to begin after the applied
 /// index. Returns whether it did.
 fn skip_applied(group_log: &mut GroupLog, applied: Version) -> bool {
-    let lacks = (group_log.damaged.first()).is_some_and(|stretch| stretch.from <= applied.index);
+    let lacks = (group_log.damaged.first()).is_some_and(|range| range.from <= applied.index);
     let reached = group_log.entries.last().map(|entry| entry.index);
-    let reached = reached.max(group_log.damaged.last().map(|stretch| stretch.up_to));
+    let reached = reached.max(group_log.damaged.last().map(|range| range.up_to));
     if !lacks || reached < Some(applied.index) {
         return false;
     }
@@ -263,7 +262,7 @@ fn skip_applied(group_log: &mut GroupLog, applied: Version) -> bool {
         .retain(|entry| entry.index > applied.index);
     group_log
         .damaged
-        .retain(|stretch| stretch.up_to > applied.index);
+        .retain(|range| range.up_to > applied.index);
     if let Some(first) = group_log.damaged.first_mut() {
         first.from = first.from.max(applied.index.next());
     }

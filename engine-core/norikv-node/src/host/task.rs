@@ -5,17 +5,17 @@ use alloc::boxed::Box;
 use bytes::Bytes;
 use nori_raft as raft;
 use norikv_placement::ClusterMap;
+use norikv_protocol::{Answer, Failure};
 use norikv_types::{GroupId, LogIndex, NodeId, Version};
 
-use crate::{
-    Answer, Directory, Event, Failure, Lane, Origin, Output, Query, ReadToken, RequestId, SessionId,
-};
+use crate::io::Output;
+use crate::ports::Query;
+use crate::{Directory, Event, Lane, Origin, ReadToken, RequestId, SessionId};
 
 /// An [`Output`], sorted by the worker that carries it out. [`route`] converts one to the other.
 ///
 /// The two enums hold the same data, and neither can be defined by the other:
-/// - `Output` is flat. Its variants' names and order are the serialised form of a node's outputs,
-///   and hosts match it with patterns such as `Output::Apply { group, entries }`.
+/// - `Output` is flat. Hosts match it with patterns such as `Output::Apply { group, entries }`.
 /// - `Task` is nested, so that each worker has a type for its queue and an exhaustive match. Hosts
 ///   match it with patterns such as `Task::Apply(task)`.
 ///
@@ -23,6 +23,7 @@ use crate::{
 /// expected answers. `route` has no wildcard, so a new variant or field must be added to both.
 #[derive(Debug, Clone, PartialEq)]
 #[expect(missing_docs, reason = "`Output` documents the fields")]
+#[non_exhaustive]
 pub enum Task {
     /// For the [`LogWorker`](super::LogWorker).
     Log(PersistTask),
@@ -63,10 +64,6 @@ pub struct PersistTask {
     pub persist: raft::Persist,
 }
 
-/// The former name of [`PersistTask`].
-#[deprecated(note = "use `PersistTask`")]
-pub type LogTask = PersistTask;
-
 /// [`Output::Apply`], for the [`ApplyWorker`](super::ApplyWorker).
 #[derive(Debug, Clone, PartialEq)]
 #[expect(missing_docs, reason = "`Output` documents the fields")]
@@ -78,6 +75,7 @@ pub struct ApplyTask {
 /// A read of the storage or of the log.
 #[derive(Debug, Clone, PartialEq)]
 #[expect(missing_docs, reason = "`Output` documents the fields")]
+#[non_exhaustive]
 pub enum ReadTask {
     /// [`Output::Read`].
     Query { read: ReadToken, query: Query },

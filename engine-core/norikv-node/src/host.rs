@@ -22,6 +22,4 @@ pub use read_worker::ReadWorker;
 pub use restore::{Stored, restore};
 pub(crate) use restore::{empty_log_state, mark_missing_up_to};
 pub use snapshot_worker::SnapshotWorker;
-#[expect(deprecated, reason = "the former name stays available")]
-pub use task::LogTask;
 pub use task::{ApplyTask, JobTask, PersistTask, ReadTask, SnapshotTask, Task, route};

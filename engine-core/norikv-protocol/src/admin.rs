@@ -1,0 +1,68 @@
+//! The requests of operators for one group.
+
+use alloc::vec::Vec;
+
+use norikv_types::{GroupId, NodeId, Term, Version};
+
+/// A request of an operator for one group. Repeating a completed request has no effect.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Admin {
+    /// Adds and removes voting replicas, in one step once the new ones have caught up. Answered by
+    /// `Replicas` when it is done. A failure says how far the change got, and does not undo it.
+    ChangeReplicas {
+        /// The group.
+        group: GroupId,
+        /// Nodes that are to have a voting replica.
+        add: Vec<NodeId>,
+        /// Nodes that are to have no replica.
+        remove: Vec<NodeId>,
+    },
+    /// Makes another voter the leader. Answered by `Replicas` when it leads.
+    Transfer {
+        /// The group.
+        group: GroupId,
+        /// The voter that is to lead.
+        to: NodeId,
+    },
+    /// Flushes the in-memory data of this node's groups, so that the node can release their log.
+    /// Answered by `Replicas` of the group when the flush has begun.
+    Flush {
+        /// A group that the node has a replica of.
+        group: GroupId,
+    },
+    /// Makes the replica on this node lead its group although the majority is lost for good. Writes
+    /// that only the lost nodes had are lost. Answered by `Replicas` when the replica leads.
+    Recover {
+        /// The group; the map's group is allowed, too.
+        group: GroupId,
+        /// The nodes that are gone, and what the survivors know.
+        recovery: Recovery,
+        /// Whether no survivor holds the group. It then begins anew, without keys.
+        empty: bool,
+    },
+}
+
+/// What the operator and the survivors know about a group that lost its majority.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Recovery {
+    /// Nodes that never come back.
+    pub gone: Vec<NodeId>,
+    /// The latest term that any survivor knows.
+    pub term: Term,
+    /// The newest entry that any survivor knows to be committed; the default if there is none.
+    pub committed: Version,
+}
+
+impl Recovery {
+    /// A recovery without the nodes that are `gone`.
+    #[must_use]
+    pub const fn new(gone: Vec<NodeId>, term: Term, committed: Version) -> Self {
+        Self {
+            gone,
+            term,
+            committed,
+        }
+    }
+}

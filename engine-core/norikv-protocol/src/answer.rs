@@ -1,0 +1,95 @@
+//! The answers to successful calls.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use norikv_placement::ClusterMap;
+use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
+
+use crate::{Page, StepAnswer, WatchEvent};
+
+/// The answer to a successful [`Call`](crate::Call).
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Answer {
+    /// The write is durable on a majority and applied.
+    Written {
+        /// The version the write made.
+        version: Version,
+    },
+    /// The key's value.
+    Value {
+        /// Its bytes.
+        value: Bytes,
+        /// The version of the write that stored it.
+        version: Version,
+        /// When it expires, by the replicated time.
+        expires_at: Option<WallMs>,
+    },
+    /// There is no such key.
+    Absent,
+    /// A page of a scan.
+    Page(Page),
+    /// The number is incremented, durably.
+    Counted {
+        /// The version the write made.
+        version: Version,
+        /// The new number.
+        value: i64,
+    },
+    /// The transaction is durable on a majority and applied.
+    Transacted {
+        /// The version of every key that the transaction wrote.
+        version: Version,
+        /// Whether every comparison held.
+        succeeded: bool,
+        /// One for each step of the branch that was carried out, in order.
+        answers: Vec<StepAnswer>,
+    },
+    /// A page of a watch.
+    Watched(WatchPage),
+    /// The events that a watch asks for are no longer kept. The client gets this as a failure.
+    Compacted {
+        /// The group.
+        group: GroupId,
+        /// The oldest position from which the group can be watched.
+        oldest: LogIndex,
+    },
+    /// The replicas of the group now.
+    Replicas(Replicas),
+    /// The cluster's map.
+    Map(Box<ClusterMap>),
+}
+
+/// Part of a watch. The next page is asked for with its cursor.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WatchPage {
+    /// The events, in the order of the log within a group.
+    pub events: Vec<WatchEvent>,
+    /// The position that the watch has reached in each group, sorted by group.
+    pub cursor: Vec<(GroupId, LogIndex)>,
+}
+
+/// The replicas of a group.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Replicas {
+    /// The voters.
+    pub voters: Vec<NodeId>,
+    /// The voters of the old configuration, during a joint change.
+    pub outgoing: Vec<NodeId>,
+    /// The learners, which get entries but do not vote.
+    pub learners: Vec<NodeId>,
+    /// The leader, if known.
+    pub leader: Option<NodeId>,
+}
+
+impl WatchPage {
+    /// A page of `events`, after which the watch is at `cursor`.
+    #[must_use]
+    pub const fn new(events: Vec<WatchEvent>, cursor: Vec<(GroupId, LogIndex)>) -> Self {
+        Self { events, cursor }
+    }
+}

@@ -1,0 +1,67 @@
+//! The answer to a call that did not succeed.
+//!
+//! **Invariant: a failure says whether the write took effect.** It says "unknown" only if the node
+//! cannot find out.
+
+use alloc::string::String;
+use core::fmt;
+
+use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, NodeId, Version};
+
+/// Why a [`Call`](crate::Call) did not succeed, and whether its write took effect.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Failure {
+    /// The stable kind; says what the caller should do.
+    pub kind: ErrorKind,
+    /// Whether the write took effect. `No` for every read.
+    pub applied: Applied,
+    /// A human-readable description, with the relevant numbers.
+    pub message: String,
+    /// The group's leader, if known.
+    pub leader: Option<NodeId>,
+    /// The key's version when a compare-and-set failed; `None` when the key is absent.
+    pub actual: Option<Version>,
+    /// The oldest position that can be watched, if the events that were asked for are gone.
+    pub oldest: Option<(GroupId, LogIndex)>,
+}
+
+impl Failure {
+    /// A failure of `kind` that did not change anything.
+    #[must_use]
+    pub fn refused(kind: ErrorKind, message: impl Into<String>) -> Self {
+        Self::new(kind, Applied::No, message)
+    }
+
+    /// A failure of `kind` that states whether the write was applied.
+    #[must_use]
+    pub fn new(kind: ErrorKind, applied: Applied, message: impl Into<String>) -> Self {
+        Self {
+            kind,
+            applied,
+            message: message.into(),
+            leader: None,
+            actual: None,
+            oldest: None,
+        }
+    }
+
+    /// The same failure, naming the leader.
+    #[must_use]
+    pub fn with_leader(mut self, leader: Option<NodeId>) -> Self {
+        self.leader = leader;
+        self
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{}: {} (applied: {})",
+            self.kind, self.message, self.applied
+        )
+    }
+}
+
+impl core::error::Error for Failure {}

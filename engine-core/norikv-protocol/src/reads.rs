@@ -1,0 +1,135 @@
+//! The calls that read keys.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use norikv_types::{GroupId, LogIndex, ShardId};
+
+use crate::Consistency;
+
+/// Reads one key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Get {
+    /// 1 to 1,024 bytes.
+    pub key: Bytes,
+    /// How fresh the answer must be.
+    pub consistency: Consistency,
+}
+
+/// Reads the keys that begin with a prefix, in byte order, consistent per group.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Scan {
+    /// Empty for every key.
+    pub prefix: Bytes,
+    /// Only keys above this one: the last key of the previous page.
+    pub after: Option<Bytes>,
+    /// The maximum number of items; a page may have fewer.
+    pub limit: u32,
+    /// How fresh the answer must be.
+    pub consistency: Consistency,
+    /// The cursor of the previous page, empty for the first. The answer's cursor is never above
+    /// it. It must list either every group or no group.
+    pub cursor: Vec<(GroupId, LogIndex)>,
+}
+
+/// Reads the keys of one group shard by shard. Keys are in byte order within each shard. The page
+/// says whether the group has more.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ScanShards {
+    /// The first shard, below 1,024; it decides the group.
+    pub shard: ShardId,
+    /// Empty for every key.
+    pub prefix: Bytes,
+    /// In the first shard, only keys above this one.
+    pub after: Option<Bytes>,
+    /// The maximum number of items; a page may have fewer.
+    pub limit: u32,
+    /// How fresh the answer must be.
+    pub consistency: Consistency,
+}
+
+/// Waits for changes of the keys that begin with a prefix. Answered as soon as there is a change,
+/// or without events at the deadline.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Watch {
+    /// Empty for every key.
+    pub prefix: Bytes,
+    /// The cursor of the previous page. A group that is not named is watched from now on. If none
+    /// is named, the answer comes at once and has the current positions.
+    pub cursor: Vec<(GroupId, LogIndex)>,
+    /// The maximum number of events. The events of one index are never split across pages.
+    pub limit: u32,
+}
+
+impl Get {
+    /// A read of `key`.
+    #[must_use]
+    pub const fn new(key: Bytes, consistency: Consistency) -> Self {
+        Self { key, consistency }
+    }
+}
+
+impl Scan {
+    /// The first page of a scan.
+    #[must_use]
+    pub const fn new(prefix: Bytes, limit: u32, consistency: Consistency) -> Self {
+        Self {
+            prefix,
+            after: None,
+            limit,
+            consistency,
+            cursor: Vec::new(),
+        }
+    }
+
+    /// Continues after the last key of the previous page.
+    #[must_use]
+    pub fn with_after(mut self, after: Option<Bytes>) -> Self {
+        self.after = after;
+        self
+    }
+
+    /// Sets the cursor of the previous page.
+    #[must_use]
+    pub fn with_cursor(mut self, cursor: Vec<(GroupId, LogIndex)>) -> Self {
+        self.cursor = cursor;
+        self
+    }
+}
+
+impl ScanShards {
+    /// A page from the beginning of `shard`.
+    #[must_use]
+    pub const fn new(shard: ShardId, prefix: Bytes, limit: u32, consistency: Consistency) -> Self {
+        Self {
+            shard,
+            prefix,
+            after: None,
+            limit,
+            consistency,
+        }
+    }
+
+    /// Continues after the last key of the previous page.
+    #[must_use]
+    pub fn with_after(mut self, after: Option<Bytes>) -> Self {
+        self.after = after;
+        self
+    }
+}
+
+impl Watch {
+    /// A page of the changes after `cursor`.
+    #[must_use]
+    pub const fn new(prefix: Bytes, cursor: Vec<(GroupId, LogIndex)>, limit: u32) -> Self {
+        Self {
+            prefix,
+            cursor,
+            limit,
+        }
+    }
+}

@@ -1,0 +1,285 @@
+//! The bytes of inputs, outputs and status in a trace (`docs/formats/trace.md`).
+//!
+//! **Invariant: the bytes of a value never change, however its type grows.** A new variant takes
+//! the next number, so the hash of a seed changes only if its run does.
+//!
+//! Each value is postcard: the number of its variant, then its fields.
+
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt::Debug;
+
+use bytes::Bytes;
+use nori_raft as raft;
+use norikv_node::command::Decided;
+use norikv_node::io::{Input, Output};
+use norikv_node::ports::Query;
+use norikv_node::{
+    Chunk, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId, SessionId,
+};
+use norikv_placement::{ClusterMap, MapChange};
+use norikv_protocol::{
+    Admin, Answer, Call, Configuration, Consistency, Expect, Expiry, Failure, GroupStatus,
+    MapStatus, Member, NodeStatus, Page, PeerState, PeerStatus, Recovery, ReplicaStatus, Replicas,
+    Role, StepAnswer, Transaction, WatchEvent, WatchPage,
+};
+use norikv_types::{
+    Applied, ErrorKind, GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs,
+};
+
+/// A value in a trace.
+pub(crate) trait Encode {
+    /// Appends its bytes to `out`.
+    fn encode(&self, out: &mut Vec<u8>);
+}
+
+/// Encodes values one after another.
+macro_rules! put {
+    ($out:expr; $($value:expr),*) => {{ $($value.encode($out);)* }};
+}
+
+/// Encodes the fields of structs, in this order.
+macro_rules! by_fields {
+    ($($type:ty: $($field:ident),*;)*) => {$(
+        impl Encode for $type {
+            fn encode(&self, out: &mut Vec<u8>) {
+                put!(out; $(self.$field),*);
+            }
+        }
+    )*};
+}
+
+/// Types whose serde form is fixed.
+macro_rules! by_serde {
+    ($($type:ty,)*) => {$(
+        impl Encode for $type {
+            fn encode(&self, out: &mut Vec<u8>) {
+                match postcard::to_extend(self, core::mem::take(out)) {
+                    Ok(bytes) => *out = bytes,
+                    Err(error) => unreachable!("a growing buffer takes everything: {error}"),
+                }
+            }
+        }
+    )*};
+}
+
+#[rustfmt::skip]
+impl Encode for Input {
+    fn encode(&self, out: &mut Vec<u8>) {
+        match self {
+            Self::Call { request, call, deadline } => put!(out; 0_u8, request, call, deadline),
+            Self::Frame { from, lane, bytes } => put!(out; 1_u8, from, lane, bytes),
+            Self::Datagram { from, bytes } => put!(out; 2_u8, from, bytes),
+            Self::PeerUp { peer, introduction } => put!(out; 3_u8, peer, introduction),
+            Self::PeerDown(peer) => put!(out; 4_u8, peer),
+            Self::Durable { group, write } => put!(out; 5_u8, group, write),
+            Self::Applied { group, results } => put!(out; 6_u8, group, results),
+            Self::EntriesFetched { group, reader, from, result } => put!(out; 7_u8, group, reader, from, result),
+            Self::LogDamaged { group, range } => put!(out; 8_u8, group, range),
+            Self::Scrubbed { group, from, result } => put!(out; 9_u8, group, from, result),
+            Self::ReadDone { read, result } => put!(out; 10_u8, read, result),
+            Self::Flushed { group, index } => put!(out; 11_u8, group, index),
+            Self::Exported { session, result } => put!(out; 12_u8, session, result),
+            Self::ExportedChunk { session, result } => put!(out; 13_u8, session, result),
+            Self::Staged { session, result } => put!(out; 14_u8, session, result),
+            Self::Installed { session, result, time } => put!(out; 15_u8, session, result, time),
+            Self::Cleared { group, result } => put!(out; 16_u8, group, result),
+            Self::Settled => put!(out; 17_u8),
+            Self::Pressure(pressure) => put!(out; 18_u8, pressure),
+            Self::LogFailed(error) => put!(out; 19_u8, error),
+            Self::StorageFailed(error) => put!(out; 20_u8, error),
+            Self::Leave => put!(out; 21_u8),
+            Self::Timeout => put!(out; 22_u8),
+            Self::Wall(wall) => put!(out; 23_u8, wall),
+            other => unknown(other),
+        }
+    }
+}
+
+#[rustfmt::skip]
+impl Encode for Output {
+    fn encode(&self, out: &mut Vec<u8>) {
+        match self {
+            Self::Persist { group, persist } => put!(out; 0_u8, group, persist),
+            Self::ReleaseLog { group, up_to } => put!(out; 1_u8, group, up_to),
+            Self::Apply { group, entries } => put!(out; 2_u8, group, entries),
+            Self::FetchEntries { group, reader, from, up_to, bytes_max } => put!(out; 3_u8, group, reader, from, up_to, bytes_max),
+            Self::ScrubLog { group, from, up_to, bytes_max } => put!(out; 4_u8, group, from, up_to, bytes_max),
+            Self::Read { read, query } => put!(out; 5_u8, read, query),
+            Self::Flush => put!(out; 6_u8),
+            Self::Export { session, group } => put!(out; 7_u8, session, group),
+            Self::ExportChunk { session, bytes_max } => put!(out; 8_u8, session, bytes_max),
+            Self::Stage { session, group, bytes } => put!(out; 9_u8, session, group, bytes),
+            Self::Install { session, group, at } => put!(out; 10_u8, session, group, at),
+            Self::Clear { group, origin } => put!(out; 11_u8, group, origin),
+            Self::Settle(directory) => put!(out; 12_u8, directory),
+            Self::Map(map) => put!(out; 13_u8, map),
+            Self::Abandon { session } => put!(out; 14_u8, session),
+            Self::Send { to, lane, frame } => put!(out; 15_u8, to, lane, frame),
+            Self::Datagram { to, packet } => put!(out; 16_u8, to, packet),
+            Self::Reply { request, result } => put!(out; 17_u8, request, result),
+            Self::Event(event) => put!(out; 18_u8, event),
+            other => unknown(other),
+        }
+    }
+}
+
+#[rustfmt::skip]
+impl Encode for Call {
+    fn encode(&self, out: &mut Vec<u8>) {
+        let key = self.idempotency().and_then(|own| own.key.clone());
+        // The age of the idempotency key surrounds its write.
+        let age_ms = self.idempotency().and_then(|own| own.age_ms);
+        if age_ms.is_some() {
+            put!(out; 11_u8);
+        }
+        match self {
+            Self::Put(it) => match it.expiry {
+                Expiry::Never => put!(out; 0_u8, it.key, it.value, it.expect, key, None::<u64>),
+                Expiry::AfterMs(ms) => put!(out; 0_u8, it.key, it.value, it.expect, key, Some(ms)),
+                Expiry::At(at) => put!(out; 8_u8, it.key, it.value, it.expect, key, at),
+                other => unknown(&other),
+            },
+            Self::Delete(it) => put!(out; 1_u8, it.key, it.expect, key),
+            Self::Get(it) => put!(out; 2_u8, it.key, it.consistency),
+            Self::Scan(it) => put!(out; 3_u8, it.prefix, it.after, it.limit, it.consistency, it.cursor),
+            Self::Increment(it) => put!(out; 4_u8, it.key, it.by, key),
+            Self::Transact(it) => put!(out; 5_u8, it.transaction, key),
+            Self::Watch(it) => put!(out; 6_u8, it.prefix, it.cursor, it.limit),
+            Self::Admin(admin) => put!(out; 7_u8, admin),
+            Self::Map => put!(out; 9_u8),
+            Self::ChangeMap(change) => put!(out; 10_u8, change),
+            Self::ScanShards(it) => {
+                put!(out; 12_u8, it.shard, it.prefix, it.after, it.limit, it.consistency);
+            }
+            other => unknown(other),
+        }
+        if let Some(age_ms) = age_ms {
+            put!(out; age_ms);
+        }
+    }
+}
+
+#[rustfmt::skip]
+impl Encode for Admin {
+    fn encode(&self, out: &mut Vec<u8>) {
+        match self {
+            Self::ChangeReplicas { group, add, remove } => put!(out; 0_u8, group, add, remove),
+            Self::Transfer { group, to } => put!(out; 1_u8, group, to),
+            Self::Flush { group } => put!(out; 2_u8, group),
+            Self::Recover { group, recovery, empty } => put!(out; 3_u8, group, recovery, empty),
+            other => unknown(other),
+        }
+    }
+}
+
+#[rustfmt::skip]
+impl Encode for Answer {
+    fn encode(&self, out: &mut Vec<u8>) {
+        match self {
+            Self::Written { version } => put!(out; 0_u8, version),
+            Self::Value { value, version, expires_at } => put!(out; 1_u8, value, version, expires_at),
+            Self::Absent => put!(out; 2_u8),
+            Self::Page(page) => put!(out; 3_u8, page),
+            Self::Counted { version, value } => put!(out; 4_u8, version, value),
+            Self::Transacted { version, succeeded, answers } => put!(out; 5_u8, version, succeeded, answers),
+            Self::Watched(page) => put!(out; 6_u8, page),
+            Self::Compacted { group, oldest } => put!(out; 7_u8, group, oldest),
+            Self::Replicas(replicas) => put!(out; 8_u8, replicas),
+            Self::Map(map) => put!(out; 9_u8, map),
+            other => unknown(other),
+        }
+    }
+}
+
+#[rustfmt::skip]
+impl Encode for Query {
+    fn encode(&self, out: &mut Vec<u8>) {
+        match self {
+            Self::Get { group, key } => put!(out; 0_u8, group, key),
+            Self::Scan { group, prefix, after, limit, bytes_max } => put!(out; 1_u8, group, prefix, after, limit, bytes_max),
+            Self::Watch { positions, prefix, limit, bytes_max } => put!(out; 2_u8, positions, prefix, limit, bytes_max),
+            Self::ScanShards { group, shard, prefix, after, limit, bytes_max } => put!(out; 3_u8, group, shard, prefix, after, limit, bytes_max),
+            other => unknown(other),
+        }
+    }
+}
+
+#[rustfmt::skip]
+impl Encode for Role {
+    fn encode(&self, out: &mut Vec<u8>) {
+        match self {
+            Self::Follower => put!(out; 0_u8),
+            Self::PreCandidate => put!(out; 1_u8),
+            Self::Candidate => put!(out; 2_u8),
+            Self::Leader => put!(out; 3_u8),
+            other => unknown(other),
+        }
+    }
+}
+
+#[rustfmt::skip]
+impl Encode for PeerState {
+    fn encode(&self, out: &mut Vec<u8>) {
+        match self {
+            Self::Probe => put!(out; 0_u8),
+            Self::Replicate => put!(out; 1_u8),
+            Self::Snapshot => put!(out; 2_u8),
+            other => unknown(other),
+        }
+    }
+}
+
+by_fields! {
+    Recovery: gone, term, committed;
+    Replicas: voters, outgoing, learners, leader;
+    WatchPage: events, cursor;
+    Failure: kind, applied, message, leader, actual, oldest;
+    NodeStatus: node, cluster, boot, ready, halted, calls, groups, members, map, stored_bytes;
+    MapStatus: revision, version, awaited, removed, group;
+    GroupStatus: group, replicas, leader, replica;
+    ReplicaStatus: role, term, last_index, last_term, commit_index, commit_term, applied_index,
+        flushed_index, released_index, ready, in_doubt, asleep, configuration, lease_until, peers;
+    Configuration: voters, outgoing, learners, learners_next, witnesses, auto_leave;
+    PeerStatus: id, state, match_index, next_index, last_contact;
+}
+
+by_serde! {
+    (), bool, u8, u16, u32, u64, i64, [u8; 8], String, Bytes, (GroupId, LogIndex),
+    Applied, ErrorKind, GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs,
+    Box<ClusterMap>, MapChange,
+    raft::Configuration, raft::Entries, raft::IndexRange, raft::Persist, raft::Reader, raft::WriteId,
+    Consistency, Expect, Member, Page, StepAnswer, Transaction, WatchEvent,
+    Chunk, Decided, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId,
+    SessionId,
+}
+
+impl<T: Encode> Encode for Option<T> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        match self {
+            None => put!(out; 0_u8),
+            Some(value) => put!(out; 1_u8, value),
+        }
+    }
+}
+
+impl<T: Encode, E: Encode> Encode for Result<T, E> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        match self {
+            Ok(value) => put!(out; 0_u8, value),
+            Err(error) => put!(out; 1_u8, error),
+        }
+    }
+}
+
+impl<T: Encode> Encode for Vec<T> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        (self.len() as u64).encode(out);
+        self.iter().for_each(|item| item.encode(out));
+    }
+}
+
+fn unknown(value: &dyn Debug) -> ! {
+    unreachable!("traces have no encoding for {value:?}; give it the next number")
+}
