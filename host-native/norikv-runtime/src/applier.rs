@@ -11,8 +11,9 @@ use std::sync::Arc;
 use crossbeam_channel::{Receiver, Sender};
 use nori_env::Clock;
 use nori_raft::Entry;
-use norikv_node::driver::{ApplyTask, ApplyWorker};
-use norikv_node::{Input, Storage};
+use norikv_node::host::{ApplyTask, ApplyWorker};
+use norikv_node::io::Input;
+use norikv_node::ports::Storage;
 use norikv_types::Mono;
 use parking_lot::Mutex;
 

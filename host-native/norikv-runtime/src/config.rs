@@ -1,33 +1,29 @@
 //! The configuration of a node's runtime.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use norikv_node::{InitialCluster, NodeConfig};
-use norikv_transport_quic::{Credentials, Limits};
+use norikv_node::InitialCluster;
+use norikv_node::config::NodeConfig;
 use norikv_types::NodeId;
 
-use crate::Error;
+use crate::{Error, Traces};
 
-/// The settings needed to start a node.
+/// The settings of a node's runtime.
 #[derive(Debug, Clone)]
-pub struct RuntimeConfig {
+#[non_exhaustive]
+pub struct Settings {
     /// The data directory. It is created if necessary, and locked while the node runs.
     pub data_dir: PathBuf,
     /// The configuration of the state machine. Its `boot` and `seed` are replaced by new random
     /// values at every start.
     pub node: NodeConfig,
-    /// The address to listen on for peers. Port 0 selects a free port.
-    pub listen: SocketAddr,
     /// Addresses of the other nodes, each as `HOST:PORT` with a name or an IP address.
     pub peers: BTreeMap<NodeId, String>,
-    /// The node's certificate and the cluster's certificate authority.
-    pub tls: Credentials,
-    /// Limits and timeouts of the connections between nodes.
-    pub transport: Limits,
     /// Sizes of the node's stores.
     pub storage: StorageOptions,
+    /// Records the steps of writes; off by default.
+    pub traces: Option<Traces>,
 }
 
 /// Sizes of a node's stores.
@@ -54,7 +50,19 @@ impl Default for StorageOptions {
     }
 }
 
-impl RuntimeConfig {
+impl Settings {
+    /// The default settings for `node`, without peers.
+    #[must_use]
+    pub fn new(data_dir: impl Into<PathBuf>, node: NodeConfig) -> Self {
+        Self {
+            data_dir: data_dir.into(),
+            node,
+            peers: BTreeMap::new(),
+            storage: StorageOptions::default(),
+            traces: None,
+        }
+    }
+
     pub(crate) fn check(&self) -> Result<(), Error> {
         let NodeConfig { id, nodes, .. } = &self.node;
         let joins = self.node.initial_cluster == InitialCluster::Existing;

@@ -11,10 +11,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use nori_env::Clock;
-use norikv_node::driver::{PersistTask, Task, route};
-use norikv_node::{Directory, Event, Input, Lane, Node, Output, RequestId, Storage};
+use norikv_node::host::{PersistTask, Task, route};
+use norikv_node::io::{Input, Output};
+use norikv_node::node::Node;
+use norikv_node::ports::Storage;
+use norikv_node::{Directory, Event, Lane, RequestId};
 use norikv_placement::ClusterMap;
-use norikv_transport_quic::{Inbound, SendError, Transport};
+use norikv_transport_quic::{Inbound, SendError};
 use norikv_types::{Mono, NodeId};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::{spawn_blocking, yield_now};
@@ -25,6 +28,7 @@ use crate::peers::Peers;
 use crate::shared::Shared;
 use crate::stores::{Settle, StoreMap};
 use crate::traces::Proposals;
+use crate::transport::Transport;
 use crate::workers::{PanicGuard, WorkerQueues};
 use crate::{Notice, events};
 
@@ -39,7 +43,7 @@ pub(crate) struct EventLoop {
     pub(crate) store_map: StoreMap,
     /// The peers' addresses from the configuration file.
     pub(crate) peers: Peers,
-    pub(crate) transport: Arc<Transport>,
+    pub(crate) transport: Arc<dyn Transport>,
     pub(crate) shared: Arc<Shared>,
     /// Traces of writes, if enabled.
     pub(crate) traces: Option<Proposals>,
@@ -292,6 +296,7 @@ impl EventLoop {
                 }
             }
             Task::Event(event) => self.emit_event(event),
+            task => unreachable!("the runtime has no worker for {task:?}"),
         }
     }
 
@@ -304,7 +309,7 @@ impl EventLoop {
         let (store_map, stored) = (Arc::clone(&self.store_map), Arc::clone(&map));
         run_blocking(move || store_map(&stored)).await;
         let own = self.node.config().id;
-        self.peers.connect(&self.transport, own, Some(&map));
+        self.peers.connect(&*self.transport, own, Some(&map));
         self.shared.set_access(self.node.access());
     }
 

@@ -7,8 +7,9 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use nori_env::Clock;
 use nori_observe::Meter;
-use norikv_node::{Answer, Call, Failure, Input, KnownAccess, Member, MemberState, NodeStatus};
-use norikv_transport_quic::{Credentials, PeerStats, Transport};
+use norikv_node::io::Input;
+use norikv_protocol::{Answer, Call, Failure, KnownAccess, Member, MemberState, NodeStatus};
+use norikv_transport_quic::{Credentials, PeerStats};
 use norikv_types::{Applied, ErrorKind, NodeId};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -17,6 +18,7 @@ use tokio::sync::{broadcast, oneshot};
 use crate::Notice;
 use crate::inbox::{Inbox, Message};
 use crate::shared::Shared;
+use crate::transport::Transport;
 
 /// A handle to a running node. It is cheap to clone. Once the node has stopped, calls fail.
 #[derive(Debug, Clone)]
@@ -29,7 +31,7 @@ struct Inner {
     clock: Arc<dyn Clock>,
     shared: Arc<Shared>,
     /// Taken at shutdown, so that the port becomes free while handles still exist.
-    transport: Mutex<Option<Arc<Transport>>>,
+    transport: Mutex<Option<Arc<dyn Transport>>>,
     address: SocketAddr,
     executor: Handle,
     closing: AtomicBool,
@@ -46,7 +48,7 @@ impl RuntimeHandle {
         inbox: Inbox,
         clock: Arc<dyn Clock>,
         shared: Arc<Shared>,
-        transport: Arc<Transport>,
+        transport: Arc<dyn Transport>,
         executor: Handle,
         calls_max: u32,
     ) -> Self {
@@ -71,7 +73,7 @@ impl RuntimeHandle {
     /// The [`Failure`] reports whether the write was applied. If there is no answer within
     /// `timeout`, the call fails with `TimedOut`. In that case, `applied` is `Unknown` for a write
     /// that was already proposed.
-    pub async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
+    pub async fn execute(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
         let inner = &*self.0;
         let write = call.is_write();
         let stopped = |applied| {
@@ -107,7 +109,7 @@ impl RuntimeHandle {
 
     /// Returns the node's view of itself and its cluster, or `None` if the node has stopped or does
     /// not answer within a second.
-    pub async fn status(&self) -> Option<NodeStatus> {
+    pub async fn node_status(&self) -> Option<NodeStatus> {
         let (reply, status) = oneshot::channel();
         self.0.inbox.put(Message::Status(reply));
         let bounded = {
@@ -119,7 +121,7 @@ impl RuntimeHandle {
 
     /// Whether the node can serve now.
     pub async fn ready(&self) -> bool {
-        self.failure().is_none() && self.status().await.is_some_and(|status| status.ready)
+        self.failure().is_none() && self.node_status().await.is_some_and(|status| status.ready)
     }
 
     /// Returns why the node no longer serves: its disk failed, or one of its threads panicked.
@@ -149,14 +151,14 @@ impl RuntimeHandle {
             leaders.any(|leader| leader == Some(status.node)) && members.any(is_other)
         };
         let handed_over = async {
-            while self.status().await.is_some_and(leads) {
+            while self.node_status().await.is_some_and(leads) {
                 tokio::time::sleep(HAND_OVER_POLL_INTERVAL).await;
             }
         };
         tokio::time::timeout(timeout, handed_over).await.is_ok()
     }
 
-    /// The single-threaded runtime on which the node runs. A [`call`](Self::call) from a task that
+    /// The single-threaded runtime on which the node runs. A [call](Self::execute) from a task that
     /// is spawned here wakes no other thread. Such a task must not block, and is dropped when the
     /// node stops.
     #[must_use]
@@ -215,7 +217,7 @@ impl RuntimeHandle {
     }
 
     /// Refuses further calls, stops the event loop and returns the transport.
-    pub(crate) fn close(&self) -> Option<Arc<Transport>> {
+    pub(crate) fn close(&self) -> Option<Arc<dyn Transport>> {
         self.0.closing.store(true, Ordering::Release);
         self.0.inbox.put(Message::Stop);
         self.0.transport.lock().take()

@@ -11,7 +11,8 @@ use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::Path;
 
-use norikv_node::{Directory, DirectoryId, FoundingRole, InitialCluster, NodeConfig};
+use norikv_node::config::NodeConfig;
+use norikv_node::{Directory, DirectoryId, FoundingRole, InitialCluster};
 use norikv_types::NodeId;
 
 use crate::Error;

@@ -4,7 +4,8 @@
 //! never wait. The queue has no limit of its own, but each source is bounded. The handle limits
 //! calls, flow-control credits limit frames, and the number of outstanding tasks limits results.
 
-use norikv_node::{Answer, Call, Failure, Input, NodeStatus};
+use norikv_node::io::Input;
+use norikv_protocol::{Answer, Call, Failure, NodeStatus};
 use norikv_transport_quic::Inbound;
 use norikv_types::Mono;
 use tokio::sync::mpsc::UnboundedSender;

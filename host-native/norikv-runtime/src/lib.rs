@@ -8,6 +8,7 @@
 #![doc = include_str!("../README.md")]
 
 mod applier;
+mod compat;
 mod config;
 mod error;
 mod event_loop;
@@ -19,16 +20,25 @@ mod inbox;
 mod kept_map;
 mod metrics;
 mod peers;
+mod ports;
 mod queued_read;
 mod runtime;
 mod shared;
 mod stores;
 mod traces;
+pub mod transport;
 mod workers;
 
-pub use config::{RuntimeConfig, StorageOptions};
+#[expect(deprecated, reason = "the released type stays available")]
+pub use compat::RuntimeConfig;
+pub use config::{Settings, StorageOptions};
 pub use error::Error;
 pub use handle::RuntimeHandle;
+pub use ports::Ports;
 pub use runtime::Runtime;
 pub use shared::Notice;
 pub use traces::{Step, StepKind, Traces};
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/crates/norikv-runtime.md")]
+struct Manual;

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use norikv_placement::ClusterMap;
-use norikv_transport_quic::Transport;
 use norikv_types::NodeId;
+
+use crate::transport::Transport;
 
 /// The peers' addresses from the configuration file, used until the node has a cluster map.
 pub(crate) struct Peers(pub(crate) BTreeMap<NodeId, String>);
@@ -15,14 +16,14 @@ impl Peers {
     /// A removed node may connect, so that it learns of its removal. While this node has no map,
     /// any node may connect. All nodes in the configuration file may be gone, in which case another
     /// member has to dial this node.
-    pub(crate) fn connect(&self, transport: &Transport, own: NodeId, map: Option<&ClusterMap>) {
-        transport.admit_guests_below(map.map_or(NodeId(u64::MAX), |map| map.next_node));
-        let is_member = !map.is_some_and(|map| map.was_removed(own));
-        transport.set_peers(if is_member {
-            self.addresses(map)
-        } else {
+    pub(crate) fn connect(&self, transport: &dyn Transport, own: NodeId, map: Option<&ClusterMap>) {
+        let guests_below = map.map_or(NodeId(u64::MAX), |map| map.next_node);
+        let peers = if map.is_some_and(|map| map.was_removed(own)) {
             BTreeMap::new()
-        });
+        } else {
+            self.addresses(map)
+        };
+        transport.set_peers(peers, guests_below);
     }
 
     /// Returns the members of `map` with their addresses. If the map has no address for a member,

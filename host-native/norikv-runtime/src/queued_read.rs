@@ -3,8 +3,9 @@
 //! **Invariant: a read whose deadline has passed does not touch the storage.** Otherwise a backlog
 //! of reads that nobody waits for would make every later read time out, too.
 
-use norikv_node::driver::ReadTask;
-use norikv_node::{Input, PortError, PortErrorKind, ReadToken};
+use norikv_node::host::ReadTask;
+use norikv_node::io::Input;
+use norikv_node::{PortError, PortErrorKind, ReadToken};
 use norikv_types::Mono;
 
 /// A read, and the time after which its request has timed out.
@@ -17,7 +18,7 @@ impl QueuedRead {
     pub(crate) fn new(task: ReadTask, deadline: impl FnOnce(ReadToken) -> Option<Mono>) -> Self {
         let deadline = match &task {
             ReadTask::Query { read, .. } => deadline(*read),
-            ReadTask::Entries { .. } => None,
+            _ => None,
         };
         Self { task, deadline }
     }

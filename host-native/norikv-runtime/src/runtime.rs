@@ -7,9 +7,12 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
 use nori_env::{Clock, Entropy, OsEntropy, SystemClock};
-use norikv_node::driver::{begin, restore};
-use norikv_node::{Maintenance, Node, NodeConfig, Storage};
-use norikv_transport_quic::{Config as TransportConfig, Transport};
+use norikv_node::adapters::{PlacementRouter, SwimMembership};
+use norikv_node::config::NodeConfig;
+use norikv_node::host::{begin, restore};
+use norikv_node::node::Node;
+use norikv_node::ports::Storage;
+use norikv_node::{Maintenance, Membership, Router};
 use norikv_types::Mono;
 use tokio::sync::{mpsc, oneshot};
 
@@ -19,9 +22,10 @@ use crate::inbox::{Inbox, Message};
 use crate::peers::Peers;
 use crate::shared::Shared;
 use crate::stores::Stores;
-use crate::traces::{Proposals, Traces};
+use crate::traces::Proposals;
+use crate::transport::Transport;
 use crate::workers::{self, PanicGuard};
-use crate::{Error, RuntimeConfig, RuntimeHandle};
+use crate::{Error, Ports, RuntimeHandle, Settings};
 
 /// A running node. Dropping it stops the node without waiting. Use [`shutdown`](Self::shutdown) for
 /// a clean stop.
@@ -33,49 +37,24 @@ pub struct Runtime {
 }
 
 impl Runtime {
-    /// Opens the data directory, restores the node's state and starts the node. Blocks while
-    /// reading the directory.
+    /// Opens the data directory, restores the node's state and starts the node on `ports`. Blocks
+    /// while reading the directory.
     ///
     /// # Errors
     /// See [`Error`]. After an error, nothing is running and nothing is locked.
-    pub fn start(config: RuntimeConfig) -> Result<Self, Error> {
-        Self::start_traced(config, None)
-    }
-
-    /// Like [`start`](Self::start), but records the steps of writes in `traces`.
-    ///
-    /// # Errors
-    /// The same as for [`start`](Self::start).
-    pub fn start_traced(config: RuntimeConfig, traces: Option<Traces>) -> Result<Self, Error> {
-        config.check()?;
-        let stores = Stores::open(&config)?;
-        Self::with_stores(stores, config, traces)
-    }
-
-    /// Starts a node on stores that are already open.
-    fn with_stores(
-        stores: Stores,
-        config: RuntimeConfig,
-        traces: Option<Traces>,
-    ) -> Result<Self, Error> {
+    pub fn compose(settings: Settings, ports: Ports) -> Result<Self, Error> {
+        settings.check()?;
+        let stores = Stores::open(&settings, ports.log, ports.storage)?;
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
-        let entropy = OsEntropy;
-        let RuntimeConfig {
-            node,
-            listen,
+        let Settings {
+            mut node,
             peers,
-            tls,
-            transport,
             storage,
+            traces,
             ..
-        } = config;
-        let node = NodeConfig {
-            boot: entropy.draw(),
-            seed: entropy.draw(),
-            directory: stores.identity.clone(),
-            map: stores.map.clone(),
-            ..node
-        };
+        } = settings;
+        (node.boot, node.seed) = (OsEntropy.draw(), OsEntropy.draw());
+        (node.directory, node.map) = (stores.identity.clone(), stores.map.clone());
         let (log, storage_port) = (stores.log.as_ref(), stores.storage.as_ref());
         let restored = begin(log, storage_port, &node)
             .and_then(|()| restore(log, storage_port, stores.groups.iter().copied()))
@@ -85,26 +64,20 @@ impl Runtime {
         let (sender, receiver) = mpsc::unbounded_channel();
         let inbox = Inbox(sender);
         let executor = Executor::start().map_err(Error::Thread)?;
-        let transport = TransportConfig {
-            id: node.id,
-            cluster: node.cluster,
-            boot: node.boot,
-            introduction: node.introduction(),
-            listen,
-            peers: BTreeMap::new(),
-            tls,
-            limits: transport,
-        };
         let to = inbox.clone();
-        let sink = move |inbound| to.put(Message::Peer(inbound));
-        let transport = Arc::new(Transport::bind(transport, executor.handle(), sink)?);
+        let sink = Box::new(move |inbound| to.put(Message::Peer(inbound)));
+        let transport: Arc<dyn Transport> =
+            ports.network.attach(&node, executor.handle(), sink)?.into();
         let peers = Peers(peers);
-        peers.connect(&transport, node.id, node.map.as_ref());
+        peers.connect(&*transport, node.id, node.map.as_ref());
 
         let (id, calls_max) = (node.id, node.limits.calls_max);
         let (settle, store_map) = (stores.settle(&node), stores.store_map());
-        let machine = Node::new(node, restored, &shared.meter, clock.now())
-            .map_err(|error| Error::Config(error.to_string()))?;
+        let now = clock.now();
+        let router = ports.router.map_or_else(|| standard_router(&node), Ok)?;
+        let membership = (ports.membership).map_or_else(|| standard_membership(&node, now), Ok)?;
+        let machine = Node::compose(node, router, membership, restored, &shared.meter, now)
+            .map_err(invalid)?;
         shared.set_access(machine.access());
         let readers = usize::try_from(storage.readers).unwrap_or(1);
         let (queues, threads) =
@@ -186,6 +159,20 @@ impl Runtime {
             .map_err(Error::Thread)?;
         finished.await.unwrap_or(Ok(()))
     }
+}
+
+fn standard_router(node: &NodeConfig) -> Result<Box<dyn Router>, Error> {
+    let router = PlacementRouter::new(&node.nodes, node.groups, node.replication);
+    Ok(Box::new(router.map_err(invalid)?))
+}
+
+fn standard_membership(node: &NodeConfig, now: Mono) -> Result<Box<dyn Membership>, Error> {
+    let swim = SwimMembership::from_config(node, now).map_err(norikv_node::Error::from);
+    Ok(Box::new(swim.map_err(invalid)?))
+}
+
+fn invalid(why: impl fmt::Display) -> Error {
+    Error::Config(why.to_string())
 }
 
 /// Flushes the storage and closes the log after all threads have ended.

@@ -4,7 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use nori_observe::Meter;
-use norikv_node::{Event, KnownAccess};
+use norikv_node::Event;
+use norikv_protocol::KnownAccess;
 use norikv_transport_quic::{DownReason, Refusal};
 use norikv_types::NodeId;
 use parking_lot::Mutex;

@@ -14,20 +14,19 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use nori_env::{
-    BlockStore, DirStore, Entropy, IoError, IoErrorKind, OsEntropy, Owner, SystemClock,
-};
+use nori_env::{BlockStore, DirStore, Entropy, IoErrorKind, OsEntropy, Owner, SystemClock};
 use norikv_node::adapters::{LsmStorage, PlacementRouter, WalLog};
-use norikv_node::driver::begin;
-use norikv_node::{
-    Directory, DirectoryId, Node, NodeConfig, PortError, PortErrorKind, ReplicatedLog, Storage,
-};
+use norikv_node::config::NodeConfig;
+use norikv_node::host::begin;
+use norikv_node::node::Node;
+use norikv_node::ports::Storage;
+use norikv_node::{Directory, DirectoryId, PortError, PortErrorKind, ReplicatedLog};
 use norikv_placement::ClusterMap;
 use norikv_types::GroupId;
 
 use crate::identity::{DATA, Identity, LOG};
 use crate::kept_map;
-use crate::{Error, RuntimeConfig};
+use crate::{Error, Settings};
 
 /// Durably records in the data directory whether the node founds the cluster or joins it.
 pub(crate) type Settle = Arc<dyn Fn(&Directory) -> Result<(), PortError> + Send + Sync>;
@@ -50,16 +49,21 @@ pub(crate) struct Stores {
     pub(crate) wal: Option<Arc<WalLog>>,
     directory: PathBuf,
     /// Holds the lock.
-    _root: Option<DirStore>,
+    _root: DirStore,
 }
 
 impl Stores {
-    /// Locks the directory, checks that it belongs to this node, and opens the log and the storage.
+    /// Locks the directory, checks that it belongs to this node, and opens the log and the storage
+    /// unless the caller supplies them.
     ///
     /// # Errors
     /// `Locked`, `Foreign`, `Unidentified`, `BadIdentity`, `Store` or `Stored`. The last two name
     /// the object and the byte range. After an error nothing is open or locked.
-    pub(crate) fn open(config: &RuntimeConfig) -> Result<Self, Error> {
+    pub(crate) fn open(
+        config: &Settings,
+        log: Option<Arc<dyn ReplicatedLog>>,
+        storage: Option<Arc<dyn Storage>>,
+    ) -> Result<Self, Error> {
         let NodeConfig {
             nodes,
             groups,
@@ -72,8 +76,7 @@ impl Stores {
             Node::groups_of(&config.node).map_err(|error| Error::Config(error.to_string()))?;
         let directory = config.data_dir.as_path();
         let owner = Owner(OsEntropy.draw());
-        let root = open_store(directory)?;
-        lock(&root, directory, owner)?;
+        let root = open_locked(directory, owner)?;
         let new_id = DirectoryId(OsEntropy.draw());
         let identity = Identity::claim(directory, &config.node, new_id)?;
         let map = kept_map::read(directory).map_err(|source| Error::Io {
@@ -81,14 +84,46 @@ impl Stores {
             source,
         })?;
 
-        let path = directory.join(LOG);
-        let store = open_store(&path)?;
-        lock(&store, &path, owner)?;
+        let (log, wal) = match log {
+            Some(log) => (log, None),
+            None => {
+                let wal = Arc::new(Self::open_log(config, owner)?);
+                (Arc::clone(&wal) as Arc<dyn ReplicatedLog>, Some(wal))
+            }
+        };
+        let storage = match storage {
+            Some(storage) => storage,
+            None => Arc::new(Self::open_storage(config, owner, &router)?),
+        };
+        Ok(Self {
+            log,
+            storage,
+            groups,
+            identity,
+            map,
+            wal,
+            directory: config.data_dir.clone(),
+            _root: root,
+        })
+    }
+
+    fn open_log(config: &Settings, owner: Owner) -> Result<WalLog, Error> {
+        let path = config.data_dir.join(LOG);
+        let store = Arc::new(open_locked(&path, owner)?);
+        let segment_bytes = config.storage.segment_bytes;
+        let defaults = nori_wal::Options::default();
+        let options = nori_wal::Options {
+            segment_bytes,
+            first_segment_bytes: defaults.first_segment_bytes.min(segment_bytes),
+            owner: Some(owner),
+            ..defaults
+        };
         let wal =
-            Self::open_log(Arc::new(store), config, owner).map_err(|source| Error::Stored {
-                path: path.clone(),
-                source,
-            })?;
+            WalLog::open_replica(store, Arc::new(OsEntropy), options, config.node.replication)
+                .map_err(|source| Error::Stored {
+                    path: path.clone(),
+                    source,
+                })?;
         let report = wal.report();
         for (object, start, end) in &report.ranges {
             let path = path.display();
@@ -108,81 +143,25 @@ impl Stores {
             let bytes = report.uncertain_bytes;
             tracing::warn!(bytes, path = %path.display(), "a torn tail of the log was cut");
         }
-
-        let path = directory.join(DATA);
-        let store = open_store(&path)?;
-        lock(&store, &path, owner)?;
-        let storage = Self::open_storage(Arc::new(store), config, owner, &router)
-            .map_err(|source| Error::Stored { path, source })?;
-        let wal = Arc::new(wal);
-        Ok(Self {
-            log: Arc::clone(&wal) as Arc<dyn ReplicatedLog>,
-            storage: Arc::new(storage),
-            groups,
-            identity,
-            map,
-            wal: Some(wal),
-            directory: config.data_dir.clone(),
-            _root: Some(root),
-        })
-    }
-
-    fn open_log(
-        store: Arc<dyn BlockStore>,
-        config: &RuntimeConfig,
-        owner: Owner,
-    ) -> Result<WalLog, PortError> {
-        let segment_bytes = config.storage.segment_bytes;
-        let defaults = nori_wal::Options::default();
-        let options = nori_wal::Options {
-            segment_bytes,
-            first_segment_bytes: defaults.first_segment_bytes.min(segment_bytes),
-            owner: Some(owner),
-            ..defaults
-        };
-        WalLog::open_replica(store, Arc::new(OsEntropy), options, config.node.replication)
+        Ok(wal)
     }
 
     fn open_storage(
-        store: Arc<dyn BlockStore>,
-        config: &RuntimeConfig,
+        config: &Settings,
         owner: Owner,
         router: &PlacementRouter,
-    ) -> Result<LsmStorage, PortError> {
+    ) -> Result<LsmStorage, Error> {
+        let path = config.data_dir.join(DATA);
+        let store = Arc::new(open_locked(&path, owner)?);
         let options = nori_lsm::Options {
             memtable_bytes: config.storage.memtable_bytes,
             cache_bytes: config.storage.cache_bytes,
             owner: Some(owner),
             ..nori_lsm::Options::default()
         };
-        let placement = router.placement().clone();
-        LsmStorage::open(
-            store,
-            Arc::new(SystemClock),
-            Arc::new(OsEntropy),
-            options,
-            placement,
-        )
-    }
-
-    /// Wraps the given log and storage without locking anything.
-    #[cfg(test)]
-    pub(crate) fn of(
-        log: Arc<dyn ReplicatedLog>,
-        storage: Arc<dyn Storage>,
-        groups: Vec<GroupId>,
-        directory: PathBuf,
-    ) -> Self {
-        Self {
-            log,
-            storage,
-            groups,
-            identity: Directory::default(),
-            map: None,
-            wal: None,
-            directory,
-            _root: None,
-        }
+        let (clock, entropy) = (Arc::new(SystemClock), Arc::new(OsEntropy));
+        LsmStorage::open(store, clock, entropy, options, router.placement().clone())
+            .map_err(|source| Error::Stored { path, source })
     }
 
     /// Converts an error of the log or storage.
@@ -195,9 +174,6 @@ impl Stores {
 
     /// Returns a function that durably records whether the node founds the cluster or joins it.
     pub(crate) fn settle(&self, config: &NodeConfig) -> Settle {
-        if self._root.is_none() {
-            return Arc::new(|_| Ok(()));
-        }
         let (path, config) = (self.directory.clone(), config.clone());
         let (log, storage) = (Arc::clone(&self.log), Arc::clone(&self.storage));
         Arc::new(move |directory| {
@@ -208,19 +184,14 @@ impl Stores {
                 );
                 PortError::new(PortErrorKind::Other, what)
             })?;
-            let config = NodeConfig {
-                directory: directory.clone(),
-                ..config.clone()
-            };
+            let mut config = config.clone();
+            config.directory = directory.clone();
             begin(log.as_ref(), storage.as_ref(), &config)
         })
     }
 
     /// Returns a function that stores a newer map for the next start.
     pub(crate) fn store_map(&self) -> StoreMap {
-        if self._root.is_none() {
-            return Arc::new(|_| {});
-        }
         let path = self.directory.clone();
         Arc::new(move |map| {
             if let Err(error) = kept_map::write(&path, map) {
@@ -239,24 +210,17 @@ impl Stores {
     }
 }
 
-fn open_store(path: &Path) -> Result<DirStore, Error> {
-    DirStore::open(path).map_err(|source| Error::Store {
+fn open_locked(path: &Path, owner: Owner) -> Result<DirStore, Error> {
+    let failed = |source| Error::Store {
         path: path.to_path_buf(),
         source,
-    })
-}
-
-fn lock(store: &DirStore, path: &Path, owner: Owner) -> Result<(), Error> {
-    store.acquire(owner).map_err(|source| match source {
-        IoError {
-            kind: IoErrorKind::Fenced,
-            ..
-        } => Error::Locked {
+    };
+    let store = DirStore::open(path).map_err(failed)?;
+    match store.acquire(owner) {
+        Ok(()) => Ok(store),
+        Err(error) if error.kind == IoErrorKind::Fenced => Err(Error::Locked {
             path: path.to_path_buf(),
-        },
-        source => Error::Store {
-            path: path.to_path_buf(),
-            source,
-        },
-    })
+        }),
+        Err(error) => Err(failed(error)),
+    }
 }

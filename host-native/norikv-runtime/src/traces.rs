@@ -8,7 +8,8 @@ use std::sync::Arc;
 
 use nori_observe::{Drained, EventSink, Ring};
 use nori_raft::{self as raft, Entry, Payload};
-use norikv_node::{Decided, Event};
+use norikv_node::Event;
+use norikv_node::command::Decided;
 use norikv_types::{GroupId, Mono, Version};
 use parking_lot::Mutex;
 

@@ -12,10 +12,11 @@ use std::thread::{self, JoinHandle};
 use crossbeam_channel::{Receiver, Sender, TryRecvError, bounded, select, unbounded};
 use nori_env::Clock;
 use norikv_node::adapters::WalLog;
-use norikv_node::driver::{
+use norikv_node::host::{
     JobTask, JobWorker, LogWorker, PersistTask, ReadTask, ReadWorker, SnapshotTask, SnapshotWorker,
 };
-use norikv_node::{Input, Maintenance, ReadToken};
+use norikv_node::io::Input;
+use norikv_node::{Maintenance, ReadToken};
 use norikv_types::Mono;
 
 use crate::applier::{Applier, ApplyScheduler};

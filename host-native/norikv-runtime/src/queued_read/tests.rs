@@ -1,4 +1,5 @@
-use norikv_node::{Answer, Query};
+use norikv_node::ports::Query;
+use norikv_protocol::Answer;
 use norikv_types::GroupId;
 
 use super::*;

@@ -2,55 +2,36 @@ mod ports;
 mod threads;
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Consistency, Expect, Failure};
-use norikv_transport_quic::{Authority, Limits};
+use norikv_protocol::{Answer, Call, Consistency, Expect, Failure, Get, Put};
 use norikv_types::{Applied, ErrorKind, NodeId};
 
 use super::*;
-use crate::StorageOptions;
-use ports::{FakePorts, stores};
-
-fn config() -> RuntimeConfig {
-    let id = NodeId(1);
-    RuntimeConfig {
-        data_dir: "nowhere".into(),
-        node: NodeConfig {
-            replication: 1,
-            ..NodeConfig::new(id, vec![id], 7)
-        },
-        listen: ([127, 0, 0, 1], 0).into(),
-        peers: BTreeMap::new(),
-        tls: Authority::create(7)
-            .expect("an authority")
-            .issue(id, &[])
-            .expect("issued"),
-        transport: Limits::default(),
-        storage: StorageOptions::default(),
-    }
-}
+use crate::transport::MemoryNetwork;
+use ports::FakePorts;
 
 async fn started() -> (Runtime, Arc<FakePorts>) {
-    let ports = Arc::new(FakePorts::default());
-    let config = config();
-    let runtime = Runtime::with_stores(stores(&ports, &config), config, None).expect("started");
+    let fake = Arc::new(FakePorts::default());
+    let mut node = NodeConfig::new(NodeId(1), vec![NodeId(1)], 7);
+    node.replication = 1;
+    let folder = fake
+        .folder
+        .get_or_init(|| tempfile::tempdir().expect("a folder"));
+    let mut ports = Ports::new(MemoryNetwork::default());
+    ports.log = Some(Arc::<FakePorts>::clone(&fake));
+    ports.storage = Some(Arc::<FakePorts>::clone(&fake));
+    let runtime = Runtime::compose(Settings::new(folder.path(), node), ports).expect("started");
     let mut notices = runtime.handle().subscribe();
     while !runtime.handle().ready().await {
         let _either = tokio::time::timeout(Duration::from_millis(50), notices.recv()).await;
     }
-    (runtime, ports)
+    (runtime, fake)
 }
 
 async fn put(handle: &RuntimeHandle, key: &str) -> Result<Answer, Failure> {
     let key = Bytes::copy_from_slice(key.as_bytes());
     let (value, expect) = (Bytes::from_static(b"value"), Expect::Any);
-    let call = Call::Put {
-        key,
-        value,
-        expect,
-        idempotency: None,
-        ttl_ms: None,
-    };
-    handle.call(call, TIMEOUT).await
+    let call = Call::Put(Put::new(key, value).with_expect(expect));
+    handle.execute(call, TIMEOUT).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -58,11 +39,8 @@ async fn put_then_get_returns_a_value() {
     let (runtime, _ports) = started().await;
     put(runtime.handle(), "key").await.expect("written");
     let key = Bytes::from_static(b"key");
-    let call = Call::Get {
-        key,
-        consistency: Consistency::Linearizable,
-    };
-    let answer = runtime.handle().call(call, TIMEOUT).await.expect("read");
+    let call = Call::Get(Get::new(key, Consistency::Linearizable));
+    let answer = runtime.handle().execute(call, TIMEOUT).await.expect("read");
     assert!(matches!(answer, Answer::Value { .. }), "{answer:?}");
     runtime.shutdown().await.expect("clean");
 }
@@ -90,7 +68,7 @@ async fn full_disk_halts_the_node_and_every_error_reports_it() {
         "{why}"
     );
     assert!(!handle.ready().await);
-    assert!(handle.status().await.expect("it still talks").halted);
+    assert!(handle.node_status().await.expect("it still talks").halted);
     let failure = put(handle, "later").await.expect_err("stopped");
     assert_eq!(
         (failure.kind, failure.applied),
@@ -128,7 +106,7 @@ async fn a_thread_that_panics_ends_the_node_and_no_call_hangs() {
         failure.message.contains("norikv-apply panicked"),
         "{failure}"
     );
-    assert_eq!(handle.status().await, None);
+    assert_eq!(handle.node_status().await, None);
     assert!(!handle.ready().await);
     runtime.shutdown().await.expect("nothing to close");
 }

@@ -33,10 +33,7 @@ fn only_the_leader_traces_a_write_to_its_answer() {
     let mut run = |group| {
         proposals.appended(group, &entries, at(1));
         proposals.committed(group, &entries, at(2));
-        let decided = Decided {
-            version: version(1),
-            outcome: norikv_node::Outcome::Malformed,
-        };
+        let decided = Decided::new(version(1), norikv_node::command::Outcome::Malformed);
         proposals.applied(group, &[decided], at(3));
         proposals.answered(|| at(4));
         let drained = traces.drain().events.into_iter();

@@ -7,9 +7,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Consistency, Expect, Failure, NodeConfig};
-use norikv_runtime::{Error, Runtime, RuntimeConfig, RuntimeHandle, StorageOptions};
-use norikv_transport_quic::{Authority, Limits};
+use norikv_node::config::NodeConfig;
+use norikv_protocol::{Answer, Call, Consistency, Failure, Get, Put};
+use norikv_runtime::transport::{MemoryNetwork, Quic};
+use norikv_runtime::{Error, Ports, Runtime, RuntimeHandle, Settings, StorageOptions};
+use norikv_transport_quic::Authority;
 use norikv_types::NodeId;
 use tempfile::TempDir;
 
@@ -23,15 +25,26 @@ pub(crate) struct Cluster {
     folder: TempDir,
     pub(crate) authority: Authority,
     addresses: BTreeMap<NodeId, SocketAddr>,
+    /// `None`: the nodes use QUIC.
+    memory: Option<MemoryNetwork>,
 }
 
 impl Cluster {
+    /// A cluster whose nodes are connected in memory.
     pub(crate) fn of(nodes: u64) -> Self {
+        Self {
+            memory: Some(MemoryNetwork::default()),
+            ..Self::on_quic(nodes)
+        }
+    }
+
+    pub(crate) fn on_quic(nodes: u64) -> Self {
         let addresses = (1..=nodes).map(|id| (NodeId(id), free_address())).collect();
         Self {
             folder: tempfile::tempdir().expect("a folder"),
             authority: Authority::create(CLUSTER).expect("an authority"),
             addresses,
+            memory: None,
         }
     }
 
@@ -43,37 +56,45 @@ impl Cluster {
         self.folder.path()
     }
 
-    pub(crate) fn config(&self, id: u64) -> RuntimeConfig {
-        let id = NodeId(id);
+    pub(crate) fn settings(&self, id: u64) -> Settings {
         let nodes: Vec<NodeId> = self.addresses.keys().copied().collect();
-        let replication = u32::try_from(nodes.len()).expect("few");
-        RuntimeConfig {
-            data_dir: self.data_dir(id.0),
-            node: NodeConfig {
-                replication,
-                ..NodeConfig::new(id, nodes, CLUSTER)
-            },
-            listen: self.addresses[&id],
-            peers: (self.addresses.iter())
-                .map(|(id, address)| (*id, address.to_string()))
-                .collect(),
-            tls: self.authority.issue(id, &[]).expect("issued"),
-            transport: Limits::default(),
-            storage: StorageOptions {
-                segment_bytes: 4 << 20,
-                memtable_bytes: 1 << 20,
-                cache_bytes: 4 << 20,
-                ..StorageOptions::default()
-            },
-        }
+        let mut node = NodeConfig::new(NodeId(id), nodes, CLUSTER);
+        node.replication = u32::try_from(node.nodes.len()).expect("few");
+        let mut settings = Settings::new(self.data_dir(id), node);
+        settings.peers = (self.addresses.iter())
+            .map(|(id, address)| (*id, address.to_string()))
+            .collect();
+        settings.storage = StorageOptions {
+            segment_bytes: 4 << 20,
+            memtable_bytes: 1 << 20,
+            cache_bytes: 4 << 20,
+            ..StorageOptions::default()
+        };
+        settings
+    }
+
+    pub(crate) fn address(&self, id: u64) -> SocketAddr {
+        self.addresses[&NodeId(id)]
+    }
+
+    pub(crate) fn try_start(&self, settings: Settings) -> Result<Runtime, Error> {
+        let id = settings.node.id;
+        let ports = match &self.memory {
+            Some(network) => Ports::new(network.clone()),
+            None => {
+                let tls = self.authority.issue(id, &[]).expect("issued");
+                Ports::new(Quic::new(self.address(id.0), tls))
+            }
+        };
+        Runtime::compose(settings, ports)
     }
 
     pub(crate) fn start(&self, id: u64) -> Runtime {
-        Runtime::start(self.config(id)).expect("started")
+        self.try_start(self.settings(id)).expect("started")
     }
 
-    pub(crate) fn refused(&self, config: RuntimeConfig) -> Error {
-        Runtime::start(config).expect_err("refused")
+    pub(crate) fn refused(&self, settings: Settings) -> Error {
+        self.try_start(settings).expect_err("refused")
     }
 }
 
@@ -96,27 +117,24 @@ pub(crate) async fn until(
         }
     };
     if tokio::time::timeout(TIMEOUT, wait).await.is_err() {
-        panic!("not {what} in time: {:#?}", node.status().await);
+        panic!("not {what} in time: {:#?}", node.node_status().await);
     }
 }
 
 pub(crate) async fn put(node: &RuntimeHandle, key: &str, value: &str) -> Result<Answer, Failure> {
-    let call = Call::Put {
-        key: Bytes::copy_from_slice(key.as_bytes()),
-        value: Bytes::copy_from_slice(value.as_bytes()),
-        expect: Expect::Any,
-        idempotency: None,
-        ttl_ms: None,
-    };
-    node.call(call, TIMEOUT).await
+    let call = Call::Put(Put::new(
+        Bytes::copy_from_slice(key.as_bytes()),
+        Bytes::copy_from_slice(value.as_bytes()),
+    ));
+    node.execute(call, TIMEOUT).await
 }
 
 pub(crate) async fn get(node: &RuntimeHandle, key: &str) -> Option<String> {
-    let call = Call::Get {
-        key: Bytes::copy_from_slice(key.as_bytes()),
-        consistency: Consistency::Linearizable,
-    };
-    match node.call(call, TIMEOUT).await {
+    let call = Call::Get(Get::new(
+        Bytes::copy_from_slice(key.as_bytes()),
+        Consistency::Linearizable,
+    ));
+    match node.execute(call, TIMEOUT).await {
         Ok(Answer::Value { value, .. }) => Some(String::from_utf8(value.to_vec()).expect("text")),
         Ok(Answer::Absent) => None,
         other => panic!("get {key}: {other:?}"),

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use nori_observe::Value;
-use norikv_node::{Answer, Call, Consistency};
-use norikv_runtime::{Error, Runtime, RuntimeHandle};
+use norikv_protocol::{Answer, Call, Consistency, Get};
+use norikv_runtime::{Error, RuntimeHandle};
 use norikv_types::{ErrorKind, NodeId};
 
 use crate::cluster::{Cluster, TIMEOUT, put, until, until_ready};
@@ -15,7 +15,7 @@ use crate::cluster::{Cluster, TIMEOUT, put, until, until_ready};
 async fn a_second_node_on_the_same_directory_is_refused() {
     let cluster = Cluster::of(1);
     let node = cluster.start(1);
-    let error = cluster.refused(cluster.config(1));
+    let error = cluster.refused(cluster.settings(1));
     assert!(matches!(error, Error::Locked { .. }), "{error}");
     assert!(error.to_string().contains("node-1 is in use"), "{error}");
     // The first node is not affected.
@@ -35,24 +35,24 @@ async fn a_directory_of_another_cluster_or_node_is_refused_and_kept() {
     for node in nodes {
         node.shutdown().await.expect("clean");
     }
-    let mut config = cluster.config(1);
-    config.node.cluster = 7;
-    let error = cluster.refused(config);
+    let mut settings = cluster.settings(1);
+    settings.node.cluster = 7;
+    let error = cluster.refused(settings);
     let text = error.to_string();
     assert!(
         text.contains("cluster is 0x0123456789abcdef") && text.contains("0x0000000000000007"),
         "{text}"
     );
-    let mut config = cluster.config(2);
-    config.data_dir = cluster.data_dir(1);
-    let error = cluster.refused(config);
+    let mut settings = cluster.settings(2);
+    settings.data_dir = cluster.data_dir(1);
+    let error = cluster.refused(settings);
     assert!(
         matches!(error, Error::Foreign { what: "node", .. }),
         "{error}"
     );
-    let mut config = cluster.config(1);
-    config.node.groups = 4;
-    let error = cluster.refused(config);
+    let mut settings = cluster.settings(1);
+    settings.node.groups = 4;
+    let error = cluster.refused(settings);
     assert!(
         matches!(
             error,
@@ -74,7 +74,7 @@ async fn damaged_identity_is_refused_with_its_path() {
     let mut bytes = fs::read(&path).expect("there");
     bytes[9] ^= 1;
     fs::write(&path, bytes).expect("written");
-    let error = cluster.refused(cluster.config(1));
+    let error = cluster.refused(cluster.settings(1));
     assert!(
         error.to_string().contains(&path.display().to_string()),
         "{error}"
@@ -88,7 +88,7 @@ async fn damaged_manifest_is_refused_with_its_file_name() {
         .pop()
         .expect("there");
     flip(&manifest, fs::read(&manifest).expect("there").len() / 2);
-    let error = cluster.refused(cluster.config(1));
+    let error = cluster.refused(cluster.settings(1));
     assert!(error.to_string().contains(&name(&manifest)), "{error}");
 }
 
@@ -103,7 +103,7 @@ async fn damaged_log_is_refused_with_its_file_name() {
     };
     let log = logs.iter().max_by_key(|path| used(path)).expect("there");
     flip(log, used(log) / 2);
-    let error = cluster.refused(cluster.config(1));
+    let error = cluster.refused(cluster.settings(1));
     let text = error.to_string();
     assert!(
         text.contains(&name(log)) && text.contains("bytes "),
@@ -135,7 +135,7 @@ async fn damage_to_a_sealed_write_is_not_mistaken_for_a_torn_tail() {
     let (log, at) = found.expect("it is in the log");
     flip(log, at);
     let error = loop {
-        match cluster.refused(cluster.config(1)) {
+        match cluster.refused(cluster.settings(1)) {
             // The threads of the first node have not released the directory yet.
             Error::Locked { .. } | Error::Transport(_) => tokio::task::yield_now().await,
             error => break error,
@@ -161,7 +161,7 @@ async fn a_flipped_byte_in_a_table_is_never_a_wrong_value() {
     for table in files(&cluster.data_dir(1).join("data"), "sst") {
         flip(&table, 1_000);
     }
-    let node = match Runtime::start(cluster.config(1)) {
+    let node = match cluster.try_start(cluster.settings(1)) {
         Ok(node) => node,
         Err(error) => {
             assert!(error.to_string().contains(".sst"), "{error}");
@@ -171,11 +171,11 @@ async fn a_flipped_byte_in_a_table_is_never_a_wrong_value() {
     until_ready(node.handle()).await;
     let mut corrupt = 0;
     for number in 0..KEYS {
-        let call = Call::Get {
-            key: Bytes::from(format!("key-{number}")),
-            consistency: Consistency::Linearizable,
-        };
-        match node.handle().call(call, TIMEOUT).await {
+        let call = Call::Get(Get::new(
+            Bytes::from(format!("key-{number}")),
+            Consistency::Linearizable,
+        ));
+        match node.handle().execute(call, TIMEOUT).await {
             Ok(Answer::Value { value, .. }) => assert_eq!(value, "x".repeat(100)),
             Err(failure) => {
                 assert_eq!(failure.kind, ErrorKind::Corrupt, "{failure}");
@@ -218,13 +218,13 @@ fn name(path: &Path) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn port_in_use_is_reported_and_the_directory_is_released() {
-    let cluster = Cluster::of(1);
-    let config = cluster.config(1);
-    let held = std::net::UdpSocket::bind(config.listen).expect("free");
-    let error = cluster.refused(config.clone());
+    let cluster = Cluster::on_quic(1);
+    let settings = cluster.settings(1);
+    let held = std::net::UdpSocket::bind(cluster.address(1)).expect("free");
+    let error = cluster.refused(settings);
     let text = error.to_string();
     assert!(
-        text.contains("node 1") && text.contains(&config.listen.to_string()),
+        text.contains("node 1") && text.contains(&cluster.address(1).to_string()),
         "{text}"
     );
     drop(held);
@@ -234,9 +234,9 @@ async fn port_in_use_is_reported_and_the_directory_is_released() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_peer_without_an_address_is_refused() {
     let cluster = Cluster::of(2);
-    let mut config = cluster.config(1);
-    config.peers.remove(&NodeId(2));
-    let error = cluster.refused(config);
+    let mut settings = cluster.settings(1);
+    settings.peers.remove(&NodeId(2));
+    let error = cluster.refused(settings);
     assert!(
         error
             .to_string()
@@ -250,7 +250,7 @@ async fn a_peer_without_an_address_is_refused() {
             .is_none(),
         "nothing was made"
     );
-    assert!(Runtime::start(cluster.config(1)).is_ok());
+    assert!(cluster.try_start(cluster.settings(1)).is_ok());
 }
 
 fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {

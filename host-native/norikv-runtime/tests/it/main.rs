@@ -1,6 +1,7 @@
-//! Real nodes in one process: threads, files, sockets on loopback.
+//! Real nodes in one process: threads and files, connected in memory or over loopback.
 
 mod cluster;
 mod directory;
 mod one_node;
+mod released;
 mod three_nodes;

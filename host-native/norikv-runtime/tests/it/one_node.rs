@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use nori_observe::Value;
-use norikv_node::{Answer, Call, Consistency, Expect};
+use norikv_protocol::{Answer, Call, Consistency, Expect, Get, Put};
 use norikv_types::{Applied, ErrorKind};
 
 use crate::cluster::{Cluster, TIMEOUT, get, put, until_ready};
@@ -34,11 +34,8 @@ async fn acknowledged_writes_survive_a_restart() {
         assert_eq!(value, Some(number.to_string()));
     }
     let key = Bytes::from_static(b"key-199");
-    let call = Call::Get {
-        key,
-        consistency: Consistency::Linearizable,
-    };
-    let Ok(Answer::Value { version, .. }) = node.handle().call(call, TIMEOUT).await else {
+    let call = Call::Get(Get::new(key, Consistency::Linearizable));
+    let Ok(Answer::Value { version, .. }) = node.handle().execute(call, TIMEOUT).await else {
         panic!("not found");
     };
     assert_eq!(Some(version), last, "versions do not change at a restart");
@@ -69,7 +66,7 @@ async fn acknowledged_writes_survive_an_unclean_stop() {
 async fn restarted(cluster: &Cluster) -> norikv_runtime::Runtime {
     let deadline = std::time::Instant::now() + TIMEOUT;
     loop {
-        match norikv_runtime::Runtime::start(cluster.config(1)) {
+        match cluster.try_start(cluster.settings(1)) {
             Ok(node) => {
                 until_ready(node.handle()).await;
                 return node;
@@ -90,14 +87,11 @@ async fn exactly_one_of_sixteen_put_if_absent_writers_wins() {
     let writers: Vec<_> = (0..16)
         .map(|number| {
             let handle = node.handle().clone();
-            let call = Call::Put {
-                key: Bytes::from_static(b"one"),
-                value: Bytes::from(format!("{number}")),
-                expect: Expect::Absent,
-                idempotency: None,
-                ttl_ms: None,
-            };
-            tokio::spawn(async move { handle.call(call, TIMEOUT).await })
+            let call = Call::Put(
+                Put::new(Bytes::from_static(b"one"), Bytes::from(format!("{number}")))
+                    .with_expect(Expect::Absent),
+            );
+            tokio::spawn(async move { handle.execute(call, TIMEOUT).await })
         })
         .collect();
     let mut won = 0;
@@ -131,7 +125,7 @@ async fn calls_after_shutdown_fail_as_not_applied() {
         failure.message.contains("node 1 does not serve"),
         "{failure}"
     );
-    assert_eq!(handle.status().await, None);
+    assert_eq!(handle.node_status().await, None);
     assert!(!handle.ready().await);
 }
 

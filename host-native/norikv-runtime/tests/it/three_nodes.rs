@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Consistency, Event, Expect, GroupStatus};
+use norikv_node::Event;
+use norikv_protocol::{Answer, Call, Consistency, Get, GroupStatus, Put};
 use norikv_runtime::{Notice, Runtime, RuntimeHandle};
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex};
 
@@ -22,7 +23,7 @@ async fn all_ready(nodes: &[Runtime]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_node_serves_every_key() {
-    let cluster = Cluster::of(3);
+    let cluster = Cluster::on_quic(3);
     let nodes = start(&cluster);
     all_ready(&nodes).await;
     // No node leads all groups, so most of these writes are forwarded.
@@ -44,7 +45,7 @@ async fn every_node_serves_every_key() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_of_three_go_on_and_the_third_catches_up() {
-    let cluster = Cluster::of(3);
+    let cluster = Cluster::on_quic(3);
     let mut nodes = start(&cluster);
     all_ready(&nodes).await;
     put(nodes[0].handle(), "before", "1")
@@ -115,16 +116,13 @@ async fn a_minority_is_not_ready_and_acknowledges_nothing() {
     nodes.pop().expect("two").shutdown().await.expect("clean");
     let alone = nodes.pop().expect("one");
     until(alone.handle(), "alone", async |node| !node.ready().await).await;
-    let call = Call::Put {
-        key: Bytes::from_static(b"key"),
-        value: Bytes::from_static(b"value"),
-        expect: Expect::Any,
-        idempotency: None,
-        ttl_ms: None,
-    };
+    let call = Call::Put(Put::new(
+        Bytes::from_static(b"key"),
+        Bytes::from_static(b"value"),
+    ));
     let failure = alone
         .handle()
-        .call(call, Duration::from_secs(1))
+        .execute(call, Duration::from_secs(1))
         .await
         .expect_err("no majority");
     assert!(
@@ -139,11 +137,11 @@ async fn a_minority_is_not_ready_and_acknowledges_nothing() {
 async fn a_node_that_was_away_too_long_returns_by_snapshot() {
     let cluster = Cluster::of(3);
     let start = |id| {
-        let mut config = cluster.config(id);
-        config.node.keep_log_entries = 4;
-        config.node.keep_log_bytes = 1_024;
-        config.node.unflushed_bytes_max = 64 << 10;
-        Runtime::start(config).expect("started")
+        let mut settings = cluster.settings(id);
+        settings.node.keep_log_entries = 4;
+        settings.node.keep_log_bytes = 1_024;
+        settings.node.unflushed_bytes_max = 64 << 10;
+        cluster.try_start(settings).expect("started")
     };
     let mut nodes: Vec<Runtime> = (1..=3).map(start).collect();
     all_ready(&nodes).await;
@@ -196,11 +194,11 @@ async fn a_node_that_was_away_too_long_returns_by_snapshot() {
     let back = start(1);
     until_ready(back.handle()).await;
     for key in 0..number {
-        let stale = Call::Get {
-            key: Bytes::from(format!("key-{key}")),
-            consistency: Consistency::StaleOk,
-        };
-        let answer = back.handle().call(stale, TIMEOUT).await.expect("read");
+        let stale = Call::Get(Get::new(
+            Bytes::from(format!("key-{key}")),
+            Consistency::StaleOk,
+        ));
+        let answer = back.handle().execute(stale, TIMEOUT).await.expect("read");
         assert!(
             matches!(&answer, Answer::Value { value: v, .. } if v == &value),
             "{answer:?}"
@@ -214,12 +212,14 @@ async fn a_node_that_was_away_too_long_returns_by_snapshot() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn node_of_another_cluster_is_refused_and_reported() {
-    let cluster = Cluster::of(2);
+    let cluster = Cluster::on_quic(2);
     let node = cluster.start(1);
     let mut notices = node.handle().subscribe();
-    let mut config = cluster.config(2);
-    config.node.cluster = 7;
-    let foreign = Runtime::start(config).expect("its directory is its own");
+    let mut settings = cluster.settings(2);
+    settings.node.cluster = 7;
+    let foreign = cluster
+        .try_start(settings)
+        .expect("its directory is its own");
     let refused = async {
         loop {
             if let Notice::PeerRefused { reason, .. } = notices.recv().await.expect("it runs") {
@@ -238,13 +238,13 @@ async fn node_of_another_cluster_is_refused_and_reported() {
 }
 
 async fn last_indexes(node: &RuntimeHandle) -> BTreeMap<GroupId, LogIndex> {
-    let status = node.status().await.expect("it runs");
+    let status = node.node_status().await.expect("it runs");
     let last = |group: GroupStatus| Some((group.group, group.replica?.last_index));
     status.groups.into_iter().filter_map(last).collect()
 }
 
 async fn released_indexes(node: &RuntimeHandle) -> BTreeMap<GroupId, LogIndex> {
-    let status = node.status().await.expect("it runs");
+    let status = node.node_status().await.expect("it runs");
     let released = |group: GroupStatus| Some((group.group, group.replica?.released_index));
     status.groups.into_iter().filter_map(released).collect()
 }

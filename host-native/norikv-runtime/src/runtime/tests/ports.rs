@@ -1,19 +1,23 @@
 //! A log and a storage with injected failures, which real disks show only rarely.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
 
 use bytes::Bytes;
 use nori_raft::{Configuration, Entry, IndexRange, Payload};
+use norikv_node::command::{Command, Decided, Operation, Outcome};
+use norikv_node::ports::Query;
 use norikv_node::{
-    Answer, Beginning, Command, Decided, Export, GroupLog, LogReport, Operation, Origin, Outcome,
-    PersistRef, PortErrorKind, Pressure, Query, ReplicatedLog, Staging,
+    Beginning, Export, GroupLog, LogReport, Origin, PersistRef, PortErrorKind, Pressure,
+    ReplicatedLog, Staging,
 };
+use norikv_protocol::Answer;
 use norikv_types::{GroupId, LogIndex, Version};
 use parking_lot::Mutex;
+use tempfile::TempDir;
 
 use super::*;
-use crate::stores::Stores;
 use norikv_node::PortError;
 
 /// What the next operation comes to.
@@ -52,6 +56,8 @@ pub(super) struct FakePorts {
     pub(super) threads: Mutex<BTreeSet<String>>,
     /// Calls of `maintain`.
     pub(super) maintained: AtomicU32,
+    /// The data directory, which holds only the identity and the map.
+    pub(super) folder: OnceLock<TempDir>,
     groups: Mutex<BTreeMap<GroupId, Group>>,
 }
 
@@ -78,12 +84,6 @@ fn are_warm(group: GroupId, entries: &[Entry]) -> bool {
 struct Group {
     applied: Version,
     data: BTreeMap<Bytes, (Bytes, Version)>,
-}
-
-pub(super) fn stores(ports: &Arc<FakePorts>, config: &RuntimeConfig) -> Stores {
-    let groups = Node::groups_of(&config.node).expect("a plan");
-    let (log, storage): (Arc<FakePorts>, Arc<FakePorts>) = (Arc::clone(ports), Arc::clone(ports));
-    Stores::of(log, storage, groups, config.data_dir.clone())
 }
 
 impl ReplicatedLog for FakePorts {
@@ -175,7 +175,7 @@ impl Storage for FakePorts {
                     Outcome::Written { version }
                 }
             };
-            decided.push(Decided { version, outcome });
+            decided.push(Decided::new(version, outcome));
         }
         Ok(decided)
     }

@@ -3,13 +3,16 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use norikv_protocol::Get;
 use norikv_types::GroupId;
 
 use super::*;
 
 async fn get(handle: &RuntimeHandle, key: &'static str) -> Result<Answer, Failure> {
     let (key, consistency) = (Bytes::from(key), Consistency::Linearizable);
-    handle.call(Call::Get { key, consistency }, TIMEOUT).await
+    handle
+        .execute(Call::Get(Get::new(key, consistency)), TIMEOUT)
+        .await
 }
 
 /// Writes and reads `key`; returns the threads on which the storage was used.
@@ -49,7 +52,7 @@ async fn a_slow_disk_delays_later_writes_but_not_the_node() {
     let (runtime, ports) = settled().await;
     let handle = runtime.handle();
     let committed = async || {
-        let status = handle.status().await.expect("the node answers");
+        let status = handle.node_status().await.expect("the node answers");
         let data = status.groups.iter().filter(|of| of.group != GroupId::MAP);
         let replicas = data.filter_map(|group| group.replica.as_ref());
         replicas.map(|replica| replica.commit_index.0).sum::<u64>()
@@ -104,6 +107,6 @@ async fn a_panic_on_the_thread_of_the_node_ends_it_and_no_call_hangs() {
         failure.message.contains("norikv-node panicked"),
         "{failure}"
     );
-    assert_eq!(handle.status().await, None);
+    assert_eq!(handle.node_status().await, None);
     runtime.shutdown().await.expect("nothing to close");
 }
