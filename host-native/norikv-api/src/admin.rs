@@ -1,8 +1,7 @@
 //! JSON bodies for requests that change a group's replicas or leader.
 
-use nori_raft::Recovery;
-use norikv_node::{Admin, Replicas};
-use norikv_types::{GroupId, LogIndex, NodeId, Term, Version};
+use norikv_protocol::{Admin, Recovery, Replicas};
+use norikv_types::{GroupId, NodeId, Term};
 use serde::{Deserialize, Serialize};
 
 use crate::{VersionBody, whole};
@@ -65,17 +64,11 @@ pub struct ReplicasBody {
 impl RecoverBody {
     /// Converts the body into an admin request for the node.
     #[must_use]
-    pub fn admin(&self, group: GroupId) -> Admin {
+    pub fn to_admin(&self, group: GroupId) -> Admin {
+        let gone = self.gone.iter().copied().map(NodeId).collect();
         Admin::Recover {
             group,
-            recovery: Recovery {
-                gone: self.gone.iter().copied().map(NodeId).collect(),
-                term: Term(self.term),
-                committed: Version {
-                    term: Term(self.committed.term),
-                    index: LogIndex(self.committed.index),
-                },
-            },
+            recovery: Recovery::new(gone, Term(self.term), self.committed.into()),
             empty: self.empty,
         }
     }

@@ -17,8 +17,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
-use norikv_node::{Step, Transaction};
 use norikv_placement::{SHARD_COUNT, shard_of};
+use norikv_protocol::{Step, Transaction};
 use norikv_types::{Applied, ErrorKind, ShardId, Version};
 use ring::digest::{SHA256, digest};
 

@@ -1,6 +1,6 @@
 //! JSON bodies of successful responses.
 
-use norikv_node::Item;
+use norikv_protocol::Item;
 use norikv_types::{LogIndex, Term, Version, WallMs};
 use serde::{Deserialize, Serialize};
 

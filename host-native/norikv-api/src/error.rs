@@ -1,7 +1,7 @@
 //! Errors as clients see them. Each has a code, a message, whether the write was applied, and a
 //! suggested next step.
 
-use norikv_node::Failure;
+use norikv_protocol::Failure;
 use norikv_types::{Applied, ErrorKind};
 use serde::{Deserialize, Serialize};
 

@@ -10,6 +10,8 @@ mod admin;
 pub mod batch;
 mod bearer;
 mod body;
+#[cfg(feature = "compat")]
+mod compat;
 pub mod cursor;
 mod error;
 pub mod etag;

@@ -1,7 +1,7 @@
 //! JSON bodies for the cluster map, which lists the members and the intended placement of replicas.
 
-use norikv_node::MapStatus;
 use norikv_placement::{AccessMode, ClusterMap, MapChange, NodeEntry, NodeRole, TokenId};
+use norikv_protocol::MapStatus;
 use norikv_types::{GroupId, NodeId, WallMs};
 use serde::{Deserialize, Serialize};
 

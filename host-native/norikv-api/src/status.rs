@@ -1,7 +1,6 @@
 //! `/meta/cluster`: one node's view of itself and its cluster.
 
-use nori_raft::{PeerState, PeerStatus, Role};
-use norikv_node::{GroupStatus, Member, NodeStatus, ReplicaStatus};
+use norikv_protocol::{GroupStatus, Member, NodeStatus, PeerStatus, ReplicaStatus};
 use norikv_types::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -124,7 +123,7 @@ pub struct PeerBody {
 impl ClusterBody {
     /// The view of a node in the cluster that `founders` created.
     #[must_use]
-    pub fn of(status: &NodeStatus, founders: &[NodeId]) -> Self {
+    pub fn new(status: &NodeStatus, founders: &[NodeId]) -> Self {
         Self {
             node: status.node.0,
             cluster: format!("{:016x}", status.cluster),
@@ -169,7 +168,7 @@ impl From<&GroupStatus> for GroupBody {
 impl From<&ReplicaStatus> for ReplicaBody {
     fn from(replica: &ReplicaStatus) -> Self {
         Self {
-            role: role_name(replica.role).to_owned(),
+            role: replica.role.word().to_owned(),
             term: replica.term.0,
             last_index: replica.last_index.0,
             last_term: replica.last_term.0,
@@ -183,9 +182,9 @@ impl From<&ReplicaStatus> for ReplicaBody {
             configuration: replica.configuration.as_ref().map(|configuration| {
                 let numbers = |nodes: &[NodeId]| nodes.iter().map(|node| node.0).collect();
                 ReplicasBody {
-                    voters: numbers(configuration.voters()),
-                    outgoing: numbers(configuration.outgoing()),
-                    learners: numbers(configuration.learners()),
+                    voters: numbers(&configuration.voters),
+                    outgoing: numbers(&configuration.outgoing),
+                    learners: numbers(&configuration.learners),
                     leader: None,
                 }
             }),
@@ -196,24 +195,10 @@ impl From<&ReplicaStatus> for ReplicaBody {
 
 impl From<&PeerStatus> for PeerBody {
     fn from(peer: &PeerStatus) -> Self {
-        let state = match peer.state {
-            PeerState::Probe => "probe",
-            PeerState::Replicate => "replicate",
-            PeerState::Snapshot => "snapshot",
-        };
         Self {
             node: peer.id.0,
             match_index: peer.match_index.0,
-            state: state.to_owned(),
+            state: peer.state.word().to_owned(),
         }
-    }
-}
-
-const fn role_name(role: Role) -> &'static str {
-    match role {
-        Role::Follower => "follower",
-        Role::PreCandidate => "pre_candidate",
-        Role::Candidate => "candidate",
-        Role::Leader => "leader",
     }
 }

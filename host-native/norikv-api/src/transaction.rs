@@ -3,7 +3,7 @@
 //! `{"compare":[{"key":"a","value":"1"}],"then":[{"op":"put","key":"a","value":"2"}],"else":[{"op":
 //! "get","key":"a"}]}`
 
-use norikv_node::{Check, Compare, Step, StepAnswer, Transaction};
+use norikv_protocol::{Check, Compare, Step, StepAnswer, Transaction};
 use norikv_types::{Version, WallMs};
 use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};

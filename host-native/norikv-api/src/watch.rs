@@ -4,7 +4,7 @@
 //! exactly once, a client that reconnects discards the events after the last cursor line and
 //! resumes from that cursor.
 
-use norikv_node::{Change, WatchEvent};
+use norikv_protocol::{Change, WatchEvent};
 use norikv_types::{GroupId, WallMs};
 use serde::{Deserialize, Serialize};
 

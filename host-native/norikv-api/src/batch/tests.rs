@@ -1,8 +1,8 @@
 use std::sync::Mutex;
 
 use futures::FutureExt;
-use norikv_node::Failure;
 use norikv_placement::Placement;
+use norikv_protocol::Failure;
 use norikv_types::{LogIndex, NodeId, Term};
 
 use super::*;
