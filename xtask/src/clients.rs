@@ -29,7 +29,7 @@ const GRPC: Page = Page {
     path: "docs/grpc.md",
     scene: &[
         "PATH=$TARGET/clients/grpc/bin:$PATH",
-        "cp -r host-native/norikv-transport-grpc/proto proto && echo {} >package.json",
+        "cp -r host-native/norikv-protobuf/proto proto && echo {} >package.json",
         "norikv dev --nodes 1 --output json >dev.json &",
         "norikv init --nodes $OWN:7000 --groups 1 --out cluster && cp cluster/token token",
         "norikv start --config cluster/node-1/norikv.toml &",

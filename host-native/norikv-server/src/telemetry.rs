@@ -15,8 +15,8 @@ use bytes::Bytes;
 use nori_env::{Clock, SystemClock};
 use nori_observe::{EventSink, Ring};
 use nori_observe_otlp::{Exporter, Reading, Span, SpanContext, SpanId, SpanKind, TraceId};
-use norikv_node::{Answer, Call, Failure};
 use norikv_placement::{Placement, shard_of};
+use norikv_protocol::{Answer, Call, Failure};
 use norikv_runtime::{RuntimeHandle, Step, StepKind, Traces};
 use norikv_types::{GroupId, Mono, NodeId, Version};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
@@ -274,17 +274,17 @@ impl Telemetry {
 
 /// The name of a call, and a key that it writes.
 fn describe(call: &Call) -> (&'static str, Option<&Bytes>) {
-    match call {
-        Call::Put { key, .. } | Call::PutUntil { key, .. } => ("put", Some(key)),
-        Call::Delete { key, .. } => ("delete", Some(key)),
-        Call::Increment { key, .. } => ("increment", Some(key)),
-        Call::Transaction { transaction, .. } => ("transaction", transaction.keys().next()),
-        Call::Aged { write, .. } => describe(write),
-        Call::Get { .. } => ("get", None),
-        Call::Scan { .. } | Call::ScanShards { .. } => ("scan", None),
-        Call::Watch { .. } => ("watch", None),
-        Call::Admin(_) | Call::Map | Call::ChangeMap(_) => ("admin", None),
-    }
+    let name = match call {
+        Call::Put(_) => "put",
+        Call::Delete(_) => "delete",
+        Call::Increment(_) => "increment",
+        Call::Transact(_) => "transaction",
+        Call::Get(_) => "get",
+        Call::Scan(_) | Call::ScanShards(_) => "scan",
+        Call::Watch(_) => "watch",
+        _ => "admin",
+    };
+    (name, call.keys().next().filter(|_| call.is_write()))
 }
 
 fn attributes((group, version): (GroupId, Version)) -> Vec<(&'static str, String)> {

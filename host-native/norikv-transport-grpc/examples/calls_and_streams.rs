@@ -13,10 +13,11 @@ use std::time::{Duration, Instant};
 use futures::{StreamExt, TryStreamExt, stream};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
-use norikv_node::{Answer, Call, Failure, NodeStatus};
+use norikv_frontend::{Port, Service, serve};
+use norikv_protocol::{Answer, Call, Failure, NodeStatus};
+use norikv_transport_grpc::Grpc;
 use norikv_transport_grpc::v1::kv_client::KvClient;
 use norikv_transport_grpc::v1::{GetRequest, Operation, operation::Request};
-use norikv_transport_grpc::{Service, router, serve};
 use norikv_types::{LogIndex, Term, Version};
 use tokio::net::TcpListener;
 
@@ -50,7 +51,8 @@ impl Service for InstantNode {
 async fn main() -> Result<(), Box<dyn Error>> {
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     let origin = format!("http://{}", listener.local_addr()?).parse()?;
-    tokio::spawn(serve(listener, router(Arc::new(InstantNode)), pending()));
+    let routes = Port::new(Arc::new(InstantNode)).with(&Grpc).router();
+    tokio::spawn(serve(listener, routes, pending()));
     let mut channel = Client::builder(TokioExecutor::new());
     let channel = channel.http2_only(true).build_http();
     let client = KvClient::with_origin(channel, origin);

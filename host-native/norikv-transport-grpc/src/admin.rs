@@ -1,130 +1,78 @@
-//! The routes that change the cluster's map, and move replicas and leaders.
+//! The service `Admin`.
 
-use std::time::Duration;
+use norikv_frontend::Service;
+use norikv_placement::SHARD_COUNT;
+use norikv_protocol::{Answer, Call, Failure};
+use norikv_types::{ErrorKind, GroupId, NodeId, ShardId};
+use tonic::{Request, Response, Status};
 
-use axum::body::Body;
-use axum::extract::rejection::PathRejection;
-use axum::extract::{Path, Request};
-use axum::http::{Response, StatusCode};
-use http_body_util::{BodyExt, Limited};
-use norikv_api::{ChangeReplicasBody, MapBody, MapChangeBody, RecoverBody, TransferBody};
-use norikv_node::{Admin, Answer, Call};
-use norikv_types::{ErrorKind, GroupId, NodeId};
-use serde::de::DeserializeOwned;
+use crate::routes::GrpcService;
+use crate::v1::ShardInfo;
+use crate::v1::admin_server::Admin;
+use crate::{deadline, errors, meta};
 
-use crate::query::Query;
-use crate::{Guarded, Service, preconditions, reply};
+#[tonic::async_trait]
+impl<S: Service> Admin for GrpcService<S> {
+    async fn transfer_shard(
+        &self,
+        request: Request<ShardInfo>,
+    ) -> Result<Response<ShardInfo>, Status> {
+        let to = leader(request.get_ref()).map_err(invalid)?;
+        self.ask(request, |group| norikv_protocol::Admin::Transfer {
+            group,
+            to,
+        })
+        .await
+    }
 
-/// The group in the path. It is extracted as a `Result` because axum's own rejection would be plain
-/// text instead of JSON.
-type Group = Result<Path<String>, PathRejection>;
-
-/// `POST /admin/groups/{group}/replicas`.
-pub(crate) async fn replicas<S: Service>(
-    service: Guarded<S>,
-    group: Group,
-    request: Request,
-) -> Response<Body> {
-    let parsed = parse::<ChangeReplicasBody>(group, request).await;
-    let admin = parsed.map(|(group, body, timeout)| {
-        let nodes = |nodes: Vec<u64>| nodes.into_iter().map(NodeId).collect();
-        let (add, remove) = (nodes(body.add), nodes(body.remove));
-        (Admin::ChangeReplicas { group, add, remove }, timeout)
-    });
-    execute(&service, admin).await
-}
-
-/// `POST /admin/groups/{group}/leader`.
-pub(crate) async fn leader<S: Service>(
-    service: Guarded<S>,
-    group: Group,
-    request: Request,
-) -> Response<Body> {
-    let parsed = parse::<TransferBody>(group, request).await;
-    let admin = parsed.map(|(group, body, timeout)| {
-        let to = NodeId(body.node);
-        (Admin::Transfer { group, to }, timeout)
-    });
-    execute(&service, admin).await
-}
-
-/// `POST /admin/groups/{group}/recover`.
-pub(crate) async fn recover<S: Service>(
-    service: Guarded<S>,
-    group: Group,
-    request: Request,
-) -> Response<Body> {
-    let parsed = parse::<RecoverBody>(group, request).await;
-    let admin = parsed.map(|(group, body, timeout)| (body.admin(group), timeout));
-    execute(&service, admin).await
-}
-
-/// `GET /admin/map`.
-pub(crate) async fn map<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
-    match Query::parse(request.uri().query(), &["timeout_ms"]) {
-        Ok(query) => answer_map(&service, Call::Map, query.timeout()).await,
-        Err(why) => reply::refused(ErrorKind::Invalid, why),
+    async fn snapshot_shard(
+        &self,
+        request: Request<ShardInfo>,
+    ) -> Result<Response<ShardInfo>, Status> {
+        self.ask(request, |group| norikv_protocol::Admin::Flush { group })
+            .await
     }
 }
 
-/// `POST /admin/map`.
-pub(crate) async fn change_map<S: Service>(
-    service: Guarded<S>,
-    request: Request,
-) -> Response<Body> {
-    match body::<MapChangeBody>(request).await {
-        Ok((change, timeout)) => {
-            let call = Call::ChangeMap(change.at(reply::now()));
-            answer_map(&service, call, timeout).await
+impl<S: Service> GrpcService<S> {
+    /// Makes an admin call for the group that serves a shard.
+    async fn ask(
+        &self,
+        request: Request<ShardInfo>,
+        what: impl FnOnce(GroupId) -> norikv_protocol::Admin,
+    ) -> Result<Response<ShardInfo>, Status> {
+        let (metadata, extensions, ShardInfo { id, .. }) = request.into_parts();
+        let node = self.node(&extensions);
+        let shard = u16::try_from(id).ok().filter(|shard| *shard < SHARD_COUNT);
+        let shard = shard.ok_or_else(|| invalid(format!("there is no shard {id}")))?;
+        let status = node.status().await;
+        let placement = status.as_ref().and_then(meta::placement);
+        let group = placement.ok_or_else(|| errors::status(&errors::stopping()))?;
+        let group = group.group_of(ShardId(shard));
+        let call = Call::Admin(what(group));
+        match node.call(call, deadline::of(&metadata)).await {
+            Ok(Answer::Replicas(now)) => Ok(Response::new(ShardInfo {
+                id,
+                replicas: meta::replicas(&now.voters, now.leader),
+                group: group.0,
+            })),
+            Ok(_) => Err(Status::internal("unexpected answer type")),
+            Err(failure) => Err(errors::status(&failure)),
         }
-        Err(why) => reply::refused(ErrorKind::Invalid, why),
     }
 }
 
-/// Responds with the map and the failed nodes that the planner is waiting for.
-async fn answer_map<S: Service>(service: &S, call: Call, timeout: Duration) -> Response<Body> {
-    match service.call(call, timeout).await {
-        Ok(Answer::Map(map)) => {
-            let status = service.status().await.and_then(|status| status.map);
-            let awaited = status.map_or_else(Vec::new, |status| status.awaited);
-            reply::json(StatusCode::OK, &MapBody::of(&map, &awaited))
-        }
-        other => reply::of_result(other),
-    }
+/// Extracts the requested new leader from `request`.
+fn leader(request: &ShardInfo) -> Result<NodeId, String> {
+    let mut leaders = request.replicas.iter().filter(|replica| replica.leader);
+    let (Some(leader), None) = (leaders.next(), leaders.next()) else {
+        return Err("set `leader` on the one replica that is to lead".to_owned());
+    };
+    let node = leader.node_id.parse();
+    let node = node.map_err(|_bad| format!("{:?} is not a node id", leader.node_id))?;
+    Ok(NodeId(node))
 }
 
-async fn execute<S: Service>(
-    service: &S,
-    admin: Result<(Admin, Duration), String>,
-) -> Response<Body> {
-    match admin {
-        Ok((admin, timeout)) => reply::of_result(service.call(Call::Admin(admin), timeout).await),
-        Err(why) => reply::refused(ErrorKind::Invalid, why),
-    }
+fn invalid(why: String) -> Status {
+    errors::status(&Failure::refused(ErrorKind::Invalid, why))
 }
-
-async fn parse<B: DeserializeOwned>(
-    group: Group,
-    request: Request,
-) -> Result<(GroupId, B, Duration), String> {
-    let Path(group) = group.map_err(|why| format!("a group is a number: {why}"))?;
-    let number = group.parse::<u32>();
-    let group = number.map_err(|_bad| format!("a group is a number, not {group:?}"))?;
-    let (body, timeout) = body(request).await?;
-    Ok((GroupId(group), body, timeout))
-}
-
-/// Parses the JSON body and the timeout of the request.
-async fn body<B: DeserializeOwned>(request: Request) -> Result<(B, Duration), String> {
-    let (head, body) = request.into_parts();
-    preconditions::refuse(&head.headers)?;
-    let query = Query::parse(head.uri.query(), &["timeout_ms"])?;
-    let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
-    let body = body.map_err(|why| format!("the body did not arrive whole: {why}"))?;
-    let body =
-        serde_json::from_slice(&body.to_bytes()).map_err(|why| format!("the body: {why}"))?;
-    Ok((body, query.timeout()))
-}
-
-/// Maximum size of a request body, in bytes.
-const BODY_BYTES_MAX: usize = 64 << 10;

@@ -7,7 +7,7 @@
 use core::time::Duration;
 
 use bytes::Bytes;
-use norikv_transport_grpc::{Budget, Client, ConnectionLimits, Service};
+use norikv_frontend::{Budget, Client, ConnectionLimits, Service};
 use tokio::io::{self, AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, timeout, timeout_at};

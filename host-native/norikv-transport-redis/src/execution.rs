@@ -8,8 +8,8 @@ use core::time::Duration;
 use bytes::Bytes;
 use futures::future::join_all;
 use nori_env::{Clock, SystemClock};
-use norikv_node::{Answer, Call, Consistency, Expect, Failure};
-use norikv_transport_grpc::Service;
+use norikv_frontend::Service;
+use norikv_protocol::{Answer, Call, Consistency, Delete, Expect, Failure, Get, Increment, Put};
 use norikv_types::{ErrorKind, Version, WallMs};
 use tokio::time::Instant;
 
@@ -53,11 +53,7 @@ async fn run_one<S: Service>(
 ) -> Result<Reply, Failure> {
     let deadline = Instant::now() + COMMAND_TIMEOUT;
     if let Operation::Add(by) = operation {
-        let call = Call::Increment {
-            key: key.clone(),
-            by: *by,
-            idempotency: None,
-        };
+        let call = Call::Increment(Increment::new(key.clone(), *by));
         return match node.call(call, COMMAND_TIMEOUT).await? {
             Answer::Counted { value, .. } => Ok(Reply::Integer(value)),
             _ => Err(unexpected_answer()),
@@ -92,10 +88,7 @@ pub(crate) async fn read<S: Service>(
     key: &Bytes,
     timeout: Duration,
 ) -> Result<KeyState, Failure> {
-    let call = Call::Get {
-        key: key.clone(),
-        consistency: Consistency::Linearizable,
-    };
+    let call = Call::Get(Get::new(key.clone(), Consistency::Linearizable));
     match node.call(call, timeout).await? {
         Answer::Value {
             value,
@@ -114,37 +107,15 @@ pub(crate) async fn read<S: Service>(
 }
 
 fn write(key: Bytes, change: Change, expect: Expect) -> Call {
-    let idempotency = None;
-    let Entry { value, expiry } = match change {
-        Change::Put(entry) => entry,
-        Change::Delete => {
-            return Call::Delete {
-                key,
-                expect,
-                idempotency,
-            };
-        }
+    let Change::Put(Entry { value, expiry }) = change else {
+        return Call::Delete(Delete::new(key).with_expect(expect));
     };
-    let ttl_ms = match expiry {
-        Expiry::At(expires_at) => {
-            return Call::PutUntil {
-                key,
-                value,
-                expect,
-                idempotency,
-                expires_at,
-            };
-        }
-        Expiry::In(ms) => Some(ms),
-        Expiry::Never => None,
+    let expiry = match expiry {
+        Expiry::At(at) => norikv_protocol::Expiry::At(at),
+        Expiry::In(ms) => norikv_protocol::Expiry::AfterMs(ms),
+        Expiry::Never => norikv_protocol::Expiry::Never,
     };
-    Call::Put {
-        key,
-        value,
-        expect,
-        idempotency,
-        ttl_ms,
-    }
+    Call::Put(Put::new(key, value).with_expect(expect).with_expiry(expiry))
 }
 
 /// The time left until `deadline`.

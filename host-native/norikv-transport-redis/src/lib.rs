@@ -1,7 +1,7 @@
 #![doc = include_str!("../README.md")]
 //!
 //! **Invariant: a command reaches the node only if its client is authorised to run it.** The rules
-//! are the same as over HTTP: every call goes through [`Guarded`](norikv_transport_grpc::Guarded).
+//! are the same as over HTTP: every call goes through [`Guarded`](norikv_frontend::Guarded).
 #![forbid(unsafe_code)]
 
 mod about;

@@ -3,7 +3,7 @@
 use std::io::Write as _;
 
 use bytes::Bytes;
-use norikv_node::Failure;
+use norikv_protocol::Failure;
 use norikv_types::{Applied, ErrorKind};
 
 /// The version of the protocol that a client speaks.

@@ -5,9 +5,9 @@
 //! is returned exactly once.
 
 use bytes::Bytes;
-use norikv_node::{Answer, Call, Consistency, Failure};
+use norikv_frontend::{Budget, Service};
 use norikv_placement::{SHARD_COUNT, shard_of};
-use norikv_transport_grpc::{Budget, Service};
+use norikv_protocol::{Answer, Call, Consistency, Failure, ScanShards};
 use norikv_types::ShardId;
 
 use crate::command::Page;
@@ -33,13 +33,15 @@ impl<S: Service> Walk<'_, S> {
         if self.shard >= SHARD_COUNT {
             return Ok(None);
         }
-        let call = Call::ScanShards {
-            shard: ShardId(self.shard),
-            prefix: self.prefix.clone(),
-            after: self.after.take(),
-            limit: self.limit,
-            consistency: Consistency::Linearizable,
-        };
+        let call = Call::ScanShards(
+            ScanShards::new(
+                ShardId(self.shard),
+                self.prefix.clone(),
+                self.limit,
+                Consistency::Linearizable,
+            )
+            .with_after(self.after.take()),
+        );
         let Answer::Page(page) = self.node.call(call, COMMAND_TIMEOUT).await? else {
             return Err(unexpected_answer());
         };

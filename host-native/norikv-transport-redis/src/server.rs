@@ -3,13 +3,13 @@
 use core::sync::atomic::{AtomicI64, Ordering};
 use std::sync::Arc;
 
-use norikv_transport_grpc::{Client, Protocol, Service};
+use norikv_frontend::{Client, Protocol, Service};
 
 use crate::connection;
 use crate::session::Session;
 
 /// A node that speaks the Redis protocol, for
-/// [`Connections::serve_protocol`](norikv_transport_grpc::Connections::serve_protocol).
+/// [`Connections::serve_protocol`](norikv_frontend::Connections::serve_protocol).
 #[derive(Debug)]
 pub struct Redis<S> {
     service: Arc<S>,

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::join_all;
 use norikv_api::BearerToken;
-use norikv_node::Failure;
-use norikv_transport_grpc::{Budget, Caller, Guarded, Service, Visitor, accepts_plaintext};
+use norikv_frontend::{Budget, Caller, Guarded, Service, Visitor, accepts_plaintext};
+use norikv_protocol::Failure;
 use norikv_types::ErrorKind;
 use tokio::time::Instant;
 

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
-use norikv_node::{
-    Answer, Call, Check, Expect, Failure, Item, KnownAccess, NodeStatus, Page, Step, StepAnswer,
-};
+use norikv_frontend::Service;
 use norikv_placement::{Access, SHARD_COUNT, shard_of};
-use norikv_transport_grpc::Service;
+use norikv_protocol::{
+    Answer, Call, Check, Delete, Expect, Expiry, Failure, Get, Increment, Item, KnownAccess,
+    NodeStatus, Page, ScanShards, Step, StepAnswer, Transact,
+};
 use norikv_types::{Applied, ErrorKind, LogIndex, Term, Version, WallMs};
 
 use crate::execution::now;
@@ -107,7 +108,7 @@ impl State {
         }
         let expiry = |ttl_ms: Option<u64>| ttl_ms.map(|ttl| WallMs(now().0 + ttl));
         match call {
-            Call::Get { key, .. } => {
+            Call::Get(Get { key, .. }) => {
                 self.calls.push("get");
                 let Some(stored) = self.get(&key).cloned() else {
                     return Ok(Answer::Absent);
@@ -118,38 +119,25 @@ impl State {
                     expires_at: stored.expires_at,
                 })
             }
-            Call::Put {
-                key,
-                value,
-                expect,
-                ttl_ms,
-                ..
-            } => {
+            Call::Put(put) => {
                 self.calls.push("put");
-                self.expect(&key, expect)?;
-                let version = self.put(key, value, expiry(ttl_ms));
+                self.expect(&put.key, put.expect)?;
+                let expires_at = match put.expiry {
+                    Expiry::AfterMs(ttl_ms) => expiry(Some(ttl_ms)),
+                    Expiry::At(at) => Some(at),
+                    _ => None,
+                };
+                let version = self.put(put.key, put.value, expires_at);
                 Ok(Answer::Written { version })
             }
-            Call::PutUntil {
-                key,
-                value,
-                expect,
-                expires_at,
-                ..
-            } => {
-                self.calls.push("put");
-                self.expect(&key, expect)?;
-                let version = self.put(key, value, Some(expires_at));
-                Ok(Answer::Written { version })
-            }
-            Call::Delete { key, expect, .. } => {
+            Call::Delete(Delete { key, expect, .. }) => {
                 self.calls.push("delete");
                 self.expect(&key, expect)?;
                 let version = self.put(key.clone(), Bytes::new(), None);
                 self.keys.remove(&key);
                 Ok(Answer::Written { version })
             }
-            Call::Increment { key, by, .. } => {
+            Call::Increment(Increment { key, by, .. }) => {
                 self.calls.push("increment");
                 let before = self.get(&key).cloned();
                 let text = before.as_ref().map_or(&b"0"[..], |stored| &stored.value);
@@ -160,7 +148,7 @@ impl State {
                 let version = self.put(key, value.to_string().into(), expiry);
                 Ok(Answer::Counted { version, value })
             }
-            Call::Transaction { transaction, .. } => {
+            Call::Transact(Transact { transaction, .. }) => {
                 self.calls.push("transaction");
                 let group = |key: &Bytes| shard_of(key).0 / (SHARD_COUNT / 4);
                 let mut groups: Vec<_> = transaction.keys().map(group).collect();
@@ -199,13 +187,13 @@ impl State {
                     answers,
                 })
             }
-            Call::ScanShards {
+            Call::ScanShards(ScanShards {
                 shard,
                 prefix,
                 after,
                 limit,
                 ..
-            } => {
+            }) => {
                 self.calls.push("scan");
                 let group = shard.0 / (SHARD_COUNT / 4);
                 let is_after_cursor = |key: &Bytes| {

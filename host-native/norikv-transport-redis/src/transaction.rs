@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use futures::future::join_all;
-use norikv_node::{Answer, Call, Check, Compare, Failure, Step, Transaction};
-use norikv_transport_grpc::Service;
+use norikv_frontend::Service;
+use norikv_protocol::{Answer, Call, Check, Compare, Failure, Step, Transact, Transaction};
 use norikv_types::{ErrorKind, Version, WallMs};
 use tokio::time::Instant;
 
@@ -57,10 +57,7 @@ pub(crate) async fn execute<S: Service>(node: &S, watched: &Watched, commands: &
         if transaction.then.is_empty() && is_settled {
             return Reply::Array(replies);
         }
-        let call = Call::Transaction {
-            transaction,
-            idempotency: None,
-        };
+        let call = Call::Transact(Transact::new(transaction));
         match node.call(call, left(deadline)).await {
             Ok(Answer::Transacted {
                 succeeded: true, ..

@@ -4,12 +4,15 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use norikv_node::config::NodeConfig;
+use norikv_node::node::Node;
+use norikv_node::io::{Input, Output};
 use nori_env::fuzzing::{Body, Tape};
 use nori_observe::Meter;
 use nori_swim::Swim;
 use norikv_api::{BearerToken, MapChangeBody, TransactionBody, cursor, etag, path, ttl};
-use norikv_node::driver::Stored;
-use norikv_node::{InitialCluster, Input, Lane, Node, NodeConfig, Output};
+use norikv_node::host::Stored;
+use norikv_node::{InitialCluster, Lane};
 use norikv_placement::ClusterMap;
 use norikv_transport_quic::Hello;
 use norikv_transport_redis::Decoder;

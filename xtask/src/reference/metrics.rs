@@ -111,11 +111,13 @@ fn names_in_sources(shell: &Shell) -> Result<BTreeSet<String>> {
     Ok(names)
 }
 
-const NODE_CRATES: [&str; 6] = [
+const NODE_CRATES: [&str; 8] = [
     "engine-core/norikv-node",
+    "host-native/norikv-frontend",
     "host-native/norikv-runtime",
     "host-native/norikv-server",
     "host-native/norikv-transport-grpc",
+    "host-native/norikv-transport-http",
     "host-native/norikv-transport-quic",
     "host-native/norikv-transport-redis",
 ];

@@ -11,11 +11,15 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
 use nori_env::{Entropy, OsEntropy};
-use norikv_node::{Answer, Call, Failure, NodeConfig, NodeStatus};
+use norikv_frontend::{Port, Service, serve};
+use norikv_node::config::NodeConfig;
 use norikv_placement::MapChange;
-use norikv_runtime::{Runtime, RuntimeConfig, RuntimeHandle, StorageOptions};
-use norikv_transport_grpc::{Service, router, serve};
-use norikv_transport_quic::{Authority, Limits};
+use norikv_protocol::{Answer, Call, Failure, NodeStatus};
+use norikv_runtime::transport::Quic;
+use norikv_runtime::{Ports, Runtime, RuntimeHandle, Settings, StorageOptions};
+use norikv_transport_grpc::Grpc;
+use norikv_transport_http::Http;
+use norikv_transport_quic::Authority;
 use norikv_types::NodeId;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -66,17 +70,13 @@ impl Nodes {
                 node.snapshot.bytes_per_second = bytes_per_second;
             }
             groups = node.groups;
-            nodes.push(Running::start(RuntimeConfig {
-                data_dir: folder.join(format!("node-{}", id.0)),
-                node,
-                listen: *listen,
-                peers: (peers.iter())
-                    .map(|(id, address)| (*id, address.to_string()))
-                    .collect(),
-                tls: authority.issue(*id, &["127.0.0.1".to_owned()])?,
-                transport: Limits::default(),
-                storage: storage.clone(),
-            })?);
+            let mut settings = Settings::new(folder.join(format!("node-{}", id.0)), node);
+            settings.peers = (peers.iter())
+                .map(|(id, address)| (*id, address.to_string()))
+                .collect();
+            settings.storage = storage.clone();
+            let tls = authority.issue(*id, &["127.0.0.1".to_owned()])?;
+            nodes.push(Running::start(settings, Quic::new(*listen, tls))?);
         }
         let nodes = Self {
             nodes,
@@ -122,7 +122,7 @@ impl Nodes {
         let call = node
             .runtime
             .handle()
-            .call(Call::ChangeMap(of(id)), READY_TIMEOUT);
+            .execute(Call::ChangeMap(of(id)), READY_TIMEOUT);
         let changed = node.http.block_on(call);
         changed.map_err(|failure| anyhow!("the map was not changed: {}", failure.message))?;
         Ok(())
@@ -169,8 +169,8 @@ impl Nodes {
 }
 
 impl Running {
-    fn start(config: RuntimeConfig) -> Result<Self> {
-        let id = config.node.id;
+    fn start(settings: Settings, quic: Quic) -> Result<Self> {
+        let id = settings.node.id;
         let http = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(HTTP_THREADS)
             .thread_name("http")
@@ -180,8 +180,10 @@ impl Running {
         let listener = http.block_on(TcpListener::bind(("127.0.0.1", 0)));
         let listener = listener.with_context(|| format!("{id}: looking for a free port"))?;
         let endpoint = listener.local_addr()?.to_string();
-        let runtime = Runtime::start(config).with_context(|| format!("{id} cannot start"))?;
-        let routes = router(Arc::new(NodeService(runtime.handle().clone())));
+        let runtime = Runtime::compose(settings, Ports::new(quic))
+            .with_context(|| format!("{id} cannot start"))?;
+        let service = Arc::new(NodeService(runtime.handle().clone()));
+        let routes = Port::new(service).with(&Http).with(&Grpc).router();
         let (stop, mut stopping) = watch::channel(false);
         let server = http.spawn(serve(listener, routes, async move {
             let _sender_gone = stopping.wait_for(|stop| *stop).await;
@@ -196,7 +198,7 @@ impl Running {
     }
 
     fn status(&self) -> Result<NodeStatus> {
-        let status = self.http.block_on(self.runtime.handle().status());
+        let status = self.http.block_on(self.runtime.handle().node_status());
         status.context("a node did not report its status")
     }
 
@@ -230,11 +232,11 @@ struct NodeService(RuntimeHandle);
 
 impl Service for NodeService {
     async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
-        self.0.call(call, timeout).await
+        self.0.execute(call, timeout).await
     }
 
     async fn status(&self) -> Option<NodeStatus> {
-        self.0.status().await
+        self.0.node_status().await
     }
 
     fn metrics(&self) -> String {

@@ -19,11 +19,16 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail};
 use bytes::Bytes;
 use norikv_api::NodeAddress;
-use norikv_node::{Answer, Call, Failure, InitialCluster, KnownAccess, NodeConfig, NodeStatus};
+use norikv_frontend::{Connections, Port, RateLimit, Service, refuse_operators};
+use norikv_node::InitialCluster;
+use norikv_node::config::NodeConfig;
 use norikv_placement::NodeEntry;
-use norikv_runtime::{Runtime, RuntimeConfig, RuntimeHandle, StorageOptions};
-use norikv_transport_grpc::{Connections, RateLimit, Service, for_clients_alone, router};
-use norikv_transport_quic::{Credentials, Limits};
+use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
+use norikv_runtime::transport::Quic;
+use norikv_runtime::{Ports, Runtime, RuntimeHandle, Settings};
+use norikv_transport_grpc::Grpc;
+use norikv_transport_http::Http;
+use norikv_transport_quic::Credentials;
 use norikv_transport_redis::Redis;
 use norikv_types::NodeId;
 use sd_notify::NotifyState;
@@ -97,16 +102,19 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     };
     let operators = bind("operators", file.operators).await?;
     let redis = bind("redis", file.redis).await?;
-    let mut config = runtime_config(&file, address, folder)?;
+    let mut settings = settings(&file, address, folder)?;
+    let tls = Credentials::load_from(&folder.join("tls"))
+        .with_context(|| format!("node {node}: its certificate"))?;
+    let ports = Ports::new(Quic::new(file.quic, tls));
     let (telemetry, exporter) = Telemetry::new(&file)?.unzip();
-    let traces = telemetry.as_deref().map(Telemetry::traces);
-    config.node.initial_cluster = match (args.replace || file.has_joined(), args.found) {
+    settings.traces = telemetry.as_deref().map(Telemetry::traces);
+    settings.node.initial_cluster = match (args.replace || file.has_joined(), args.found) {
         (true, _) => InitialCluster::Existing,
         (false, true) => InitialCluster::New,
         (false, false) => InitialCluster::Unknown,
     };
     // Recovery may take seconds and must not block the threads of the sockets.
-    let runtime = tokio::task::spawn_blocking(move || Runtime::start_traced(config, traces))
+    let runtime = tokio::task::spawn_blocking(move || Runtime::compose(settings, ports))
         .await
         .context("starting the node")?
         .map_err(|error| match &error {
@@ -149,7 +157,8 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         let served = connections.clone();
         threads.spawn(served.serve_protocol(listener, redis, stopped()))
     });
-    let mut routes = router(service);
+    let port = Port::new(service).with(&Http).with(&Grpc);
+    let mut routes = port.router();
     let pushes = telemetry.zip(exporter).map(|(telemetry, exporter)| {
         routes = Telemetry::layer(core::mem::take(&mut routes));
         tokio::spawn(telemetry.push(exporter, handle.clone(), stopped()))
@@ -158,7 +167,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         let served = connections
             .clone()
             .serve(listener, routes.clone(), stopped());
-        routes = for_clients_alone(core::mem::take(&mut routes));
+        routes = refuse_operators(core::mem::take(&mut routes), port.apis());
         tokio::spawn(served)
     });
     let clients = threads.spawn(connections.serve(listener, routes, stopped()));
@@ -205,12 +214,8 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     closed.with_context(|| format!("node {node} did not stop cleanly"))
 }
 
-/// Builds the runtime's configuration from the configuration file.
-fn runtime_config(
-    file: &NodeFile,
-    address: Option<NodeAddress>,
-    folder: &Path,
-) -> Result<RuntimeConfig> {
+/// Builds the runtime's settings from the configuration file.
+fn settings(file: &NodeFile, address: Option<NodeAddress>, folder: &Path) -> Result<Settings> {
     let id = NodeId(file.node);
     let node = NodeConfig::new(id, file.founders(), file.cluster_id()?);
     let mut node = node.with_groups(file.groups);
@@ -225,23 +230,12 @@ fn runtime_config(
     };
     node.access = file.founding_access()?;
     node.address = address.map_or_else(Bytes::new, |address| address.to_string().into());
-    let mut storage = StorageOptions::default();
-    tuning::apply(&file.tuning, &mut node, &mut storage);
-    let tls = Credentials::load_from(&folder.join("tls"))
-        .with_context(|| format!("node {}: its certificate", file.node))?;
-    Ok(RuntimeConfig {
-        data_dir: folder.join("store"),
-        node,
-        listen: file.quic,
-        peers: file
-            .peers
-            .iter()
-            .map(|peer| (NodeId(peer.node), peer.quic.to_string()))
-            .collect(),
-        tls,
-        transport: Limits::default(),
-        storage,
-    })
+    let mut settings = Settings::new(folder.join("store"), node);
+    tuning::apply(&file.tuning, &mut settings.node, &mut settings.storage);
+    settings.peers = (file.peers.iter())
+        .map(|peer| (NodeId(peer.node), peer.quic.to_string()))
+        .collect();
+    Ok(settings)
 }
 
 /// Waits until standard input is closed.
@@ -265,16 +259,16 @@ struct Node {
 impl Service for Node {
     async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
         let Some(telemetry) = &self.telemetry else {
-            return self.handle.call(call, timeout).await;
+            return self.handle.execute(call, timeout).await;
         };
         let started = telemetry.started(&call);
-        let result = self.handle.call(call, timeout).await;
+        let result = self.handle.execute(call, timeout).await;
         telemetry.finished(started, &result);
         result
     }
 
     async fn status(&self) -> Option<NodeStatus> {
-        let mut status = self.handle.status().await?;
+        let mut status = self.handle.node_status().await?;
         status.halted |= self.handle.failure().is_some();
         let is_known = *self.handle.access() != KnownAccess::Unknown;
         status.ready &= !status.halted && is_known && !self.is_stopping.load(Ordering::Relaxed);

@@ -90,7 +90,7 @@ fn the_tables_have_every_route_and_call_and_only_sockets_that_are_tested() {
     let listed = cells(BOTH).into_iter();
     let listed = listed.map(|(request, _)| request.split(['`', '?']).nth(1).unwrap());
     let listed: Vec<_> = listed.collect();
-    let document = include_str!("../../../norikv-transport-grpc/src/openapi.json");
+    let document = include_str!("../../../norikv-transport-http/src/openapi.json");
     let document: Value = serde_json::from_str(document).unwrap();
     for (path, item) in document["paths"].as_object().unwrap() {
         let path = path.replace("{key}", "cart:1").replace("{group}", "0");
@@ -101,8 +101,8 @@ fn the_tables_have_every_route_and_call_and_only_sockets_that_are_tested() {
         }
     }
     let schema = [
-        include_str!("../../../norikv-transport-grpc/proto/norikv/v1/kv.proto"),
-        include_str!("../../../norikv-transport-grpc/proto/norikv/v1/cluster.proto"),
+        include_str!("../../../norikv-protobuf/proto/norikv/v1/kv.proto"),
+        include_str!("../../../norikv-protobuf/proto/norikv/v1/cluster.proto"),
     ];
     let lines = schema.iter().flat_map(|file| file.lines());
     let calls = lines.filter_map(|line| line.trim().strip_prefix("rpc ")?.split('(').next());

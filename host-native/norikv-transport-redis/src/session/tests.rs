@@ -1,5 +1,5 @@
-use norikv_node::KnownAccess;
 use norikv_placement::{Access, AccessMode, Scope, Token, TokenId};
+use norikv_protocol::KnownAccess;
 use norikv_types::WallMs;
 
 use crate::store::{GROUPS, Store};

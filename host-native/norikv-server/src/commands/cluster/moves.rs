@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use norikv_api::{ClusterBody, MapBody};
-use norikv_node::SnapshotOptions;
+use norikv_node::config::SnapshotOptions;
 
 use crate::commands::shard::moves::held;
 

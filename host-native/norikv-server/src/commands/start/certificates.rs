@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use norikv_frontend::Certificate;
 use norikv_runtime::RuntimeHandle;
-use norikv_transport_grpc::Certificate;
 use norikv_transport_quic::Credentials;
 use tokio::sync::watch;
 

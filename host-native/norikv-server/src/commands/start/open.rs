@@ -2,8 +2,8 @@
 
 use std::net::SocketAddr;
 
-use norikv_node::KnownAccess;
 use norikv_placement::AccessMode;
+use norikv_protocol::KnownAccess;
 use norikv_runtime::RuntimeHandle;
 
 /// Logs a warning for each open socket, once the node knows its access rules.

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use norikv_node::NodeConfig;
+use norikv_frontend::ConnectionLimits;
+use norikv_node::config::NodeConfig;
 use norikv_runtime::StorageOptions;
-use norikv_transport_grpc::ConnectionLimits;
 
 use crate::config::Tuning;
 

@@ -7,7 +7,7 @@ use anyhow::{Result, bail};
 use bytes::Bytes;
 use h2::SendStream;
 use h2::client::ResponseFuture;
-use norikv_transport_grpc::v1::{GetRequest, Operation, Outcome, PutRequest, operation, outcome};
+use norikv_protobuf::v1::{GetRequest, Operation, Outcome, PutRequest, operation, outcome};
 use tokio::task::JoinSet;
 
 use super::grpc::{Channel, Messages, encode, method};

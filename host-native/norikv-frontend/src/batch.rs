@@ -1,0 +1,130 @@
+//! Batched writes for HTTP and gRPC. A batch is split into per-group entries. Each entry is a
+//! separate call to the node, so it goes through the same checks as any other call.
+
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use norikv_api::ErrorBody;
+use norikv_api::batch::{self, Entry, Sender, Write, Writes};
+use norikv_protocol::{Answer, Call, Delete, Expiry, Idempotency, Put, Transact};
+use norikv_types::{ErrorKind, Version};
+
+use crate::{Guarded, Service};
+
+/// A batch request from a client.
+#[derive(Debug)]
+pub struct Batch {
+    writes: Vec<Write>,
+    idempotency: Idempotency,
+    timeout: Duration,
+}
+
+/// Makes the calls of one batch.
+struct Calls<'a, S> {
+    node: &'a Guarded<S>,
+    started: Instant,
+    age_ms: Option<u64>,
+    timeout: Duration,
+}
+
+impl Batch {
+    /// A batch that may take `timeout` in all. An age without an idempotency key is ignored.
+    #[must_use]
+    pub const fn new(writes: Vec<Write>, idempotency: Idempotency, timeout: Duration) -> Self {
+        Self {
+            writes,
+            idempotency,
+            timeout,
+        }
+    }
+
+    /// Executes the batch. Returns one result per write, in request order.
+    ///
+    /// # Errors
+    /// Fails if the batch is empty or too large, if its idempotency key is invalid, or if all of
+    /// its writes are forbidden. Nothing is applied in these cases.
+    pub async fn execute<S: Service>(
+        self,
+        node: &Guarded<S>,
+    ) -> Result<Vec<Result<Version, ErrorBody>>, Box<ErrorBody>> {
+        let refused = |code, why: &str| Err(Box::new(ErrorBody::refused(code, why)));
+        let count = self.writes.len();
+        if count == 0 {
+            return refused(ErrorKind::Invalid, "the batch has no writes");
+        }
+        if count > WRITES_MAX {
+            let why = format!("a batch of {count} writes is over the limit of {WRITES_MAX}");
+            return refused(ErrorKind::TooLarge, &why);
+        }
+        let calls = Calls {
+            node,
+            started: Instant::now(),
+            age_ms: self.idempotency.age_ms,
+            timeout: self.timeout,
+        };
+        let Some(status) = node.status().await else {
+            return refused(ErrorKind::NoLeader, "the node has stopped");
+        };
+        let groups = status.groups.len();
+        let key = self.idempotency.key.as_deref();
+        let answers = batch::carry_out(&calls, self.writes, groups, key).await?;
+        let is_forbidden = |answer: &Result<Version, ErrorBody>| {
+            (answer.as_ref()).is_err_and(|why| why.code == ErrorKind::Forbidden)
+        };
+        match answers.first() {
+            Some(Err(why)) if answers.iter().all(is_forbidden) => Err(Box::new(why.clone())),
+            _ => Ok(answers),
+        }
+    }
+}
+
+impl<S: Service> Sender for Calls<'_, S> {
+    type Error = ErrorBody;
+
+    async fn send(&self, entry: Entry) -> Result<Version, ErrorBody> {
+        let waited = self.started.elapsed();
+        let Some(left) = self.timeout.checked_sub(waited) else {
+            let why = format!(
+                "not sent, since the batch timed out after {:?}",
+                self.timeout
+            );
+            return Err(ErrorBody::refused(ErrorKind::TimedOut, why));
+        };
+        let age_ms = self.age_ms.filter(|_| entry.name.is_some());
+        let mut idempotency = Idempotency::new(entry.name.map(Bytes::from), age_ms);
+        idempotency.add_wait(waited);
+        let call = call(entry.writes, idempotency);
+        match self.node.call(call, left).await {
+            Ok(Answer::Written { version } | Answer::Transacted { version, .. }) => Ok(version),
+            Ok(_) => {
+                let why = "unexpected answer type";
+                Err(ErrorBody::refused(ErrorKind::Internal, why))
+            }
+            Err(failure) => Err(ErrorBody::from(&failure)),
+        }
+    }
+
+    fn refusal(error: &ErrorBody) -> Option<&ErrorBody> {
+        Some(error)
+    }
+}
+
+fn call(writes: Writes, idempotency: Idempotency) -> Call {
+    let write = match writes {
+        Writes::One(write) => write,
+        Writes::Several(all) => {
+            return Call::Transact(Transact::new(all).with_idempotency(idempotency));
+        }
+    };
+    let key = write.key().clone();
+    match write.value().cloned() {
+        Some(value) => {
+            let put = Put::new(key, value).with_expiry(Expiry::from_ttl_ms(write.ttl_ms()));
+            Call::Put(put.with_idempotency(idempotency))
+        }
+        None => Call::Delete(Delete::new(key).with_idempotency(idempotency)),
+    }
+}
+
+/// Maximum number of writes in a batch.
+const WRITES_MAX: usize = 4_096;

@@ -1,0 +1,204 @@
+//! Limits the memory that a node holds for its clients.
+//!
+//! **Invariant: a read starts only when there is room for its largest possible answer.** The answer
+//! then counts with its real size until it is written to the socket. A client that does not read
+//! fills its connection's budget, and only its own reads wait.
+//!
+//! | part of the node's budget | holds | when it is used up |
+//! |---|---|---|
+//! | a half | requests and unsent answers | the connection that holds most is closed |
+//! | three eighths | room for the answers of gets and transactions | further ones wait in turn |
+//! | an eighth | room for the pages of scans | further scans wait in turn; gets do not |
+
+mod answers;
+mod body;
+mod charge;
+mod node;
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::time::Duration;
+
+use norikv_protocol::{Answer, Call, Failure};
+use norikv_types::ErrorKind;
+use tokio::sync::{Mutex, Notify};
+use tokio::time::{Instant, timeout};
+
+pub use self::body::Charged;
+pub(crate) use self::body::ChargedBody;
+pub use self::charge::Charge;
+use self::charge::Kind;
+pub(crate) use self::node::NodeBudget;
+use self::node::Usage;
+use crate::Service;
+
+/// The memory budget of one connection. Clones share it.
+#[derive(Debug, Clone, Default)]
+pub struct Budget(Arc<Connection>);
+
+#[derive(Debug, Default)]
+struct Connection {
+    usage: Usage,
+    /// Room that is set aside for the answers of reads in progress.
+    reserved: AtomicUsize,
+    /// Lets reads wait for room one at a time, in the order of their arrival.
+    turn: Mutex<()>,
+    released: Notify,
+}
+
+/// Room in a connection's budget. Dropping it returns the room.
+struct Reservation<'a> {
+    connection: &'a Connection,
+    bytes: usize,
+}
+
+impl Budget {
+    /// Opens the budget of a new connection to `node`.
+    pub(crate) fn new(node: &Arc<NodeBudget>) -> Self {
+        Self(Arc::new(Connection {
+            usage: Usage::new(node),
+            reserved: AtomicUsize::new(0),
+            turn: Mutex::new(()),
+            released: Notify::new(),
+        }))
+    }
+
+    /// Counts `bytes` of requests until the charge is dropped. Requests never make reads wait: a
+    /// read would wait for its own request.
+    #[must_use]
+    pub fn charge_request(&self, bytes: usize) -> Charge {
+        Charge::new(self.clone(), Kind::Request, bytes)
+    }
+
+    /// Counts `bytes` of answers until the charge is dropped.
+    #[must_use]
+    pub fn charge_answer(&self, bytes: usize) -> Charge {
+        Charge::new(self.clone(), Kind::Answer, bytes)
+    }
+
+    /// Waits until the client has read enough for `bytes` more of answers to fit.
+    pub async fn room_for(&self, bytes: usize) {
+        drop(self.0.reserve(bytes).await);
+    }
+
+    /// Completes when the connection must be closed because it holds too much.
+    pub(crate) async fn evicted(&self) {
+        self.0.usage.evicted().await;
+    }
+
+    /// Makes `call` once there is room for its answer, and counts the answer.
+    ///
+    /// # Errors
+    /// The node's failure, or `overloaded` if there was no room within `limit`.
+    pub(crate) async fn call<S: Service>(
+        &self,
+        node: &S,
+        mut call: Call,
+        limit: Duration,
+    ) -> Result<Answer, Failure> {
+        if matches!(call, Call::Watch(_)) {
+            return self.watch(node, &call, limit).await;
+        }
+        let (pool, bytes) = answers::reservation_for(&call);
+        let connection = &*self.0;
+        let mut _reservation = None;
+        if bytes > 0 {
+            let started = Instant::now();
+            let mut reservation = pin!(async {
+                let own = connection.reserve(bytes).await;
+                (own, connection.usage.node().reserve(pool, bytes).await)
+            });
+            _reservation = loop {
+                match timeout(limit.max(WAIT_MIN), &mut reservation).await {
+                    Ok(reservation) => break Some(reservation),
+                    // A slow reader gets back-pressure, not errors.
+                    Err(_elapsed) if connection.is_slow_reader() => {}
+                    Err(_elapsed) => return Err(budget_exhausted(limit)),
+                }
+            };
+            if let Some(idempotency) = call.idempotency_mut() {
+                idempotency.add_wait(started.elapsed());
+            }
+        }
+        let mut answer = node.call(call, limit).await?;
+        answers::charge(&mut answer, self);
+        Ok(answer)
+    }
+
+    /// Fetches a page of a watch. A watch waits most of the time, so it reserves nothing at first.
+    /// A page that does not fit is dropped, and fetched again when there is room for it.
+    async fn watch<S: Service>(
+        &self,
+        node: &S,
+        call: &Call,
+        limit: Duration,
+    ) -> Result<Answer, Failure> {
+        let mut reservation = None;
+        loop {
+            let mut answer = node.call(call.clone(), limit).await?;
+            // One write wakes many watches before the connection's task can close it.
+            if self.0.usage.is_evicted() {
+                let why = "this connection holds too much memory, and is being closed";
+                return Err(Failure::refused(ErrorKind::Overloaded, why));
+            }
+            let bytes = answers::size(&mut answer);
+            if bytes == 0 || reservation.is_some() || self.0.has_capacity(bytes) {
+                answers::charge(&mut answer, self);
+                return Ok(answer);
+            }
+            drop(answer);
+            reservation = Some(self.0.reserve(bytes).await);
+        }
+    }
+}
+
+impl Connection {
+    async fn reserve(&self, bytes: usize) -> Reservation<'_> {
+        let bytes = bytes.min(self.usage.node().connection_bytes());
+        // Awaiting a free lock would spend the task's cooperative budget, and split its batch.
+        let _turn = match self.turn.try_lock() {
+            Ok(turn) => turn,
+            Err(_busy) => self.turn.lock().await,
+        };
+        while !self.has_capacity(bytes) {
+            self.released.notified().await;
+        }
+        self.reserved.fetch_add(bytes, SeqCst);
+        Reservation {
+            connection: self,
+            bytes,
+        }
+    }
+
+    fn has_capacity(&self, bytes: usize) -> bool {
+        let used = self.usage.answers() + self.reserved.load(SeqCst);
+        used + bytes <= self.usage.node().connection_bytes()
+    }
+
+    /// Whether unread answers take most of the budget.
+    fn is_slow_reader(&self) -> bool {
+        self.usage.answers() > self.usage.node().connection_bytes() / 2
+    }
+}
+
+impl Drop for Reservation<'_> {
+    fn drop(&mut self) {
+        self.connection.reserved.fetch_sub(self.bytes, SeqCst);
+        self.connection.released.notify_one();
+    }
+}
+
+fn budget_exhausted(waited: Duration) -> Failure {
+    let why = format!(
+        "earlier reads kept the memory for answers busy for {waited:?}; send fewer reads at once, \
+         or raise `client_memory_bytes` under [tuning]"
+    );
+    Failure::refused(ErrorKind::Overloaded, why)
+}
+
+/// Keeps a call without time left from spinning while its client is behind.
+const WAIT_MIN: Duration = Duration::from_millis(100);
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,131 @@
+use bytes::Bytes;
+use futures::FutureExt;
+use nori_observe::{Counter, Gauge};
+use norikv_protocol::{Change, Consistency, Get, NodeStatus, Scan, Watch, WatchEvent, WatchPage};
+use norikv_types::{GroupId, Version};
+
+use super::*;
+use crate::ConnectionLimits;
+
+const MIB: usize = 1 << 20;
+const SOON: Duration = Duration::from_millis(1);
+
+/// Answers a get with 1 MiB and a watch with nearly as much, and never answers a scan.
+struct Node;
+
+impl Service for Node {
+    async fn call(&self, call: Call, _timeout: Duration) -> Result<Answer, Failure> {
+        if matches!(call, Call::Scan(_)) {
+            return std::future::pending().await;
+        }
+        if matches!(call, Call::Watch(_)) {
+            let (value, expires_at) = (vec![0; MIB - 1_000].into(), None);
+            let event = WatchEvent {
+                group: GroupId(0),
+                key: "k".into(),
+                version: Version::default(),
+                change: Change::Put { value, expires_at },
+            };
+            let (events, cursor) = (vec![event], Vec::new());
+            return Ok(Answer::Watched(WatchPage::new(events, cursor)));
+        }
+        Ok(Answer::Value {
+            value: vec![0; MIB].into(),
+            version: Version::default(),
+            expires_at: None,
+        })
+    }
+
+    async fn status(&self) -> Option<NodeStatus> {
+        None
+    }
+
+    fn metrics(&self) -> String {
+        String::new()
+    }
+}
+
+/// Three connections with 4 MiB each, to a node that holds 10 MiB.
+fn connections() -> ([Budget; 3], Gauge) {
+    let mut limits = ConnectionLimits::of_open_files(u64::MAX);
+    (limits.connection_bytes, limits.node_bytes) = (4 * MIB, 20 * MIB);
+    let held = Gauge::default();
+    let node = NodeBudget::new(limits, held.clone(), Counter::default());
+    ([(); 3].map(|()| Budget::new(&node)), held)
+}
+
+async fn get(budget: &Budget) -> Result<Answer, Failure> {
+    let (key, consistency) = ("k".into(), Consistency::Linearizable);
+    budget
+        .call(&Node, Call::Get(Get::new(key, consistency)), SOON)
+        .await
+}
+
+async fn scan(budget: &Budget) -> Result<Answer, Failure> {
+    let call = Call::Scan(Scan::new(Bytes::new(), 1, Consistency::Linearizable));
+    budget.call(&Node, call, SOON).await
+}
+
+fn is_evicted(budget: &Budget) -> bool {
+    budget.evicted().now_or_never().is_some()
+}
+
+#[tokio::test]
+async fn unread_answers_make_only_their_own_connection_wait() {
+    let ([slow, other, _], held) = connections();
+    let mut unread = Vec::new();
+    for _ in 0..4 {
+        unread.push(get(&slow).await.unwrap());
+    }
+    assert_eq!(held.value(), 4 << 20);
+    let mut fifth = pin!(get(&slow));
+    assert!(timeout(WAIT_MIN * 3, &mut fifth).await.is_err());
+    assert!(get(&other).await.is_ok());
+    unread.clear();
+    assert!(fifth.await.is_ok());
+    assert_eq!(held.value(), 0);
+}
+
+#[tokio::test]
+async fn queued_scans_time_out_and_do_not_delay_gets() {
+    let ([first, second, third], _) = connections();
+    let mut running = pin!(scan(&first));
+    assert!(running.as_mut().now_or_never().is_none());
+    assert!(get(&third).now_or_never().is_some_and(|got| got.is_ok()));
+    assert_eq!(scan(&second).await.unwrap_err().kind, ErrorKind::Overloaded);
+}
+
+#[test]
+fn full_node_evicts_the_largest_connection() {
+    let (all, _) = connections();
+    let _held = [
+        all[0].charge_answer(3 * MIB),
+        all[1].charge_request(7 * MIB),
+    ];
+    assert_eq!(all.each_ref().map(is_evicted), [false; 3]);
+    let _more = [all[2].charge_answer(1), all[2].charge_answer(MIB)];
+    assert_eq!(all.each_ref().map(is_evicted), [false, true, false]);
+}
+
+#[test]
+fn a_connection_that_holds_twice_its_budget_is_closed() {
+    let ([budget, ..], _) = connections();
+    let charge = budget.charge_request(8 * MIB);
+    assert!(!is_evicted(&budget));
+    charge.add(1);
+    assert!(is_evicted(&budget));
+}
+
+#[tokio::test]
+async fn watches_woken_together_stay_within_budget_and_all_get_a_page() {
+    let ([budget, ..], held) = connections();
+    let watch = Call::Watch(Watch::new(Bytes::new(), Vec::new(), 1));
+    let watches = (0..20).map(|_| async {
+        let page = budget.call(&Node, watch.clone(), SOON).await;
+        assert!(page.is_ok() && held.value() <= 4 << 20, "{}", held.value());
+        // The client reads the page a moment later.
+        tokio::task::yield_now().await;
+    });
+    futures::future::join_all(watches).await;
+    assert!(!is_evicted(&budget));
+}

@@ -1,0 +1,124 @@
+//! Ports for protocols other than HTTP, with the same connection limits.
+
+use std::fmt;
+use std::future::Future;
+use std::os::fd::AsRawFd;
+use std::pin::pin;
+use std::sync::Arc;
+
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
+use tokio::net::TcpListener;
+use tokio::sync::watch;
+use tokio_util::either::Either;
+
+use super::lingering::Unread;
+use super::refusal::LogThrottle;
+use super::unauthenticated::{UnauthenticatedSlots, Visitor};
+use super::{ConnectionGuard, ConnectionLimits, Connections, accept, tls};
+use crate::Budget;
+
+/// The protocol of a port.
+pub trait Protocol: Send + Sync + 'static {
+    /// The bytes sent to a client that is rejected because there are too many connections.
+    const FULL: &'static [u8];
+
+    /// Serves one client until its connection closes.
+    fn serve(&self, client: Client) -> impl Future<Output = ()> + Send;
+}
+
+/// A client that has connected.
+pub struct Client {
+    /// The connection. After a shutdown, the server keeps reading from it for a while so that a
+    /// reset cannot discard the last response.
+    pub stream: Box<dyn Duplex>,
+    /// Records whether the client is allowed to make requests, and has its memory budget.
+    pub visitor: Arc<Visitor>,
+    /// Whether the client connected without TLS although the node offers TLS.
+    pub is_readable: bool,
+    /// Timeouts of the connection.
+    pub limits: ConnectionLimits,
+    /// Becomes true when the server is shutting down.
+    pub stopped: watch::Receiver<bool>,
+}
+
+/// A bidirectional byte stream.
+pub trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
+
+impl Connections {
+    /// Serves `protocol` on `listener` until `stop` completes, then lets open connections finish.
+    pub async fn serve_protocol<P: Protocol>(
+        self,
+        listener: TcpListener,
+        protocol: P,
+        stop: impl Future<Output = ()> + Send + 'static,
+    ) {
+        let protocol = Arc::new(protocol);
+        let (stopping, stopped) = watch::channel(false);
+        let all_ended = watch::Sender::new(());
+        let (mut failures, mut full) = (LogThrottle::default(), LogThrottle::default());
+        let unauthenticated = UnauthenticatedSlots::default();
+        let mut stop = pin!(stop);
+        loop {
+            let (mut stream, address) = tokio::select! {
+                accepted = accept(&listener, &mut failures) => accepted,
+                () = &mut stop => break,
+            };
+            if let Some(exceeded) = self
+                .limits
+                .exceeded_by(self.open.value(), stream.as_raw_fd())
+            {
+                self.refused.add(1);
+                full.emit(|times| {
+                    tracing::warn!(times, "no room for more connections: {exceeded}");
+                });
+                // The message fits into the empty send buffer of a new connection, so this does not
+                // block.
+                let _gone = stream.write_all(P::FULL).await;
+                continue;
+            }
+            self.open.add(1);
+            let guard = ConnectionGuard(self.open.clone());
+            let (limits, tls) = (self.limits, self.tls.clone());
+            let (protocol, ended) = (Arc::clone(&protocol), all_ended.subscribe());
+            let visitor = unauthenticated.visitor(address.ip(), Budget::new(&self.budget));
+            let mut stopped = stopped.clone();
+            tokio::spawn(async move {
+                let unread = Unread::always();
+                let opened = tls::open(stream, &unread, tls.as_ref(), &visitor);
+                let opened = tokio::select! {
+                    opened = tokio::time::timeout(limits.first_request, opened) => opened,
+                    _ = stopped.wait_for(|stop| *stop) => return,
+                };
+                if let Ok(Ok(stream)) = opened {
+                    let is_readable = tls.is_some() && matches!(stream, Either::Left(_));
+                    let client = Client {
+                        stream: Box::new(stream),
+                        visitor: Arc::clone(&visitor),
+                        is_readable,
+                        limits,
+                        stopped,
+                    };
+                    tokio::select! {
+                        () = protocol.serve(client) => {}
+                        () = visitor.budget().evicted() => {}
+                    }
+                }
+                drop((guard, ended));
+                visitor.leave().await;
+            });
+        }
+        drop(listener);
+        stopping.send_replace(true);
+        all_ended.closed().await;
+    }
+}
+
+impl fmt::Debug for Client {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Client")
+            .field("is_readable", &self.is_readable)
+            .finish_non_exhaustive()
+    }
+}

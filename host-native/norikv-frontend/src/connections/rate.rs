@@ -1,0 +1,128 @@
+//! Per-client rate limiting.
+//!
+//! **Invariant: at most `(t + 1) × per_second` requests of a client are admitted in `t` seconds.**
+//! Rejected requests do not count.
+//!
+//! This is the generic cell rate algorithm (GCRA). The only state per client is the time at which
+//! its allowance is fully replenished. Once that time has passed, the client's entry can be
+//! dropped.
+
+use std::collections::HashMap;
+use std::fmt;
+use std::net::IpAddr;
+use std::num::NonZeroU32;
+use std::time::{Duration, Instant};
+
+use norikv_placement::TokenId;
+use norikv_protocol::Failure;
+use norikv_types::ErrorKind;
+use parking_lot::Mutex;
+
+use super::refusal::LogThrottle;
+
+/// A limit on the requests of each client, shared by all sockets of a node.
+#[derive(Debug)]
+pub struct RateLimit {
+    per_second: NonZeroU32,
+    state: Mutex<State>,
+}
+
+/// The account that a request is charged to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) enum Account {
+    /// A token that the cluster knows. The number of these accounts is bounded by the tokens in the
+    /// cluster map.
+    Token(TokenId),
+    /// A client without such a token.
+    Address(IpAddr),
+    /// A shared account for clients whose address is unknown or does not fit into the table.
+    Others,
+}
+
+#[derive(Debug)]
+struct State {
+    /// When each account's allowance is fully replenished.
+    replenished_at: HashMap<Account, Instant>,
+    /// When fully replenished accounts were last removed from the table.
+    swept_at: Instant,
+    log: LogThrottle,
+}
+
+impl RateLimit {
+    /// Allows each client `per_second` requests per second, with bursts of the same size.
+    #[must_use]
+    pub fn new(per_second: NonZeroU32) -> Self {
+        let state = State {
+            replenished_at: HashMap::new(),
+            swept_at: Instant::now(),
+            log: LogThrottle::default(),
+        };
+        Self {
+            per_second,
+            state: Mutex::new(state),
+        }
+    }
+
+    /// Counts one request that arrives at `now`.
+    ///
+    /// # Errors
+    /// Returns `overloaded` if the allowance is used up. Another request is admitted within a
+    /// second.
+    pub(crate) fn count(&self, account: Account, now: Instant) -> Result<(), Failure> {
+        let per_second = self.per_second.get();
+        let mut state = self.state.lock();
+        let account = state.account_or_shared(account, now);
+        let replenished_at = state.replenished_at.entry(account).or_insert(now);
+        let next = now.max(*replenished_at) + SECOND / per_second;
+        if next <= now + SECOND {
+            *replenished_at = next;
+            return Ok(());
+        }
+        let why = format!(
+            "{account} is over this node's limit of {per_second} requests a second \
+             (`client_requests_per_second` in its norikv.toml)"
+        );
+        state.log.emit(|times| tracing::warn!(times, "{why}"));
+        Err(Failure::refused(ErrorKind::Overloaded, why))
+    }
+}
+
+impl State {
+    /// Returns `account`, or [`Account::Others`] for a new address while the table is full.
+    fn account_or_shared(&mut self, account: Account, now: Instant) -> Account {
+        let is_address = matches!(account, Account::Address(_));
+        if !is_address || self.replenished_at.len() < ACCOUNTS_MAX {
+            return account;
+        }
+        // A sweep reads the whole table, so sweep at most once per second, even under a flood of
+        // new addresses.
+        if now >= self.swept_at + SECOND {
+            self.replenished_at
+                .retain(|_, replenished_at| *replenished_at > now);
+            self.swept_at = now;
+        }
+        if self.replenished_at.len() < ACCOUNTS_MAX || self.replenished_at.contains_key(&account) {
+            account
+        } else {
+            Account::Others
+        }
+    }
+}
+
+impl fmt::Display for Account {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Token(id) => write!(f, "the token {id}"),
+            Self::Address(IpAddr::V4(address)) => write!(f, "the address {address}"),
+            Self::Address(IpAddr::V6(network)) => write!(f, "the network {network}/64"),
+            Self::Others => f.write_str("the shared account of untracked clients"),
+        }
+    }
+}
+
+const SECOND: Duration = Duration::from_secs(1);
+/// Once the table reaches this size, new addresses share one account.
+const ACCOUNTS_MAX: usize = 16_384;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,52 @@
+//! TLS on the clients' port.
+//!
+//! TLS is detected from the first byte of a connection. No HTTP request starts with the byte that
+//! starts a TLS handshake.
+
+use std::io;
+use std::sync::Arc;
+
+use tokio::net::TcpStream;
+use tokio::sync::watch;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
+use tokio_rustls::server::TlsStream;
+use tokio_util::either::Either;
+
+use super::lingering::{Lingering, Unread};
+use super::unauthenticated::Visitor;
+
+/// The server's TLS configuration. Each new connection uses the latest one.
+pub type Certificate = watch::Receiver<Arc<ServerConfig>>;
+
+/// Marks a request that came without TLS although the node offers TLS.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Plaintext;
+
+/// A client's connection, with TLS or without.
+pub(super) type Stream = Either<Lingering, Box<TlsStream<Lingering>>>;
+
+/// Accepts TLS if the client begins with a handshake and the server has a certificate.
+pub(super) async fn open(
+    stream: TcpStream,
+    unread: &Unread,
+    certificate: Option<&Certificate>,
+    visitor: &Visitor,
+) -> io::Result<Stream> {
+    let Some(certificate) = certificate else {
+        return Ok(Either::Left(Lingering::new(stream, unread.clone())));
+    };
+    let mut first = [0];
+    let is_tls = stream.peek(&mut first).await? == 1 && first == HANDSHAKE;
+    let stream = Lingering::new(stream, unread.clone());
+    if !is_tls {
+        return Ok(Either::Left(stream));
+    }
+    visitor.enter().await;
+    let config = Arc::clone(&certificate.borrow());
+    let stream = TlsAcceptor::from(config).accept(stream).await?;
+    Ok(Either::Right(Box::new(stream)))
+}
+
+/// The content type of a TLS handshake record (RFC 8446 §5.1).
+const HANDSHAKE: [u8; 1] = [22];

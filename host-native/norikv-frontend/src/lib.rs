@@ -1,0 +1,27 @@
+#![doc = include_str!("../README.md")]
+//!
+//! This crate reaches the node only through [`Service`], and knows no threads, disks or peers.
+#![forbid(unsafe_code)]
+
+mod access;
+mod batch;
+mod budget;
+#[cfg(feature = "compat")]
+pub mod compat;
+mod connections;
+pub mod defaults;
+mod origin;
+mod port;
+pub mod reply;
+mod service;
+mod watch;
+
+pub use access::{Caller, Guarded, accepts_plaintext};
+pub use batch::Batch;
+pub use budget::{Budget, Charge, Charged};
+pub use connections::{
+    Certificate, Client, ConnectionLimits, Connections, Duplex, Protocol, RateLimit, Visitor, serve,
+};
+pub use port::{Api, ErrorFormat, Port, refuse_operators};
+pub use service::Service;
+pub use watch::{Pages, Stopping};

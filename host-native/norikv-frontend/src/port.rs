@@ -1,0 +1,183 @@
+//! Puts several APIs on the HTTP port, behind the checks that every request passes.
+//!
+//! **Invariant: no route is reachable without these checks**: origin, TLS, token and rate.
+
+use std::fmt;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{Request, State};
+use axum::http::header::CACHE_CONTROL;
+use axum::http::{HeaderMap, HeaderValue, Response, StatusCode};
+use axum::middleware::{Next, from_fn_with_state};
+use http_body_util::{BodyExt, Collected};
+use norikv_api::ErrorBody;
+use norikv_types::ErrorKind;
+
+use crate::connections::Plaintext;
+use crate::{Caller, Guarded, Service, Visitor, access, origin, reply};
+
+/// A protocol on the HTTP port.
+pub trait Api: Send + Sync + fmt::Debug + 'static {
+    /// Its routes. At most one API of a port has a fallback.
+    fn routes<S: Service>(&self, service: &Arc<S>) -> Router<Arc<S>>
+    where
+        Self: Sized;
+
+    /// Whether `path` is one of its health checks. These need no token and no TLS.
+    fn is_health_check(&self, path: &str) -> bool;
+
+    /// Whether `request` is one of its requests for operators: metrics, or a change to the cluster.
+    fn is_for_operators(&self, request: &Request) -> bool;
+
+    /// The format of errors, if `headers` are from one of its clients and that cannot read JSON.
+    fn error_format(&self, headers: &HeaderMap) -> Option<ErrorFormat> {
+        let _ = headers;
+        None
+    }
+}
+
+/// Builds the response for an error with this status. There is no body if the router made it.
+pub type ErrorFormat = fn(StatusCode, Option<ErrorBody>) -> Response<Body>;
+
+/// The APIs of one port.
+#[derive(Debug)]
+pub struct Port<S> {
+    service: Arc<S>,
+    apis: Vec<&'static dyn Api>,
+    routes: Router<Arc<S>>,
+}
+
+impl<S: Service> Port<S> {
+    /// A port for `service`, without any API yet.
+    #[must_use]
+    pub fn new(service: Arc<S>) -> Self {
+        Self {
+            service,
+            apis: Vec::new(),
+            routes: Router::new(),
+        }
+    }
+
+    /// Adds the routes of `api`.
+    ///
+    /// # Panics
+    /// When another API has one of these routes.
+    #[must_use]
+    pub fn with(mut self, api: &'static impl Api) -> Self {
+        self.routes = self.routes.merge(api.routes(&self.service));
+        self.apis.push(api);
+        self
+    }
+
+    /// Its APIs, for [`refuse_operators`].
+    #[must_use]
+    pub fn apis(&self) -> &[&'static dyn Api] {
+        &self.apis
+    }
+
+    /// All routes, behind the checks. [`Connections`](crate::Connections) serves them.
+    pub fn router(&self) -> Router {
+        let checks = Arc::new(Checks {
+            service: Arc::clone(&self.service),
+            apis: self.apis.clone(),
+        });
+        (self.routes.clone())
+            .layer(from_fn_with_state(checks, check_request::<S>))
+            .with_state(Arc::clone(&self.service))
+    }
+}
+
+/// Restricts `routes` to the requests of clients, for a node that has a separate socket for
+/// operators.
+pub fn refuse_operators(routes: Router, apis: &[&'static dyn Api]) -> Router {
+    routes.layer(from_fn_with_state(Apis(apis.into()), check_client))
+}
+
+#[derive(Clone)]
+struct Apis(Arc<[&'static dyn Api]>);
+
+async fn check_client(
+    State(Apis(apis)): State<Apis>,
+    request: Request,
+    next: Next,
+) -> Response<Body> {
+    if !apis.iter().any(|api| api.is_for_operators(&request)) {
+        return next.run(request).await;
+    }
+    let why =
+        "this socket serves no operators; use the address of `operators` in the node's norikv.toml";
+    let refused = reply::refused(ErrorKind::Forbidden, why);
+    match error_format(&apis, request.headers()) {
+        Some(format) => reformat(refused, format).await,
+        None => refused,
+    }
+}
+
+/// What [`check_request`] needs of a port.
+struct Checks<S> {
+    service: Arc<S>,
+    apis: Vec<&'static dyn Api>,
+}
+
+async fn check_request<S: Service>(
+    State(checks): State<Arc<Checks<S>>>,
+    mut request: Request,
+    next: Next,
+) -> Response<Body> {
+    let Checks { service, apis } = &*checks;
+    let refused = origin::refusal(request.method(), request.headers(), service.names());
+    let format = error_format(apis, request.headers());
+    let caller = Caller::of(request.headers());
+    let path = request.uri().path();
+    let is_open = apis.iter().any(|api| api.is_health_check(path));
+    let known = if is_open {
+        Ok(())
+    } else {
+        let (access, plaintext) = (service.access(), request.extensions().get::<Plaintext>());
+        (access::check_tls(&access, plaintext))
+            .and_then(|()| caller.identify(&access, reply::now()).map(|_limit| ()))
+    };
+    if let Some(visitor) = request.extensions().get::<Arc<Visitor>>().cloned() {
+        match &known {
+            Err(failure) if failure.kind == ErrorKind::Unauthenticated => visitor.refused().await,
+            Ok(()) if !is_open => visitor.welcome(),
+            _ => {}
+        }
+    }
+    request.extensions_mut().insert(caller);
+    let is_counted = service.rate_limit().is_some() && !is_open && refused.is_none();
+    let known = known.and_then(|()| {
+        if is_counted {
+            Guarded::for_request(Arc::clone(service), request.extensions()).count_request()
+        } else {
+            Ok(())
+        }
+    });
+    let mut response = match (refused, known) {
+        (Some(refused), _) => refused,
+        (None, Err(failure)) => reply::of_error(&ErrorBody::from(&failure)),
+        (None, Ok(())) => next.run(request).await,
+    };
+    if let Some(format) = format.filter(|_| response.status() != StatusCode::OK) {
+        response = reformat(response, format).await;
+    }
+    // Without this header, a cache may serve a stored response for as long as it likes (RFC 9111
+    // §4.2.2). With the header, a cache may store a value but must revalidate it on each use. If
+    // the value is unchanged, the cache gets a 304 without a body.
+    let cached = response.headers_mut().entry(CACHE_CONTROL);
+    cached.or_insert(HeaderValue::from_static("no-cache"));
+    response
+}
+
+fn error_format(apis: &[&dyn Api], headers: &HeaderMap) -> Option<ErrorFormat> {
+    apis.iter().find_map(|api| api.error_format(headers))
+}
+
+async fn reformat(error: Response<Body>, format: ErrorFormat) -> Response<Body> {
+    let (head, body) = error.into_parts();
+    let body = body.collect().await;
+    let body = body.map(Collected::to_bytes).unwrap_or_default();
+    format(head.status, serde_json::from_slice(&body).ok())
+}

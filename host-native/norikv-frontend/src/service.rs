@@ -1,0 +1,51 @@
+//! The interface between the client transports and a node.
+
+use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
+
+use norikv_placement::Access;
+use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
+use norikv_types::NodeId;
+
+use crate::RateLimit;
+
+/// A node that carries out calls.
+pub trait Service: Send + Sync + 'static {
+    /// Executes `call`, with `timeout` as its timeout.
+    ///
+    /// # Errors
+    /// The node's [`Failure`], which says whether a write was applied.
+    fn call(
+        &self,
+        call: Call,
+        timeout: Duration,
+    ) -> impl Future<Output = Result<Answer, Failure>> + Send;
+
+    /// The node's view of itself and its cluster; `None` when the node has stopped.
+    fn status(&self) -> impl Future<Output = Option<NodeStatus>> + Send;
+
+    /// The access rules that the node knows. By default, every client may do everything.
+    fn access(&self) -> Arc<KnownAccess> {
+        Arc::new(KnownAccess::Map(Access::default()))
+    }
+
+    /// The limit on the requests of each client; none by default.
+    fn rate_limit(&self) -> Option<&RateLimit> {
+        None
+    }
+
+    /// The nodes that the cluster was created with; empty by default.
+    fn founders(&self) -> &[NodeId] {
+        &[]
+    }
+
+    /// The host names, without ports, under which browsers may reach the node. IP addresses and
+    /// `localhost` are always allowed.
+    fn names(&self) -> &[String] {
+        &[]
+    }
+
+    /// The node's metrics in the OpenMetrics text format.
+    fn metrics(&self) -> String;
+}

@@ -1,0 +1,130 @@
+//! Turns a watch into a stream of pages.
+//!
+//! **Invariant: the next page is requested from the node only after the client has taken the
+//! previous one**, so a slow client costs one page of memory. A watch ends when the client
+//! disconnects, when the server stops, or with an error.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::{Stream, stream};
+use norikv_protocol::{Answer, Call, Failure, Watch, WatchPage};
+use norikv_types::{ErrorKind, GroupId, LogIndex};
+use tokio::sync::watch;
+
+use crate::{Guarded, Service};
+
+/// An extension of every request that [`Connections`](crate::Connections) serves.
+#[derive(Debug, Clone)]
+pub struct Stopping(pub(crate) watch::Receiver<bool>);
+
+impl Stopping {
+    /// Becomes true when the server is shutting down.
+    #[must_use]
+    pub fn receiver(&self) -> watch::Receiver<bool> {
+        self.0.clone()
+    }
+}
+
+/// Requests the pages of one watch.
+#[derive(Debug)]
+pub struct Pages<S> {
+    service: Guarded<S>,
+    stopping: Option<watch::Receiver<bool>>,
+    prefix: Bytes,
+    limit: u32,
+    cursor: Vec<(GroupId, LogIndex)>,
+    ended: bool,
+}
+
+impl<S: Service> Pages<S> {
+    /// Creates a reader for the pages after `cursor`. It ends when `stopping` becomes true.
+    #[must_use]
+    pub fn new(
+        service: Guarded<S>,
+        stopping: Option<watch::Receiver<bool>>,
+        prefix: &[u8],
+        limit: u32,
+        cursor: Vec<(GroupId, LogIndex)>,
+    ) -> Self {
+        // A watch outlives the charge of its request, so it keeps only a short copy.
+        let prefix = Bytes::copy_from_slice(&prefix[..prefix.len().min(PREFIX_BYTES_MAX)]);
+        Self {
+            service,
+            stopping,
+            prefix,
+            limit,
+            cursor,
+            ended: false,
+        }
+    }
+
+    /// Starts the watch and returns its pages as a stream. The stream ends after its first error.
+    ///
+    /// # Errors
+    /// Fails if the first page cannot be read.
+    pub async fn begin(
+        mut self,
+    ) -> Result<impl Stream<Item = Result<WatchPage, Failure>> + Send + use<S>, Failure> {
+        let Some(first) = self.next(Duration::ZERO).await else {
+            return Err(Failure::refused(
+                ErrorKind::Internal,
+                "the node is stopping",
+            ));
+        };
+        let first = first?;
+        let has_progress = !first.events.is_empty() || self.cursor != first.cursor;
+        self.cursor.clone_from(&first.cursor);
+        self.cursor.shrink_to_fit();
+        let first = has_progress.then_some(first);
+        Ok(stream::unfold((self, first), |(mut pages, first)| async {
+            if pages.ended {
+                return None;
+            }
+            let page = match first {
+                Some(page) => Ok(page),
+                None => pages.next(POLL_TIMEOUT).await?,
+            };
+            match &page {
+                Ok(page) => pages.cursor.clone_from(&page.cursor),
+                Err(_) => pages.ended = true,
+            }
+            Some((page, (pages, None)))
+        }))
+    }
+
+    /// Fetches the next page. Returns `None` if the server is shutting down.
+    async fn next(&mut self, timeout: Duration) -> Option<Result<WatchPage, Failure>> {
+        let call = Call::Watch(Watch::new(
+            self.prefix.clone(),
+            self.cursor.clone(),
+            self.limit,
+        ));
+        let answer = async {
+            // A zero timeout asks only for existing events, but the node still needs some time to
+            // answer.
+            match self.service.call(call, timeout.max(POLL_TIMEOUT_MIN)).await {
+                Ok(Answer::Watched(page)) => Ok(page),
+                Ok(_) => Err(Failure::refused(
+                    ErrorKind::Internal,
+                    "unexpected answer type",
+                )),
+                Err(failure) => Err(failure),
+            }
+        };
+        let Some(stopping) = &mut self.stopping else {
+            return Some(answer.await);
+        };
+        tokio::select! {
+            page = answer => Some(page),
+            _ = stopping.wait_for(|stop| *stop) => None,
+        }
+    }
+}
+
+/// How long to wait for a page. A watch without events sends a cursor at least this often.
+const POLL_TIMEOUT: Duration = Duration::from_secs(5);
+/// The minimum timeout for fetching a page. The first page uses it.
+const POLL_TIMEOUT_MIN: Duration = Duration::from_millis(500);
+/// One byte more than the longest key: a prefix that is cut to this still matches nothing.
+const PREFIX_BYTES_MAX: usize = 1_025;

@@ -1,0 +1,100 @@
+//! Clients that do not read their answers, or do not finish their requests.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::{StreamExt, stream};
+use hyper_util::client::legacy::Client;
+use hyper_util::rt::TokioExecutor;
+use norikv_frontend::ConnectionLimits;
+use norikv_protocol::{Answer, Call, Watch, WatchPage};
+use norikv_transport_grpc::v1::kv_client::KvClient;
+use norikv_transport_grpc::v1::{GetRequest, Operation, WatchRequest, operation, outcome};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tonic_health::pb::HealthCheckRequest;
+use tonic_health::pb::health_client::HealthClient;
+
+use crate::connections::Server;
+use crate::{Recorder, VERSION, recorder, router};
+
+const MIB: usize = 1 << 20;
+
+/// A node whose values have 1 MiB. A connection may hold 4 of them, and all connections 8.
+async fn server() -> (Server, Arc<Recorder>) {
+    let service = recorder(Ok(Answer::Value {
+        value: vec![b'v'; MIB].into(),
+        version: VERSION,
+        expires_at: None,
+    }));
+    let mut limits = ConnectionLimits::of_open_files(u64::MAX);
+    (limits.connection_bytes, limits.node_bytes) = (4 * MIB, 16 * MIB);
+    let server = Server::start(limits, router(Arc::clone(&service))).await;
+    (server, service)
+}
+
+#[tokio::test]
+async fn gets_on_a_stream_wait_until_the_client_reads_and_others_are_served() {
+    let (server, service) = server().await;
+    let mut channel = Client::builder(TokioExecutor::new());
+    let channel = channel.http2_only(true).build_http();
+    let origin = format!("http://{}", server.address).parse().unwrap();
+    let gets = stream::iter(0..100).map(|id| Operation {
+        id,
+        timeout_ms: 0,
+        request: Some(operation::Request::Get(GetRequest::default())),
+    });
+    let mut client = KvClient::with_origin(channel, origin);
+    let mut outcomes = client.stream(gets).await.unwrap().into_inner();
+    let get = "GET /kv/k HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
+    for _ in 0..10 {
+        assert!(server.ask(get).await.len() > MIB);
+    }
+    let started = service.asked.lock().unwrap().len() - 10;
+    // The client's window takes a few answers, too.
+    assert!(started < 16, "{started} gets have started");
+    for _ in 0..100 {
+        let answer = outcomes.message().await.unwrap().unwrap().answer;
+        assert!(matches!(answer, Some(outcome::Answer::Get(_))));
+    }
+}
+
+#[tokio::test]
+async fn a_full_node_closes_the_connection_with_the_largest_unfinished_request() {
+    let (server, _service) = server().await;
+    let head = "PUT /kv/k HTTP/1.1\r\nhost: x\r\ncontent-length: 2097152\r\n\r\n";
+    let mut streams = Vec::new();
+    for bytes in [2 * MIB - 1].into_iter().chain([MIB; 7]) {
+        let mut stream = server.connect().await;
+        stream.write_all(head.as_bytes()).await.unwrap();
+        stream.write_all(&vec![0; bytes]).await.unwrap();
+        streams.push(stream);
+    }
+    let mut byte = [0];
+    let read = tokio::time::timeout(Duration::from_secs(60), streams[0].read(&mut byte));
+    assert!(!matches!(read.await.unwrap(), Ok(1)));
+    for stream in &mut streams[1..] {
+        stream.write_all(&vec![0; MIB]).await.unwrap();
+        assert_eq!(stream.read(&mut byte).await.unwrap(), 1);
+    }
+}
+
+#[tokio::test]
+async fn watch_truncates_a_prefix_longer_than_any_key() {
+    let service = recorder(Ok(Answer::Watched(WatchPage::default())));
+    let request = WatchRequest {
+        prefix: vec![b'p'; MIB].into(),
+        ..WatchRequest::default()
+    };
+    let mut client = KvClient::new(router(Arc::clone(&service)));
+    client.watch(request).await.unwrap();
+    let asked = service.asked.lock().unwrap();
+    assert!(matches!(&asked[0], Call::Watch(Watch { prefix, .. }) if prefix.len() == 1_025));
+}
+
+#[tokio::test]
+async fn oversized_health_check_is_refused() {
+    let mut client = HealthClient::new(router(recorder(Ok(Answer::Absent))));
+    let service = "s".repeat(MIB);
+    let refused = client.check(HealthCheckRequest { service }).await;
+    assert_eq!(refused.unwrap_err().code(), tonic::Code::OutOfRange);
+}

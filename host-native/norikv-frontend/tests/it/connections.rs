@@ -1,0 +1,173 @@
+//! Real sockets: which connections are served, refused and closed.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use axum::Router;
+use axum::routing::{get, put};
+use futures::future::join_all;
+use nori_observe::Meter;
+use norikv_api::ErrorBody;
+use norikv_frontend::{ConnectionLimits, Connections, Service};
+use norikv_types::{Applied, ErrorKind};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::{Notify, oneshot};
+
+use crate::access::{bearer, closed};
+use crate::router;
+
+const GET: &str = "GET / HTTP/1.1\r\nhost: x\r\n\r\n";
+
+/// A server that is stopped when its handle is dropped.
+pub(crate) struct Server {
+    pub(crate) address: std::net::SocketAddr,
+    meter: Meter,
+    _stop: oneshot::Sender<()>,
+}
+
+impl Server {
+    pub(crate) async fn start(limits: ConnectionLimits, router: Router) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let (address, meter) = (listener.local_addr().unwrap(), Meter::new());
+        let connections = Connections::new(limits, &meter).unwrap();
+        let (stop, stopped) = oneshot::channel::<()>();
+        tokio::spawn(connections.serve(listener, router, async move {
+            let _dropped = stopped.await;
+        }));
+        Self {
+            address,
+            meter,
+            _stop: stop,
+        }
+    }
+
+    /// The server of a node that answers as `service` does.
+    pub(crate) async fn of<S: Service>(service: &Arc<S>) -> Self {
+        let limits = ConnectionLimits::of_open_files(u64::MAX);
+        Self::start(limits, router(Arc::clone(service))).await
+    }
+
+    /// What the server answers to these bytes, until it closes the connection.
+    pub(crate) async fn ask(&self, bytes: impl AsRef<[u8]>) -> String {
+        let mut stream = self.connect().await;
+        stream.write_all(bytes.as_ref()).await.unwrap();
+        rest(&mut stream).await
+    }
+
+    /// The beginning of an answer, up to `end`.
+    pub(crate) async fn ask_until(&self, text: String, end: &str) -> String {
+        let mut stream = self.connect().await;
+        stream.write_all(text.as_bytes()).await.unwrap();
+        let mut answer = Vec::new();
+        while !String::from_utf8_lossy(&answer).contains(end) {
+            let count = stream.read_buf(&mut answer).await.unwrap();
+            assert!(count > 0, "{}", String::from_utf8_lossy(&answer));
+        }
+        String::from_utf8(answer).unwrap()
+    }
+
+    pub(crate) async fn connect(&self) -> TcpStream {
+        TcpStream::connect(self.address).await.unwrap()
+    }
+
+    fn metrics(&self) -> String {
+        format!("{:?}", self.meter.snapshot())
+    }
+}
+
+/// Everything that arrives until the server closes the connection.
+async fn rest(stream: &mut TcpStream) -> String {
+    let mut bytes = Vec::new();
+    stream.read_to_end(&mut bytes).await.unwrap();
+    String::from_utf8(bytes).unwrap()
+}
+
+#[tokio::test]
+async fn silent_and_idle_connections_are_closed() {
+    let mut limits = ConnectionLimits::of_open_files(u64::MAX);
+    limits.first_request = Duration::from_millis(50);
+    limits.idle = Duration::from_millis(100);
+    let release = Arc::new(Notify::new());
+    let waiting = Arc::clone(&release);
+    let router = Router::new().route("/", get(|| async { "at once" })).route(
+        "/slow",
+        get(|| async move {
+            waiting.notified().await;
+            "at last"
+        }),
+    );
+    let server = Server::start(limits, router).await;
+
+    let mut in_flight = server.connect().await;
+    let slow = "GET /slow HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n";
+    in_flight.write_all(slow.as_bytes()).await.unwrap();
+
+    let mut silent = server.connect().await;
+    let mut never_ending = server.connect().await;
+    never_ending
+        .write_all(b"GET / HTTP/1.1\r\nhost:")
+        .await
+        .unwrap();
+    assert_eq!(rest(&mut silent).await, "");
+    let _reset_or_closed = never_ending.read_to_end(&mut Vec::new()).await;
+
+    let mut idle = server.connect().await;
+    idle.write_all(GET.as_bytes()).await.unwrap();
+    assert!(rest(&mut idle).await.ends_with("at once"));
+
+    // The first connection has now been silent for longer than the limit for idle connections.
+    release.notify_one();
+    assert!(rest(&mut in_flight).await.ends_with("at last"));
+}
+
+#[tokio::test]
+async fn connection_over_the_limit_gets_503_even_with_a_large_body() {
+    // Standard input, output and errors are open already.
+    let limits = ConnectionLimits::of_open_files(3);
+    let router = Router::new().route("/", put(|| async { "never" }));
+    let server = Server::start(limits, router).await;
+    let mut refused = server.connect().await;
+    let body = vec![b'x'; 1 << 20];
+    let head = format!(
+        "PUT / HTTP/1.1\r\nhost: x\r\ncontent-length: {}\r\n\r\n",
+        body.len()
+    );
+    refused.write_all(head.as_bytes()).await.unwrap();
+    refused.write_all(&body).await.unwrap();
+    let answer = rest(&mut refused).await;
+    let (head, body) = answer.split_once("\r\n\r\n").unwrap();
+    assert!(head.starts_with("HTTP/1.1 503 "), "{head}");
+    assert!(head.contains("retry-after: 1"), "{head}");
+    let body: ErrorBody = serde_json::from_str(body).unwrap();
+    assert_eq!(
+        (body.code, body.applied),
+        (ErrorKind::Overloaded, Applied::No)
+    );
+    assert!(body.message.contains("limit of 3 open files"), "{body}");
+    let metrics = server.metrics();
+    assert!(metrics.contains("norikv_connections_refused"), "{metrics}");
+}
+
+#[tokio::test]
+async fn failed_authentication_throttles_only_unauthenticated_clients() {
+    let server = Server::of(&closed()).await;
+    let head = "GET /kv/k HTTP/1.1\r\nhost: x\r\nconnection: close\r\n";
+    let started = Instant::now();
+    let unauthenticated = (0..300).map(|_| server.ask(format!("{head}\r\n")));
+    let known = async {
+        let token = bearer(0).reveal();
+        let answer = server.ask(format!("{head}authorization: Bearer {token}\r\n\r\n"));
+        (answer.await, started.elapsed())
+    };
+    let (refused, (answer, took)) = futures::join!(join_all(unauthenticated), known);
+    assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+    assert!(
+        refused
+            .iter()
+            .all(|answer| answer.starts_with("HTTP/1.1 401"))
+    );
+    let all_took = started.elapsed();
+    assert!(all_took >= Duration::from_secs(1), "{all_took:?}");
+    assert!(took < all_took, "{took:?}, {all_took:?}");
+}

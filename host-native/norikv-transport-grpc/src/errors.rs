@@ -1,0 +1,53 @@
+//! Failures in gRPC: a status with `google.rpc.ErrorInfo`, or a message on a stream.
+
+use std::collections::HashMap;
+
+use norikv_api::ErrorBody;
+use norikv_protocol::Failure;
+use norikv_types::ErrorKind;
+use tonic::{Code, Status};
+use tonic_types::{ErrorDetails, StatusExt};
+
+/// The status of a call that failed.
+pub(crate) fn status(failure: &Failure) -> Status {
+    with_details(code(failure.kind), ErrorBody::from(failure))
+}
+
+/// A status with this `code` and the contents of `body` as details.
+pub(crate) fn with_details(code: Code, body: ErrorBody) -> Status {
+    let actual = body.actual.map(norikv_types::Version::from);
+    let known = [
+        ("applied", Some(body.applied.to_string())),
+        ("next", Some(body.next)),
+        ("leader", body.leader.map(|node| node.to_string())),
+        ("actual", actual.map(|version| version.to_string())),
+        (
+            "oldest_group",
+            body.oldest.map(|oldest| oldest.group.to_string()),
+        ),
+        (
+            "oldest_index",
+            body.oldest.map(|oldest| oldest.index.to_string()),
+        ),
+    ];
+    let known = known.into_iter();
+    let known: HashMap<_, _> = known
+        .filter_map(|(name, text)| Some((name.to_owned(), text?)))
+        .collect();
+    let reason = body.code.code().to_uppercase();
+    let details = ErrorDetails::with_error_info(reason, DOMAIN, known);
+    Status::with_error_details(code, body.message, details)
+}
+
+/// The error that terminates a long-lived stream when the server stops.
+pub(crate) fn stopping() -> Failure {
+    Failure::refused(ErrorKind::NoLeader, "the node is stopping")
+}
+
+/// The status code of a kind of failure.
+pub(crate) fn code(kind: ErrorKind) -> Code {
+    Code::from(norikv_protobuf::status_code(kind))
+}
+
+/// The domain of the reasons in `google.rpc.ErrorInfo`.
+const DOMAIN: &str = "norikv";

@@ -1,0 +1,80 @@
+//! `grpc.health.v1.Health`: reports the same as `/readyz`.
+
+use futures::StreamExt;
+use futures::stream::BoxStream;
+use norikv_frontend::Service;
+use norikv_protocol::NodeStatus;
+use tonic::server::NamedService;
+use tonic::{Request, Response, Status};
+use tonic_health::pb::health_check_response::ServingStatus;
+use tonic_health::pb::health_server::Health;
+use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
+
+use crate::changes::{changes, stopping};
+use crate::routes::GrpcService;
+use crate::v1::admin_server::AdminServer;
+use crate::v1::kv_server::KvServer;
+use crate::v1::meta_server::MetaServer;
+
+impl<S: Service> GrpcService<S> {
+    /// Whether this server provides `service`. The empty name means the server as a whole.
+    fn has(service: &str) -> bool {
+        let names = [
+            "",
+            KvServer::<Self>::NAME,
+            MetaServer::<Self>::NAME,
+            AdminServer::<Self>::NAME,
+        ];
+        names.contains(&service)
+    }
+}
+
+#[tonic::async_trait]
+impl<S: Service> Health for GrpcService<S> {
+    type WatchStream = BoxStream<'static, Result<HealthCheckResponse, Status>>;
+
+    async fn check(
+        &self,
+        request: Request<HealthCheckRequest>,
+    ) -> Result<Response<HealthCheckResponse>, Status> {
+        let (_metadata, extensions, request) = request.into_parts();
+        if !Self::has(&request.service) {
+            let why = format!("there is no service {:?} here", request.service);
+            return Err(Status::not_found(why));
+        }
+        let status = self.node(&extensions).status().await;
+        let ready = status.is_some_and(|status| status.ready);
+        Ok(Response::new(response(ready)))
+    }
+
+    async fn watch(
+        &self,
+        request: Request<HealthCheckRequest>,
+    ) -> Result<Response<Self::WatchStream>, Status> {
+        let (_metadata, extensions, request) = request.into_parts();
+        let is_known = Self::has(&request.service);
+        let project = move |status: &NodeStatus| {
+            if is_known {
+                response(status.ready)
+            } else {
+                // The protocol requires this answer, since the service may be added later.
+                HealthCheckResponse {
+                    status: ServingStatus::ServiceUnknown.into(),
+                }
+            }
+        };
+        let seen = changes(self.node(&extensions), stopping(&extensions), project);
+        Ok(Response::new(seen.boxed()))
+    }
+}
+
+fn response(ready: bool) -> HealthCheckResponse {
+    let status = if ready {
+        ServingStatus::Serving
+    } else {
+        ServingStatus::NotServing
+    };
+    HealthCheckResponse {
+        status: status.into(),
+    }
+}

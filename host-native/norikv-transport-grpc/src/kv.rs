@@ -1,0 +1,126 @@
+//! The service `Kv`.
+
+use std::sync::Arc;
+
+use futures::StreamExt;
+use futures::stream::{self, BoxStream};
+use norikv_api::cursor;
+use norikv_frontend::{Charge, Pages, Service, defaults};
+use norikv_protocol::Failure;
+use norikv_types::ErrorKind;
+use tonic::{Request, Response, Status, Streaming};
+
+use crate::requests::{self, UnaryRequest};
+use crate::routes::GrpcService;
+use crate::v1::kv_server::Kv;
+use crate::v1::{
+    BatchRequest, BatchResponse, DeleteRequest, DeleteResponse, GetRequest, GetResponse,
+    IncrementRequest, IncrementResponse, Operation, Outcome, PutRequest, PutResponse, ScanRequest,
+    ScanResponse, TransactRequest, TransactResponse, WatchRequest, WatchResponse,
+};
+use crate::{changes, deadline, errors, operations};
+
+impl<S: Service> GrpcService<S> {
+    /// Executes a request that maps to a single call to the node.
+    async fn unary<A: UnaryRequest>(
+        &self,
+        request: Request<A>,
+    ) -> Result<Response<A::Response>, Status> {
+        let (metadata, extensions, request) = request.into_parts();
+        let timeout = deadline::of(&metadata);
+        let response = requests::ask(&self.node(&extensions), request, timeout).await;
+        response
+            .map(Response::new)
+            .map_err(|failure| errors::status(&failure))
+    }
+}
+
+#[tonic::async_trait]
+impl<S: Service> Kv for GrpcService<S> {
+    type WatchStream = BoxStream<'static, Result<WatchResponse, Status>>;
+    type StreamStream = BoxStream<'static, Result<Outcome, Status>>;
+
+    async fn put(&self, request: Request<PutRequest>) -> Result<Response<PutResponse>, Status> {
+        self.unary(request).await
+    }
+
+    async fn get(&self, request: Request<GetRequest>) -> Result<Response<GetResponse>, Status> {
+        self.unary(request).await
+    }
+
+    async fn delete(
+        &self,
+        request: Request<DeleteRequest>,
+    ) -> Result<Response<DeleteResponse>, Status> {
+        self.unary(request).await
+    }
+
+    async fn increment(
+        &self,
+        request: Request<IncrementRequest>,
+    ) -> Result<Response<IncrementResponse>, Status> {
+        self.unary(request).await
+    }
+
+    async fn transact(
+        &self,
+        request: Request<TransactRequest>,
+    ) -> Result<Response<TransactResponse>, Status> {
+        self.unary(request).await
+    }
+
+    async fn batch(
+        &self,
+        request: Request<BatchRequest>,
+    ) -> Result<Response<BatchResponse>, Status> {
+        let (metadata, extensions, request) = request.into_parts();
+        let batch = requests::batch(request, deadline::of(&metadata))
+            .map_err(|why| errors::status(&Failure::refused(ErrorKind::Invalid, why)))?;
+        let answers = batch.execute(&self.node(&extensions)).await;
+        let answers = answers.map_err(|why| errors::with_details(errors::code(why.code), *why))?;
+        let results = answers.into_iter().map(Into::into).collect();
+        Ok(Response::new(BatchResponse { results }))
+    }
+
+    async fn scan(&self, request: Request<ScanRequest>) -> Result<Response<ScanResponse>, Status> {
+        self.unary(request).await
+    }
+
+    async fn watch(
+        &self,
+        request: Request<WatchRequest>,
+    ) -> Result<Response<Self::WatchStream>, Status> {
+        let (_metadata, extensions, request) = request.into_parts();
+        let cursor = cursor::parse(&request.cursor)
+            .map_err(|why| errors::status(&Failure::refused(ErrorKind::Invalid, why)))?;
+        let pages = Pages::new(
+            self.node(&extensions),
+            changes::stopping(&extensions),
+            &request.prefix,
+            defaults::LIMIT,
+            cursor,
+        );
+        let pages = pages.begin().await;
+        let pages = pages.map_err(|failure| errors::status(&failure))?;
+        let responses = pages.map(|page| {
+            page.map(WatchResponse::from)
+                .map_err(|failure| errors::status(&failure))
+        });
+        // Unless a page failed, a watch ends only because the server stops.
+        let end = stream::once(async { Err(errors::status(&errors::stopping())) });
+        Ok(Response::new(responses.chain(end).boxed()))
+    }
+
+    async fn stream(
+        &self,
+        request: Request<Streaming<Operation>>,
+    ) -> Result<Response<Self::StreamStream>, Status> {
+        let (_metadata, extensions, operations) = request.into_parts();
+        let stopping = changes::stopping(&extensions);
+        // This body never ends. A decoded operation has a charge of its own.
+        let body = extensions.get::<Arc<Charge>>().cloned();
+        let operations = operations.inspect(move |_| body.iter().for_each(|body| body.set(0)));
+        let outcomes = operations::serve(self.node(&extensions), stopping, operations);
+        Ok(Response::new(outcomes.boxed()))
+    }
+}

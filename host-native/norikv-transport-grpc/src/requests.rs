@@ -1,0 +1,185 @@
+//! Converts protobuf requests into calls to the node.
+//!
+//! **Invariant: an empty field means the same as an absent one**, since clients in some languages
+//! cannot leave a field out.
+
+use std::time::Duration;
+
+use norikv_api::batch::Write;
+use norikv_api::cursor;
+use norikv_frontend::{Batch, Guarded, Service, defaults};
+use norikv_protocol::{
+    Answer, Call, Check, Compare, Consistency, Delete, Expect, Expiry, Failure, Get, Idempotency,
+    Increment, Put, Scan, Step, Transact, Transaction,
+};
+use norikv_types::{ErrorKind, WallMs};
+
+use crate::v1::{
+    self, DeleteRequest, GetRequest, IncrementRequest, PutRequest, ScanRequest, TransactRequest,
+};
+
+/// A request that maps to a single call to the node.
+pub(crate) trait UnaryRequest {
+    /// The response message.
+    type Response;
+
+    /// Converts the request into a call.
+    ///
+    /// # Errors
+    /// Returns an error message if the request is malformed.
+    fn into_call(self) -> Result<Call, String>;
+
+    /// The response that carries `answer`; `None` if the answer belongs to another kind of call.
+    fn response(answer: Answer) -> Option<Self::Response>;
+}
+
+/// Carries out `request`.
+///
+/// # Errors
+/// Returns the node's [`Failure`], or an `invalid` failure if the request is malformed.
+pub(crate) async fn ask<S: Service, A: UnaryRequest>(
+    node: &Guarded<S>,
+    request: A,
+    timeout: Duration,
+) -> Result<A::Response, Failure> {
+    let call = request.into_call();
+    let call = call.map_err(|why| Failure::refused(ErrorKind::Invalid, why))?;
+    let answer = node.call(call, timeout).await?;
+    A::response(answer).ok_or_else(|| {
+        let why = "unexpected answer type";
+        Failure::refused(ErrorKind::Internal, why)
+    })
+}
+
+pub(crate) fn put(request: PutRequest) -> Result<Call, String> {
+    let expect = match (request.if_match, request.if_absent) {
+        (Some(_), true) => return Err("if_match and if_absent exclude each other".to_owned()),
+        (None, true) => Expect::Absent,
+        (version, false) => expect(version),
+    };
+    let expiry = match (request.expires_at_ms, nonzero(request.ttl_ms)) {
+        (0, ttl_ms) => Expiry::from_ttl_ms(ttl_ms),
+        (at, None) => Expiry::At(WallMs(at)),
+        _ => {
+            let why = "ttl_ms and expires_at_ms both set the expiry; give only one";
+            return Err(why.to_owned());
+        }
+    };
+    let idempotency = idempotency(&request.idempotency_key, request.idempotency_key_age_ms);
+    let put = Put::new(request.key, request.value)
+        .with_expect(expect)
+        .with_expiry(expiry);
+    Ok(Call::Put(put.with_idempotency(idempotency)))
+}
+
+pub(crate) fn get(request: GetRequest) -> Result<Call, String> {
+    Ok(Call::Get(Get::new(
+        request.key,
+        consistency(&request.consistency)?,
+    )))
+}
+
+pub(crate) fn delete(request: DeleteRequest) -> Call {
+    let idempotency = idempotency(&request.idempotency_key, request.idempotency_key_age_ms);
+    let delete = Delete::new(request.key).with_expect(expect(request.if_match));
+    Call::Delete(delete.with_idempotency(idempotency))
+}
+
+pub(crate) fn increment(request: IncrementRequest) -> Call {
+    let idempotency = idempotency(&request.idempotency_key, request.idempotency_key_age_ms);
+    let increment = Increment::new(request.key, request.by.unwrap_or(1));
+    Call::Increment(increment.with_idempotency(idempotency))
+}
+
+pub(crate) fn transact(request: TransactRequest) -> Result<Call, String> {
+    let steps = |name: &str, steps: Vec<v1::Step>| {
+        let step = |(nth, step): (usize, v1::Step)| {
+            let step = step.step.map(self::step);
+            step.ok_or_else(|| format!("{name}[{nth}]: one of put, delete and get is needed"))
+        };
+        let steps = steps.into_iter().enumerate().map(step);
+        steps.collect::<Result<Vec<_>, String>>()
+    };
+    let compares = request
+        .compare
+        .into_iter()
+        .enumerate()
+        .map(|(nth, compare)| {
+            let check = compare.check.map(check).ok_or_else(|| {
+                format!("compare[{nth}]: one of exists, version and value is needed")
+            })?;
+            let key = compare.key;
+            Ok(Compare { key, check })
+        });
+    let transaction = Transaction {
+        compares: compares.collect::<Result<_, String>>()?,
+        then: steps("then", request.then)?,
+        otherwise: steps("otherwise", request.otherwise)?,
+    };
+    let idempotency = idempotency(&request.idempotency_key, request.idempotency_key_age_ms);
+    Ok(Call::Transact(
+        Transact::new(transaction).with_idempotency(idempotency),
+    ))
+}
+
+pub(crate) fn batch(request: v1::BatchRequest, timeout: Duration) -> Result<Batch, String> {
+    let write = |(nth, write): (usize, v1::Step)| {
+        let step = write.step.map(step);
+        let step = step.ok_or_else(|| "one of put and delete is needed".to_owned());
+        (step.and_then(Write::of_step)).map_err(|why| format!("writes[{nth}]: {why}"))
+    };
+    let writes = request.writes.into_iter().enumerate().map(write);
+    let writes = writes.collect::<Result<_, _>>()?;
+    let idempotency = idempotency(&request.idempotency_key, request.idempotency_key_age_ms);
+    Ok(Batch::new(writes, idempotency, timeout))
+}
+
+pub(crate) fn scan(request: ScanRequest) -> Result<Call, String> {
+    let limit = match request.limit {
+        0 => defaults::LIMIT,
+        limit => limit,
+    };
+    let scan = Scan::new(request.prefix, limit, consistency(&request.consistency)?)
+        .with_after(Some(request.after).filter(|key| !key.is_empty()))
+        .with_cursor(cursor::parse(&request.cursor)?);
+    Ok(Call::Scan(scan))
+}
+
+fn step(step: v1::step::Step) -> Step {
+    match step {
+        v1::step::Step::Put(put) => Step::Put {
+            key: put.key,
+            value: put.value,
+            ttl_ms: nonzero(put.ttl_ms),
+        },
+        v1::step::Step::Delete(key) => Step::Delete { key },
+        v1::step::Step::Get(key) => Step::Get { key },
+    }
+}
+
+fn check(check: v1::compare::Check) -> Check {
+    match check {
+        v1::compare::Check::Exists(true) => Check::Exists,
+        v1::compare::Check::Exists(false) => Check::Absent,
+        v1::compare::Check::Version(version) => Check::Version(version.into()),
+        v1::compare::Check::Value(value) => Check::Value(value),
+    }
+}
+
+fn consistency(word: &str) -> Result<Consistency, String> {
+    defaults::consistency(Some(word).filter(|word| !word.is_empty()))
+}
+
+fn expect(version: Option<v1::Version>) -> Expect {
+    version.map_or(Expect::Any, |version| Expect::Version(version.into()))
+}
+
+/// Parses an idempotency key in the same way as the HTTP header `Idempotency-Key`.
+fn idempotency(key: &str, age_ms: Option<u64>) -> Idempotency {
+    let key = (!key.is_empty()).then(|| norikv_api::idempotency::name(key.as_bytes()));
+    Idempotency::new(key, age_ms)
+}
+
+fn nonzero(number: u64) -> Option<u64> {
+    (number > 0).then_some(number)
+}

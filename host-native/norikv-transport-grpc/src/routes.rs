@@ -1,0 +1,110 @@
+//! The routes of the gRPC services: `norikv.v1`, health and reflection.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::header::CONTENT_TYPE;
+use axum::http::{Extensions, HeaderMap, Response, StatusCode};
+use axum::response::IntoResponse;
+use norikv_api::ErrorBody;
+use norikv_frontend::{Api, ErrorFormat, Guarded, Service};
+use tonic::server::NamedService;
+use tonic::{Code, Status};
+use tonic_health::pb::health_server::HealthServer;
+use tower::Service as Tower;
+
+use crate::errors;
+use crate::v1::admin_server::AdminServer;
+use crate::v1::kv_server::KvServer;
+use crate::v1::meta_server::MetaServer;
+
+/// The gRPC API, for a [`Port`](norikv_frontend::Port).
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Grpc;
+
+/// Implements every gRPC service on top of the node.
+pub(crate) struct GrpcService<S>(Arc<S>);
+
+impl<S: Service> GrpcService<S> {
+    /// Returns the node, restricted to the permissions of the client that sent the request.
+    pub(crate) fn node(&self, extensions: &Extensions) -> Guarded<S> {
+        Guarded::for_request(Arc::clone(&self.0), extensions)
+    }
+}
+
+impl Api for Grpc {
+    fn routes<S: Service>(&self, service: &Arc<S>) -> Router<Arc<S>> {
+        routes(service)
+    }
+
+    fn is_health_check(&self, path: &str) -> bool {
+        path == "/grpc.health.v1.Health/Check"
+    }
+
+    fn is_for_operators(&self, request: &Request) -> bool {
+        request.uri().path().starts_with("/norikv.v1.Admin/")
+    }
+
+    fn error_format(&self, headers: &HeaderMap) -> Option<ErrorFormat> {
+        let content_type = headers.get(CONTENT_TYPE)?;
+        let is_grpc = content_type.as_bytes().starts_with(b"application/grpc");
+        is_grpc.then_some(refusal)
+    }
+}
+
+fn routes<S: Service>(service: &Arc<S>) -> Router<Arc<S>> {
+    let front = || GrpcService(Arc::clone(service));
+    let router = Router::new();
+    let router = add(router, KvServer::new(front()));
+    let router = add(router, MetaServer::new(front()));
+    let router = add(router, AdminServer::new(front()));
+    // Health checks need no token, so their requests must not take the memory of other clients.
+    let health = HealthServer::new(front()).max_decoding_message_size(HEALTH_REQUEST_BYTES_MAX);
+    let router = add(router, health);
+    // grpcurl and similar tools use v1; the Python package and older tools use v1alpha.
+    let router = match reflection().build_v1() {
+        Ok(reflection) => add(router, reflection),
+        Err(why) => unreachable!("the build made the descriptors: {why}"),
+    };
+    match reflection().build_v1alpha() {
+        Ok(reflection) => add(router, reflection),
+        Err(why) => unreachable!("the build made the descriptors: {why}"),
+    }
+}
+
+fn reflection() -> tonic_reflection::server::Builder<'static> {
+    tonic_reflection::server::Builder::configure()
+        .register_encoded_file_descriptor_set(norikv_protobuf::DESCRIPTORS)
+        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
+        // Descriptors for the error details.
+        .register_encoded_file_descriptor_set(tonic_types::pb::FILE_DESCRIPTOR_SET)
+}
+
+fn add<T, G>(router: Router<T>, service: G) -> Router<T>
+where
+    T: Clone + Send + Sync + 'static,
+    G: Tower<Request, Error = Infallible> + NamedService + Clone + Send + Sync + 'static,
+    G::Response: IntoResponse,
+    G::Future: Send + 'static,
+{
+    router.route_service(&format!("/{}/{{*method}}", G::NAME), service)
+}
+
+/// Converts an HTTP error into a gRPC status, since gRPC clients ignore the body.
+fn refusal(status: StatusCode, body: Option<ErrorBody>) -> Response<Body> {
+    let Some(body) = body else {
+        return Status::unknown(status.to_string()).into_http();
+    };
+    let code = match status {
+        StatusCode::FORBIDDEN => Code::PermissionDenied,
+        StatusCode::NOT_FOUND => Code::Unimplemented,
+        _ => errors::code(body.code),
+    };
+    errors::with_details(code, body).into_http()
+}
+
+/// A health check names one service.
+const HEALTH_REQUEST_BYTES_MAX: usize = 1 << 10;

@@ -1,0 +1,131 @@
+//! The routes that change the cluster's map, and move replicas and leaders.
+
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::rejection::PathRejection;
+use axum::extract::{Path, Request};
+use axum::http::{Response, StatusCode};
+use http_body_util::{BodyExt, Limited};
+use norikv_api::{ChangeReplicasBody, MapBody, MapChangeBody, RecoverBody, TransferBody};
+use norikv_frontend::{Guarded, Service};
+use norikv_protocol::{Admin, Answer, Call};
+use norikv_types::{ErrorKind, GroupId, NodeId};
+use serde::de::DeserializeOwned;
+
+use crate::query::Query;
+use crate::{preconditions, reply};
+
+/// The group in the path. It is extracted as a `Result` because axum's own rejection would be plain
+/// text instead of JSON.
+type Group = Result<Path<String>, PathRejection>;
+
+/// `POST /admin/groups/{group}/replicas`.
+pub(crate) async fn replicas<S: Service>(
+    service: Guarded<S>,
+    group: Group,
+    request: Request,
+) -> Response<Body> {
+    let parsed = parse::<ChangeReplicasBody>(group, request).await;
+    let admin = parsed.map(|(group, body, timeout)| {
+        let nodes = |nodes: Vec<u64>| nodes.into_iter().map(NodeId).collect();
+        let (add, remove) = (nodes(body.add), nodes(body.remove));
+        (Admin::ChangeReplicas { group, add, remove }, timeout)
+    });
+    execute(&service, admin).await
+}
+
+/// `POST /admin/groups/{group}/leader`.
+pub(crate) async fn leader<S: Service>(
+    service: Guarded<S>,
+    group: Group,
+    request: Request,
+) -> Response<Body> {
+    let parsed = parse::<TransferBody>(group, request).await;
+    let admin = parsed.map(|(group, body, timeout)| {
+        let to = NodeId(body.node);
+        (Admin::Transfer { group, to }, timeout)
+    });
+    execute(&service, admin).await
+}
+
+/// `POST /admin/groups/{group}/recover`.
+pub(crate) async fn recover<S: Service>(
+    service: Guarded<S>,
+    group: Group,
+    request: Request,
+) -> Response<Body> {
+    let parsed = parse::<RecoverBody>(group, request).await;
+    let admin = parsed.map(|(group, body, timeout)| (body.to_admin(group), timeout));
+    execute(&service, admin).await
+}
+
+/// `GET /admin/map`.
+pub(crate) async fn map<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
+    match Query::parse(request.uri().query(), &["timeout_ms"]) {
+        Ok(query) => answer_map(&service, Call::Map, query.timeout()).await,
+        Err(why) => reply::refused(ErrorKind::Invalid, why),
+    }
+}
+
+/// `POST /admin/map`.
+pub(crate) async fn change_map<S: Service>(
+    service: Guarded<S>,
+    request: Request,
+) -> Response<Body> {
+    match body::<MapChangeBody>(request).await {
+        Ok((change, timeout)) => {
+            let call = Call::ChangeMap(change.at(reply::now()));
+            answer_map(&service, call, timeout).await
+        }
+        Err(why) => reply::refused(ErrorKind::Invalid, why),
+    }
+}
+
+/// Responds with the map and the failed nodes that the planner is waiting for.
+async fn answer_map<S: Service>(service: &S, call: Call, timeout: Duration) -> Response<Body> {
+    match service.call(call, timeout).await {
+        Ok(Answer::Map(map)) => {
+            let status = service.status().await.and_then(|status| status.map);
+            let awaited = status.map_or_else(Vec::new, |status| status.awaited);
+            reply::json(StatusCode::OK, &MapBody::of(&map, &awaited))
+        }
+        other => reply::of_result(other),
+    }
+}
+
+async fn execute<S: Service>(
+    service: &S,
+    admin: Result<(Admin, Duration), String>,
+) -> Response<Body> {
+    match admin {
+        Ok((admin, timeout)) => reply::of_result(service.call(Call::Admin(admin), timeout).await),
+        Err(why) => reply::refused(ErrorKind::Invalid, why),
+    }
+}
+
+async fn parse<B: DeserializeOwned>(
+    group: Group,
+    request: Request,
+) -> Result<(GroupId, B, Duration), String> {
+    let Path(group) = group.map_err(|why| format!("a group is a number: {why}"))?;
+    let number = group.parse::<u32>();
+    let group = number.map_err(|_bad| format!("a group is a number, not {group:?}"))?;
+    let (body, timeout) = body(request).await?;
+    Ok((GroupId(group), body, timeout))
+}
+
+/// Parses the JSON body and the timeout of the request.
+async fn body<B: DeserializeOwned>(request: Request) -> Result<(B, Duration), String> {
+    let (head, body) = request.into_parts();
+    preconditions::refuse(&head.headers)?;
+    let query = Query::parse(head.uri.query(), &["timeout_ms"])?;
+    let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
+    let body = body.map_err(|why| format!("the body did not arrive whole: {why}"))?;
+    let body =
+        serde_json::from_slice(&body.to_bytes()).map_err(|why| format!("the body: {why}"))?;
+    Ok((body, query.timeout()))
+}
+
+/// Maximum size of a request body, in bytes.
+const BODY_BYTES_MAX: usize = 64 << 10;

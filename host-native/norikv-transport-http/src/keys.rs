@@ -1,0 +1,124 @@
+//! Puts, deletes, gets and scans.
+
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::header::CONTENT_RANGE;
+use axum::http::{HeaderMap, Method, Response, Uri};
+use norikv_api::IDEMPOTENCY_KEY;
+use norikv_frontend::{Guarded, Service};
+use norikv_protocol::{Call, Delete, Expect, Get, Put, Scan};
+
+use crate::preconditions::{self, Conditions};
+use crate::query::Query;
+use crate::reply;
+use crate::request::{Refused, idempotency, invalid, key, read_body};
+
+pub(crate) async fn write<S: Service>(service: Guarded<S>, request: Request) -> Response<Body> {
+    let conditions = match conditions(request.headers()) {
+        Ok(conditions) => conditions,
+        Err(refused) => return *refused,
+    };
+    let (call, timeout) = match write_call(request, &conditions).await {
+        Ok(parsed) => parsed,
+        Err(refused) => return *refused,
+    };
+    reply::of_result(preconditions::write(&service, call, &conditions, timeout).await)
+}
+
+async fn write_call(
+    request: Request,
+    conditions: &Conditions,
+) -> Result<(Call, Duration), Refused> {
+    let (head, body) = request.into_parts();
+    let known: &[&str] = match head.method {
+        Method::DELETE => &["key", "timeout_ms"],
+        _ => &["key", "ttl", "expires_at_ms", "timeout_ms"],
+    };
+    let query = Query::parse(head.uri.query(), known).map_err(invalid)?;
+    let key = key(&head.uri, "/kv/", &query)?;
+    let expect = conditions.expect().unwrap_or(Expect::Any);
+    if head.method == Method::DELETE {
+        let delete = Delete::new(key).with_expect(expect);
+        let delete = delete.with_idempotency(idempotency(&head.headers)?);
+        return Ok((Call::Delete(delete), query.timeout()));
+    }
+    // RFC 9110 §14.5: a part of a value must not be stored as the whole value.
+    if head.headers.contains_key(CONTENT_RANGE) {
+        let why = "a PUT carries the whole value; leave out Content-Range";
+        return Err(invalid(why.to_owned()));
+    }
+    let expiry = query.expiry().map_err(invalid)?;
+    let put = Put::new(key, read_body(body).await?)
+        .with_expect(expect)
+        .with_expiry(expiry)
+        .with_idempotency(idempotency(&head.headers)?);
+    Ok((Call::Put(put), query.timeout()))
+}
+
+pub(crate) async fn read<S: Service>(
+    service: Guarded<S>,
+    headers: HeaderMap,
+    uri: Uri,
+) -> Response<Body> {
+    // A malformed condition does not prevent a read.
+    let conditions = Conditions::of(&headers).unwrap_or_default();
+    match read_call(&uri) {
+        Ok((call, timeout)) => conditions.of_read(service.call(call, timeout).await),
+        Err(refused) => *refused,
+    }
+}
+
+fn read_call(uri: &Uri) -> Result<(Call, Duration), Refused> {
+    let query =
+        Query::parse(uri.query(), &["key", "consistency", "timeout_ms"]).map_err(invalid)?;
+    let consistency = query.consistency().map_err(invalid)?;
+    Ok((
+        Call::Get(Get::new(key(uri, "/kv/", &query)?, consistency)),
+        query.timeout(),
+    ))
+}
+
+pub(crate) async fn scan<S: Service>(service: Guarded<S>, uri: Uri) -> Response<Body> {
+    match scan_call(&uri) {
+        Ok((call, timeout)) => reply::of_result(service.call(call, timeout).await),
+        Err(refused) => *refused,
+    }
+}
+
+fn scan_call(uri: &Uri) -> Result<(Call, Duration), Refused> {
+    let allowed = [
+        "prefix",
+        "limit",
+        "cursor",
+        "watch_cursor",
+        "consistency",
+        "timeout_ms",
+    ];
+    let query = Query::parse(uri.query(), &allowed).map_err(invalid)?;
+    let consistency = query.consistency().map_err(invalid)?;
+    let (prefix, after, limit) = (query.prefix(), query.cursor(), query.limit());
+    let cursor = query.scan_cursor().map_err(invalid)?;
+    Ok((
+        Call::Scan(
+            Scan::new(prefix, limit, consistency)
+                .with_after(after)
+                .with_cursor(cursor),
+        ),
+        query.timeout(),
+    ))
+}
+
+/// Parses the conditions of a write. With an idempotency key, only conditions that the engine can
+/// check itself are allowed. Other conditions are checked by reading the current version first, and
+/// a retry would read a different version.
+fn conditions(headers: &HeaderMap) -> Result<Conditions, Refused> {
+    let conditions = Conditions::of(headers).map_err(invalid)?;
+    if conditions.expect().is_none() && headers.contains_key(IDEMPOTENCY_KEY) {
+        let why = "with an Idempotency-Key, a write takes one entity tag in If-Match, or * in If-None-Match, \
+                   and no other condition";
+        return Err(invalid(why.to_owned()));
+    }
+    Ok(conditions)
+}

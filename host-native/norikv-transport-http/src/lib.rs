@@ -1,0 +1,20 @@
+#![doc = include_str!("../README.md")]
+//!
+//! **Invariant: every request gets a response that reports whether its write was applied.**
+#![forbid(unsafe_code)]
+
+mod admin;
+mod batch;
+mod events;
+mod keys;
+mod openapi;
+mod preconditions;
+mod query;
+mod reply;
+mod request;
+mod routes;
+mod status;
+mod transactions;
+mod watch;
+
+pub use routes::Http;

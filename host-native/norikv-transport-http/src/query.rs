@@ -1,0 +1,155 @@
+//! Parses the query string of a URL. Keys in the query may contain arbitrary bytes.
+//!
+//! **Invariant: an unknown, repeated or malformed parameter is rejected with an error that names
+//! it.** A typo therefore never changes what a request reads.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use norikv_api::{cursor, path, ttl};
+use norikv_frontend::defaults::{self, LIMIT, TIMEOUT, TIMEOUT_MS_MAX};
+use norikv_protocol::{Consistency, Expiry};
+use norikv_types::{GroupId, LogIndex, WallMs};
+
+/// The query parameters of all request types. Each may occur at most once.
+#[derive(Debug, Default)]
+pub(crate) struct Query {
+    key: Option<Bytes>,
+    consistency: Option<String>,
+    prefix: Option<Bytes>,
+    cursor: Option<Bytes>,
+    watch_cursor: Option<Bytes>,
+    limit: Option<u32>,
+    timeout_ms: Option<u64>,
+    ttl_ms: Option<u64>,
+    expires_at_ms: Option<u64>,
+    by: Option<i64>,
+}
+
+impl Query {
+    /// Parses `raw`, which may hold only the parameters in `allowed`.
+    ///
+    /// # Errors
+    /// Returns an error message that names the parameter and the problem.
+    pub(crate) fn parse(raw: Option<&str>, allowed: &[&str]) -> Result<Self, String> {
+        let mut query = Self::default();
+        for pair in raw
+            .unwrap_or_default()
+            .split('&')
+            .filter(|pair| !pair.is_empty())
+        {
+            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+            if !allowed.contains(&name) {
+                return Err(format!(
+                    "unknown parameter {name}; known: {}",
+                    allowed.join(", ")
+                ));
+            }
+            let bytes = path::decode(&value.replace('+', "%20"))?;
+            let text = || String::from_utf8_lossy(&bytes).into_owned();
+            let number = || {
+                text()
+                    .parse::<u64>()
+                    .map_err(|_bad| format!("{name} is not a number: {}", text()))
+            };
+            let fresh = match name {
+                "consistency" => query.consistency.replace(text()).is_none(),
+                "key" => query.key.replace(bytes.clone()).is_none(),
+                "prefix" => query.prefix.replace(bytes.clone()).is_none(),
+                "cursor" => query.cursor.replace(bytes.clone()).is_none(),
+                "watch_cursor" => query.watch_cursor.replace(bytes.clone()).is_none(),
+                "limit" => {
+                    let limit = number()?;
+                    let limit = u32::try_from(limit).unwrap_or(u32::MAX);
+                    if limit == 0 {
+                        return Err("limit must be at least 1".to_owned());
+                    }
+                    query.limit.replace(limit).is_none()
+                }
+                "ttl" => query.ttl_ms.replace(ttl::parse(&text())?).is_none(),
+                "expires_at_ms" => query.expires_at_ms.replace(number()?).is_none(),
+                "by" => {
+                    let by = text().parse::<i64>();
+                    let by =
+                        by.map_err(|_bad| format!("by is not a 64-bit integer: {}", text()))?;
+                    query.by.replace(by).is_none()
+                }
+                _ => {
+                    let timeout_ms = number()?;
+                    if !(1..=TIMEOUT_MS_MAX).contains(&timeout_ms) {
+                        return Err(format!("timeout_ms must be 1 to {TIMEOUT_MS_MAX}"));
+                    }
+                    query.timeout_ms.replace(timeout_ms).is_none()
+                }
+            };
+            if !fresh {
+                return Err(format!("parameter {name} occurs twice"));
+            }
+        }
+        Ok(query)
+    }
+
+    /// The consistency level of a read.
+    pub(crate) fn consistency(&self) -> Result<Consistency, String> {
+        defaults::consistency(self.consistency.as_deref())
+    }
+
+    /// How long the call may take.
+    pub(crate) fn timeout(&self) -> Duration {
+        self.timeout_ms.map_or(TIMEOUT, Duration::from_millis)
+    }
+
+    /// The key, for requests without one in the path; an empty key counts as absent.
+    pub(crate) fn key(&self) -> Option<Bytes> {
+        self.key.clone().filter(|key| !key.is_empty())
+    }
+
+    /// The prefix of a scan. An empty prefix matches every key.
+    pub(crate) fn prefix(&self) -> Bytes {
+        self.prefix.clone().unwrap_or_default()
+    }
+
+    /// The last key of the previous page; an empty cursor counts as absent.
+    pub(crate) fn cursor(&self) -> Option<Bytes> {
+        self.cursor.clone().filter(|cursor| !cursor.is_empty())
+    }
+
+    /// The start position of a watch. If it is empty, the watch starts at the current position.
+    pub(crate) fn watch_cursor(&self) -> Result<Vec<(GroupId, LogIndex)>, String> {
+        let text = self.cursor.as_deref().unwrap_or_default();
+        cursor::parse(&String::from_utf8_lossy(text))
+    }
+
+    /// The positions at which earlier pages of a scan were read; empty for the first page.
+    pub(crate) fn scan_cursor(&self) -> Result<Vec<(GroupId, LogIndex)>, String> {
+        let text = self.watch_cursor.as_deref().unwrap_or_default();
+        cursor::parse(&String::from_utf8_lossy(text)).map_err(|why| format!("watch_cursor: {why}"))
+    }
+
+    /// When the value of a put expires.
+    ///
+    /// # Errors
+    /// Returns an error message if both `ttl` and `expires_at_ms` are given.
+    pub(crate) fn expiry(&self) -> Result<Expiry, String> {
+        match (self.expires_at_ms, self.ttl_ms) {
+            (Some(_), Some(_)) => {
+                Err("ttl and expires_at_ms both set the expiry; give only one".to_owned())
+            }
+            (Some(at), None) => Ok(Expiry::At(WallMs(at))),
+            (None, ttl_ms) => Ok(Expiry::from_ttl_ms(ttl_ms)),
+        }
+    }
+
+    /// The amount to add to a number; 1 by default.
+    pub(crate) fn by(&self) -> i64 {
+        self.by.unwrap_or(1)
+    }
+
+    /// Maximum number of items in a page.
+    pub(crate) fn limit(&self) -> u32 {
+        self.limit.unwrap_or(LIMIT)
+    }
+}
+
+#[cfg(test)]
+mod tests;

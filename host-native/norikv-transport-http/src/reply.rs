@@ -1,0 +1,96 @@
+//! Converts the node's answers and failures into HTTP responses.
+
+use axum::body::Body;
+use axum::http::header::{CONTENT_TYPE, ETAG};
+use axum::http::{HeaderValue, Response, StatusCode};
+use norikv_api::{
+    CURSOR, CountedBody, ErrorBody, ItemBody, NDJSON, ReplicasBody, ResultBody, TTL_MS,
+    TransactedBody, WATCH_CURSOR, WrittenBody, cursor, etag, path,
+};
+use norikv_frontend::Charged;
+pub(crate) use norikv_frontend::reply::{json, now, of_error, refused, with_status};
+use norikv_protocol::{Answer, Failure, Page};
+use norikv_types::{ErrorKind, WallMs};
+
+/// The response to a call.
+pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
+    match result {
+        Ok(Answer::Written { version }) => json(
+            StatusCode::OK,
+            &WrittenBody {
+                version: version.into(),
+            },
+        ),
+        Ok(Answer::Value {
+            value,
+            version,
+            expires_at,
+        }) => {
+            let mut response = Response::new(Body::from(value));
+            response.extensions_mut().insert(Charged::default());
+            let headers = response.headers_mut();
+            headers.insert(
+                CONTENT_TYPE,
+                HeaderValue::from_static("application/octet-stream"),
+            );
+            if let Ok(tag) = HeaderValue::from_str(&etag::format(version)) {
+                headers.insert(ETAG, tag);
+            }
+            if let Some(at) = expires_at {
+                headers.insert(TTL_MS, HeaderValue::from(remaining_ms(at)));
+            }
+            response
+        }
+        Ok(Answer::Absent) => refused(ErrorKind::NotFound, "no such key"),
+        Ok(Answer::Page(page)) => of_page(&page),
+        Ok(Answer::Replicas(replicas)) => json(StatusCode::OK, &ReplicasBody::from(&replicas)),
+        Ok(Answer::Counted { version, value }) => json(
+            StatusCode::OK,
+            &CountedBody {
+                value,
+                version: version.into(),
+            },
+        ),
+        Ok(Answer::Transacted {
+            version,
+            succeeded,
+            answers,
+        }) => json(
+            StatusCode::OK,
+            &TransactedBody {
+                succeeded,
+                version: version.into(),
+                results: answers.iter().map(ResultBody::of).collect(),
+            },
+        ),
+        Ok(_) => refused(ErrorKind::Internal, "unexpected answer type"),
+        Err(failure) => of_error(&ErrorBody::from(&failure)),
+    }
+}
+
+/// The milliseconds remaining until `at`, by this machine's clock.
+fn remaining_ms(at: WallMs) -> u64 {
+    at.0.saturating_sub(now().0)
+}
+
+fn of_page(page: &Page) -> Response<Body> {
+    let mut lines = Vec::new();
+    for item in &page.items {
+        let line = ItemBody::of(item);
+        if serde_json::to_writer(&mut lines, &line).is_ok() {
+            lines.push(b'\n');
+        }
+    }
+    let mut response = Response::new(Body::from(lines));
+    let headers = response.headers_mut();
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static(NDJSON));
+    let next = page.items.last().filter(|_| page.more);
+    if let Some(cursor) = next.and_then(|item| HeaderValue::from_str(&path::encode(&item.key)).ok())
+    {
+        headers.insert(CURSOR, cursor);
+    }
+    if let Ok(cursor) = HeaderValue::from_str(&cursor::format(&page.cursor)) {
+        headers.insert(WATCH_CURSOR, cursor);
+    }
+    response
+}

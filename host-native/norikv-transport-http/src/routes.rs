@@ -1,0 +1,69 @@
+//! The routes of the HTTP API.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::{Response, StatusCode, Uri};
+use axum::routing::{get, post};
+use norikv_frontend::{Api, Service};
+use norikv_types::ErrorKind;
+
+use crate::transactions::{increment, transact};
+use crate::watch::watch;
+use crate::{admin, batch, keys, openapi, reply, status};
+
+/// The HTTP API, for a [`Port`](norikv_frontend::Port).
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Http;
+
+impl Api for Http {
+    fn routes<S: Service>(&self, _service: &Arc<S>) -> Router<Arc<S>> {
+        let one_key = get(keys::read::<S>)
+            .put(keys::write::<S>)
+            .delete(keys::write::<S>);
+        Router::new()
+            .route("/kv", get(keys::scan::<S>))
+            .route("/kv/", one_key.clone())
+            .route("/kv/{*key}", one_key)
+            .route("/incr/", post(increment::<S>))
+            .route("/incr/{*key}", post(increment::<S>))
+            .route("/txn", post(transact::<S>))
+            .route("/batch", post(batch::post::<S>))
+            .route("/watch", get(watch::<S>))
+            .route("/admin/groups/{group}/replicas", post(admin::replicas::<S>))
+            .route("/admin/groups/{group}/leader", post(admin::leader::<S>))
+            .route("/admin/groups/{group}/recover", post(admin::recover::<S>))
+            .route(
+                "/admin/map",
+                get(admin::map::<S>).post(admin::change_map::<S>),
+            )
+            .route("/meta/cluster", get(status::cluster::<S>))
+            .route("/livez", get(|| async { "ok\n" }))
+            .route("/readyz", get(status::ready::<S>))
+            .route("/metrics", get(status::metrics::<S>))
+            .route("/openapi.json", get(openapi::document))
+            .fallback(unknown_path)
+    }
+
+    fn is_health_check(&self, path: &str) -> bool {
+        matches!(path, "/livez" | "/readyz")
+    }
+
+    fn is_for_operators(&self, request: &Request) -> bool {
+        let path = request.uri().path();
+        path == "/metrics" || path.starts_with("/admin/") && !request.method().is_safe()
+    }
+}
+
+async fn unknown_path(uri: Uri) -> Response<Body> {
+    let path = uri.path();
+    let message = format!(
+        "{path} is not a known path; see /kv, /incr, /txn, /batch, /watch, /meta/cluster, /admin/map, /livez, /readyz, /metrics, /openapi.json"
+    );
+    reply::with_status(
+        reply::refused(ErrorKind::Invalid, message),
+        StatusCode::NOT_FOUND,
+    )
+}

@@ -1,0 +1,105 @@
+//! The routes that report on the node: its view, its readiness and its metrics.
+
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::header::CONTENT_TYPE;
+use axum::http::{HeaderValue, Response, StatusCode};
+use axum::response::IntoResponse;
+use norikv_api::{ClusterBody, ProcessBody};
+use norikv_frontend::Service;
+use norikv_protocol::{KnownAccess, NodeStatus};
+use norikv_types::ErrorKind;
+
+use crate::reply;
+
+pub(crate) async fn cluster<S: Service>(State(service): State<Arc<S>>) -> Response<Body> {
+    match service.status().await {
+        Some(status) if was_removed(&status) => removed(&status),
+        Some(status) => {
+            let process = ProcessBody {
+                version: env!("CARGO_PKG_VERSION").to_owned(),
+                now_ms: reply::now().0,
+            };
+            let body = ClusterBody {
+                process: Some(process),
+                ..ClusterBody::new(&status, service.founders())
+            };
+            reply::json(StatusCode::OK, &body)
+        }
+        None => reply::refused(ErrorKind::Internal, "the node has stopped"),
+    }
+}
+
+pub(crate) async fn ready<S: Service>(State(service): State<Arc<S>>) -> Response<Body> {
+    match service.status().await {
+        Some(status) if status.ready => "ok\n".into_response(),
+        Some(status) if status.halted => reply::with_status(
+            reply::refused(
+                ErrorKind::Internal,
+                "the disk failed; this node answers nothing",
+            ),
+            StatusCode::SERVICE_UNAVAILABLE,
+        ),
+        Some(status) if was_removed(&status) => removed(&status),
+        Some(status) if any_in_doubt(&status) => reply::refused(
+            ErrorKind::NoLeader,
+            "votes of this node may be lost because its log is damaged; it counts again once \
+             its replicas are replaced by leaders that a majority of the other replicas follows",
+        ),
+        Some(_) if *service.access() == KnownAccess::Unknown => reply::refused(
+            ErrorKind::NoLeader,
+            "this node waits for its peers to found the cluster or to send its map; \
+             start them, and see this node's log for those that it cannot reach",
+        ),
+        Some(status) if lacks_votes(&status) => reply::refused(
+            ErrorKind::NoLeader,
+            "this node does not vote in all of its groups yet; stop no other node until it does, \
+             and see `norikv shard list` for the progress",
+        ),
+        Some(_) => reply::refused(
+            ErrorKind::NoLeader,
+            "a group of this node has no leader, or no majority of its replicas can be reached",
+        ),
+        None => reply::with_status(
+            reply::refused(ErrorKind::Internal, "the node has stopped"),
+            StatusCode::SERVICE_UNAVAILABLE,
+        ),
+    }
+}
+
+fn was_removed(status: &NodeStatus) -> bool {
+    status.map.as_ref().is_some_and(|map| map.removed)
+}
+
+fn removed(status: &NodeStatus) -> Response<Body> {
+    let message = format!("{} was removed from the cluster", status.node);
+    reply::refused(ErrorKind::NoLeader, message)
+}
+
+fn any_in_doubt(status: &NodeStatus) -> bool {
+    let mut replicas = status.groups.iter().filter_map(|own| own.replica.as_ref());
+    replicas.any(|replica| replica.in_doubt)
+}
+
+/// Whether a group lists this node, but has no voting replica here.
+fn lacks_votes(status: &NodeStatus) -> bool {
+    let map = status.map.iter().map(|map| &map.group);
+    let mut groups = status.groups.iter().chain(map);
+    groups.any(|group| {
+        let replica = group.replica.as_ref();
+        let members = replica.and_then(|replica| replica.configuration.as_ref());
+        group.replicas.contains(&status.node)
+            && replica.is_none_or(|_| members.is_some_and(|all| !all.is_voter(status.node)))
+    })
+}
+
+pub(crate) async fn metrics<S: Service>(State(service): State<Arc<S>>) -> Response<Body> {
+    let mut response = Response::new(Body::from(service.metrics()));
+    let openmetrics = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+    response
+        .headers_mut()
+        .insert(CONTENT_TYPE, HeaderValue::from_static(openmetrics));
+    response
+}
