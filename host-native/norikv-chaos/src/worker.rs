@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use norikv_client::{Client, Config, Error};
+use norikv_client::{Client, Config, DeleteOptions, Error, PutOptions};
 use norikv_types::{Applied, ErrorKind, Prng};
 use tokio::sync::watch;
 
@@ -97,16 +97,18 @@ pub(crate) async fn execute(
     let idempotency_key = format!("write-{}", begun.write.0);
     let response = match begun.op {
         Op::Put { expect, .. } => client
-            .put_named(
+            .put(
                 key.as_bytes(),
                 begun.write.bytes(VALUE_BYTES_MAX),
-                expect,
-                &idempotency_key,
+                PutOptions::from(expect).with_idempotency_key(idempotency_key),
             )
             .await
             .map(Heard::Written),
         Op::Delete { expect, .. } => client
-            .delete_named(key.as_bytes(), expect, &idempotency_key)
+            .delete(
+                key.as_bytes(),
+                DeleteOptions::from(expect).with_idempotency_key(idempotency_key),
+            )
             .await
             .map(Heard::Written),
         Op::Get { consistency, .. } => client

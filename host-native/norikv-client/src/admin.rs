@@ -83,7 +83,7 @@ impl Client {
         let call = Call {
             method,
             path_and_query: format!("{path}?timeout_ms={}", timeout_ms.clamp(1, 60_000)),
-            name: None,
+            idempotency_key: None,
             headers: Vec::new(),
             body,
             target: Target::Endpoint,

@@ -2,12 +2,12 @@
 
 mod attempts;
 mod batch;
-mod expiry;
 #[cfg(test)]
 mod fake;
+mod idempotency;
 mod keyed;
 mod lock;
-mod name;
+mod options;
 mod routing;
 mod scan;
 mod transactions;
@@ -27,15 +27,15 @@ use norikv_api::{
     CURSOR, ClusterBody, ErrorBody, IDEMPOTENCY_KEY, IDEMPOTENCY_KEY_AGE, ItemBody, WATCH_CURSOR,
     cursor, path,
 };
-use norikv_node::{Consistency, Expect, Page};
+use norikv_protocol::{Consistency, Expect, Page};
 use norikv_types::{ErrorKind, Version};
 use parking_lot::Mutex;
 
 use self::attempts::Rpc;
-pub use self::expiry::Expiry;
+use self::idempotency::IdempotencyKey;
 use self::keyed::{Get, Put};
 pub use self::lock::Lock;
-use self::name::IdempotencyKey;
+pub use self::options::{DeleteOptions, Expiry, PutOptions, WriteOptions};
 pub use self::scan::Scan;
 pub use self::transactions::{StoredValue, Transacted};
 pub use self::watch::{Watch, Watched};
@@ -72,7 +72,7 @@ pub(crate) struct Call {
     pub(crate) method: Method,
     pub(crate) path_and_query: String,
     /// The idempotency key of a write.
-    pub(crate) name: Option<IdempotencyKey>,
+    pub(crate) idempotency_key: Option<IdempotencyKey>,
     pub(crate) headers: Vec<(&'static str, String)>,
     pub(crate) body: Bytes,
     pub(crate) target: Target,
@@ -84,7 +84,7 @@ impl Call {
         Self {
             method: Method::GET,
             path_and_query: path_and_query.into(),
-            name: None,
+            idempotency_key: None,
             headers: Vec::new(),
             body: Bytes::new(),
             target: Target::Endpoint,
@@ -159,61 +159,48 @@ impl Client {
         &self.inner.config.endpoints
     }
 
-    /// Stores `value` under `key` when `expect` holds.
+    /// Stores `value` under `key`. `options` is an [`Expect`], or [`PutOptions`].
     ///
     /// # Errors
-    /// See [`Error`]; [`Error::applied`] says whether the write was applied.
+    /// See [`Error`]; [`Error::applied`] says whether the write was applied. The code is
+    /// `idempotency_mismatch` if the caller's idempotency key was used for another write.
     pub async fn put(
         &self,
         key: &[u8],
         value: impl Into<Bytes>,
-        expect: Expect,
+        options: impl Into<PutOptions>,
     ) -> Result<Version, Error> {
+        let options = options.into();
+        let idempotency_key = IdempotencyKey::new(options.idempotency_key);
         self.send_put(
             key,
             value.into(),
-            expect,
-            Expiry::Never,
-            IdempotencyKey::generate(),
+            options.expect,
+            options.expiry,
+            idempotency_key,
         )
         .await
     }
 
-    /// Like [`put`](Self::put), with the caller's idempotency key.
-    ///
-    /// # Errors
-    /// See [`put`](Self::put); `idempotency_mismatch` when the key was used for another write.
-    pub async fn put_named(
-        &self,
-        key: &[u8],
-        value: impl Into<Bytes>,
-        expect: Expect,
-        idempotency_key: &str,
-    ) -> Result<Version, Error> {
-        self.put_expiring(key, value, expect, Expiry::Never, idempotency_key)
-            .await
-    }
-
-    /// Removes `key` when `expect` holds. Removing an absent key is not an error.
+    /// Removes `key`. `options` is an [`Expect`], or [`DeleteOptions`]. Removing an absent key is
+    /// not an error.
     ///
     /// # Errors
     /// See [`put`](Self::put).
-    pub async fn delete(&self, key: &[u8], expect: Expect) -> Result<Version, Error> {
-        self.remove(key, expect, IdempotencyKey::generate()).await
-    }
-
-    /// Like [`delete`](Self::delete), with the caller's idempotency key.
-    ///
-    /// # Errors
-    /// See [`put_named`](Self::put_named).
-    pub async fn delete_named(
+    pub async fn delete(
         &self,
         key: &[u8],
-        expect: Expect,
-        idempotency_key: &str,
+        options: impl Into<DeleteOptions>,
     ) -> Result<Version, Error> {
-        self.remove(key, expect, IdempotencyKey::from_caller(idempotency_key))
-            .await
+        let options = options.into();
+        let delete = Put {
+            key,
+            value: None,
+            expect: options.expect,
+            expiry: Expiry::Never,
+            idempotency_key: IdempotencyKey::new(options.idempotency_key),
+        };
+        self.write(delete).await
     }
 
     /// The value of `key` and the version of the write that stored it.
@@ -247,7 +234,7 @@ impl Client {
         let mut query = format!(
             "/kv?prefix={}&limit={limit}&consistency={}",
             path::encode(prefix),
-            consistency_name(consistency)
+            consistency.word()
         );
         if let Some(after) = after {
             query.push_str("&cursor=");
@@ -276,6 +263,15 @@ impl Client {
                 .and_then(cursor::parse)
                 .map_err(|why| foreign(&endpoint, why))?,
         })
+    }
+
+    /// Fetches the status of the first node that answers, including its view of the cluster.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn status(&self) -> Result<ClusterBody, Error> {
+        let (endpoint, answer) = self.call(&Call::get("/meta/cluster")).await?;
+        serde_json::from_slice(&answer.body).map_err(|why| foreign(&endpoint, why.to_string()))
     }
 
     /// Fetches the status of the node at `endpoint`, including its view of the cluster. Does not
@@ -308,20 +304,22 @@ impl Client {
         answer.is_ok_and(|answer| answer.status.is_success())
     }
 
-    async fn remove(
+    async fn send_put(
         &self,
         key: &[u8],
+        value: Bytes,
         expect: Expect,
-        name: IdempotencyKey,
+        expiry: Expiry,
+        idempotency_key: IdempotencyKey,
     ) -> Result<Version, Error> {
-        let delete = Put {
+        let put = Put {
             key,
-            value: None,
+            value: Some(value),
             expect,
-            expiry: Expiry::Never,
-            name,
+            expiry,
+            idempotency_key,
         };
-        self.write(delete).await
+        self.write(put).await
     }
 
     async fn write(&self, put: Put<'_>) -> Result<Version, Error> {
@@ -341,12 +339,12 @@ impl Client {
         let uri = uri.map_err(|why| Failed::NotSent(why.to_string()))?;
         let mut request = Request::builder().method(call.method.clone()).uri(uri);
         request = self.inner.security.authorized(request);
-        for (name, value) in &call.headers {
-            request = request.header(*name, value);
+        for (header, value) in &call.headers {
+            request = request.header(*header, value);
         }
-        if let Some(name) = &call.name {
-            request = request.header(IDEMPOTENCY_KEY, &name.text);
-            if let Some(age_ms) = name.age_ms(maybe_applied, timeout) {
+        if let Some(idempotency_key) = &call.idempotency_key {
+            request = request.header(IDEMPOTENCY_KEY, &idempotency_key.text);
+            if let Some(age_ms) = idempotency_key.age_ms(maybe_applied, timeout) {
                 request = request.header(IDEMPOTENCY_KEY_AGE, age_ms.to_string());
             }
         }
@@ -425,15 +423,6 @@ pub(crate) fn foreign(endpoint: &str, what: impl Into<String>) -> Error {
     Error::Foreign {
         endpoint: endpoint.to_owned(),
         what: what.into(),
-    }
-}
-
-const fn consistency_name(consistency: Consistency) -> &'static str {
-    match consistency {
-        Consistency::Linearizable => "linearizable",
-        Consistency::Lease => "lease",
-        Consistency::StaleOk => "stale_ok",
-        Consistency::Follower => "follower",
     }
 }
 

@@ -1,7 +1,107 @@
 //! Former names, for programs that were written against an earlier release.
 
-use crate::StoredValue;
+use std::time::Duration;
+
+use bytes::Bytes;
+use norikv_types::Version;
+
+use crate::{
+    Client, DeleteOptions, Error, Expect, Expiry, PutOptions, StoredValue, Transacted, Transaction,
+    Write, WriteOptions,
+};
 
 /// The former name of [`StoredValue`].
 #[deprecated(note = "use `StoredValue`")]
 pub type Held = StoredValue;
+
+#[expect(
+    clippy::missing_errors_doc,
+    reason = "their replacements document them"
+)]
+impl Client {
+    /// Like [`put`](Self::put), with some of its options.
+    #[deprecated(note = "use `put` with options")]
+    pub async fn put_named(
+        &self,
+        key: &[u8],
+        value: impl Into<Bytes>,
+        expect: Expect,
+        idempotency_key: &str,
+    ) -> Result<Version, Error> {
+        let options = PutOptions::from(expect).with_idempotency_key(idempotency_key);
+        self.put(key, value, options).await
+    }
+
+    /// Like [`put`](Self::put), with some of its options.
+    #[deprecated(note = "use `put` with options")]
+    pub async fn put_for(
+        &self,
+        key: &[u8],
+        value: impl Into<Bytes>,
+        expect: Expect,
+        ttl: Duration,
+    ) -> Result<Version, Error> {
+        let options = PutOptions::from(expect).with_expiry(Expiry::After(ttl));
+        self.put(key, value, options).await
+    }
+
+    /// Like [`put`](Self::put), with some of its options.
+    #[deprecated(note = "use `put` with options")]
+    pub async fn put_expiring(
+        &self,
+        key: &[u8],
+        value: impl Into<Bytes>,
+        expect: Expect,
+        expiry: Expiry,
+        idempotency_key: &str,
+    ) -> Result<Version, Error> {
+        let options = PutOptions::from(expect).with_idempotency_key(idempotency_key);
+        self.put(key, value, options.with_expiry(expiry)).await
+    }
+
+    /// Like [`delete`](Self::delete), with some of its options.
+    #[deprecated(note = "use `delete` with options")]
+    pub async fn delete_named(
+        &self,
+        key: &[u8],
+        expect: Expect,
+        idempotency_key: &str,
+    ) -> Result<Version, Error> {
+        let options = DeleteOptions::from(expect).with_idempotency_key(idempotency_key);
+        self.delete(key, options).await
+    }
+
+    /// Like [`increment_with`](Self::increment_with), with some of its options.
+    #[deprecated(note = "use `increment_with` with options")]
+    pub async fn increment_named(
+        &self,
+        key: &[u8],
+        by: i64,
+        idempotency_key: &str,
+    ) -> Result<(i64, Version), Error> {
+        let options = WriteOptions::default().with_idempotency_key(idempotency_key);
+        self.increment_with(key, by, options).await
+    }
+
+    /// Like [`transact_with`](Self::transact_with), with some of its options.
+    #[deprecated(note = "use `transact_with` with options")]
+    pub async fn transact_named(
+        &self,
+        transaction: &Transaction,
+        idempotency_key: &str,
+    ) -> Result<Transacted, Error> {
+        let options = WriteOptions::default().with_idempotency_key(idempotency_key);
+        self.transact_with(transaction, options).await
+    }
+
+    /// Like [`batch_with`](Self::batch_with), with some of its options.
+    #[deprecated(note = "use `batch_with` with options")]
+    pub async fn batch_named(
+        &self,
+        writes: Vec<Write>,
+        idempotency_key: &str,
+    ) -> Result<Vec<Result<Version, Error>>, Error> {
+        let options = WriteOptions::default().with_idempotency_key(idempotency_key);
+        self.batch_with(writes, options).await
+    }
+}

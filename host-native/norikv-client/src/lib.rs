@@ -15,14 +15,17 @@ mod link;
 mod routes;
 mod security;
 
-pub use client::{Client, Expiry, Lock, Scan, StoredValue, Transacted, Watch, Watched};
+pub use client::{
+    Client, DeleteOptions, Expiry, Lock, PutOptions, Scan, StoredValue, Transacted, Watch, Watched,
+    WriteOptions,
+};
 #[expect(deprecated, reason = "the former name stays available")]
 pub use compat::Held;
 pub use config::Config;
 pub use error::Error;
 pub use norikv_api::BearerToken;
 pub use norikv_api::batch::Write;
-pub use norikv_node::{
+pub use norikv_protocol::{
     Change, Check, Compare, Consistency, Expect, Item, Page, Step, StepAnswer, Transaction,
     WatchEvent,
 };

@@ -155,9 +155,7 @@ impl Client {
                 .map_err(AttemptError::Failed)?
             {
                 wire::Answer::Error(error) => {
-                    let body = error
-                        .into_body()
-                        .map_err(|why| malformed(why.to_string()))?;
+                    let body = wire::error_body(error).map_err(|why| malformed(why.to_string()))?;
                     Err(AttemptError::Refused(Box::new(body)))
                 }
                 answer => A::of_stream(answer)

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use norikv_api::batch::{self, Entry, Sender, Write, Writes};
 use norikv_api::{ErrorBody, idempotency};
-use norikv_node::Expect;
+use norikv_protocol::Expect;
 use norikv_types::{ErrorKind, Version};
 
+use super::idempotency::IdempotencyKey;
 use super::keyed::Put;
-use super::name::IdempotencyKey;
-use super::{Client, Expiry};
+use super::{Client, Expiry, WriteOptions};
 use crate::Error;
 
 /// Sends the entries of a batch.
@@ -28,24 +28,22 @@ impl Client {
     /// The first batch fetches the number of groups from a node. If that fails with an [`Error`],
     /// no write is sent.
     pub async fn batch(&self, writes: Vec<Write>) -> Result<Vec<Result<Version, Error>>, Error> {
-        batch::carry_out(&EntrySender(self), writes, self.group_count().await?, None).await
+        self.batch_with(writes, WriteOptions::default()).await
     }
 
-    /// Like [`batch`](Self::batch), with the caller's idempotency key. Repeating the batch with the
-    /// same key applies only the writes that were not applied yet.
+    /// Like [`batch`](Self::batch), with options. Repeating a batch with the same idempotency key
+    /// applies only the writes that were not applied yet.
     ///
     /// # Errors
     /// See [`batch`](Self::batch); `invalid` or `too_large` unless the key has 1 to 256 bytes.
-    pub async fn batch_named(
+    pub async fn batch_with(
         &self,
         writes: Vec<Write>,
-        name: &str,
+        options: WriteOptions,
     ) -> Result<Vec<Result<Version, Error>>, Error> {
-        let (groups, name) = (
-            self.group_count().await?,
-            idempotency::name(name.as_bytes()),
-        );
-        batch::carry_out(&EntrySender(self), writes, groups, Some(&name)).await
+        let groups = self.group_count().await?;
+        let key = (options.idempotency_key).map(|key| idempotency::name(key.as_bytes()));
+        batch::carry_out(&EntrySender(self), writes, groups, key.as_deref()).await
     }
 
     /// The number of groups, which is fixed when a cluster is created.
@@ -62,12 +60,14 @@ impl Sender for EntrySender<'_> {
     type Error = Error;
 
     async fn send(&self, entry: Entry) -> Result<Version, Error> {
-        let name = (entry.name.as_deref())
-            .map_or_else(IdempotencyKey::generate, IdempotencyKey::from_caller);
+        let idempotency_key = IdempotencyKey::new(entry.name);
         let write = match entry.writes {
             Writes::One(write) => write,
             Writes::Several(transaction) => {
-                let transacted = self.0.send_transaction(&transaction, name).await?;
+                let transacted = self
+                    .0
+                    .send_transaction(&transaction, idempotency_key)
+                    .await?;
                 return Ok(transacted.version);
             }
         };
@@ -88,7 +88,7 @@ impl Sender for EntrySender<'_> {
             value,
             expect: Expect::Any,
             expiry: ttl.map_or(Expiry::Never, Expiry::After),
-            name,
+            idempotency_key,
         };
         self.0.write(put).await
     }

@@ -10,13 +10,13 @@ use std::time::{Duration, UNIX_EPOCH};
 use bytes::Bytes;
 use hyper::Method;
 use norikv_api::{WrittenBody, etag, path};
-use norikv_node::{Consistency, Expect};
 use norikv_placement::shard_of;
+use norikv_protocol::{Consistency, Expect};
 use norikv_types::Version;
 
 use super::attempts::Rpc;
-use super::name::IdempotencyKey;
-use super::{Call, Expiry, consistency_name};
+use super::idempotency::IdempotencyKey;
+use super::{Call, Expiry};
 use crate::exchange::Answer;
 use crate::link::wire;
 use crate::routes::Target;
@@ -29,7 +29,7 @@ pub(super) struct Put<'a> {
     pub(super) value: Option<Bytes>,
     pub(super) expect: Expect,
     pub(super) expiry: Expiry,
-    pub(super) name: IdempotencyKey,
+    pub(super) idempotency_key: IdempotencyKey,
 }
 
 /// A read of a value and its version.
@@ -67,7 +67,7 @@ impl Rpc for Put<'_> {
         Call {
             method: (self.value.as_ref()).map_or(Method::DELETE, |_| Method::PUT),
             path_and_query: path::of_key(self.key) + &query,
-            name: Some(self.name.clone()),
+            idempotency_key: Some(self.idempotency_key.clone()),
             headers: condition.into_iter().collect(),
             body: self.value.clone().unwrap_or_default(),
             target: self.target(),
@@ -81,16 +81,18 @@ impl Rpc for Put<'_> {
     }
 
     fn streamed(&self, maybe_applied: bool, timeout: Duration) -> Option<wire::Request> {
-        let name = &self.name.text;
+        let idempotency_key = &self.idempotency_key.text;
         // HTTP trims header values and rejects some bytes in them. Idempotency keys that could be
         // affected use HTTP, so they are always treated the same way.
-        let is_plain = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic());
-        let bytes = self.key.len() + name.len() + self.value.as_ref().map_or(0, Bytes::len);
+        let is_plain = !idempotency_key.is_empty()
+            && idempotency_key.bytes().all(|byte| byte.is_ascii_graphic());
+        let bytes =
+            self.key.len() + idempotency_key.len() + self.value.as_ref().map_or(0, Bytes::len);
         if !is_plain || bytes > STREAMED_BYTES_MAX {
             return None;
         }
-        let (key, idempotency_key) = (Bytes::copy_from_slice(self.key), name.clone());
-        let age_ms = self.name.age_ms(maybe_applied, timeout);
+        let (key, idempotency_key) = (Bytes::copy_from_slice(self.key), idempotency_key.clone());
+        let age_ms = self.idempotency_key.age_ms(maybe_applied, timeout);
         let idempotency_key_age_ms = age_ms.map(u64::try_from).transpose().ok()?;
         let if_absent = self.expect == Expect::Absent;
         let if_match = match self.expect {
@@ -127,7 +129,7 @@ impl Rpc for Put<'_> {
         match answer {
             wire::Answer::Put(put) => put.version.map(Into::into),
             wire::Answer::Delete(delete) => delete.version.map(Into::into),
-            wire::Answer::Get(_) | wire::Answer::Error(_) => None,
+            _ => None,
         }
     }
 }
@@ -147,7 +149,7 @@ impl Rpc for Get<'_> {
     }
 
     fn http(&self) -> Call {
-        let (path, consistency) = (path::of_key(self.key), consistency_name(self.consistency));
+        let (path, consistency) = (path::of_key(self.key), self.consistency.word());
         Call {
             target: self.target(),
             ..Call::get(format!("{path}?consistency={consistency}"))
@@ -163,7 +165,7 @@ impl Rpc for Get<'_> {
         (self.key.len() <= STREAMED_BYTES_MAX).then(|| {
             wire::Request::Get(wire::GetRequest {
                 key: Bytes::copy_from_slice(self.key),
-                consistency: consistency_name(self.consistency).to_owned(),
+                consistency: self.consistency.word().to_owned(),
             })
         })
     }
@@ -172,7 +174,7 @@ impl Rpc for Get<'_> {
         match answer {
             wire::Answer::Get(got) if got.found => Some(Some((got.value, got.version?.into()))),
             wire::Answer::Get(_) => Some(None),
-            wire::Answer::Put(_) | wire::Answer::Delete(_) | wire::Answer::Error(_) => None,
+            _ => None,
         }
     }
 }

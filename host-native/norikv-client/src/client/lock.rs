@@ -7,13 +7,13 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use norikv_node::{Change, Consistency, Expect, WatchEvent};
+use norikv_protocol::{Change, Consistency, Expect, WatchEvent};
 use norikv_types::{ErrorKind, Version};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use super::name::IdempotencyKey;
+use super::idempotency::IdempotencyKey;
 use super::{Client, Expiry, Watch};
 use crate::Error;
 

@@ -7,7 +7,7 @@
 
 use bytes::Bytes;
 use norikv_api::cursor;
-use norikv_node::{Consistency, Item, WatchEvent};
+use norikv_protocol::{Consistency, Item, WatchEvent};
 use norikv_types::{GroupId, LogIndex};
 
 use super::{Client, Watch};

@@ -116,7 +116,11 @@ async fn generated_idempotency_key_reports_its_age_once_write_may_be_applied() {
     assert_eq!((next().await, next().await), (Some(0), Some(0)));
     // With the time that the attempt itself may take.
     assert!(next().await.is_some_and(|age_ms| age_ms >= 2_000));
-    let named = client.put_named(b"key", "value", Expect::Absent, "mine");
+    let named = client.put(
+        b"key",
+        "value",
+        PutOptions::from(Expect::Absent).with_idempotency_key("mine"),
+    );
     named.await.unwrap_err();
     assert_eq!(next().await, None);
 }

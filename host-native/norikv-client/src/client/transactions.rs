@@ -1,18 +1,18 @@
-//! Reads with metadata, values with a time to live, increments and transactions.
+//! Reads with metadata, increments and transactions.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use hyper::Method;
 use norikv_api::{CountedBody, TTL_MS, TransactedBody, TransactionBody, path};
-use norikv_node::{Consistency, Expect, StepAnswer, Transaction};
 use norikv_placement::shard_of;
+use norikv_protocol::{Consistency, StepAnswer, Transaction};
 use norikv_types::{ErrorKind, Version};
 
 use super::attempts::Rpc;
+use super::idempotency::IdempotencyKey;
 use super::keyed::{Get, version_of};
-use super::name::IdempotencyKey;
-use super::{Call, Client, Expiry, foreign};
+use super::{Call, Client, WriteOptions, foreign};
 use crate::Error;
 use crate::routes::Target;
 
@@ -39,29 +39,6 @@ pub struct Transacted {
 }
 
 impl Client {
-    /// Stores `value` under `key` when `expect` holds. The value expires after `ttl`, which must be
-    /// at least one millisecond.
-    ///
-    /// # Errors
-    /// See [`put`](Self::put).
-    pub async fn put_for(
-        &self,
-        key: &[u8],
-        value: impl Into<Bytes>,
-        expect: Expect,
-        ttl: Duration,
-    ) -> Result<Version, Error> {
-        let expiry = Expiry::After(ttl);
-        self.send_put(
-            key,
-            value.into(),
-            expect,
-            expiry,
-            IdempotencyKey::generate(),
-        )
-        .await
-    }
-
     /// The value of `key` with its version and time to live.
     ///
     /// # Errors
@@ -95,34 +72,24 @@ impl Client {
     /// See [`put`](Self::put). Fails with `not_a_number` if the value is not a decimal number, and
     /// with `overflow` if the sum does not fit into 64 bits.
     pub async fn increment(&self, key: &[u8], by: i64) -> Result<(i64, Version), Error> {
-        self.send_increment(key, by, IdempotencyKey::generate())
-            .await
+        self.increment_with(key, by, WriteOptions::default()).await
     }
 
-    /// Like [`increment`](Self::increment), with the caller's idempotency key.
+    /// Like [`increment`](Self::increment), with options.
     ///
     /// # Errors
-    /// See [`increment`](Self::increment) and [`put_named`](Self::put_named).
-    pub async fn increment_named(
+    /// See [`increment`](Self::increment).
+    pub async fn increment_with(
         &self,
         key: &[u8],
         by: i64,
-        idempotency_key: &str,
+        options: WriteOptions,
     ) -> Result<(i64, Version), Error> {
-        self.send_increment(key, by, IdempotencyKey::from_caller(idempotency_key))
-            .await
-    }
-
-    async fn send_increment(
-        &self,
-        key: &[u8],
-        by: i64,
-        name: IdempotencyKey,
-    ) -> Result<(i64, Version), Error> {
+        let idempotency_key = IdempotencyKey::new(options.idempotency_key);
         let call = Call {
             method: Method::POST,
             path_and_query: format!("/incr/{}?by={by}", path::encode(key)),
-            name: Some(name),
+            idempotency_key: Some(idempotency_key),
             headers: Vec::new(),
             body: Bytes::new(),
             target: Target::Leader(shard_of(key)),
@@ -139,34 +106,34 @@ impl Client {
     /// # Errors
     /// See [`put`](Self::put); `several_groups` when the keys are in different groups.
     pub async fn transact(&self, transaction: &Transaction) -> Result<Transacted, Error> {
-        self.send_transaction(transaction, IdempotencyKey::generate())
+        self.transact_with(transaction, WriteOptions::default())
             .await
     }
 
-    /// Like [`transact`](Self::transact), with the caller's idempotency key.
+    /// Like [`transact`](Self::transact), with options.
     ///
     /// # Errors
-    /// See [`transact`](Self::transact) and [`put_named`](Self::put_named).
-    pub async fn transact_named(
+    /// See [`transact`](Self::transact).
+    pub async fn transact_with(
         &self,
         transaction: &Transaction,
-        idempotency_key: &str,
+        options: WriteOptions,
     ) -> Result<Transacted, Error> {
-        self.send_transaction(transaction, IdempotencyKey::from_caller(idempotency_key))
+        self.send_transaction(transaction, IdempotencyKey::new(options.idempotency_key))
             .await
     }
 
     pub(super) async fn send_transaction(
         &self,
         transaction: &Transaction,
-        name: IdempotencyKey,
+        idempotency_key: IdempotencyKey,
     ) -> Result<Transacted, Error> {
         let body = serde_json::to_vec(&TransactionBody::of(transaction)).unwrap_or_default();
         let shard = transaction.keys().next().map(|key| shard_of(key));
         let call = Call {
             method: Method::POST,
             path_and_query: "/txn".to_owned(),
-            name: Some(name),
+            idempotency_key: Some(idempotency_key),
             headers: Vec::new(),
             body: body.into(),
             target: shard.map_or(Target::Endpoint, Target::Leader),

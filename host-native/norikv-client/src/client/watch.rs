@@ -12,7 +12,7 @@ use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
 use norikv_api::{ErrorBody, WatchLine, path};
-use norikv_node::WatchEvent;
+use norikv_protocol::WatchEvent;
 use norikv_types::Remedy;
 
 use super::scan::ScannedRanges;

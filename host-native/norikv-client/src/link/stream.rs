@@ -76,7 +76,13 @@ async fn write(
         while let Some(Queued { request, reply }) = next.take() {
             if !reply.is_closed() {
                 id += 1;
-                encode(&Operation { id, request }, &mut bytes)?;
+                // Without a timeout the node uses its default.
+                let operation = Operation {
+                    id,
+                    request,
+                    timeout_ms: 0,
+                };
+                encode(&operation, &mut bytes)?;
                 waiting.lock().insert(id, reply);
             }
             if bytes.len() < WRITE_BYTES {

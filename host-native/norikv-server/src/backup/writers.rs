@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 
 use anyhow::{Result, bail, ensure};
 use norikv_client::{
-    Check, Client, Compare, Consistency, Error, Expect, Expiry, Step, Transaction,
+    Check, Client, Compare, Consistency, Error, Expect, Expiry, PutOptions, Step, Transaction,
 };
 use norikv_placement::{Placement, shard_of};
 use norikv_types::{ErrorKind, GroupId, Version};
@@ -156,7 +156,13 @@ async fn write_single(client: Client, record: Record) -> Result<Version> {
         Expiry::At(SystemTime::UNIX_EPOCH + end)
     });
     let idempotency_key = format!("restore-{:016x}{:016x}", config::draw()?, config::draw()?);
-    let put = client.put_expiring(key, value.clone(), Expect::Absent, expiry, &idempotency_key);
+    let put = client.put(
+        key,
+        value.clone(),
+        PutOptions::from(Expect::Absent)
+            .with_expiry(expiry)
+            .with_idempotency_key(idempotency_key),
+    );
     match put.await {
         Err(Error::Refused(body)) if body.code == ErrorKind::PreconditionFailed => {
             match client.get(key, Consistency::Linearizable).await? {

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::{Context, Result, anyhow, bail};
 use bytes::Bytes;
 use norikv_api::{ItemBody, WatchLine, WrittenBody, etag};
-use norikv_client::{Client, Consistency, Expect, Item, StoredValue};
+use norikv_client::{Client, Consistency, Expect, Expiry, Item, PutOptions, StoredValue};
 use norikv_types::{Version, WallMs};
 
 use crate::cli::{Put, Scan};
@@ -35,7 +35,13 @@ pub(super) async fn put(client: &Client, args: Put, output: Output) -> Result<Ex
     let version = match args.ttl {
         Some(ttl_ms) => {
             let ttl = Duration::from_millis(ttl_ms);
-            client.put_for(key, value, Expect::Any, ttl).await?
+            client
+                .put(
+                    key,
+                    value,
+                    PutOptions::from(Expect::Any).with_expiry(Expiry::After(ttl)),
+                )
+                .await?
         }
         None => client.put(key, value, Expect::Any).await?,
     };

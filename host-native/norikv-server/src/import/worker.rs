@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use norikv_client::{Client, Error, Expect, Expiry, Write};
+use norikv_client::{Client, Error, Expect, Expiry, PutOptions, Write, WriteOptions};
 use norikv_types::{Remedy, Version};
 use tokio::sync::{Semaphore, mpsc};
 
@@ -134,7 +134,10 @@ impl Run {
                 None => Write::put(key, value),
             });
         }
-        let answers = self.client.batch_named(writes, &name).await?;
+        let answers = self
+            .client
+            .batch_with(writes, WriteOptions::default().with_idempotency_key(name))
+            .await?;
         let mut answers = batch.iter().zip(answers);
         answers.try_for_each(|(positioned, answer)| summary.count(positioned.line, answer))
     }
@@ -163,7 +166,13 @@ impl Run {
         }
         let expiry = Expiry::At(SystemTime::UNIX_EPOCH + Duration::from_millis(at_ms));
         let name = format!("import-{}-{}", self.name, positioned.offset);
-        let put = (self.client).put_expiring(key, value.clone(), Expect::Any, expiry, &name);
+        let put = (self.client).put(
+            key,
+            value.clone(),
+            PutOptions::from(Expect::Any)
+                .with_expiry(expiry)
+                .with_idempotency_key(name),
+        );
         summary.count(positioned.line, put.await)
     }
 }

@@ -8,7 +8,10 @@ use std::time::{Duration, Instant, SystemTime};
 
 use futures::future::join_all;
 use norikv_api::batch::group_of;
-use norikv_client::{BearerToken, Client, Config, Consistency, Error, Expect, Expiry, Security};
+use norikv_client::{
+    BearerToken, Client, Config, Consistency, DeleteOptions, Error, Expect, Expiry, PutOptions,
+    Security,
+};
 use norikv_placement::shard_of;
 
 use crate::access::SecuredCluster;
@@ -121,26 +124,74 @@ async fn edge_cases(client: &Client, tag: &str) -> Vec<String> {
     let (hour, any) = (Duration::from_secs(3_600), Expect::Any);
     record(client.put(key, "2", Expect::Absent).await).await;
     record(client.delete(key, Expect::Absent).await).await;
-    record(client.put_for(key, "2", any, Duration::ZERO).await).await;
-    record(client.put_named(key, "2", any, "").await).await;
+    record(
+        client
+            .put(
+                key,
+                "2",
+                PutOptions::from(any).with_expiry(Expiry::After(Duration::ZERO)),
+            )
+            .await,
+    )
+    .await;
+    record(
+        client
+            .put(key, "2", PutOptions::from(any).with_idempotency_key(""))
+            .await,
+    )
+    .await;
     record(client.put(b"", "2", any).await).await;
     record(client.put(&[b'k'; 1_025], "2", any).await).await;
     record(client.put(key, "", Expect::Version(first)).await).await;
     record(client.put(key, "2", Expect::Version(first)).await).await;
     record(client.delete(key, Expect::Version(first)).await).await;
-    record(client.put_for(key, "22", any, hour).await).await;
+    record(
+        client
+            .put(
+                key,
+                "22",
+                PutOptions::from(any).with_expiry(Expiry::After(hour)),
+            )
+            .await,
+    )
+    .await;
     for at in [SystemTime::now() + 2 * hour, SystemTime::UNIX_EPOCH] {
         let name = format!("{tag}{}", at > SystemTime::now());
         record(
             client
-                .put_expiring(key, "3", any, Expiry::At(at), &name)
+                .put(
+                    key,
+                    "3",
+                    PutOptions::from(any)
+                        .with_expiry(Expiry::At(at))
+                        .with_idempotency_key(name),
+                )
                 .await,
         )
         .await;
     }
-    record(client.put_named(key, "4", any, tag).await).await;
-    record(client.put_named(key, "44", any, &format!(" {tag}")).await).await;
-    record(client.delete_named(key, any, tag).await).await;
+    record(
+        client
+            .put(key, "4", PutOptions::from(any).with_idempotency_key(tag))
+            .await,
+    )
+    .await;
+    record(
+        client
+            .put(
+                key,
+                "44",
+                PutOptions::from(any).with_idempotency_key(format!(" {tag}")),
+            )
+            .await,
+    )
+    .await;
+    record(
+        client
+            .delete(key, DeleteOptions::from(any).with_idempotency_key(tag))
+            .await,
+    )
+    .await;
     record(client.put(key, vec![0; 1 << 20], any).await).await;
     record(client.delete(key, any).await).await;
     outcomes

@@ -1,5 +1,5 @@
 use norikv_api::{CURSOR, WATCH_CURSOR};
-use norikv_node::Change;
+use norikv_protocol::Change;
 use norikv_types::{Term, Version};
 
 use super::super::fake::{FakeNode, Reply};

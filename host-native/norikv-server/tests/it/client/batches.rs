@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use norikv_client::Write;
+use norikv_client::{Write, WriteOptions};
 use norikv_types::{ErrorKind, Version};
 use serde_json::json;
 
@@ -23,7 +23,13 @@ async fn idempotent_batch_is_applied_once_whether_client_or_node_splits_it() {
     let mut keys: Vec<_> = (0..2_000).map(|nth| format!("key-{nth}")).collect();
     keys[700] = "k".repeat(1_025);
     let writes = keys.iter().map(|key| Write::put(key.clone(), "first"));
-    let answers = client.batch_named(writes.collect(), "load").await.unwrap();
+    let answers = client
+        .batch_with(
+            writes.collect(),
+            WriteOptions::default().with_idempotency_key("load"),
+        )
+        .await
+        .unwrap();
     assert_eq!(code(&answers[700]), Some(ErrorKind::TooLarge));
     let entry = |(key, answer): (&String, &Result<Version, Error>)| {
         let group = group_of(shard_of(key.as_bytes()), 8);

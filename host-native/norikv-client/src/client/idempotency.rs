@@ -22,12 +22,10 @@ impl IdempotencyKey {
         }
     }
 
-    /// Wraps a key that the caller supplied.
-    pub(crate) fn from_caller(text: &str) -> Self {
-        Self {
-            text: text.to_owned(),
-            created_at: None,
-        }
+    /// The caller's key, or a new one if there is none.
+    pub(crate) fn new(of_caller: Option<String>) -> Self {
+        let created_at = None;
+        of_caller.map_or_else(Self::generate, |text| Self { text, created_at })
     }
 
     /// Returns an upper bound on the key's age when a node receives it, in milliseconds. The bound

@@ -1,0 +1,128 @@
+//! The options of writes.
+
+use std::time::{Duration, SystemTime};
+
+use norikv_protocol::Expect;
+
+/// The options of a put. An [`Expect`] alone converts into them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct PutOptions {
+    /// The precondition; none by default.
+    pub expect: Expect,
+    /// When the value expires; never by default.
+    pub expiry: Expiry,
+    /// The caller's idempotency key, 1 to 256 bytes. By default the client generates one.
+    pub idempotency_key: Option<String>,
+}
+
+/// The options of a delete. An [`Expect`] alone converts into them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DeleteOptions {
+    /// The precondition; none by default.
+    pub expect: Expect,
+    /// The caller's idempotency key, 1 to 256 bytes. By default the client generates one.
+    pub idempotency_key: Option<String>,
+}
+
+/// The options of an increment, a transaction or a batch.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WriteOptions {
+    /// The caller's idempotency key, 1 to 256 bytes. By default the client generates one.
+    pub idempotency_key: Option<String>,
+}
+
+/// When a value expires.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Expiry {
+    /// The value does not expire.
+    #[default]
+    Never,
+    /// The value expires this long after it is stored. The minimum is one millisecond.
+    After(Duration),
+    /// The value expires at this time, with millisecond precision. If the time has already passed,
+    /// the value is stored but reads as absent.
+    At(SystemTime),
+}
+
+impl PutOptions {
+    /// Sets the precondition.
+    #[must_use]
+    pub const fn with_expect(mut self, expect: Expect) -> Self {
+        self.expect = expect;
+        self
+    }
+
+    /// Sets when the value expires.
+    #[must_use]
+    pub const fn with_expiry(mut self, expiry: Expiry) -> Self {
+        self.expiry = expiry;
+        self
+    }
+
+    /// Sets the idempotency key. The write is applied once, even if another process repeats it.
+    #[must_use]
+    pub fn with_idempotency_key(mut self, key: impl Into<String>) -> Self {
+        self.idempotency_key = Some(key.into());
+        self
+    }
+}
+
+impl Default for PutOptions {
+    fn default() -> Self {
+        Expect::Any.into()
+    }
+}
+
+impl From<Expect> for PutOptions {
+    fn from(expect: Expect) -> Self {
+        Self {
+            expect,
+            expiry: Expiry::Never,
+            idempotency_key: None,
+        }
+    }
+}
+
+impl DeleteOptions {
+    /// Sets the precondition.
+    #[must_use]
+    pub const fn with_expect(mut self, expect: Expect) -> Self {
+        self.expect = expect;
+        self
+    }
+
+    /// Sets the idempotency key. The write is applied once, even if another process repeats it.
+    #[must_use]
+    pub fn with_idempotency_key(mut self, key: impl Into<String>) -> Self {
+        self.idempotency_key = Some(key.into());
+        self
+    }
+}
+
+impl Default for DeleteOptions {
+    fn default() -> Self {
+        Expect::Any.into()
+    }
+}
+
+impl From<Expect> for DeleteOptions {
+    fn from(expect: Expect) -> Self {
+        Self {
+            expect,
+            idempotency_key: None,
+        }
+    }
+}
+
+impl WriteOptions {
+    /// Sets the idempotency key. The write is applied once, even if another process repeats it.
+    #[must_use]
+    pub fn with_idempotency_key(mut self, key: impl Into<String>) -> Self {
+        self.idempotency_key = Some(key.into());
+        self
+    }
+}
