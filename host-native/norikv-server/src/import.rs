@@ -17,7 +17,7 @@ mod worker;
 use std::ops::AddAssign;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow};
 use norikv_client::Client;
@@ -274,15 +274,6 @@ fn stopped(checkpoint: &Checkpoint, watermark: &Watermark) -> String {
         format!("stopped before line {line}; run the same command again to resume there")
     } else {
         format!("stopped before line {line}; the next import starts over")
-    }
-}
-
-impl Record {
-    /// Whether its value has expired by this machine's clock.
-    fn has_expired(&self) -> bool {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH);
-        self.expires_at_ms
-            .is_some_and(|at| u128::from(at) <= now.unwrap_or_default().as_millis())
     }
 }
 

@@ -9,6 +9,8 @@ mod ndjson;
 mod table;
 mod tsv;
 
+use std::time::{SystemTime, UNIX_EPOCH};
+
 use bytes::Bytes;
 
 pub(crate) use table::{Cell, Table, cells};
@@ -20,6 +22,15 @@ pub(crate) struct Record {
     pub(crate) value: Bytes,
     /// When the value expires, in milliseconds since 1970; `None`: never.
     pub(crate) expires_at_ms: Option<u64>,
+}
+
+impl Record {
+    /// Whether its value has expired by this machine's clock.
+    pub(crate) fn has_expired(&self) -> bool {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH);
+        self.expires_at_ms
+            .is_some_and(|at| u128::from(at) <= now.unwrap_or_default().as_millis())
+    }
 }
 
 /// A change of a key.

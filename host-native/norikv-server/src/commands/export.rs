@@ -1,20 +1,17 @@
 //! `export`: writes every record of the cluster, in byte order of the keys.
 
 use std::fs::File;
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Write};
 use std::process::ExitCode;
 
-use anyhow::{Context, Result, anyhow, bail};
-use bytes::Bytes;
+use anyhow::{Context, Result, bail};
 use indicatif::{ProgressBar, ProgressStyle};
-use norikv_client::{Client, Consistency};
+use norikv_client::Client;
 
 use crate::cli::{ExportArgs, FileFormat};
+use crate::export::Export;
 use crate::output;
-use crate::records::{Format, Record};
-
-/// Number of keys requested per scan page.
-const PAGE: u32 = 2_000;
+use crate::records::Format;
 
 pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
     let format = format(&args)?;
@@ -22,7 +19,14 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
     bar.set_style(ProgressStyle::with_template(
         "{spinner} {pos} records {per_sec}",
     )?);
-    let omitted_expiries = write_all(client, &args, &format, &bar).await;
+    let export = Export {
+        prefix: args.prefix.as_bytes(),
+        strips_prefix: args.strip_prefix,
+        format: &format,
+    };
+    let omitted_expiries = export
+        .run(client, || open(&args), |count| bar.inc(count))
+        .await;
     bar.finish_and_clear();
     let omitted_expiries = omitted_expiries?;
     if omitted_expiries > 0 {
@@ -50,57 +54,6 @@ fn format(args: &ExportArgs) -> Result<Format> {
     }
 }
 
-/// Writes every record. Returns the number of values whose expiry the format cannot hold.
-async fn write_all(
-    client: &Client,
-    args: &ExportArgs,
-    format: &Format,
-    bar: &ProgressBar,
-) -> Result<u64> {
-    let prefix = args.prefix.as_bytes();
-    let mut out: Option<Box<dyn Write + Send>> = None;
-    let mut after: Option<Bytes> = None;
-    let mut lines = Vec::new();
-    let mut omitted_expiries = 0;
-    loop {
-        let page = client
-            .scan(prefix, after.as_deref(), PAGE, Consistency::Linearizable)
-            .await?;
-        lines.clear();
-        let count = page.items.len() as u64;
-        for item in page.items {
-            omitted_expiries += u64::from(item.expires_at.is_some() && !format.supports_expiry());
-            after = Some(item.key.clone());
-            let record = Record {
-                key: if args.strip_prefix {
-                    without_prefix(prefix, &item.key)?
-                } else {
-                    item.key
-                },
-                value: item.value,
-                expires_at_ms: item.expires_at.map(|at| at.0),
-            };
-            format
-                .write(&record, &mut lines)
-                .map_err(|why| anyhow!(why))?;
-        }
-        // An existing file is only replaced after the cluster has answered.
-        let out = match &mut out {
-            Some(out) => out,
-            None => out.insert(open(args)?),
-        };
-        let mut writer = BufWriter::new(out);
-        writer
-            .write_all(&lines)
-            .and_then(|()| writer.flush())
-            .context("writing the export")?;
-        bar.inc(count);
-        if !page.more {
-            return Ok(omitted_expiries);
-        }
-    }
-}
-
 fn open(args: &ExportArgs) -> Result<Box<dyn Write + Send>> {
     Ok(match &args.file {
         Some(path) if path.as_os_str() != "-" => {
@@ -108,15 +61,4 @@ fn open(args: &ExportArgs) -> Result<Box<dyn Write + Send>> {
         }
         _ => Box::new(io::stdout()),
     })
-}
-
-/// The key without the prefix.
-fn without_prefix(prefix: &[u8], key: &Bytes) -> Result<Bytes> {
-    if key.len() <= prefix.len() {
-        bail!(
-            "nothing is left of the key {} without the prefix; export without --strip-prefix",
-            String::from_utf8_lossy(key)
-        );
-    }
-    Ok(key.slice(prefix.len()..))
 }

@@ -15,16 +15,16 @@ use crate::output;
 
 /// The plan of a recovery.
 #[derive(Debug)]
-pub(super) struct Plan {
-    gone: BTreeSet<u64>,
+pub(crate) struct Plan {
+    pub(super) gone: BTreeSet<u64>,
     /// The total number of groups, including the group that stores the cluster map.
     groups: usize,
-    pub(super) losses: Vec<Loss>,
+    pub(crate) losses: Vec<Loss>,
 }
 
 /// A group that lost its majority.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(super) struct Loss {
+pub(crate) struct Loss {
     pub(super) group: u32,
     /// The surviving replicas, starting with the one that should take over. If there are none, the
     /// group restarts without any keys.

@@ -1,0 +1,87 @@
+//! Writes the records of a cluster, in byte order of their keys.
+
+use std::io::{BufWriter, Write};
+
+use anyhow::{Context, Result, anyhow, bail};
+use bytes::Bytes;
+use norikv_client::{Client, Consistency};
+
+use crate::records::{Format, Record};
+
+/// What to export, and how.
+pub(crate) struct Export<'a> {
+    pub(crate) prefix: &'a [u8],
+    /// Whether keys are written without the prefix.
+    pub(crate) strips_prefix: bool,
+    pub(crate) format: &'a Format,
+}
+
+impl Export<'_> {
+    /// Writes every record to what `open` returns, and reports the size of each page to `progress`.
+    /// Returns the number of values whose expiry the format cannot hold.
+    pub(crate) async fn run(
+        &self,
+        client: &Client,
+        open: impl Fn() -> Result<Box<dyn Write + Send>>,
+        progress: impl Fn(u64),
+    ) -> Result<u64> {
+        let prefix = self.prefix;
+        let format = self.format;
+        let mut out: Option<Box<dyn Write + Send>> = None;
+        let mut after: Option<Bytes> = None;
+        let mut lines = Vec::new();
+        let mut omitted_expiries = 0;
+        loop {
+            let page = client
+                .scan(prefix, after.as_deref(), PAGE, Consistency::Linearizable)
+                .await?;
+            lines.clear();
+            let count = page.items.len() as u64;
+            for item in page.items {
+                omitted_expiries +=
+                    u64::from(item.expires_at.is_some() && !format.supports_expiry());
+                after = Some(item.key.clone());
+                let record = Record {
+                    key: if self.strips_prefix {
+                        without_prefix(prefix, &item.key)?
+                    } else {
+                        item.key
+                    },
+                    value: item.value,
+                    expires_at_ms: item.expires_at.map(|at| at.0),
+                };
+                format
+                    .write(&record, &mut lines)
+                    .map_err(|why| anyhow!(why))?;
+            }
+            // An existing file is only replaced after the cluster has answered.
+            let out = match &mut out {
+                Some(out) => out,
+                None => out.insert(open()?),
+            };
+            let mut writer = BufWriter::new(out);
+            writer
+                .write_all(&lines)
+                .and_then(|()| writer.flush())
+                .context("writing the export")?;
+            progress(count);
+            if !page.more {
+                return Ok(omitted_expiries);
+            }
+        }
+    }
+}
+
+/// The key without the prefix.
+fn without_prefix(prefix: &[u8], key: &Bytes) -> Result<Bytes> {
+    if key.len() <= prefix.len() {
+        bail!(
+            "nothing is left of the key {} without the prefix; export without --strip-prefix",
+            String::from_utf8_lossy(key)
+        );
+    }
+    Ok(key.slice(prefix.len()..))
+}
+
+/// Number of keys requested per scan page.
+const PAGE: u32 = 2_000;

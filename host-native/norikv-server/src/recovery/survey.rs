@@ -1,0 +1,174 @@
+//! Asks the survivors for their state, and tells them to go on.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use norikv_api::{ClusterBody, MapBody, MapChangeBody, RecoverBody};
+use norikv_client::{Client, Config, Security};
+use norikv_types::{ErrorKind, GroupId};
+
+use super::plan::{Loss, Plan};
+
+/// The answers of all nodes that are not gone.
+pub(crate) struct Survey {
+    views: BTreeMap<u64, ClusterBody>,
+    addresses: BTreeMap<u64, String>,
+    pub(crate) map: MapBody,
+    /// The client's trusted authorities and token.
+    security: Security,
+}
+
+impl Survey {
+    /// Asks every node that is not `gone`, beginning with those that the view `seen` names.
+    pub(crate) async fn of(
+        client: &Client,
+        seen: &ClusterBody,
+        gone: &BTreeSet<u64>,
+    ) -> Result<Self> {
+        ensure!(
+            seen.map.is_some(),
+            "node {} has no cluster map, which is required to recover from a lost majority; restore a backup",
+            seen.node
+        );
+        let map = client.map().await?;
+        let mut survey = Self {
+            views: BTreeMap::new(),
+            addresses: BTreeMap::new(),
+            map,
+            security: client.security().clone(),
+        };
+        survey.learn(seen);
+        // Each answer may name members that were not known before.
+        while let Some(node) = survey.next_to_ask(gone) {
+            let address = survey.addresses.get(&node).with_context(|| {
+                format!("it is not known where node {node} serves clients; name it with --endpoint")
+            })?;
+            let view = client.status_of(address).await.with_context(|| {
+                format!(
+                    "node {node} does not answer, and its log may be the newest; start it, or name it in --gone if it never comes back"
+                )
+            })?;
+            ensure!(
+                view.node == node,
+                "node {} answers at {address}, where node {node} should be",
+                view.node
+            );
+            survey.learn(&view);
+            survey.views.insert(node, view);
+        }
+        survey.check(client, gone).await?;
+        Ok(survey)
+    }
+
+    /// The groups that have lost their majority, and how each goes on.
+    pub(crate) fn plan(&self, gone: &BTreeSet<u64>) -> Plan {
+        Plan::of(gone, &self.views)
+    }
+
+    /// Carries out `plan`.
+    pub(crate) async fn execute(&self, plan: &Plan) -> Result<()> {
+        let is_map = |loss: &&Loss| loss.group == GroupId::MAP.0;
+        if let Some(own) = plan.losses.iter().find(is_map) {
+            self.recover(own, &plan.gone).await?;
+        }
+        for node in &plan.gone {
+            let newest = self.newest_map()?;
+            newest.change_map(MapChangeBody::GiveUp(*node)).await?;
+        }
+        for loss in plan.losses.iter().filter(|loss| !is_map(loss)) {
+            self.recover(loss, &plan.gone).await?;
+        }
+        Ok(())
+    }
+
+    fn learn(&mut self, view: &ClusterBody) {
+        for member in &view.members {
+            let known = self.map.member(member.node);
+            let address = known.and_then(|known| known.client_address.clone());
+            if let Some(address) = member.http.clone().or(address) {
+                self.addresses.entry(member.node).or_insert(address);
+            }
+        }
+    }
+
+    /// A member that was not asked yet. Nodes that are only invited are skipped, since they hold
+    /// nothing.
+    fn next_to_ask(&self, gone: &BTreeSet<u64>) -> Option<u64> {
+        let joined = self.map.members.iter();
+        let joined = joined.filter(|member| member.role != "invited");
+        let joined = joined.map(|member| member.node);
+        let mut known = joined.chain(self.addresses.keys().copied());
+        known.find(|node| !gone.contains(node) && !self.views.contains_key(node))
+    }
+
+    /// Fails if a node that is listed as gone still answers.
+    async fn check(&self, client: &Client, gone: &BTreeSet<u64>) -> Result<()> {
+        for node in gone {
+            if let Some(address) = self.addresses.get(node)
+                && let Ok(view) = client.status_of(address).await
+                && view.node == *node
+            {
+                bail!(
+                    "node {node} answers at {address}, so it is not lost; leave it out of --gone, or stop it for good"
+                );
+            }
+            for view in self.views.values() {
+                let mut members = view.members.iter();
+                if members.any(|member| member.node == *node && member.state == "alive") {
+                    bail!(
+                        "node {node} answered node {} a moment ago; if it never comes back, ask again in half a minute",
+                        view.node
+                    );
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// A client of one node.
+    fn client_of(&self, node: u64) -> Result<Client> {
+        let address = self.addresses.get(&node);
+        let address = address.with_context(|| format!("node {node} has no address"))?;
+        let mut config = Config::new([address.clone()]);
+        config.timeout = RECOVERY_TIMEOUT;
+        Ok(Client::secured(config, self.security.clone()))
+    }
+
+    /// A client of the node that has the newest copy of the map.
+    fn newest_map(&self) -> Result<Client> {
+        let revision = |view: &&ClusterBody| view.map.as_ref().map(|map| map.revision);
+        let newest = self.views.values().max_by_key(revision);
+        self.client_of(newest.map_or(0, |view| view.node))
+    }
+
+    /// Makes the first suitable survivor the leader of the group.
+    async fn recover(&self, loss: &Loss, gone: &BTreeSet<u64>) -> Result<()> {
+        let body = RecoverBody {
+            gone: gone.iter().copied().collect(),
+            term: loss.term,
+            committed: loss.committed,
+            empty: loss.is_empty(),
+        };
+        let mut refused = None;
+        for node in loss.candidates() {
+            let answer = self.client_of(node)?.recover(loss.group, &body).await;
+            match answer {
+                Ok(_) => return Ok(()),
+                // Another survivor has committed entries that this one lacks.
+                Err(norikv_client::Error::Refused(why))
+                    if why.code == ErrorKind::PreconditionFailed =>
+                {
+                    refused = Some(norikv_client::Error::Refused(why));
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        let why = refused.map_or_else(|| "nobody holds it".to_owned(), |why| why.to_string());
+        bail!("{} was not recovered: {why}", loss.name())
+    }
+}
+
+/// Timeout for recovering one group. It includes the time until the replica notices that the leader
+/// is gone.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
