@@ -7,7 +7,7 @@ mod modules;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
+use cargo_metadata::{Dependency, DependencyKind, Metadata, MetadataCommand, Package};
 
 /// What each engine crate may depend on, besides `norikv-types`.
 const ENGINE: [(&str, &[&str]); 15] = [
@@ -60,27 +60,52 @@ const ENGINE: [(&str, &[&str]); 15] = [
 ];
 
 /// What each native crate may depend on besides the engine.
-const NATIVE: [(&str, &[&str]); 13] = [
+const NATIVE: [(&str, &[&str]); 16] = [
     ("keyvalue-conformance", &[]),
     ("norikv-api", &[]),
+    ("norikv-protobuf", &["norikv-api"]),
+    ("norikv-frontend", &["norikv-api"]),
     ("norikv-transport-quic", &[]),
-    ("norikv-transport-grpc", &["norikv-api"]),
+    ("norikv-transport-http", &["norikv-api", "norikv-frontend"]),
     (
-        "norikv-transport-redis",
-        &["norikv-api", "norikv-transport-grpc"],
+        "norikv-transport-grpc",
+        &["norikv-api", "norikv-frontend", "norikv-protobuf"],
     ),
+    ("norikv-transport-redis", &["norikv-api", "norikv-frontend"]),
     ("nori-observe-prom", &[]),
     ("nori-observe-otlp", &[]),
-    (
-        "norikv-runtime",
-        &["norikv-transport-quic", "norikv-transport-grpc"],
-    ),
-    ("norikv-client", &["norikv-api"]),
+    ("norikv-runtime", &["norikv-transport-quic"]),
+    ("norikv-client", &["norikv-api", "norikv-protobuf"]),
     ("norikv-chaos", &["norikv-api", "norikv-client"]),
     ("norikv-edge", &["norikv-client"]),
     ("norikv-server", &["*native"]),
     ("norikv-bench", &["*native"]),
 ];
+
+/// The native crates that a client or a front end builds. Of the engine they may use only
+/// [`VOCABULARY`].
+const WITHOUT_ENGINE: [&str; 7] = [
+    "norikv-api",
+    "norikv-client",
+    "norikv-frontend",
+    "norikv-protobuf",
+    "norikv-transport-grpc",
+    "norikv-transport-http",
+    "norikv-transport-redis",
+];
+
+/// The engine's crates that have no state machine and no store.
+const VOCABULARY: [&str; 5] = [
+    "nori-env",
+    "nori-observe",
+    "norikv-placement",
+    "norikv-protocol",
+    "norikv-types",
+];
+
+/// The feature that keeps released paths alive. Its dependencies are outside the tables, so no
+/// crate may turn it on, except by its own feature of that name.
+const COMPAT: &str = "compat";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Layer {
@@ -132,6 +157,12 @@ fn undrawn(metadata: &Metadata) -> Vec<String> {
             if test_only && to == from {
                 continue;
             }
+            if !test_only && turns_on_compat(metadata, dependency) {
+                wrong.push(format!("{from} → {to}/{COMPAT}"));
+            }
+            if is_only_for_compat(package, dependency) {
+                continue;
+            }
             let drawn = match layer(package) {
                 Layer::Engine => {
                     *to_layer == Layer::Engine
@@ -142,7 +173,9 @@ fn undrawn(metadata: &Metadata) -> Vec<String> {
                             || (test_only && (to == "norikv-testkit" || to == "nori-env")))
                 }
                 Layer::Native => match to_layer {
-                    Layer::Engine => true,
+                    Layer::Engine => {
+                        test_only || !WITHOUT_ENGINE.contains(&from) || VOCABULARY.contains(&to)
+                    }
                     Layer::Native => native.get(from).is_some_and(|allowed| {
                         allowed.contains(&to) || allowed.contains(&"*native") || test_only
                     }),
@@ -159,6 +192,26 @@ fn undrawn(metadata: &Metadata) -> Vec<String> {
     wrong
 }
 
+/// Whether only the feature [`COMPAT`] of `package` brings in `dependency`.
+fn is_only_for_compat(package: &Package, dependency: &Dependency) -> bool {
+    let enabling = format!("dep:{}", dependency.name);
+    let features = package.features.iter();
+    let features = features.filter(|(_, enabled)| enabled.contains(&enabling));
+    dependency.optional && features.map(|(name, _)| name).eq([COMPAT])
+}
+
+fn turns_on_compat(metadata: &Metadata, dependency: &Dependency) -> bool {
+    let mut packages = metadata.packages.iter();
+    let package = packages.find(|package| package.name.as_str() == dependency.name);
+    let defaults = package.and_then(|package| package.features.get("default"));
+    let defaults = defaults.filter(|_| dependency.uses_default_features);
+    let mut features = dependency
+        .features
+        .iter()
+        .chain(defaults.into_iter().flatten());
+    features.any(|feature| feature == COMPAT)
+}
+
 #[test]
 fn no_manifest_has_an_arrow_that_the_picture_lacks() {
     let wrong = undrawn(&workspace());
@@ -168,23 +221,36 @@ fn no_manifest_has_an_arrow_that_the_picture_lacks() {
     );
 }
 
-#[test]
-fn an_arrow_from_raft_to_the_log_would_be_found() {
+/// What is wrong once `from` depends on `to`, with its default features or without.
+fn with_arrow(from: &str, to: &str, uses_default_features: bool) -> Vec<String> {
     let mut metadata = workspace();
-    let log_user = metadata
-        .packages
-        .iter()
-        .flat_map(|package| &package.dependencies)
-        .find(|dependency| dependency.name == "nori-wal")
-        .expect("someone uses the log")
-        .clone();
-    let raft = metadata
-        .packages
-        .iter_mut()
-        .find(|package| package.name.as_str() == "nori-raft")
-        .expect("nori-raft is a member");
-    raft.dependencies.push(log_user);
-    assert_eq!(undrawn(&metadata), ["nori-raft → nori-wal"]);
+    let mut packages = metadata.packages.iter_mut();
+    let package = packages.find(|package| package.name.as_str() == from);
+    let dependencies = &mut package.expect("a member").dependencies;
+    let mut added = dependencies[0].clone();
+    (added.name, added.kind) = (to.to_owned(), DependencyKind::Normal);
+    (added.optional, added.uses_default_features) = (false, uses_default_features);
+    dependencies.push(added);
+    undrawn(&metadata)
+}
+
+#[test]
+fn forbidden_arrows_are_found() {
+    for (from, to) in [
+        ("nori-raft", "nori-wal"),
+        ("norikv-client", "norikv-node"),
+        ("norikv-api", "nori-raft"),
+        ("norikv-transport-redis", "norikv-transport-grpc"),
+        ("norikv-transport-grpc", "norikv-transport-http"),
+    ] {
+        assert_eq!(with_arrow(from, to, false), [format!("{from} → {to}")]);
+    }
+}
+
+#[test]
+fn a_crate_that_turns_on_compat_is_found() {
+    let wrong = with_arrow("norikv-client", "norikv-api", true);
+    assert_eq!(wrong, ["norikv-client → norikv-api/compat"]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Checks the modules of the three largest crates. A module counts together with its submodules.
+//! Checks the modules of the largest crates. A module counts together with its submodules.
 //!
 //! **Invariant: a module uses only the modules that are listed before it,** so no arrows form a
 //! circle.
@@ -63,6 +63,28 @@ const PARTS: [&str; 22] = [
     "report",
 ];
 
+/// The modules of `norikv-server`, from the bottom up.
+const SERVER: [&str; 15] = [
+    "output",
+    "shell",
+    "records",
+    "config",
+    "import",
+    "export",
+    "backup",
+    "recovery",
+    "cli",
+    "folders",
+    "invitation",
+    "log",
+    "telemetry",
+    "token",
+    "commands",
+];
+
+/// The server's modules that do not use each other, in whichever order they are listed.
+const TOOLS: [&str; 4] = ["import", "export", "backup", "recovery"];
+
 /// The size that the node's dispatcher may have. Logic beyond that belongs in a part.
 const DISPATCHER_LINES_MAX: usize = 1_500;
 
@@ -70,8 +92,12 @@ const DISPATCHER_LINES_MAX: usize = 1_500;
 type Sources = BTreeMap<String, String>;
 
 fn read_sources(name: &str) -> Sources {
+    read_folder(&format!("engine-core/{name}/src"))
+}
+
+fn read_folder(folder: &str) -> Sources {
     let shell = tools::at_root().expect("the repository's root");
-    shell.change_dir(format!("engine-core/{name}/src"));
+    shell.change_dir(folder);
     let listed = cmd!(shell, "git ls-files --cached --others *.rs").quiet();
     let listed = listed.read().expect("git lists the files");
     let is_test = |path: &&str| path.ends_with("tests.rs") || path.contains("tests/");
@@ -116,7 +142,7 @@ fn find_violations_of_parts(node: &Sources) -> BTreeSet<String> {
         }
     }
     let mut violations = find_violations(&parts, &[&PARTS[..], &["node"]].concat());
-    let outside = node.iter().filter(|(path, _)| module_of(path) != "node");
+    let outside = (node.iter()).filter(|(path, _)| !["node", "compat"].contains(&module_of(path)));
     let extending = outside.filter(|(_, text)| text.contains("impl Node {"));
     violations.extend(extending.map(|(path, _)| format!("{path} extends Node")));
     violations
@@ -219,6 +245,22 @@ fn no_module_uses_a_higher_one() {
     for (name, modules) in MODULES {
         let violations = find_violations(&read_sources(name), modules);
         assert!(violations.is_empty(), "{name}: {violations:#?}");
+    }
+}
+
+#[test]
+fn the_tools_of_the_server_use_neither_each_other_nor_the_commands() {
+    let mut sources = read_folder("host-native/norikv-server/src");
+    let root = sources.remove("main.rs").expect("a binary");
+    sources.insert("lib.rs".to_owned(), root);
+    let mut modules = SERVER;
+    let first = modules.iter().position(|module| *module == TOOLS[0]);
+    let tools = first.map(|first| first..first + TOOLS.len());
+    let tools = tools.expect("the tools are listed");
+    for _ in 0..2 {
+        let violations = find_violations(&sources, &modules);
+        assert!(violations.is_empty(), "{violations:#?}");
+        modules[tools.clone()].reverse();
     }
 }
 
