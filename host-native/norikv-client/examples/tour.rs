@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use norikv_client::{Client, Config, Consistency, Expect, Write};
+use norikv_client::{Client, Config, Consistency, Expect, Expiry, PutOptions, Write};
 
 #[tokio::main]
 async fn main() -> Result<(), norikv_client::Error> {
@@ -13,6 +13,9 @@ async fn main() -> Result<(), norikv_client::Error> {
     let version = client.put(b"hello", "world", Expect::Any).await?;
     let found = client.get(b"hello", Consistency::Linearizable).await?;
     assert_eq!(found, Some(("world".into(), version)));
+
+    let options = PutOptions::from(Expect::Any).with_expiry(Expiry::After(Duration::from_secs(30)));
+    client.put(b"session:7", "ada", options).await?;
 
     let (visits, _) = client.increment(b"visits", 1).await?;
     println!("{visits} visits");
