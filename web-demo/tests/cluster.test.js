@@ -7,7 +7,7 @@ import {
   committed,
   keepScreenshot,
   leader,
-  PATIENCE_MS,
+  TIMEOUT_MS,
   play,
   settledLeader,
   withPage,
@@ -94,7 +94,7 @@ async function assertNothingBroken(page) {
  * @param {() => Promise<boolean>} holds
  */
 async function until(page, what, holds) {
-  const end = Date.now() + PATIENCE_MS;
+  const end = Date.now() + TIMEOUT_MS;
   while (!(await holds())) {
     assert.ok(Date.now() < end, `waited in vain: ${what}`);
     await page.waitForTimeout(50);

@@ -13,7 +13,7 @@ import { root, serve } from "./serve.js";
 export const ARGS = ["--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu"];
 
 /** Virtual time is deterministic, real time on a busy machine is not: wait long before giving up. */
-export const PATIENCE_MS = 60_000;
+export const TIMEOUT_MS = 60_000;
 
 /** Longer than it takes to hand a lead over, and to try that again. */
 const SETTLED_MS = 8_000;
@@ -36,7 +36,7 @@ export async function withPage(search, use, options) {
     const browser = await chromium.launch({ executablePath, headless: true, args: ARGS });
     try {
       const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, ...options });
-      page.setDefaultTimeout(PATIENCE_MS);
+      page.setDefaultTimeout(TIMEOUT_MS);
       /** @type {string[]} */
       const errors = [];
       page.on("pageerror", (error) => errors.push(error.message));
@@ -68,7 +68,7 @@ export async function withPage(search, use, options) {
  */
 export async function leader(page, fits = () => true) {
   const label = page.locator("nori-ring svg");
-  const until = Date.now() + PATIENCE_MS;
+  const until = Date.now() + TIMEOUT_MS;
   for (;;) {
     const text = (await label.getAttribute("aria-label")) ?? "";
     const found = /node (\d+) leads group \d+ in term (\d+)/.exec(text);

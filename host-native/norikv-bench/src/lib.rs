@@ -7,6 +7,7 @@
 mod allocations;
 #[cfg(feature = "full")]
 pub mod cluster;
+mod compat;
 mod digits;
 pub mod embedded;
 mod keys;
@@ -25,11 +26,13 @@ mod values;
 
 #[cfg(feature = "full")]
 pub use allocations::{Allocations, CountingAllocator, counted as counted_allocations};
+#[expect(deprecated, reason = "the former name stays available")]
+pub use compat::PATIENCE;
 pub use digits::short;
 pub use keys::{Choice, gather, scatter, write_key};
 pub use latencies::{Latencies, Percentiles};
 pub use machine::Machine;
-pub use measure::{Figure, Gate, PATIENCE, Tally, Times, Window, counted, timed};
+pub use measure::{Figure, Gate, Tally, Times, WINDOW_TIMEOUT, Window, counted, timed};
 #[cfg(feature = "full")]
 pub use report::Run;
 pub use scratch::{Scratch, space_of};

@@ -97,7 +97,7 @@ impl Gate {
     }
 
     /// Opens the window after the warm-up and closes it again, while the workers run. If no
-    /// operation has ended by then, the window stays open until one has, or [`PATIENCE`] has
+    /// operation has ended by then, the window stays open until one has, or [`WINDOW_TIMEOUT`] has
     /// passed.
     #[must_use]
     pub fn watch(&self, times: Times) -> Window {
@@ -106,7 +106,8 @@ impl Gate {
         let start = Instant::now();
         self.state.store(OPEN, Ordering::Relaxed);
         thread::sleep(times.measured);
-        while !self.any.load(Ordering::Relaxed) && start.elapsed() < times.measured + PATIENCE {
+        while !self.any.load(Ordering::Relaxed) && start.elapsed() < times.measured + WINDOW_TIMEOUT
+        {
             thread::sleep(Duration::from_millis(1));
         }
         // Taken before the workers end, since a sample has no per-thread times for threads that
@@ -249,7 +250,7 @@ pub fn counted(
 }
 
 /// How much longer a window stays open if no operation has ended.
-pub const PATIENCE: Duration = Duration::from_secs(3);
+pub const WINDOW_TIMEOUT: Duration = Duration::from_secs(3);
 /// The window is open. During the warm-up, the state is 0.
 const OPEN: u8 = 1;
 /// The window has closed, and the workers stop.
