@@ -137,3 +137,26 @@ fn invalid_options_are_explained() {
         assert!(!succeeded && errors.contains(expected), "{errors}");
     }
 }
+
+#[test]
+fn comparison_measures_both_builds_in_every_round_and_leaves_nothing_behind() {
+    let scratch = Scratch::make(None).expect("a folder");
+    let mut command = Command::new(HARNESS);
+    command.arg("compare").args([norikv(), norikv()]);
+    command.args("--json --rounds 2 --seconds 0.05 --clients 16 --groups 2 --keys 1000".split(' '));
+    let (succeeded, json, errors) = run(command.arg("--dir").arg(scratch.join("data")));
+    assert!(succeeded, "{errors}");
+    assert_nothing_is_left(&scratch);
+
+    let report: Value = serde_json::from_str(&json).expect("JSON");
+    let rows = report["rows"].as_array().expect("rows");
+    let workloads: Vec<_> = rows.iter().map(|row| &row["workload"]).collect();
+    let expected = ["cluster get", "cluster put", "embedded put", "embedded get"];
+    assert_eq!(workloads, expected);
+    for row in rows {
+        let rounds: [[f64; 2]; 2] =
+            serde_json::from_value(row["rounds_cpu_us"].clone()).expect("two rounds of two builds");
+        assert!(rounds.as_flattened().iter().all(|us| *us > 0.0), "{row}");
+        assert!(row["change"].is_f64() && row["margin"].is_f64(), "{row}");
+    }
+}

@@ -121,6 +121,10 @@ pub(super) const BENCH: Page = Page {
     notes: &[
         ("/mnt/fast", &[With("/mnt/fast", ".")]),
         ("--also", &[With("old/norikv", "target/release/norikv")]),
+        (
+            "compare old",
+            &[With("old/norikv", "target/release/norikv")],
+        ),
     ],
     ..Page::PLAIN
 };

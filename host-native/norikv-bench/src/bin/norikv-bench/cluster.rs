@@ -9,6 +9,7 @@ mod args;
 mod failover;
 mod idle;
 mod load;
+pub(crate) mod lockstep;
 mod processes;
 mod ratios;
 mod report;
@@ -62,7 +63,7 @@ pub(crate) fn run(args: &ClusterArgs, out: &mut dyn Write) -> Result<()> {
 }
 
 /// Runs `work` until it completes or a signal arrives. Dropping `work` kills its processes.
-async fn unless_interrupted<T>(work: impl Future<Output = T>) -> Result<T> {
+pub(crate) async fn unless_interrupted<T>(work: impl Future<Output = T>) -> Result<T> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     let mut terminate = signal(SignalKind::terminate())?;
     let mut hangup = signal(SignalKind::hangup())?;
@@ -199,7 +200,7 @@ async fn idle_turn(
     Ok(())
 }
 
-fn progress(turn: &str, what: &str) {
+pub(crate) fn progress(turn: &str, what: &str) {
     // The run continues if the progress cannot be written.
     let _unread = writeln!(std::io::stderr(), "{turn}: {what}");
 }

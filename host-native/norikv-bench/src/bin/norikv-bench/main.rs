@@ -1,6 +1,7 @@
 //! `norikv-bench`: measures NoriKV, and prints the figures and the machine.
 
 mod cluster;
+mod compare;
 mod limit;
 
 use std::io::Write;
@@ -15,6 +16,7 @@ use norikv_bench::raft::RaftArgs;
 use norikv_bench::{CountingAllocator, Machine, Run, Scratch, Times, meters};
 
 use cluster::ClusterArgs;
+use compare::CompareArgs;
 use limit::LimitArgs;
 
 #[global_allocator]
@@ -33,6 +35,8 @@ enum What {
     /// Compares a three-process NoriKV cluster with etcd, Redis and the limit, a minimal replicated
     /// log that serves as an upper bound.
     Cluster(ClusterArgs),
+    /// Runs two builds of norikv at the same time, and compares their processor time per operation.
+    Compare(CompareArgs),
     /// A cluster of four nodes in this process while replicas move.
     Moves(MovesArgs),
     /// The embedded store, compared with other embedded engines.
@@ -82,6 +86,7 @@ fn main() -> Result<()> {
     let mut out = std::io::stdout().lock();
     match Arguments::parse().what {
         What::Cluster(args) => cluster::run(&args, &mut out),
+        What::Compare(args) => args.run(&mut out),
         What::Moves(args) => args.run(&mut out),
         What::Embedded(args) => args.run(&["cell"], &mut out),
         What::Raft(args) => args.run(&mut out),

@@ -205,7 +205,7 @@ impl Tally {
 }
 
 /// The result of a call. The error is the reason that the system gave.
-type Outcome = Result<(), String>;
+pub(super) type Outcome = Result<(), String>;
 
 /// Puts new keys, and reads the last one back.
 async fn put_loop(mut connection: Connection, tally: Arc<Mutex<Tally>>) -> Result<()> {
@@ -247,7 +247,7 @@ async fn get_loop(
     }
 }
 
-async fn put(connection: &mut Connection, index: u64) -> Result<Outcome> {
+pub(super) async fn put(connection: &mut Connection, index: u64) -> Result<Outcome> {
     let (key, value) = (&mut [0; KEY_BYTES], &mut [0; VALUE_BYTES]);
     write_key(index, key);
     write_value(index, 0, value);
@@ -258,7 +258,7 @@ async fn put(connection: &mut Connection, index: u64) -> Result<Outcome> {
     }
 }
 
-async fn get(connection: &mut Connection, index: u64) -> Result<Outcome> {
+pub(super) async fn get(connection: &mut Connection, index: u64) -> Result<Outcome> {
     let key = &mut [0; KEY_BYTES];
     write_key(index, key);
     match connection.call(Call::Get { key }).await? {
@@ -287,7 +287,7 @@ fn own_cpu_us() -> f64 {
 }
 
 /// How long a system may be unresponsive before the measurement fails.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
+pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[cfg(test)]
 mod tests;
