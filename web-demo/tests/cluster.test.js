@@ -7,9 +7,9 @@ import {
   committed,
   keepScreenshot,
   leader,
-  TIMEOUT_MS,
   play,
   settledLeader,
+  TIMEOUT_MS,
   withPage,
 } from "./page.js";
 

@@ -45,6 +45,7 @@ pub enum Call {
 }
 
 frozen_enum! {
+    #[deprecated(note = "use `norikv_protocol::Admin`")]
     #[derive(Eq, Serialize, Deserialize)]
     Admin => norikv_protocol::Admin;
     ChangeReplicas { group: GroupId, add: Vec<NodeId>, remove: Vec<NodeId> },
@@ -54,6 +55,7 @@ frozen_enum! {
 }
 
 frozen_enum! {
+    #[deprecated(note = "use `norikv_protocol::Answer`")]
     #[derive(Eq, Serialize, Deserialize)]
     Answer => norikv_protocol::Answer;
     Written { version: Version },
@@ -69,6 +71,7 @@ frozen_enum! {
 }
 
 frozen_struct! {
+    #[deprecated(note = "use `norikv_protocol::Replicas`")]
     #[derive(Default, Serialize, Deserialize)]
     Replicas => norikv_protocol::Replicas = Default::default();
     voters: Vec<NodeId>,
@@ -78,6 +81,7 @@ frozen_struct! {
 }
 
 frozen_struct! {
+    #[deprecated(note = "use `norikv_protocol::WatchPage`")]
     #[derive(Default, Serialize, Deserialize)]
     WatchPage => norikv_protocol::WatchPage = Default::default();
     events: Vec<WatchEvent>,
@@ -85,6 +89,7 @@ frozen_struct! {
 }
 
 frozen_struct! {
+    #[deprecated(note = "use `norikv_protocol::Failure`")]
     #[derive(Serialize, Deserialize)]
     Failure => norikv_protocol::Failure = norikv_protocol::Failure::refused(ErrorKind::Internal, "");
     kind: ErrorKind,

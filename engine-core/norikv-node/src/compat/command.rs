@@ -11,6 +11,7 @@ use super::Frozen;
 use crate::{CommandError, command};
 
 frozen_struct! {
+    #[deprecated(note = "use `command::Command`")]
     Command => command::Command = command::Command::new(command::Operation::Tick, None);
     stamp: WallMs,
     operation: Operation,
@@ -18,6 +19,7 @@ frozen_struct! {
 }
 
 frozen_enum! {
+    #[deprecated(note = "use `command::Operation`")]
     #[derive(Eq, Serialize, Deserialize)]
     Operation => command::Operation;
     Put { key: Bytes, value: Bytes, expect: Expect, ttl_ms: Option<u64> },
@@ -28,6 +30,7 @@ frozen_enum! {
 }
 
 frozen_enum! {
+    #[deprecated(note = "use `command::Outcome`")]
     #[derive(Eq, Serialize, Deserialize)]
     Outcome => command::Outcome;
     Written { version: Version },
@@ -45,6 +48,7 @@ frozen_enum! {
 }
 
 frozen_struct! {
+    #[deprecated(note = "use `command::Decided`")]
     #[derive(Serialize, Deserialize)]
     Decided => command::Decided = command::Decided::new(Version::default(), command::Outcome::Noop);
     version: Version,

@@ -12,6 +12,7 @@ use super::{Frozen, freeze};
 use crate::{Beginning, Directory, InitialCluster, config};
 
 frozen_struct! {
+    #[deprecated(note = "use `config::NodeConfig`")]
     #[derive(Serialize, Deserialize)]
     NodeConfig => config::NodeConfig = config::NodeConfig::new(NodeId(0), Vec::new(), 0);
     id: NodeId,
@@ -41,6 +42,7 @@ frozen_struct! {
 }
 
 frozen_struct! {
+    #[deprecated(note = "use `config::RaftOptions`")]
     #[derive(Serialize, Deserialize)]
     RaftOptions => config::RaftOptions = Default::default();
     election_timeout_min: Duration,
@@ -55,6 +57,7 @@ frozen_struct! {
 }
 
 frozen_struct! {
+    #[deprecated(note = "use `config::SwimOptions`")]
     #[derive(Serialize, Deserialize)]
     SwimOptions => config::SwimOptions = Default::default();
     probe_interval: Duration,
@@ -64,6 +67,7 @@ frozen_struct! {
 }
 
 frozen_struct! {
+    #[deprecated(note = "use `config::Limits`")]
     #[derive(Serialize, Deserialize)]
     Limits => config::Limits = Default::default();
     key_bytes_max: u32,
@@ -75,6 +79,7 @@ frozen_struct! {
 }
 
 frozen_struct! {
+    #[deprecated(note = "use `config::SnapshotOptions`")]
     #[derive(Serialize, Deserialize)]
     SnapshotOptions => config::SnapshotOptions = Default::default();
     chunk_bytes: u32,
@@ -87,6 +92,7 @@ frozen_struct! {
 }
 
 frozen_struct! {
+    #[deprecated(note = "use `config::ScrubOptions`")]
     #[derive(Serialize, Deserialize)]
     ScrubOptions => config::ScrubOptions = Default::default();
     interval: Option<Duration>,

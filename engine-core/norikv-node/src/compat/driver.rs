@@ -19,6 +19,7 @@ use crate::{
 };
 
 frozen_enum! {
+    #[deprecated(note = "use `host::Task`")]
     Task => host::Task;
     Log(inner: PersistTask),
     Apply(inner: ApplyTask),
@@ -34,6 +35,7 @@ frozen_enum! {
 }
 
 frozen_enum! {
+    #[deprecated(note = "use `host::ReadTask`")]
     ReadTask => host::ReadTask;
     Query { read: ReadToken, query: Query },
     Entries {

@@ -16,6 +16,7 @@ use crate::{
 };
 
 frozen_enum! {
+    #[deprecated(note = "use `io::Input`")]
     #[derive(Serialize, Deserialize)]
     Input => io::Input;
     Call { request: RequestId, call: Call, deadline: Mono },
@@ -49,6 +50,7 @@ frozen_enum! {
 }
 
 frozen_enum! {
+    #[deprecated(note = "use `io::Output`")]
     #[derive(Serialize, Deserialize)]
     Output => io::Output;
     Persist { group: GroupId, persist: raft::Persist },

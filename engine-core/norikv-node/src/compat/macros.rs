@@ -37,7 +37,6 @@ macro_rules! convert_struct {
 macro_rules! frozen_struct {
     ($(#[$attribute:meta])* $name:ident => $current:ty = $base:expr; $($field:ident: $type:ty,)*) => {
         #[doc = concat!("The released form of `", stringify!($current), "`.")]
-        #[deprecated(note = "use the type that can grow; the documentation of this one names it")]
         #[derive(Debug, Clone, PartialEq, Eq)]
         $(#[$attribute])*
         pub struct $name {
@@ -57,7 +56,6 @@ macro_rules! frozen_enum {
         $(($inner:ident: $inner_type:ty))?,
     )*) => {
         #[doc = concat!("The released form of `", stringify!($current), "`.")]
-        #[deprecated(note = "use the type that can grow; the documentation of this one names it")]
         #[derive(Debug, Clone, PartialEq)]
         $(#[$attribute])*
         pub enum $name {

@@ -11,6 +11,7 @@ use super::Frozen;
 use crate::parts::report;
 
 frozen_struct! {
+    #[deprecated(note = "use `norikv_protocol::NodeStatus`")]
     #[derive(Serialize, Deserialize)]
     NodeStatus => norikv_protocol::NodeStatus = protocol::NodeStatus::new(NodeId(0), 0);
     node: NodeId,
@@ -26,6 +27,7 @@ frozen_struct! {
 }
 
 frozen_struct! {
+    #[deprecated(note = "use `norikv_protocol::MapStatus`")]
     #[derive(Serialize, Deserialize)]
     MapStatus => norikv_protocol::MapStatus = protocol::MapStatus::new(0, 0, no_group());
     revision: u64,
@@ -36,6 +38,7 @@ frozen_struct! {
 }
 
 frozen_struct! {
+    #[deprecated(note = "use `norikv_protocol::GroupStatus`")]
     #[derive(Serialize, Deserialize)]
     GroupStatus => norikv_protocol::GroupStatus = no_group();
     group: GroupId,
@@ -45,6 +48,7 @@ frozen_struct! {
 }
 
 frozen_struct! {
+    #[deprecated(note = "use `norikv_protocol::ReplicaStatus`")]
     #[derive(Serialize, Deserialize)]
     ReplicaStatus => norikv_protocol::ReplicaStatus = Default::default();
     role: Role,

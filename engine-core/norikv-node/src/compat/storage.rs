@@ -18,6 +18,7 @@ use crate::{
 };
 
 frozen_enum! {
+    #[deprecated(note = "use `ports::Query`")]
     #[derive(Eq, Serialize, Deserialize)]
     Query => ports::Query;
     Get { group: GroupId, key: Bytes },

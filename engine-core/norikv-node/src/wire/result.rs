@@ -133,3 +133,6 @@ fn decode(answer: WireAnswer) -> Answer {
         WireAnswer::Map(map) => Answer::Map(map),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,69 @@
+use alloc::vec;
+
+use norikv_protocol::{Change, Item};
+use norikv_types::Term;
+
+use super::*;
+use crate::compat::downgrade_result;
+
+/// One result of each kind. No two fields of a kind are equal, so a swap would show.
+fn results() -> Vec<Result<Answer, Failure>> {
+    let (key, value) = (Bytes::from_static(b"key"), Bytes::from_static(b"value"));
+    let (term, index) = (Term(3), LogIndex(41));
+    let (version, expires_at) = (Version { term, index }, Some(WallMs(9)));
+    let (group, oldest) = (GroupId(2), LogIndex(7));
+    let mut replicas = Replicas::default();
+    (replicas.voters, replicas.outgoing) = (vec![NodeId(1)], vec![NodeId(2)]);
+    (replicas.learners, replicas.leader) = (vec![NodeId(3)], Some(NodeId(4)));
+    let mut failure = Failure::new(ErrorKind::Compacted, Applied::Unknown, "why");
+    (failure.actual, failure.oldest) = (Some(version), Some((group, oldest)));
+    let item = Item {
+        key: key.clone(),
+        value: value.clone(),
+        version,
+        expires_at,
+    };
+    let event = WatchEvent {
+        group,
+        key,
+        version,
+        change: Change::Delete,
+    };
+    let answers = [
+        Answer::Written { version },
+        Answer::Value {
+            value,
+            version,
+            expires_at,
+        },
+        Answer::Absent,
+        Answer::Page(Page {
+            items: vec![item],
+            more: true,
+            cursor: vec![(group, oldest)],
+        }),
+        Answer::Counted { version, value: -5 },
+        Answer::Transacted {
+            version,
+            succeeded: true,
+            answers: vec![StepAnswer::Absent],
+        },
+        Answer::Watched(WatchPage::new(vec![event], vec![(group, oldest)])),
+        Answer::Compacted { group, oldest },
+        Answer::Replicas(replicas),
+        Answer::Map(Box::new(ClusterMap::founding(&[NodeId(1)], 1, 1).unwrap())),
+    ];
+    let failure = Err(failure.with_leader(Some(NodeId(5))));
+    answers.into_iter().map(Ok).chain([failure]).collect()
+}
+
+#[test]
+fn every_result_has_the_bytes_of_the_releases_and_decodes_to_itself() {
+    for result in results() {
+        let bytes = postcard::to_allocvec(&WireResult::from(result.clone())).unwrap();
+        let released = postcard::to_allocvec(&downgrade_result(result.clone())).unwrap();
+        assert_eq!(bytes, released, "{result:?}");
+        let decoded: WireResult = postcard::from_bytes(&bytes).unwrap();
+        assert_eq!(Result::<Answer, Failure>::from(decoded), result);
+    }
+}
