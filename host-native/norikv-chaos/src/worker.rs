@@ -97,7 +97,7 @@ pub(crate) async fn execute(
     let idempotency_key = format!("write-{}", begun.write.0);
     let response = match begun.op {
         Op::Put { expect, .. } => client
-            .put(
+            .put_with(
                 key.as_bytes(),
                 begun.write.bytes(VALUE_BYTES_MAX),
                 PutOptions::from(expect).with_idempotency_key(idempotency_key),
@@ -105,7 +105,7 @@ pub(crate) async fn execute(
             .await
             .map(Heard::Written),
         Op::Delete { expect, .. } => client
-            .delete(
+            .delete_with(
                 key.as_bytes(),
                 DeleteOptions::from(expect).with_idempotency_key(idempotency_key),
             )

@@ -15,7 +15,7 @@ async fn main() -> Result<(), norikv_client::Error> {
     assert_eq!(found, Some(("world".into(), version)));
 
     let options = PutOptions::from(Expect::Any).with_expiry(Expiry::After(Duration::from_secs(30)));
-    client.put(b"session:7", "ada", options).await?;
+    client.put_with(b"session:7", "ada", options).await?;
 
     let (visits, _) = client.increment(b"visits", 1).await?;
     println!("{visits} visits");

@@ -159,18 +159,30 @@ impl Client {
         &self.inner.config.endpoints
     }
 
-    /// Stores `value` under `key`. `options` is an [`Expect`], or [`PutOptions`].
+    /// Stores `value` under `key` when `expect` holds.
     ///
     /// # Errors
-    /// See [`Error`]; [`Error::applied`] says whether the write was applied. The code is
-    /// `idempotency_mismatch` if the caller's idempotency key was used for another write.
+    /// See [`Error`]; [`Error::applied`] says whether the write was applied.
     pub async fn put(
         &self,
         key: &[u8],
         value: impl Into<Bytes>,
-        options: impl Into<PutOptions>,
+        expect: Expect,
     ) -> Result<Version, Error> {
-        let options = options.into();
+        self.put_with(key, value, expect.into()).await
+    }
+
+    /// Like [`put`](Self::put), with options.
+    ///
+    /// # Errors
+    /// See [`put`](Self::put); `idempotency_mismatch` when the caller's idempotency key was used
+    /// for another write.
+    pub async fn put_with(
+        &self,
+        key: &[u8],
+        value: impl Into<Bytes>,
+        options: PutOptions,
+    ) -> Result<Version, Error> {
         let idempotency_key = IdempotencyKey::new(options.idempotency_key);
         self.send_put(
             key,
@@ -182,17 +194,19 @@ impl Client {
         .await
     }
 
-    /// Removes `key`. `options` is an [`Expect`], or [`DeleteOptions`]. Removing an absent key is
-    /// not an error.
+    /// Removes `key` when `expect` holds. Removing an absent key is not an error.
     ///
     /// # Errors
     /// See [`put`](Self::put).
-    pub async fn delete(
-        &self,
-        key: &[u8],
-        options: impl Into<DeleteOptions>,
-    ) -> Result<Version, Error> {
-        let options = options.into();
+    pub async fn delete(&self, key: &[u8], expect: Expect) -> Result<Version, Error> {
+        self.delete_with(key, expect.into()).await
+    }
+
+    /// Like [`delete`](Self::delete), with options.
+    ///
+    /// # Errors
+    /// See [`put_with`](Self::put_with).
+    pub async fn delete_with(&self, key: &[u8], options: DeleteOptions) -> Result<Version, Error> {
         let delete = Put {
             key,
             value: None,

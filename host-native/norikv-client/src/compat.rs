@@ -19,8 +19,8 @@ pub type Held = StoredValue;
     reason = "their replacements document them"
 )]
 impl Client {
-    /// Like [`put`](Self::put), with some of its options.
-    #[deprecated(note = "use `put` with options")]
+    /// Like [`put_with`](Self::put_with), with some of its options.
+    #[deprecated(note = "use `put_with`")]
     pub async fn put_named(
         &self,
         key: &[u8],
@@ -29,11 +29,11 @@ impl Client {
         idempotency_key: &str,
     ) -> Result<Version, Error> {
         let options = PutOptions::from(expect).with_idempotency_key(idempotency_key);
-        self.put(key, value, options).await
+        self.put_with(key, value, options).await
     }
 
-    /// Like [`put`](Self::put), with some of its options.
-    #[deprecated(note = "use `put` with options")]
+    /// Like [`put_with`](Self::put_with), with some of its options.
+    #[deprecated(note = "use `put_with`")]
     pub async fn put_for(
         &self,
         key: &[u8],
@@ -42,11 +42,11 @@ impl Client {
         ttl: Duration,
     ) -> Result<Version, Error> {
         let options = PutOptions::from(expect).with_expiry(Expiry::After(ttl));
-        self.put(key, value, options).await
+        self.put_with(key, value, options).await
     }
 
-    /// Like [`put`](Self::put), with some of its options.
-    #[deprecated(note = "use `put` with options")]
+    /// Like [`put_with`](Self::put_with), with some of its options.
+    #[deprecated(note = "use `put_with`")]
     pub async fn put_expiring(
         &self,
         key: &[u8],
@@ -56,11 +56,11 @@ impl Client {
         idempotency_key: &str,
     ) -> Result<Version, Error> {
         let options = PutOptions::from(expect).with_idempotency_key(idempotency_key);
-        self.put(key, value, options.with_expiry(expiry)).await
+        self.put_with(key, value, options.with_expiry(expiry)).await
     }
 
-    /// Like [`delete`](Self::delete), with some of its options.
-    #[deprecated(note = "use `delete` with options")]
+    /// Like [`delete_with`](Self::delete_with), with some of its options.
+    #[deprecated(note = "use `delete_with`")]
     pub async fn delete_named(
         &self,
         key: &[u8],
@@ -68,11 +68,11 @@ impl Client {
         idempotency_key: &str,
     ) -> Result<Version, Error> {
         let options = DeleteOptions::from(expect).with_idempotency_key(idempotency_key);
-        self.delete(key, options).await
+        self.delete_with(key, options).await
     }
 
     /// Like [`increment_with`](Self::increment_with), with some of its options.
-    #[deprecated(note = "use `increment_with` with options")]
+    #[deprecated(note = "use `increment_with`")]
     pub async fn increment_named(
         &self,
         key: &[u8],
@@ -84,7 +84,7 @@ impl Client {
     }
 
     /// Like [`transact_with`](Self::transact_with), with some of its options.
-    #[deprecated(note = "use `transact_with` with options")]
+    #[deprecated(note = "use `transact_with`")]
     pub async fn transact_named(
         &self,
         transaction: &Transaction,
@@ -95,7 +95,7 @@ impl Client {
     }
 
     /// Like [`batch_with`](Self::batch_with), with some of its options.
-    #[deprecated(note = "use `batch_with` with options")]
+    #[deprecated(note = "use `batch_with`")]
     pub async fn batch_named(
         &self,
         writes: Vec<Write>,

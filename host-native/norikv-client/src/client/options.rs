@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use norikv_protocol::Expect;
 
-/// The options of a put. An [`Expect`] alone converts into them.
+/// The options of a put.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PutOptions {
@@ -16,7 +16,7 @@ pub struct PutOptions {
     pub idempotency_key: Option<String>,
 }
 
-/// The options of a delete. An [`Expect`] alone converts into them.
+/// The options of a delete.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct DeleteOptions {

@@ -116,7 +116,7 @@ async fn generated_idempotency_key_reports_its_age_once_write_may_be_applied() {
     assert_eq!((next().await, next().await), (Some(0), Some(0)));
     // With the time that the attempt itself may take.
     assert!(next().await.is_some_and(|age_ms| age_ms >= 2_000));
-    let named = client.put(
+    let named = client.put_with(
         b"key",
         "value",
         PutOptions::from(Expect::Absent).with_idempotency_key("mine"),
@@ -161,4 +161,13 @@ async fn subsecond_timeout_is_not_displayed_as_zero() {
         "{error}"
     );
     assert!(error.to_string().contains(" within a second; "), "{error}");
+}
+
+#[tokio::test]
+async fn put_and_delete_infer_their_condition_as_the_releases_did() {
+    let client = Client::new(Config::new(["no address"]));
+    let any = serde_json::from_str(r#""Any""#).unwrap();
+    assert!(client.put(b"key", "value", any).await.is_err());
+    let any = serde_json::from_str(r#""Any""#).unwrap();
+    assert!(client.delete(b"key", any).await.is_err());
 }

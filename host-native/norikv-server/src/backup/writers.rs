@@ -156,7 +156,7 @@ async fn write_single(client: Client, record: Record) -> Result<Version> {
         Expiry::At(SystemTime::UNIX_EPOCH + end)
     });
     let idempotency_key = format!("restore-{:016x}{:016x}", config::draw()?, config::draw()?);
-    let put = client.put(
+    let put = client.put_with(
         key,
         value.clone(),
         PutOptions::from(Expect::Absent)

@@ -36,7 +36,7 @@ pub(super) async fn put(client: &Client, args: Put, output: Output) -> Result<Ex
         Some(ttl_ms) => {
             let ttl = Duration::from_millis(ttl_ms);
             client
-                .put(
+                .put_with(
                     key,
                     value,
                     PutOptions::from(Expect::Any).with_expiry(Expiry::After(ttl)),

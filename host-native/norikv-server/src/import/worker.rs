@@ -166,7 +166,7 @@ impl Run {
         }
         let expiry = Expiry::At(SystemTime::UNIX_EPOCH + Duration::from_millis(at_ms));
         let name = format!("import-{}-{}", self.name, positioned.offset);
-        let put = (self.client).put(
+        let put = (self.client).put_with(
             key,
             value.clone(),
             PutOptions::from(Expect::Any)

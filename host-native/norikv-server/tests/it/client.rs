@@ -126,7 +126,7 @@ async fn edge_cases(client: &Client, tag: &str) -> Vec<String> {
     record(client.delete(key, Expect::Absent).await).await;
     record(
         client
-            .put(
+            .put_with(
                 key,
                 "2",
                 PutOptions::from(any).with_expiry(Expiry::After(Duration::ZERO)),
@@ -136,7 +136,7 @@ async fn edge_cases(client: &Client, tag: &str) -> Vec<String> {
     .await;
     record(
         client
-            .put(key, "2", PutOptions::from(any).with_idempotency_key(""))
+            .put_with(key, "2", PutOptions::from(any).with_idempotency_key(""))
             .await,
     )
     .await;
@@ -147,7 +147,7 @@ async fn edge_cases(client: &Client, tag: &str) -> Vec<String> {
     record(client.delete(key, Expect::Version(first)).await).await;
     record(
         client
-            .put(
+            .put_with(
                 key,
                 "22",
                 PutOptions::from(any).with_expiry(Expiry::After(hour)),
@@ -159,7 +159,7 @@ async fn edge_cases(client: &Client, tag: &str) -> Vec<String> {
         let name = format!("{tag}{}", at > SystemTime::now());
         record(
             client
-                .put(
+                .put_with(
                     key,
                     "3",
                     PutOptions::from(any)
@@ -172,13 +172,13 @@ async fn edge_cases(client: &Client, tag: &str) -> Vec<String> {
     }
     record(
         client
-            .put(key, "4", PutOptions::from(any).with_idempotency_key(tag))
+            .put_with(key, "4", PutOptions::from(any).with_idempotency_key(tag))
             .await,
     )
     .await;
     record(
         client
-            .put(
+            .put_with(
                 key,
                 "44",
                 PutOptions::from(any).with_idempotency_key(format!(" {tag}")),
@@ -188,7 +188,7 @@ async fn edge_cases(client: &Client, tag: &str) -> Vec<String> {
     .await;
     record(
         client
-            .delete(key, DeleteOptions::from(any).with_idempotency_key(tag))
+            .delete_with(key, DeleteOptions::from(any).with_idempotency_key(tag))
             .await,
     )
     .await;
