@@ -183,7 +183,7 @@ impl Client {
         value: impl Into<Bytes>,
         options: PutOptions,
     ) -> Result<Version, Error> {
-        let idempotency_key = IdempotencyKey::new(options.idempotency_key);
+        let idempotency_key = IdempotencyKey::new(options.idempotency_key)?;
         self.send_put(
             key,
             value.into(),
@@ -212,7 +212,7 @@ impl Client {
             value: None,
             expect: options.expect,
             expiry: Expiry::Never,
-            idempotency_key: IdempotencyKey::new(options.idempotency_key),
+            idempotency_key: IdempotencyKey::new(options.idempotency_key)?,
         };
         self.write(delete).await
     }

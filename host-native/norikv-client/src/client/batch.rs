@@ -60,7 +60,7 @@ impl Sender for EntrySender<'_> {
     type Error = Error;
 
     async fn send(&self, entry: Entry) -> Result<Version, Error> {
-        let idempotency_key = IdempotencyKey::new(entry.name);
+        let idempotency_key = IdempotencyKey::new(entry.name)?;
         let write = match entry.writes {
             Writes::One(write) => write,
             Writes::Several(transaction) => {

@@ -2,6 +2,12 @@
 
 use std::time::{Duration, Instant, SystemTime};
 
+use hyper::header::HeaderValue;
+use norikv_api::ErrorBody;
+use norikv_types::ErrorKind;
+
+use crate::Error;
+
 /// The idempotency key of a write.
 #[derive(Debug, Clone)]
 pub(crate) struct IdempotencyKey {
@@ -23,9 +29,19 @@ impl IdempotencyKey {
     }
 
     /// The caller's key, or a new one if there is none.
-    pub(crate) fn new(of_caller: Option<String>) -> Self {
+    ///
+    /// # Errors
+    /// `invalid` if no header can carry the key. Every attempt to send it would fail.
+    pub(crate) fn new(of_caller: Option<String>) -> Result<Self, Error> {
+        let Some(text) = of_caller else {
+            return Ok(Self::generate());
+        };
+        if HeaderValue::from_str(&text).is_err() {
+            let why = "the idempotency key has a control character; leave it out";
+            return Err(ErrorBody::refused(ErrorKind::Invalid, why).into());
+        }
         let created_at = None;
-        of_caller.map_or_else(Self::generate, |text| Self { text, created_at })
+        Ok(Self { text, created_at })
     }
 
     /// Returns an upper bound on the key's age when a node receives it, in milliseconds. The bound

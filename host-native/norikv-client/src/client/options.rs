@@ -12,7 +12,8 @@ pub struct PutOptions {
     pub expect: Expect,
     /// When the value expires; never by default.
     pub expiry: Expiry,
-    /// The caller's idempotency key, 1 to 256 bytes. By default the client generates one.
+    /// The caller's idempotency key: 1 to 256 bytes, without control characters or spaces at its
+    /// ends. By default the client generates one.
     pub idempotency_key: Option<String>,
 }
 
@@ -22,7 +23,8 @@ pub struct PutOptions {
 pub struct DeleteOptions {
     /// The precondition; none by default.
     pub expect: Expect,
-    /// The caller's idempotency key, 1 to 256 bytes. By default the client generates one.
+    /// The caller's idempotency key: 1 to 256 bytes, without control characters or spaces at its
+    /// ends. By default the client generates one.
     pub idempotency_key: Option<String>,
 }
 
@@ -30,7 +32,8 @@ pub struct DeleteOptions {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct WriteOptions {
-    /// The caller's idempotency key, 1 to 256 bytes. By default the client generates one.
+    /// The caller's idempotency key: 1 to 256 bytes, without control characters or spaces at its
+    /// ends. By default the client generates one.
     pub idempotency_key: Option<String>,
 }
 

@@ -171,3 +171,14 @@ async fn put_and_delete_infer_their_condition_as_the_releases_did() {
     let any = serde_json::from_str(r#""Any""#).unwrap();
     assert!(client.delete(b"key", any).await.is_err());
 }
+
+#[tokio::test]
+async fn idempotency_key_with_a_line_break_is_invalid() {
+    let client = Client::new(Config::new(["no address"]));
+    let options = PutOptions::default().with_idempotency_key("a\nb");
+    let error = client.put_with(b"key", "value", options).await.unwrap_err();
+    assert!(
+        matches!(&error, Error::Refused(body) if body.code == ErrorKind::Invalid),
+        "{error}"
+    );
+}

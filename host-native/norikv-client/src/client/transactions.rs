@@ -85,7 +85,7 @@ impl Client {
         by: i64,
         options: WriteOptions,
     ) -> Result<(i64, Version), Error> {
-        let idempotency_key = IdempotencyKey::new(options.idempotency_key);
+        let idempotency_key = IdempotencyKey::new(options.idempotency_key)?;
         let call = Call {
             method: Method::POST,
             path_and_query: format!("/incr/{}?by={by}", path::encode(key)),
@@ -119,7 +119,7 @@ impl Client {
         transaction: &Transaction,
         options: WriteOptions,
     ) -> Result<Transacted, Error> {
-        self.send_transaction(transaction, IdempotencyKey::new(options.idempotency_key))
+        self.send_transaction(transaction, IdempotencyKey::new(options.idempotency_key)?)
             .await
     }
 
