@@ -161,8 +161,8 @@ pub(crate) fn check_tls(known: &KnownAccess, plaintext: Option<&Plaintext>) -> R
 /// The node's service, limited to what one client may do.
 #[derive(Debug)]
 pub struct Guarded<S> {
-    service: Arc<S>,
-    caller: Caller,
+    pub(crate) service: Arc<S>,
+    pub(crate) caller: Caller,
     /// The client's connection, for the rate limit and the memory budget.
     visitor: Option<Arc<Visitor>>,
 }

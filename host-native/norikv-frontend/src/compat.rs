@@ -16,7 +16,7 @@ use norikv_placement::{Access, Token};
 use norikv_protocol::{self as protocol, KnownAccess};
 use norikv_types::{ErrorKind, NodeId, WallMs};
 
-use crate::{Caller, RateLimit, Visitor};
+use crate::{Caller, RateLimit, Visitor, reply};
 
 /// The released form of [`crate::Service`], which documents the methods.
 #[deprecated(note = "use `norikv_frontend::Service`")]
@@ -125,6 +125,12 @@ impl<S: Service> Guarded<S> {
 
 impl<S: Service> Service for Guarded<S> {
     async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
+        if is_malformed(&call) {
+            // Today's calls cannot express it. It is the service's to refuse.
+            let (service, now) = (&*self.0.service, reply::now());
+            self.0.caller.check(&service.access(), &call, now)?;
+            return service.call(call, timeout).await;
+        }
         downgrade_result(crate::Service::call(&self.0, call.upgrade(), timeout).await)
     }
 
@@ -165,6 +171,14 @@ impl Caller {
     /// Those of [`authorize`](Self::authorize).
     #[deprecated(note = "use `authorize`")]
     pub fn check(&self, known: &KnownAccess, call: &Call, now: WallMs) -> Result<(), Failure> {
-        Ok(self.authorize(known, &call.clone().upgrade(), now)?)
+        match call {
+            Call::Aged { write, .. } => self.check(known, write, now),
+            call => Ok(self.authorize(known, &call.clone().upgrade(), now)?),
+        }
     }
+}
+
+/// Whether `call` puts an age on a read, or on another age.
+fn is_malformed(call: &Call) -> bool {
+    matches!(call, Call::Aged { write, .. } if !write.is_write() || matches!(**write, Call::Aged { .. }))
 }

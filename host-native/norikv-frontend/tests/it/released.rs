@@ -9,7 +9,7 @@ use axum::http::{Request, StatusCode};
 use norikv_node::{Answer, Call, Expect, Failure, NodeStatus};
 use norikv_transport_grpc::v1::PutRequest;
 use norikv_transport_grpc::v1::kv_client::KvClient;
-use norikv_transport_grpc::{Service, for_clients_alone, router};
+use norikv_transport_grpc::{Caller, Guarded, Service, for_clients_alone, router};
 use norikv_types::WallMs;
 use tower::ServiceExt;
 
@@ -66,4 +66,14 @@ async fn released_router_passes_released_calls_from_http_and_grpc() {
     let metrics = Request::get("/metrics").body(Body::empty()).unwrap();
     let response = routes.oneshot(metrics).await.unwrap();
     assert_eq!(response.status(), StatusCode::FORBIDDEN);
+}
+
+#[tokio::test]
+async fn released_guard_passes_a_malformed_call_on_unchanged() {
+    let service = Arc::new(Released::default());
+    let write = Box::new(Call::Map);
+    let call = Call::Aged { write, age_ms: 1 };
+    let guarded = Guarded::new(Arc::clone(&service), Caller::Anybody);
+    guarded.call(call.clone(), Duration::ZERO).await.unwrap();
+    assert_eq!(*service.0.lock().unwrap(), [call]);
 }
