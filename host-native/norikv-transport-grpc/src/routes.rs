@@ -95,8 +95,13 @@ where
 
 /// Converts an HTTP error into a gRPC status, since gRPC clients ignore the body.
 fn refusal(status: StatusCode, body: Option<ErrorBody>) -> Response<Body> {
-    let Some(body) = body else {
-        return Status::unknown(status.to_string()).into_http();
+    let body = match body {
+        Some(body) => body,
+        // A port without the HTTP API has no fallback that explains an unknown path.
+        None if status == StatusCode::NOT_FOUND => {
+            return Status::unimplemented("there is no such service").into_http();
+        }
+        None => return Status::unknown(status.to_string()).into_http(),
     };
     let code = match status {
         StatusCode::FORBIDDEN => Code::PermissionDenied,

@@ -4,12 +4,16 @@ mod cluster;
 mod refusals;
 mod stream;
 
+use axum::body::Body;
+use axum::http::Request;
 use bytes::Bytes;
 use norikv_api::cursor;
+use norikv_frontend::Port;
 use norikv_protocol::{
     Answer, Call, Change, Check, Compare, Consistency, Expect, Expiry, Get, Idempotency, Increment,
     Item, Page, Put, Scan, Step, StepAnswer, Transact, Transaction, Watch, WatchEvent, WatchPage,
 };
+use norikv_transport_grpc::Grpc;
 use norikv_transport_grpc::v1::kv_client::KvClient;
 use norikv_transport_grpc::v1::{
     self, DeleteRequest, GetRequest, IncrementRequest, PutRequest, ScanRequest, TransactRequest,
@@ -17,6 +21,7 @@ use norikv_transport_grpc::v1::{
 };
 use norikv_types::{GroupId, LogIndex, WallMs};
 use prost::Message;
+use tower::ServiceExt;
 
 use crate::{Recorder, VERSION, recorder, router, written};
 
@@ -272,4 +277,12 @@ async fn watch_streams_events_and_resumes_from_its_cursor() {
     let asked = service.asked.lock().unwrap();
     assert!(matches!(&asked[0], Call::Watch(Watch { cursor, .. }) if cursor.is_empty()));
     assert!(matches!(&asked[1], Call::Watch(Watch { cursor, .. }) if *cursor == position));
+}
+
+#[tokio::test]
+async fn port_with_grpc_alone_answers_an_unknown_service_with_unimplemented() {
+    let routes = Port::new(recorder(written())).with(&Grpc).router();
+    let request = Request::post("/other.Service/Call").header("content-type", "application/grpc");
+    let response = routes.oneshot(request.body(Body::empty()).unwrap()).await;
+    assert_eq!(response.unwrap().headers()["grpc-status"], "12");
 }
