@@ -151,7 +151,14 @@ fn comparison_measures_both_builds_in_every_round_and_leaves_nothing_behind() {
     let report: Value = serde_json::from_str(&json).expect("JSON");
     let rows = report["rows"].as_array().expect("rows");
     let workloads: Vec<_> = rows.iter().map(|row| &row["workload"]).collect();
-    let expected = ["cluster get", "cluster put", "embedded put", "embedded get"];
+    let expected = [
+        "cluster get",
+        "cluster put",
+        "embedded put",
+        "embedded get",
+        "embedded scan of 100",
+        "embedded overwrite",
+    ];
     assert_eq!(workloads, expected);
     for row in rows {
         let rounds: [[f64; 2]; 2] =

@@ -56,7 +56,7 @@ pub(crate) struct CompareArgs {
 enum Subject {
     /// Puts and linearizable gets over HTTP, on three nodes.
     Cluster,
-    /// Random puts and gets of the storage engine.
+    /// Random puts, gets, scans and overwrites of the storage engine.
     Embedded,
 }
 

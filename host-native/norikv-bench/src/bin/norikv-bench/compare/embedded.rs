@@ -1,4 +1,5 @@
-//! Runs `norikv bench embedded` of two builds at once.
+//! Runs `norikv bench embedded` of two builds at once. They start together, but do not wait for
+//! each other between workloads.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -13,23 +14,25 @@ use super::Pair;
 /// Kills a benchmark and the process that it measures in, if it is dropped before they end.
 struct Group(Option<Pid>);
 
-/// Measures random puts into empty stores of `keys` keys, then random gets.
+/// Measures [`WORKLOADS`] on stores of `keys` keys.
 pub(super) async fn measure(
     builds: [&Path; 2],
     scratch: &Path,
     keys: u64,
     seconds: f64,
-) -> Result<[Pair; 2]> {
+) -> Result<Vec<Pair>> {
     let [first, second] = builds.map(|build| run(build, scratch, keys, seconds));
     let (first, second) = tokio::try_join!(first, second)?;
-    Ok([
-        ("embedded put", [first[0], second[0]]),
-        ("embedded get", [first[1], second[1]]),
-    ])
+    let pairs = first.into_iter().zip(second).map(Into::into);
+    Ok(WORKLOADS
+        .map(|(name, _)| name)
+        .into_iter()
+        .zip(pairs)
+        .collect())
 }
 
 /// The processor time of one operation of each of [`WORKLOADS`], in microseconds.
-async fn run(build: &Path, scratch: &Path, keys: u64, seconds: f64) -> Result<[f64; 2]> {
+async fn run(build: &Path, scratch: &Path, keys: u64, seconds: f64) -> Result<Vec<f64>> {
     let name = format!("`{} bench embedded`", build.display());
     let mut command = Command::new(build);
     command.args([
@@ -39,7 +42,8 @@ async fn run(build: &Path, scratch: &Path, keys: u64, seconds: f64) -> Result<[f
         "--engines=nori",
         "--rounds=1",
     ]);
-    command.arg(format!("--workloads={}", WORKLOADS.join(",")));
+    // Names are prefixes, so only the group's name leaves out the groups with larger values.
+    command.arg("--workloads=random");
     command.args([format!("--keys={keys}"), format!("--seconds={seconds}")]);
     command.arg("--dir").arg(scratch).process_group(0);
     command.stdin(Stdio::null());
@@ -55,13 +59,19 @@ async fn run(build: &Path, scratch: &Path, keys: u64, seconds: f64) -> Result<[f
     ensure!(output.status.success(), "{name} failed: {}", errors.trim());
     let report: Value = serde_json::from_slice(&output.stdout)
         .with_context(|| format!("{name} printed no JSON"))?;
-    let [put, get] = WORKLOADS.map(|workload| {
+    let cpu_us = WORKLOADS.iter().map(|(_, workload)| {
         let mut rows = report["rows"].as_array().into_iter().flatten();
-        let row = rows.find(|row| row["workload"] == workload);
+        let row = rows.find(|row| row["workload"] == *workload);
+        // The figure under `load` includes the flushes and compactions that the writes leave behind.
+        let row = row.map(|row| {
+            row.get("load")
+                .filter(|load| load.is_object())
+                .unwrap_or(row)
+        });
         let cpu_us = row.and_then(|row| row["cpu_us"]["median"].as_f64());
         cpu_us.with_context(|| format!("{name} has no figure for {workload}"))
     });
-    Ok([put?, get?])
+    cpu_us.collect()
 }
 
 impl Drop for Group {
@@ -72,4 +82,10 @@ impl Drop for Group {
     }
 }
 
-const WORKLOADS: [&str; 2] = ["fillrandom", "readrandom"];
+/// The name of each row, and its workload in the group `random`.
+const WORKLOADS: [(&str, &str); 4] = [
+    ("embedded put", "fillrandom"),
+    ("embedded get", "readrandom"),
+    ("embedded scan of 100", "scan100"),
+    ("embedded overwrite", "overwrite"),
+];
