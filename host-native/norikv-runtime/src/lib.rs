@@ -25,6 +25,7 @@ mod queued_read;
 mod runtime;
 mod shared;
 mod stores;
+mod supplied;
 mod traces;
 pub mod transport;
 mod workers;

@@ -2,15 +2,19 @@
 
 use std::sync::Arc;
 
+use norikv_node::config::NodeConfig;
 use norikv_node::ports::Storage;
 use norikv_node::{Membership, ReplicatedLog, Router};
+use norikv_types::GroupId;
 
+use crate::Error;
 use crate::transport::Network;
 
 /// The adapters of a node. A port that is `None` gets its standard adapter.
 ///
-/// The caller opens and closes a log or a storage that it supplies. Either must keep its data for
-/// as long as the data directory does: a node that has forgotten its votes can break consensus.
+/// The caller opens and closes a log or a storage that it supplies. Either lies outside the data
+/// directory, and must keep its data for as long as that does: a node that has forgotten its votes
+/// can break consensus. The directory therefore refuses a later start that supplies one more or less.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Ports {
@@ -23,7 +27,8 @@ pub struct Ports {
     /// Standard: `nori-swim`.
     pub membership: Option<Box<dyn Membership>>,
     /// Standard: `norikv-placement`. The standard storage and the clients assume its shards and
-    /// groups, so a router that is used with them may only place replicas differently.
+    /// groups, so a router may only choose other nodes for a group's first replicas. The cluster's
+    /// map then chooses the leaders, and moves replicas later.
     pub router: Option<Box<dyn Router>>,
 }
 
@@ -38,5 +43,32 @@ impl Ports {
             membership: None,
             router: None,
         }
+    }
+
+    /// Refuses a router that does not fit the node's configuration.
+    pub(crate) fn check(&self, node: &NodeConfig) -> Result<(), Error> {
+        let Some(router) = &self.router else {
+            return Ok(());
+        };
+        let wanted = node.nodes.len().min(node.replication as usize);
+        let fits = |group| {
+            let replicas = router.replicas(GroupId(group));
+            let founders = node.nodes.iter().filter(|id| replicas.contains(id));
+            replicas.len() == wanted && founders.count() == wanted
+        };
+        let why = if node.beginning.is_some() {
+            "a cluster with a `beginning` needs the standard router".to_owned()
+        } else if router.groups() != node.groups {
+            format!(
+                "the router has {} groups, the node {}",
+                router.groups(),
+                node.groups
+            )
+        } else if let Some(group) = (0..node.groups).find(|group| !fits(*group)) {
+            format!("the router must place group {group} on {wanted} of the cluster's nodes")
+        } else {
+            return Ok(());
+        };
+        Err(Error::Config(why))
     }
 }

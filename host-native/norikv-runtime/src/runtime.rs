@@ -44,6 +44,7 @@ impl Runtime {
     /// See [`Error`]. After an error, nothing is running and nothing is locked.
     pub fn compose(settings: Settings, ports: Ports) -> Result<Self, Error> {
         settings.check()?;
+        ports.check(&settings.node)?;
         let stores = Stores::open(&settings, ports.log, ports.storage)?;
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
         let Settings {
@@ -64,13 +65,6 @@ impl Runtime {
         let (sender, receiver) = mpsc::unbounded_channel();
         let inbox = Inbox(sender);
         let executor = Executor::start().map_err(Error::Thread)?;
-        let to = inbox.clone();
-        let sink = Box::new(move |inbound| to.put(Message::Peer(inbound)));
-        let transport: Arc<dyn Transport> =
-            ports.network.attach(&node, executor.handle(), sink)?.into();
-        let peers = Peers(peers);
-        peers.connect(&*transport, node.id, node.map.as_ref());
-
         let (id, calls_max) = (node.id, node.limits.calls_max);
         let (settle, store_map) = (stores.settle(&node), stores.store_map());
         let now = clock.now();
@@ -79,6 +73,17 @@ impl Runtime {
         let machine = Node::compose(node, router, membership, restored, &shared.meter, now)
             .map_err(invalid)?;
         shared.set_access(machine.access());
+
+        // Only now: attaching may disconnect an earlier start of this node.
+        let to = inbox.clone();
+        let sink = Box::new(move |inbound| to.put(Message::Peer(inbound)));
+        let transport: Arc<dyn Transport> = ports
+            .network
+            .attach(machine.config(), executor.handle(), sink)?
+            .into();
+        let peers = Peers(peers);
+        peers.connect(&*transport, id, machine.config().map.as_ref());
+
         let readers = usize::try_from(storage.readers).unwrap_or(1);
         let (queues, threads) =
             workers::start(&stores, readers, &clock, &inbox, &shared).map_err(Error::Thread)?;

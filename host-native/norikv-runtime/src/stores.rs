@@ -25,8 +25,7 @@ use norikv_placement::ClusterMap;
 use norikv_types::GroupId;
 
 use crate::identity::{DATA, Identity, LOG};
-use crate::kept_map;
-use crate::{Error, Settings};
+use crate::{Error, Settings, kept_map, supplied};
 
 /// Durably records in the data directory whether the node founds the cluster or joins it.
 pub(crate) type Settle = Arc<dyn Fn(&Directory) -> Result<(), PortError> + Send + Sync>;
@@ -77,6 +76,8 @@ impl Stores {
         let directory = config.data_dir.as_path();
         let owner = Owner(OsEntropy.draw());
         let root = open_locked(directory, owner)?;
+        supplied::check(&directory.join(LOG), log.is_some())?;
+        supplied::check(&directory.join(DATA), storage.is_some())?;
         let new_id = DirectoryId(OsEntropy.draw());
         let identity = Identity::claim(directory, &config.node, new_id)?;
         let map = kept_map::read(directory).map_err(|source| Error::Io {
@@ -85,14 +86,20 @@ impl Stores {
         })?;
 
         let (log, wal) = match log {
-            Some(log) => (log, None),
+            Some(log) => {
+                supplied::record(&directory.join(LOG))?;
+                (log, None)
+            }
             None => {
                 let wal = Arc::new(Self::open_log(config, owner)?);
                 (Arc::clone(&wal) as Arc<dyn ReplicatedLog>, Some(wal))
             }
         };
         let storage = match storage {
-            Some(storage) => storage,
+            Some(storage) => {
+                supplied::record(&directory.join(DATA))?;
+                storage
+            }
             None => Arc::new(Self::open_storage(config, owner, &router)?),
         };
         Ok(Self {

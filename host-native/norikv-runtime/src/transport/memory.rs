@@ -16,10 +16,14 @@ use tokio::runtime::Handle;
 use super::{Credit, DownReason, Inbound, Network, SendError, Sink, Transport};
 use crate::Error;
 
-/// Connects all nodes that are attached to it or to its clones, without sockets. It loses nothing
-/// and has no flow control, so it suits tests.
+/// Connects the nodes that are attached to it or to its clones, without sockets. Each node reaches
+/// every other of its cluster, whatever its peers are set to. The network loses nothing and has no
+/// flow control, so it suits tests.
 #[derive(Debug, Clone, Default)]
-pub struct MemoryNetwork(Arc<Mutex<BTreeMap<NodeId, Attached>>>);
+pub struct MemoryNetwork(Arc<Mutex<BTreeMap<u64, Nodes>>>);
+
+/// The nodes of one cluster.
+type Nodes = BTreeMap<NodeId, Attached>;
 
 /// The newest start of a node.
 struct Attached {
@@ -31,6 +35,7 @@ struct Attached {
 #[derive(Debug)]
 struct MemoryTransport {
     network: MemoryNetwork,
+    cluster: u64,
     id: NodeId,
     boot: u64,
 }
@@ -42,22 +47,28 @@ impl Network for MemoryNetwork {
         _executor: &Handle,
         sink: Sink,
     ) -> Result<Box<dyn Transport>, Error> {
-        let (id, boot) = (node.id, node.boot);
+        let (cluster, id, boot) = (node.cluster, node.id, node.boot);
         let own = Attached {
             boot,
             introduction: node.introduction(),
             sink,
         };
-        let mut nodes = self.0.lock();
+        let mut clusters = self.0.lock();
+        let nodes = clusters.entry(cluster).or_default();
         // The earlier start may still be shutting down.
-        detach(&mut nodes, id, &DownReason::Restarted);
+        detach(nodes, id, &DownReason::Restarted);
         for (peer, other) in &*nodes {
             (own.sink)(other.up(*peer));
             (other.sink)(own.up(id));
         }
         nodes.insert(id, own);
         let network = self.clone();
-        Ok(Box::new(MemoryTransport { network, id, boot }))
+        Ok(Box::new(MemoryTransport {
+            network,
+            cluster,
+            id,
+            boot,
+        }))
     }
 }
 
@@ -74,13 +85,11 @@ impl Attached {
 
 impl MemoryTransport {
     /// Runs `work`, unless this start of the node is closed or replaced.
-    fn while_attached<T>(
-        &self,
-        work: impl FnOnce(&mut BTreeMap<NodeId, Attached>) -> Option<T>,
-    ) -> Option<T> {
-        let mut nodes = self.network.0.lock();
+    fn while_attached<T>(&self, work: impl FnOnce(&mut Nodes) -> Option<T>) -> Option<T> {
+        let mut clusters = self.network.0.lock();
+        let nodes = clusters.get_mut(&self.cluster)?;
         let is_attached = nodes.get(&self.id)?.boot == self.boot;
-        is_attached.then(|| work(&mut nodes))?
+        is_attached.then(|| work(nodes))?
     }
 
     fn deliver(&self, to: NodeId, inbound: Inbound) -> Result<(), SendError> {
@@ -139,7 +148,7 @@ impl fmt::Debug for Attached {
 }
 
 /// Removes `peer` and tells the others. `None` if it was not attached.
-fn detach(nodes: &mut BTreeMap<NodeId, Attached>, peer: NodeId, reason: &DownReason) -> Option<()> {
+fn detach(nodes: &mut Nodes, peer: NodeId, reason: &DownReason) -> Option<()> {
     nodes.remove(&peer)?;
     for other in nodes.values() {
         let reason = reason.clone();

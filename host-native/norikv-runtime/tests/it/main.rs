@@ -3,5 +3,6 @@
 mod cluster;
 mod directory;
 mod one_node;
+mod ports;
 mod released;
 mod three_nodes;
