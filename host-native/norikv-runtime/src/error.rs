@@ -1,5 +1,6 @@
 //! Errors that prevent a node from starting.
 
+use core::fmt;
 use std::io;
 use std::path::PathBuf;
 
@@ -77,4 +78,10 @@ pub enum Error {
     /// The operating system cannot create a thread.
     #[error("cannot start a thread: {0}")]
     Thread(io::Error),
+}
+
+impl Error {
+    pub(crate) fn config(why: impl fmt::Display) -> Self {
+        Self::Config(why.to_string())
+    }
 }

@@ -71,7 +71,7 @@ impl Runtime {
         let router = ports.router.map_or_else(|| standard_router(&node), Ok)?;
         let membership = (ports.membership).map_or_else(|| standard_membership(&node, now), Ok)?;
         let machine = Node::compose(node, router, membership, restored, &shared.meter, now)
-            .map_err(invalid)?;
+            .map_err(Error::config)?;
         shared.set_access(machine.access());
 
         // Only now: attaching may disconnect an earlier start of this node.
@@ -168,16 +168,12 @@ impl Runtime {
 
 fn standard_router(node: &NodeConfig) -> Result<Box<dyn Router>, Error> {
     let router = PlacementRouter::new(&node.nodes, node.groups, node.replication);
-    Ok(Box::new(router.map_err(invalid)?))
+    Ok(Box::new(router.map_err(Error::config)?))
 }
 
 fn standard_membership(node: &NodeConfig, now: Mono) -> Result<Box<dyn Membership>, Error> {
     let swim = SwimMembership::from_config(node, now).map_err(norikv_node::Error::from);
-    Ok(Box::new(swim.map_err(invalid)?))
-}
-
-fn invalid(why: impl fmt::Display) -> Error {
-    Error::Config(why.to_string())
+    Ok(Box::new(swim.map_err(Error::config)?))
 }
 
 /// Flushes the storage and closes the log after all threads have ended.

@@ -69,10 +69,8 @@ impl Stores {
             replication,
             ..
         } = &config.node;
-        let router = PlacementRouter::new(nodes, *groups, *replication)
-            .map_err(|error| Error::Config(error.to_string()))?;
-        let groups =
-            Node::groups_of(&config.node).map_err(|error| Error::Config(error.to_string()))?;
+        let router = PlacementRouter::new(nodes, *groups, *replication).map_err(Error::config)?;
+        let groups = Node::groups_of(&config.node).map_err(Error::config)?;
         let directory = config.data_dir.as_path();
         let owner = Owner(OsEntropy.draw());
         let root = open_locked(directory, owner)?;

@@ -16,9 +16,9 @@ use tokio::runtime::Handle;
 use super::{Credit, DownReason, Inbound, Network, SendError, Sink, Transport};
 use crate::Error;
 
-/// Connects the nodes that are attached to it or to its clones, without sockets. Each node reaches
-/// every other of its cluster, whatever its peers are set to. The network loses nothing and has no
-/// flow control, so it suits tests.
+/// Connects the nodes that are attached to it or to its clones, without sockets. It connects all
+/// nodes of a cluster and ignores [`Transport::set_peers`]. It loses nothing and has no flow
+/// control, so it suits tests.
 #[derive(Debug, Clone, Default)]
 pub struct MemoryNetwork(Arc<Mutex<BTreeMap<u64, Nodes>>>);
 
