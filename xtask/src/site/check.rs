@@ -28,9 +28,13 @@ pub(super) fn check_links(site: &Path) -> Result<usize> {
 
 /// The number of links within the site, and the broken ones. `files` has the HTML of each file, by path.
 pub(super) fn find_broken(files: &BTreeMap<String, String>) -> (usize, Vec<String>) {
+    let ids_of = |file: &str, html| {
+        let target = redirect_of(file, html).and_then(|target| files.get(&target));
+        attribute_values(target.map_or(html, String::as_str), "id").collect()
+    };
     let ids: BTreeMap<&str, BTreeSet<&str>> = files
         .iter()
-        .map(|(file, html)| (file.as_str(), attribute_values(html, "id").collect()))
+        .map(|(file, html)| (file.as_str(), ids_of(file, html.as_str())))
         .collect();
     let (mut count, mut broken) = (0, Vec::new());
     for (file, html) in files {
@@ -41,6 +45,14 @@ pub(super) fn find_broken(files: &BTreeMap<String, String>) -> (usize, Vec<Strin
         broken.extend(missing.map(|target| format!("{file}: {target}")));
     }
     (count, broken)
+}
+
+/// The file to which `file` redirects, fragment included. rustdoc writes such a page for the private
+/// path of each re-exported item, and links to it from other crates.
+fn redirect_of(file: &str, html: &str) -> Option<String> {
+    let (_, rest) = html.split_once("<script>location.replace(\"")?;
+    let (target, _) = rest.split_once("\" + location.search + location.hash")?;
+    links::join(file, target)
 }
 
 fn is_exempt(file: &str, target: &str) -> bool {

@@ -47,10 +47,15 @@ pub(super) fn build(shell: &Shell, crates: &Crates, target: &Path) -> Result<Pat
     let output = target.join("doc");
     // rustdoc keeps the pages of removed items, which would hide broken links.
     shell.remove_path(&output)?;
+    // rustdoc links to another crate only if its folder exists, and cargo removes that folder when it
+    // starts the crate. With all folders there and one crate at a time, every build has the same links.
+    for name in crates.keys() {
+        shell.create_dir(output.join(name.replace('-', "_")))?;
+    }
     let packages = crates.keys().map(|name| format!("--package={name}"));
     cmd!(
         shell,
-        "cargo doc --quiet --no-deps --lib --target-dir {target} {packages...}"
+        "cargo doc --quiet --no-deps --lib --jobs 1 --target-dir {target} {packages...}"
     )
     .run()?;
     Ok(output)

@@ -53,6 +53,20 @@ fn missing_files_and_anchors_are_found() {
 }
 
 #[test]
+fn an_anchor_is_looked_up_behind_a_redirect() {
+    let page = r#"<a href="old/a.html#kept"></a><a href="old/a.html#gone"></a>"#;
+    let redirect =
+        r#"<script>location.replace("../a.html" + location.search + location.hash);</script>"#;
+    let files = [
+        ("page.html", page),
+        ("old/a.html", redirect),
+        ("a.html", r#"<p id="kept">"#),
+    ];
+    let files = BTreeMap::from(files.map(|(file, html)| (file.to_owned(), html.to_owned())));
+    assert_eq!(check::find_broken(&files).1, ["page.html: old/a.html#gone"]);
+}
+
+#[test]
 fn only_rust_paths_lose_their_link() {
     let kept = r##"<a href="struct.Gone.html"></a><a href="#gone"></a>"##;
     let html = format!(r#"<a href="crate::Span">Span</a>{kept}"#);
