@@ -13,7 +13,7 @@ use hyper::body::Incoming;
 use hyper::{Request, Response};
 use norikv_api::{ErrorBody, WatchLine, path};
 use norikv_protocol::WatchEvent;
-use norikv_types::Remedy;
+use norikv_types::{ErrorKind, Remedy};
 
 use super::scan::ScannedRanges;
 use super::{Client, foreign};
@@ -70,35 +70,58 @@ impl Watch {
     /// Waits for the next events. This is cancel safe: dropping the future loses no events.
     ///
     /// # Errors
-    /// Fails with `compacted` if the events after the cursor have been deleted. In that case, scan
-    /// again and watch from the scan's cursor. Fails with `Unreachable` if no node answers within
-    /// the client's timeout. In that case, call this method again to retry.
+    /// Fails with `compacted` if no node that answers has the events after the cursor. In that case,
+    /// scan again and watch from the scan's cursor. Fails with `Unreachable` if no node continues
+    /// the watch within the client's timeout. In that case, call this method again to retry.
     pub async fn next(&mut self) -> Result<Watched, Error> {
         self.client.check_endpoints()?;
-        let deadline = Instant::now() + self.client.inner.config.timeout;
-        let mut backoff = self.client.inner.config.backoff;
+        let client = self.client.clone();
+        let config = client.config();
+        // The timeout runs from the first failure, so a quiet wait does not use it up.
+        let mut deadline = None;
+        let mut backoff = config.backoff;
+        // The first `compacted`, and the attempt by which every other node was asked.
+        let mut compacted = None;
         loop {
-            if let Some(watched) = self.take()? {
-                return Ok(watched);
-            }
-            match self.read().await {
-                Ok(()) => {}
-                Err(ReadError::Refused(error)) => return Err(error),
-                Err(ReadError::Node(why)) => {
-                    self.disconnect();
-                    if Instant::now() >= deadline {
-                        return Err(self.client.timeout_error(false, why));
-                    }
-                    self.attempt += 1;
-                    tokio::time::sleep(backoff).await;
-                    backoff = (backoff * 2).min(self.client.inner.config.backoff * 16);
+            let error = match self.next_at_node().await {
+                Ok(watched) => return Ok(watched),
+                Err(error) => error,
+            };
+            self.disconnect();
+            let why = match error {
+                ReadError::Fatal(error) => return Err(error),
+                ReadError::Compacted(body) => {
+                    compacted.get_or_insert((body, self.attempt + config.endpoints.len()));
+                    String::new()
                 }
+                ReadError::Node(why) => why,
+            };
+            self.attempt += 1;
+            if let Some((body, _)) = compacted.take_if(|(_, last)| self.attempt >= *last) {
+                return Err(Error::Refused(body));
+            }
+            if compacted.is_none() {
+                let now = Instant::now();
+                if now >= *deadline.get_or_insert(now + config.timeout) {
+                    return Err(client.timeout_error(false, why));
+                }
+                tokio::time::sleep(backoff).await;
+                backoff = (backoff * 2).min(config.backoff * 16);
             }
         }
     }
 
+    async fn next_at_node(&mut self) -> Result<Watched, ReadError> {
+        loop {
+            if let Some(watched) = self.take()? {
+                return Ok(watched);
+            }
+            self.read().await?;
+        }
+    }
+
     /// Returns received events that a cursor covers.
-    fn take(&mut self) -> Result<Option<Watched>, Error> {
+    fn take(&mut self) -> Result<Option<Watched>, ReadError> {
         while let Some(line) = self.lines.pop_front() {
             let event = match line {
                 WatchLine::Put(body) => body.into_event(true),
@@ -109,16 +132,9 @@ impl Watch {
                     let events = core::mem::take(&mut self.pending);
                     return Ok(Some(Watched { events, cursor }));
                 }
-                WatchLine::Error(body) => {
-                    self.disconnect();
-                    if body.code.remedy() == Remedy::Fix {
-                        return Err(Error::Refused(Box::new(body)));
-                    }
-                    // This node cannot continue the watch, but another one can.
-                    return Ok(None);
-                }
+                WatchLine::Error(body) => return Err(ReadError::of("a node", body)),
             };
-            let event = event.map_err(|why| foreign("a node", why))?;
+            let event = event.map_err(|why| ReadError::Fatal(foreign("a node", why)))?;
             if !self.scanned.includes(&event) {
                 self.pending.push(event);
             }
@@ -143,7 +159,7 @@ impl Watch {
         while let Some(end) = self.partial.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = self.partial.drain(..=end).collect();
             let line = serde_json::from_slice(&line)
-                .map_err(|why| ReadError::Refused(foreign("a node", why.to_string())))?;
+                .map_err(|why| ReadError::Fatal(foreign("a node", why.to_string())))?;
             self.lines.push_back(line);
         }
         Ok(())
@@ -176,11 +192,8 @@ impl Watch {
         let collected = answer.into_body().collect().await;
         let body = collected.map_err(|why| lost(why.to_string()))?.to_bytes();
         match serde_json::from_slice::<ErrorBody>(&body) {
-            Ok(body) if body.code.remedy() == Remedy::Fix => {
-                Err(ReadError::Refused(Error::Refused(Box::new(body))))
-            }
-            Ok(body) => Err(lost(body.to_string())),
-            Err(why) => Err(ReadError::Refused(foreign(endpoint, why.to_string()))),
+            Ok(body) => Err(ReadError::of(endpoint, body)),
+            Err(why) => Err(ReadError::Fatal(foreign(endpoint, why.to_string()))),
         }
     }
 
@@ -197,8 +210,20 @@ impl Watch {
 enum ReadError {
     /// This node failed; another one may answer.
     Node(String),
+    /// This node no longer has the events; another one may.
+    Compacted(Box<ErrorBody>),
     /// Every node would give the same answer.
-    Refused(Error),
+    Fatal(Error),
+}
+
+impl ReadError {
+    fn of(node: &str, body: ErrorBody) -> Self {
+        match body.code {
+            ErrorKind::Compacted => Self::Compacted(Box::new(body)),
+            code if code.remedy() == Remedy::Fix => Self::Fatal(Error::Refused(Box::new(body))),
+            _ => Self::Node(format!("{node}: {body}")),
+        }
+    }
 }
 
 /// How long a node may stay silent before the watch reconnects. This must be longer than five

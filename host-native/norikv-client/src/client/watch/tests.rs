@@ -101,6 +101,22 @@ async fn compacted_cursor_ends_watch_without_retry() {
 }
 
 #[tokio::test]
+async fn compacted_cursor_is_tried_once_at_every_other_node() {
+    let body = ErrorBody::refused(ErrorKind::Compacted, "known from 9 on");
+    let refusal = Reply::text(&[&serde_json::to_string(&body).unwrap()]).with_status(410);
+    let restarted = FakeNode::start(vec![refusal.clone(); 3]).await;
+    let has_events = Reply::text(&[&put("a", 4), &cursor("BBB")]);
+    let other = FakeNode::start(vec![has_events, refusal]).await;
+    let mut watch = client(&[&restarted, &other]).watch(b"", "AAA");
+    assert_eq!(next(&mut watch).await.unwrap(), (vec![4], "BBB".to_owned()));
+    match watch.next().await {
+        Err(Error::Refused(body)) => assert_eq!(body.code, ErrorKind::Compacted),
+        other => panic!("{other:?}"),
+    }
+    assert_eq!((restarted.requests().len(), other.requests().len()), (2, 2));
+}
+
+#[tokio::test]
 async fn malformed_response_fails_without_retry() {
     for reply in [
         Reply::text(&["what?\n"]),
