@@ -117,6 +117,16 @@ pub enum Event {
     },
     /// The node stopped because its disk failed: it answers and acknowledges nothing any more.
     Halted(PortError),
+    /// This node's wall clock disagrees with the majority's, whose time the node uses instead.
+    ClockOutvoted {
+        /// How far the clock is ahead, in milliseconds; negative if it is behind.
+        ahead_ms: i64,
+    },
+    /// This node and a peer have each removed the other, so two clusters run under one id.
+    Split {
+        /// The peer.
+        peer: NodeId,
+    },
 }
 
 /// Why a frame was dropped.

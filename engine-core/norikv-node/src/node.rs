@@ -24,14 +24,16 @@ use crate::config::NodeConfig;
 use crate::host::Stored;
 use crate::io::{Input, Output};
 use crate::parts::changes::Changes;
+use crate::parts::clocks;
 use crate::parts::context::{Context, all_groups};
 use crate::parts::founding::Founding;
 use crate::parts::lifecycle::{Completed, Lifecycle};
-use crate::parts::liveness;
 use crate::parts::liveness::Liveness;
 use crate::parts::map::MapCopy;
 use crate::parts::map_tasks::MapTasks;
+use crate::parts::pauses::PAUSE_MIN;
 use crate::parts::planner::Planner;
+use crate::parts::readiness::Readiness;
 use crate::parts::replicas::LocalReplicas;
 use crate::parts::requests::Requests;
 use crate::parts::scans::Scans;
@@ -45,7 +47,7 @@ use crate::{Error, Event, Membership, PortError, Router};
 /// # The host's duties
 /// 1. Build it from what [`host::restore`](crate::host::restore) read back.
 /// 2. Tell it the time of day with [`Input::Wall`] at the start and from time to time. Leaders
-///    stamp commands with it, and values expire by these stamps.
+///    stamp commands with the time on which a majority agrees, and values expire by these stamps.
 /// 3. Feed [`handle_input`](Self::handle_input), with `now` read after the input was taken off its
 ///    queue, and [`Input::Timeout`] when [`poll_timeout`](Self::poll_timeout) says so.
 /// 4. Then drain [`poll_output`](Self::poll_output) until `None`. Several inputs may be fed before
@@ -74,6 +76,7 @@ pub struct Node {
     map_tasks: MapTasks,
     planner: Planner,
     changes: Changes,
+    readiness: Readiness,
     halted: Option<PortError>,
 }
 
@@ -130,6 +133,7 @@ impl Node {
             map_tasks: MapTasks::default(),
             planner: Planner::default(),
             changes: Changes::default(),
+            readiness: Readiness::default(),
             halted: None,
             cx,
         };
@@ -159,6 +163,10 @@ impl Node {
             self.replicas
                 .input_where(&mut self.cx, &raft::Input::ClockJumped, |_| true);
         }
+        if now.since(self.cx.now) >= PAUSE_MIN {
+            let due = self.poll_timeout();
+            self.cx.pauses.note_gap(self.cx.now, now, due);
+        }
         self.cx.now = self.cx.now.max(now);
         if self.halted.is_some() {
             match input {
@@ -167,7 +175,9 @@ impl Node {
                     call,
                     deadline,
                 } => self.handle_call(request, call, deadline),
-                Input::Frame { from, bytes, .. } => self.refuse_requests(from, &bytes),
+                Input::Frame { from, bytes, .. } => {
+                    self.requests.refuse_all(&mut self.cx, from, &bytes);
+                }
                 _ => {}
             }
             return;
@@ -259,7 +269,7 @@ impl Node {
                 self.place_all();
             }
             Input::Timeout => self.handle_timeout(),
-            Input::Wall(wall) => cx.set_wall(wall),
+            Input::Wall(wall) => clocks::handle_wall(cx, wall),
         }
     }
 
@@ -296,7 +306,8 @@ impl Node {
     fn handle_timeout(&mut self) {
         self.replicas.handle_timeout(&mut self.cx);
         for (node, heard) in self.liveness.handle_timeout(&self.cx) {
-            liveness::wake_groups_led_by(&mut self.cx, &mut self.replicas, node, heard);
+            self.liveness
+                .wake_groups_of(&mut self.cx, &mut self.replicas, node, heard);
             let forwarded = self.requests.table().repeatable_at(node);
             self.retry_if_safe(forwarded, "the node that had it is silent");
         }

@@ -7,8 +7,10 @@
 //! | part | concern |
 //! |---|---|
 //! | `ids` | the ids by which one part refers to the work of another |
-//! | `time` | a group's replicated time, and its recent history |
+//! | `time` | a group's replicated time, its recent history, and the majority's time of day |
+//! | `pauses` | how long a request may have waited in a socket |
 //! | `context` | settings, the clock, meters, and the queue of outputs |
+//! | `clocks` | exchanges wall clocks with the peers |
 //! | `limits` | checks that refuse a call at once |
 //! | `calls` | turns a call into work for a group |
 //! | `replicas` | the local replicas: their Rafts, deadlines, and the release of their logs |
@@ -25,7 +27,7 @@
 //! | `changes` | moves a group's replicas and its leader |
 //! | `map_tasks` | reads the map, and changes it by compare-and-set |
 //! | `planner` | the leader of the map's group replaces missing nodes and rebalances |
-//! | `readiness` | whether the node has regained the votes of a lost disk |
+//! | `readiness` | whether the node can serve, and has regained the votes that it lost |
 //! | `report` | the status of groups and of the map |
 //!
 //! | term | meaning |
@@ -41,6 +43,7 @@
 
 pub(crate) mod calls;
 pub(crate) mod changes;
+pub(crate) mod clocks;
 pub(crate) mod context;
 pub(crate) mod founding;
 pub(crate) mod ids;
@@ -51,6 +54,7 @@ pub(crate) mod map;
 pub(crate) mod map_tasks;
 #[cfg(feature = "mutants")]
 pub(crate) mod mutants;
+pub(crate) mod pauses;
 pub(crate) mod planner;
 pub(crate) mod readiness;
 pub(crate) mod recovery;

@@ -15,7 +15,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_raft as raft;
 use norikv_protocol::Consistency;
-use norikv_types::{GroupId, LogIndex, NodeId, ShardId, Version};
+use norikv_types::{GroupId, LogIndex, NodeId, ShardId, Version, WallMs};
 use postcard::ser_flavors::Flavor;
 use serde::{Deserialize, Serialize};
 
@@ -106,6 +106,8 @@ pub(crate) enum Item {
         at: Version,
         boot: u64,
     },
+    /// The sender's wall clock. Only for nodes whose introduction asks for it.
+    Clock { wall: WallMs },
 }
 
 /// Work carried out for another node.

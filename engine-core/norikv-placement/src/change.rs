@@ -48,7 +48,7 @@ pub enum MapChange {
         node: NodeId,
     },
     /// Immediately removes a permanently lost node, even if it holds replicas. This may leave fewer
-    /// nodes than the replication factor.
+    /// nodes than the replication factor. The revision advances by 2³².
     GiveUp(NodeId),
     /// Adds a token: clients that present it are accepted.
     CreateToken(Token),
@@ -196,7 +196,12 @@ impl ClusterMap {
             MapChange::RevokeToken(id) => next.access.revoke(*id)?,
             MapChange::SetAccess(mode) => next.access.set_mode(*mode)?,
         }
-        Ok(next.following(self))
+        next = next.following(self);
+        if matches!(change, MapChange::GiveUp(_)) && next.revision != self.revision {
+            // The lost nodes may come back and change their own copy. This map must outrank it.
+            next.revision = self.revision.saturating_add(GIVE_UP_REVISIONS);
+        }
+        Ok(next)
     }
 
     /// Returns the map without the invitations and tokens that have expired at `now`.
@@ -383,6 +388,8 @@ fn count(nodes: usize) -> u32 {
     u32::try_from(nodes).unwrap_or(u32::MAX)
 }
 
+/// How far giving up a node advances the revision: further than any cluster changes its map.
+const GIVE_UP_REVISIONS: u64 = 1 << 32;
 /// The supported replication factors. An even factor tolerates no more failures than the odd factor
 /// below it.
 const REPLICATIONS: [u32; 3] = [1, 3, 5];

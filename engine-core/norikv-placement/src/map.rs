@@ -16,7 +16,7 @@ use crate::{Access, Error, Placement};
 /// The members of a cluster, and where its replicas belong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterMap {
-    /// Counts the changes, from 0 in the founding map. The map with the higher revision is newer.
+    /// Grows with each change, from 0 in the founding map. The map with the higher revision is newer.
     pub revision: u64,
     /// The cluster version, which every member supports. It never decreases.
     pub version: u16,

@@ -146,10 +146,15 @@ impl EventLoop {
     fn take(&mut self, message: Message) -> Turn {
         match message {
             Message::Call {
-                call,
+                mut call,
+                queued_at,
                 deadline,
                 reply,
             } => {
+                if let Some(age_ms) = call.idempotency_mut().and_then(|own| own.age_ms.as_mut()) {
+                    let waited = self.clock.now().since(queued_at).as_millis();
+                    *age_ms = age_ms.saturating_add(u64::try_from(waited).unwrap_or(u64::MAX));
+                }
                 let request = RequestId(self.next_request);
                 self.next_request += 1;
                 self.waiting.insert(request, reply);
@@ -237,6 +242,7 @@ impl EventLoop {
             self.wall_due = now + WALL_INTERVAL;
             let wall = Input::Wall(self.clock.wall());
             self.node.handle_input(now, wall);
+            self.shared.set_time(now, self.node.wall());
         }
         self.node.handle_input(now, input);
     }

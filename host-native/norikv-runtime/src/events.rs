@@ -53,6 +53,8 @@ pub(crate) fn log(own: NodeId, event: &Event) {
         Event::MapFounded => tracing::info!("creating the cluster map"),
         Event::MapLearnt { revision } => tracing::debug!(revision, "the cluster's map changed"),
         Event::Dismissed => tracing::warn!("{own} {DISMISSED}"),
+        Event::ClockOutvoted { ahead_ms } => tracing::warn!(ahead_ms, "{CLOCK_OUTVOTED}"),
+        Event::Split { peer } => tracing::error!("{own} and {peer} {SPLIT}"),
         Event::FrameRefused { from, reason } => {
             tracing::warn!(from = from.0, ?reason, "frame refused");
         }
@@ -68,3 +70,9 @@ const AWAITS_PEERS: &str = "this node has no data yet and is waiting for these n
     remove this node and invite it again";
 /// Logged when this node was removed from its cluster.
 const DISMISSED: &str = "was removed from the cluster: stop it, and remove its data directory";
+/// Logged when this node's wall clock disagrees with the majority's.
+const CLOCK_OUTVOTED: &str = "this node's clock disagrees with the other nodes, so it uses their \
+    time: synchronise all clocks with NTP";
+/// Logged when two sides of a cluster went on without each other.
+const SPLIT: &str = "have each removed the other, and both sides may take writes: stop the nodes of \
+    one side for good";

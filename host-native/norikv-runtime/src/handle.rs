@@ -10,7 +10,7 @@ use nori_observe::Meter;
 use norikv_node::io::Input;
 use norikv_protocol::{Answer, Call, Failure, KnownAccess, Member, MemberState, NodeStatus};
 use norikv_transport_quic::{Credentials, PeerStats};
-use norikv_types::{Applied, ErrorKind, NodeId};
+use norikv_types::{Applied, ErrorKind, NodeId, WallMs};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{broadcast, oneshot};
@@ -94,10 +94,11 @@ impl RuntimeHandle {
             return Err(Failure::refused(ErrorKind::Overloaded, message));
         }
         let (reply, answer) = oneshot::channel();
-        let deadline = inner.clock.now() + timeout;
+        let queued_at = inner.clock.now();
         inner.inbox.put(Message::Call {
             call,
-            deadline,
+            queued_at,
+            deadline: queued_at + timeout,
             reply,
         });
         match answer.await {
@@ -170,6 +171,13 @@ impl RuntimeHandle {
     #[must_use]
     pub fn access(&self) -> Arc<KnownAccess> {
         self.0.shared.access()
+    }
+
+    /// The time of day on which a majority of the members agrees. Never blocks.
+    #[must_use]
+    pub fn cluster_time(&self) -> WallMs {
+        let Inner { shared, clock, .. } = &*self.0;
+        shared.time(clock.now()).unwrap_or_else(|| clock.wall())
     }
 
     /// Waits until the node knows the access rules, and returns them.

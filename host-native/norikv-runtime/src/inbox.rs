@@ -18,6 +18,8 @@ pub(crate) enum Message {
     Call {
         /// The call.
         call: Call,
+        /// When it came. Its wait in this queue adds to the age of its idempotency key.
+        queued_at: Mono,
         /// When the caller stops waiting.
         deadline: Mono,
         /// The channel for the answer.

@@ -2,12 +2,13 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use nori_observe::Meter;
 use norikv_node::Event;
 use norikv_protocol::KnownAccess;
 use norikv_transport_quic::{DownReason, Refusal};
-use norikv_types::NodeId;
+use norikv_types::{Mono, NodeId, WallMs};
 use parking_lot::Mutex;
 use tokio::sync::{broadcast, watch};
 
@@ -58,6 +59,8 @@ pub(crate) struct Shared {
     failure: Mutex<Option<String>>,
     failed: watch::Sender<bool>,
     access: watch::Sender<Arc<KnownAccess>>,
+    /// The cluster's time when the monotonic clock was 0, in milliseconds; 0 until it is known.
+    time_at_zero: AtomicU64,
 }
 
 impl Shared {
@@ -71,6 +74,7 @@ impl Shared {
             failure: Mutex::new(None),
             failed: watch::Sender::new(false),
             access: watch::Sender::default(),
+            time_at_zero: AtomicU64::new(0),
         }
     }
 
@@ -91,6 +95,18 @@ impl Shared {
 
     pub(crate) fn failure(&self) -> Option<String> {
         self.failure.lock().clone()
+    }
+
+    /// Notes that the cluster's time was `wall` at `now`.
+    pub(crate) fn set_time(&self, now: Mono, wall: WallMs) {
+        let at_zero = wall.0.wrapping_sub(now.as_nanos() / 1_000_000);
+        self.time_at_zero.store(at_zero, Ordering::Relaxed);
+    }
+
+    /// The cluster's time at `now`; `None` before the node's first input.
+    pub(crate) fn time(&self, now: Mono) -> Option<WallMs> {
+        let at_zero = self.time_at_zero.load(Ordering::Relaxed);
+        (at_zero != 0).then(|| WallMs(at_zero.wrapping_add(now.as_nanos() / 1_000_000)))
     }
 
     /// Replaces the access rules.

@@ -38,11 +38,13 @@ const MODULES: [(&str, &[&str]); 2] = [
 ];
 
 /// The parts of `norikv-node`, from the bottom up.
-const PARTS: [&str; 22] = [
+const PARTS: [&str; 24] = [
     "mutants",
     "ids",
     "time",
+    "pauses",
     "context",
+    "clocks",
     "limits",
     "calls",
     "replicas",

@@ -88,7 +88,7 @@ impl Node {
 
     pub(super) fn start(&mut self, request: impl Into<Option<NewRequest>>) {
         if let Some(request) = request.into() {
-            let id = self.requests.insert(self.cx.now, request);
+            let id = self.requests.insert(&self.cx, request);
             self.advance(id, Action::Dispatch);
         }
     }

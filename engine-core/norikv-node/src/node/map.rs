@@ -20,6 +20,7 @@ impl Node {
         if self.map_tasks.take_lookup(&self.replicas) {
             self.start_own_task(MapGoal::Lookup);
         }
+        self.readiness.refresh(&self.cx, &self.replicas, &self.map);
         self.planner.note_gone(&self.cx, &self.liveness, &self.map);
         if let Some(change) =
             readiness::own_entry_update(&self.cx, &self.replicas, &self.map, &self.planner)
@@ -138,6 +139,7 @@ impl Node {
     /// Replaces the copy here if `map` is newer.
     fn learn_map(&mut self, map: ClusterMap) {
         let revision = map.revision;
+        self.readiness.note_moves(&self.cx, &self.map, &map);
         if !self.map.adopt(&mut self.cx, map) {
             return;
         }

@@ -5,8 +5,8 @@ use norikv_protocol::{Failure, Member, MemberState};
 use norikv_types::{ErrorKind, NodeId, Term, Version};
 
 use super::Node;
-use crate::parts::lifecycle;
 use crate::parts::requests::Action;
+use crate::parts::{clocks, lifecycle};
 use crate::wire::{FrameReader, Item, Reply, Request};
 use crate::{Event, FrameRefusal};
 
@@ -43,6 +43,7 @@ impl Node {
         if self.liveness.connect(peer) {
             self.resume_all_parked();
         }
+        clocks::peer_up(&mut self.cx, peer, introduction);
         self.map.peer_up(&mut self.cx, &self.founding, peer);
         self.snapshots.peer_up(&mut self.cx, peer);
     }
@@ -51,6 +52,7 @@ impl Node {
     pub(super) fn peer_down(&mut self, peer: NodeId) {
         self.liveness.disconnect(peer);
         self.map.peer_down(peer);
+        self.cx.clocks.disconnect(peer);
         self.liveness
             .mark_unreachable(&mut self.cx, &mut self.replicas, peer);
         let why = "the connection to the node that carried out the write was lost";
@@ -77,11 +79,10 @@ impl Node {
             Ok(reader) => reader,
             Err(reason) => return self.refuse_frame(from, reason),
         };
-        // Accept only `MapRevision` from a removed node: the answer tells it of its removal.
         let removed = self.map.get().is_some_and(|map| map.was_removed(from));
         loop {
             match reader.next() {
-                Ok(Some(item)) if removed && !matches!(item, Item::MapRevision { .. }) => {}
+                Ok(Some(item)) if removed => self.map.handle_removed(&mut self.cx, from, item),
                 Ok(Some(item)) => self.handle_item(from, item),
                 Ok(None) => return,
                 Err(reason) => return self.refuse_frame(from, reason),
@@ -142,23 +143,7 @@ impl Node {
                 self.map.handle_revision(cx, from, revision);
             }
             Item::Map { bytes } => self.handle_map(from, &bytes),
-        }
-    }
-
-    /// Refuses requests at a halted node, so that the sender asks another one.
-    pub(super) fn refuse_requests(&mut self, from: NodeId, bytes: &[u8]) {
-        let config = &self.cx.config;
-        let Ok(mut reader) = FrameReader::open(bytes, config.cluster, from, config.id) else {
-            return;
-        };
-        while let Ok(Some(item)) = reader.next() {
-            if let Item::Request(request) = item
-                && self.requests.is_new(from, &request)
-            {
-                let message = "this node stopped for a failure of its disk";
-                let failure = Failure::refused(ErrorKind::NotLeader, message);
-                self.cx.refuse_request(from, &request, None, failure);
-            }
+            Item::Clock { wall } => cx.clocks.note_report(cx.now, from, wall),
         }
     }
 
@@ -176,7 +161,7 @@ impl Node {
             let leader = self.replicas.leader_of(request.group);
             return self.cx.refuse_request(from, &request, leader, failure);
         }
-        let id = self.requests.accept(self.cx.now, from, request);
+        let id = self.requests.accept(&self.cx, from, request);
         self.advance(id, Action::Dispatch);
     }
 

@@ -104,6 +104,7 @@ impl Node {
             }
             raft::Event::LeaderChanged { leader, .. } => {
                 self.requests.leader_changed(&self.cx, group, leader);
+                (self.watches.freshness).leader_changed(self.cx.now, group, leader);
                 if let Some(leader) = leader {
                     self.resume_parked(group);
                     let misdirected = self.requests.table().forwarded_elsewhere(group, leader);
@@ -232,6 +233,7 @@ impl Node {
             return;
         }
         if replicas.contains(group) {
+            self.readiness.note_lost_vote(group);
             self.remove_replica(group);
         } else {
             self.lifecycle.create_empty(cx, group, since);

@@ -2,7 +2,7 @@
 
 use norikv_placement::ClusterMap;
 use norikv_protocol::{KnownAccess, NodeStatus};
-use norikv_types::{GroupId, Mono};
+use norikv_types::{GroupId, Mono, WallMs};
 
 use super::Node;
 use crate::ReadToken;
@@ -37,17 +37,16 @@ impl Node {
     }
 
     /// Whether this node can serve. It must be running, and have founded or joined the cluster.
-    /// Each of its replicas, except the map's, must have a leader and have applied an entry of that
-    /// leader's term. So a node in a minority is not ready, nor is one with a replica whose vote is
-    /// in doubt. A node that lost its disk must also vote again in every group of its plan.
+    /// Each of its replicas must have a leader and have applied an entry of that leader's term, except
+    /// the map's and those that a move is filling. So a node in a minority is not ready. A node that
+    /// lost its disk, or whose votes are in doubt, must also vote again in every group of its plan.
     #[must_use]
     pub fn ready(&self) -> bool {
         let takes_part =
             self.halted.is_none() && !self.cx.is_undecided() && !self.map.is_dismissed();
-        let mut replicas = self.replicas.iter();
         takes_part
             && !readiness::is_regaining_votes(&self.cx, &self.replicas, &self.map, &self.planner)
-            && replicas.all(|replica| replica.id == GroupId::MAP || replica.ready())
+            && (self.readiness).has_replicas_ready(&self.cx, &self.replicas, &self.map)
     }
 
     /// Whether it has a replica of a group.
@@ -70,6 +69,12 @@ impl Node {
         status.members = self.liveness.members(map);
         status.map = report::map_status(cx, replicas, map, &self.planner);
         status
+    }
+
+    /// The time of day on which a majority of the members agrees, as of the newest input.
+    #[must_use]
+    pub fn wall(&self) -> WallMs {
+        self.cx.wall()
     }
 
     /// The node's configuration.

@@ -10,8 +10,8 @@ use crate::parts::watches::{Watch, WatchEffect};
 
 impl Node {
     pub(super) fn start_watch(&mut self, watch: Watch) {
-        let (id, remote) = self.watches.register(&self.replicas, watch);
-        self.run_watch(id, Some(WatchEffect::AskRemotely(remote)));
+        let (id, effect) = self.watches.register(&mut self.cx, &self.replicas, watch);
+        self.run_watch(id, effect);
         let effect = self.watches.poll(&mut self.cx, &self.replicas, id);
         self.run_watch(id, effect);
     }
@@ -39,9 +39,9 @@ impl Node {
         result: Result<Answer, Failure>,
     ) {
         let asks_again = watches::is_quiet(&result);
-        let effect = self
-            .watches
-            .handle_remote_answer(&mut self.cx, &self.replicas, id, result);
+        let effect =
+            self.watches
+                .handle_remote_answer(&mut self.cx, &self.replicas, (id, group), result);
         self.run_watch(id, effect);
         if asks_again {
             self.watch_remotely(id, group);

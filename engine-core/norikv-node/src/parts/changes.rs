@@ -3,7 +3,7 @@
 //! **Invariant: each step depends only on the current configuration, never on earlier steps**, so a
 //! change that was interrupted or lost its leader can simply be requested again. A learner becomes
 //! a voter only after it has everything up to the configuration that made it a learner, and almost
-//! everything after that.
+//! everything after that. A voter is removed only while a majority of the remaining ones is live.
 
 mod placing;
 
@@ -24,6 +24,7 @@ use super::liveness::Liveness;
 use super::map::MapCopy;
 use super::replicas::{LocalReplica, LocalReplicas};
 use super::requests::{Action, Client, NewRequest, Requests};
+use crate::mismatch::Ids;
 use crate::wire::Work;
 
 /// The moves and leadership transfers that this node has started by the map.
@@ -87,9 +88,9 @@ impl Changes {
                 self.next_placement(cx, liveness, map, replica)
             }
             Work::Change { add, .. } if client == Client::Internal => {
-                next_promotion(requests, replica, add)
+                next_promotion(cx, liveness, requests, replica, add)
             }
-            Work::Change { add, remove } => match next_step(replica, add, remove) {
+            Work::Change { add, remove } => match next_step(cx, liveness, replica, add, remove) {
                 Step::Propose(_) if map.get().is_some() => {
                     Step::Wait(String::from("the group's leader is about to begin"))
                 }
@@ -185,7 +186,13 @@ pub(crate) fn promotion(
 
 /// The next step in promoting learners to voters. Skips nodes that an operator has since
 /// removed.
-fn next_promotion(requests: &Requests, replica: &LocalReplica, nodes: &[NodeId]) -> Step {
+fn next_promotion(
+    cx: &Context,
+    liveness: &Liveness,
+    requests: &Requests,
+    replica: &LocalReplica,
+    nodes: &[NodeId],
+) -> Step {
     let own = replica.raft.configuration();
     let is_learner = |node: &NodeId| own.is_some_and(|own| own.is_learner(*node));
     if !nodes.iter().all(is_learner) {
@@ -194,7 +201,7 @@ fn next_promotion(requests: &Requests, replica: &LocalReplica, nodes: &[NodeId])
     if requests.table().is_added_by_client(replica.id, nodes) {
         return Step::Wait(String::from("an operator's change has the same node"));
     }
-    next_step(replica, nodes, &[])
+    next_step(cx, liveness, replica, nodes, &[])
 }
 
 /// Raft refused a change. Another change may have made the same step, or the step has to wait.
@@ -229,7 +236,13 @@ pub(crate) fn handle_refusal(
 }
 
 /// The next step that makes `add` voters of the group and removes `remove` from its members.
-pub(crate) fn next_step(replica: &LocalReplica, add: &[NodeId], remove: &[NodeId]) -> Step {
+pub(crate) fn next_step(
+    cx: &Context,
+    liveness: &Liveness,
+    replica: &LocalReplica,
+    add: &[NodeId],
+    remove: &[NodeId],
+) -> Step {
     let Some(configuration) = replica.raft.configuration() else {
         return Step::Wait(String::from("its configuration is not known yet"));
     };
@@ -259,6 +272,22 @@ pub(crate) fn next_step(replica: &LocalReplica, add: &[NodeId], remove: &[NodeId
                 "{node} is a learner and {how}: {matched} of {last}"
             ));
         }
+    }
+    let stays = |node: &&NodeId| !remove.contains(node);
+    let voters: BTreeSet<&NodeId> = configuration
+        .voters()
+        .iter()
+        .chain(add)
+        .filter(stays)
+        .collect();
+    let away = voters.iter().filter(|node| !liveness.is_live(cx, ***node));
+    let away: Vec<NodeId> = away.map(|node| **node).collect();
+    let loses_voter = remove.iter().any(|node| configuration.is_voter(*node));
+    if loses_voter && !away.is_empty() && away.len() * 2 >= voters.len() {
+        return Step::Wait(format!(
+            "the remaining voters would have no majority until these nodes are back: {}",
+            Ids(&away)
+        ));
     }
     let promoted = add
         .iter()

@@ -11,6 +11,8 @@ use norikv_protocol::{Answer, Failure};
 use norikv_types::{GroupId, Mono, NodeId, WallMs};
 
 use self::metrics::{CallKind, NodeMetrics};
+use super::pauses::Pauses;
+use super::time::majority::Clocks;
 use crate::config::NodeConfig;
 use crate::io::Output;
 use crate::wire::{FrameWriter, Item, Reply, Request};
@@ -23,8 +25,8 @@ pub(crate) struct Context {
     pub(crate) router: Box<dyn Router>,
     /// The time of the newest input.
     pub(crate) now: Mono,
-    /// The host's last report of the time of day, and when it came.
-    wall: Option<(Mono, WallMs)>,
+    pub(crate) clocks: Clocks,
+    pub(crate) pauses: Pauses,
     pub(crate) outbox: VecDeque<Output>,
     /// Items for peers. They join `outbox` as frames once the Rafts are drained.
     pub(crate) frames: FrameWriter,
@@ -38,19 +40,17 @@ impl Context {
         meter: &Meter,
         now: Mono,
     ) -> Result<Self, Error> {
+        let members = config.map.as_ref().map(|map| map.members.len());
         Ok(Self {
             router,
             now,
-            wall: None,
+            clocks: Clocks::new(members.unwrap_or(config.nodes.len())),
+            pauses: Pauses::default(),
             outbox: VecDeque::new(),
             frames: FrameWriter::new(config.cluster, config.id),
             metrics: NodeMetrics::register(meter)?,
             config,
         })
-    }
-
-    pub(crate) const fn set_wall(&mut self, wall: WallMs) {
-        self.wall = Some((self.now, wall));
     }
 
     /// All possible groups. The map's group is last.
@@ -79,15 +79,9 @@ impl Context {
         self.router.group_of(self.router.shard_of(key))
     }
 
-    /// The time of day here; 0 if the host has not reported it.
+    /// The time of day on which a majority agrees; 0 if the host has not reported the time.
     pub(crate) fn wall(&self) -> WallMs {
-        match self.wall {
-            Some((at, wall)) => {
-                let since = self.now.since(at).as_millis();
-                WallMs(wall.0.saturating_add(u64::try_from(since).unwrap_or(0)))
-            }
-            None => WallMs(0),
-        }
+        self.clocks.agreed(self.now)
     }
 
     /// Whether the group exists. The map's group exists here once this node knows whether it is one

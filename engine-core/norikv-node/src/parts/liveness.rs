@@ -1,9 +1,10 @@
 //! Tracks which peers are reachable: by their connections, by their `Alive` items, and by SWIM.
 //!
 //! **Invariant: a sleeping replica is woken when its leader's node is silent for the shortest
-//! election timeout, has restarted, or loses its connection to this node.** For this each node
-//! sends `Alive` with its boot number in every heartbeat interval. The same frame carries the
-//! heartbeats of all groups that the node leads; sleeping groups cost nothing more.
+//! election timeout, has restarted, or loses its connection to this node. A sleeping leader is woken
+//! when it loses its majority.** For this each node sends `Alive` with its boot number in every
+//! heartbeat interval. The same frame carries the heartbeats of all groups that the node leads;
+//! sleeping groups cost nothing more.
 //!
 //! Requests that were forwarded to a silent node go to another one if repeating them is harmless:
 //! the connection to a dead machine is given up only seconds later.
@@ -175,6 +176,37 @@ impl Liveness {
         self.heard.get(&node).is_some_and(|heard| heard.silent)
     }
 
+    /// Whether `node` is this node, or a connected peer that is neither silent nor given up by SWIM.
+    pub(crate) fn is_live(&self, cx: &Context, node: NodeId) -> bool {
+        let is_gone = || {
+            self.nodes_in(&[MemberState::Faulty, MemberState::Left])
+                .contains(&node)
+        };
+        node == cx.config.id || !(self.is_down(node) || self.is_silent(node) || is_gone())
+    }
+
+    /// Wakes the groups that depend on a lost `node`, whose last message came at `heard`: those that
+    /// it leads, and those led here that have no majority without it. An awake leader without a
+    /// majority steps down.
+    pub(crate) fn wake_groups_of(
+        &self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
+        node: NodeId,
+        heard: Mono,
+    ) {
+        let is_lost =
+            |voter: &&NodeId| **voter == node || self.is_down(**voter) || self.is_silent(**voter);
+        let lacks_majority = |members: &raft::Configuration| {
+            members.voters().iter().filter(is_lost).count() * 2 >= members.voters().len()
+        };
+        replicas.input_where(cx, &raft::Input::Wake { heard }, |replica| {
+            let sleeps_as_leader = replica.asleep && replica.leads();
+            replica.watched_leader == node
+                || (sleeps_as_leader && replica.raft.configuration().is_some_and(lacks_majority))
+        });
+    }
+
     /// Marks and returns the peers that have just become silent, each with the time of its last
     /// message.
     fn mark_silent_peers(&mut self, options: &RaftOptions, now: Mono) -> Vec<(NodeId, Mono)> {
@@ -278,7 +310,7 @@ impl Liveness {
         node: NodeId,
     ) {
         if let Some(peer) = self.heard.get(&node) {
-            wake_groups_led_by(cx, replicas, node, peer.at);
+            self.wake_groups_of(cx, replicas, node, peer.at);
         }
         let input = raft::Input::Unreachable(node);
         replicas.input_where(cx, &input, |replica| replica.has_member(node));
@@ -309,17 +341,6 @@ impl Liveness {
 /// then count from its last message, so sleep delays no election.
 const fn silence_timeout(options: &RaftOptions) -> core::time::Duration {
     options.election_timeout_min
-}
-
-/// Wakes the groups that sleep under `node`, whose last message came at `heard`.
-pub(crate) fn wake_groups_led_by(
-    cx: &mut Context,
-    replicas: &mut LocalReplicas,
-    node: NodeId,
-    heard: Mono,
-) {
-    let wake = raft::Input::Wake { heard };
-    replicas.input_where(cx, &wake, |replica| replica.watched_leader == node);
 }
 
 /// A node restarted: groups that it led need a leader, and sleeping groups led here must wake

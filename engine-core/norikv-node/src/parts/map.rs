@@ -7,7 +7,7 @@
 //! moment behind.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -33,6 +33,8 @@ pub(crate) struct MapCopy {
     nodes: Vec<NodeId>,
     /// The revisions that connected peers have.
     known: BTreeMap<NodeId, Option<u64>>,
+    /// The removed nodes that were reported for having removed this node too.
+    split: BTreeSet<NodeId>,
     /// When the regular work on the map is due; `None` while the cluster has no map.
     poll_at: Option<Mono>,
     /// This node was removed from the cluster: it refuses all calls.
@@ -48,6 +50,7 @@ impl MapCopy {
                 .as_ref()
                 .map_or_else(|| config.nodes.clone(), nodes_of),
             known: BTreeMap::new(),
+            split: BTreeSet::new(),
             poll_at: config.directory.has_map().then_some(now),
             is_dismissed: false,
         }
@@ -60,6 +63,7 @@ impl MapCopy {
         }
         cx.outbox.push_back(Output::Map(Box::new(map.clone())));
         self.nodes = nodes_of(&map);
+        cx.clocks.set_members(&self.nodes);
         self.map = Some(Box::new(map));
         self.poll_soon(cx.now);
         true
@@ -87,6 +91,33 @@ impl MapCopy {
                 None
             }
         }
+    }
+
+    /// Handles an item from a removed node. Such a node only learns of its removal. Its own map is
+    /// never adopted, but shows whether it went on without this node.
+    pub(crate) fn handle_removed(&mut self, cx: &mut Context, from: NodeId, item: Item) {
+        match item {
+            Item::MapRevision { revision } => {
+                let is_first = self.known.insert(from, revision).flatten().is_none();
+                if is_first || revision < self.revision() {
+                    self.send(cx, from);
+                }
+            }
+            Item::Map { bytes } if !self.is_removed(cx) => {
+                let theirs = ClusterMap::decode(&bytes);
+                if theirs.is_some_and(|map| map.was_removed(cx.config.id))
+                    && self.split.insert(from)
+                {
+                    cx.emit_event(Event::Split { peer: from });
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether the map says that this node was removed. A map from before its invitation does not.
+    pub(crate) fn is_removed(&self, cx: &Context) -> bool {
+        self.get().is_some_and(|map| map.was_removed(cx.config.id))
     }
 
     /// Schedules the next poll. Returns whether the regular work on the map is due now.
@@ -118,10 +149,7 @@ impl MapCopy {
 
     /// Dismisses this node if the map says that it was removed. Returns whether that is news.
     pub(crate) fn check_dismissal(&mut self, cx: &mut Context) -> bool {
-        let own = cx.config.id;
-        // A map from before this node's invitation has no entry for it either.
-        let is_removed = |map: &ClusterMap| map.member(own).is_none() && map.was_removed(own);
-        let is_newly_dismissed = !self.is_dismissed && self.get().is_some_and(is_removed);
+        let is_newly_dismissed = !self.is_dismissed && self.is_removed(cx);
         if is_newly_dismissed {
             self.is_dismissed = true;
             cx.emit_event(Event::Dismissed);

@@ -26,6 +26,8 @@ use crate::config::VERSION;
 pub(crate) struct Planner {
     /// Members that are gone, and since when.
     gone: BTreeMap<NodeId, Mono>,
+    /// Members that do not answer at this moment. SWIM takes seconds to call them gone.
+    silent: BTreeSet<NodeId>,
     /// Members that held no replica in the last survey.
     empty: BTreeSet<NodeId>,
     survey: Survey,
@@ -74,6 +76,11 @@ impl Planner {
         let before = core::mem::take(&mut self.gone);
         let since = |node: &NodeId| (*node, before.get(node).copied().unwrap_or(now));
         self.gone = gone.map(since).collect();
+        let nodes = map.nodes().iter().copied();
+        self.silent = nodes
+            .filter(|node| liveness.is_down(*node) || liveness.is_silent(*node))
+            .collect();
+        self.silent.remove(&own);
     }
 
     /// Whether [`planned`](Self::planned) would leave this node's map as it is.
@@ -144,15 +151,19 @@ impl Planner {
             .collect()
     }
 
-    /// Missing members that must get no replica: they hold none, or have been gone for too long.
+    /// Missing members that must get no replica: they hold none, or have been gone for too long. Groups
+    /// that shrink keep their live replicas, so then no missing member gets one.
     fn away(&self, cx: &Context, map: &ClusterMap) -> BTreeSet<NodeId> {
         let missing_with_replicas = self.missing_with_replicas(map);
+        let mut plans = map.groups.iter();
+        let shrinks = plans.any(|plan| !plan.pinned && plan.replicas.len() > replication(map));
         let gone = self.gone.iter();
         let away = gone.filter(|(node, since)| {
             let long = cx.now.since(**since) >= cx.config.replace_after;
-            long || !missing_with_replicas.contains(node)
+            long || shrinks || !missing_with_replicas.contains(node)
         });
-        away.map(|(node, _)| *node).collect()
+        let silent = self.silent.iter().filter(|_| shrinks);
+        away.map(|(node, _)| node).chain(silent).copied().collect()
     }
 
     /// Uses a complete survey, which has the `members` of every group. Returns the goal of the task

@@ -7,14 +7,90 @@
 //! The map records the end of that wait, so a restart does not end it: the node's entry gets the id
 //! of the new directory only after the node has regained its votes. An invited node has no votes to
 //! regain, so its entry gets the id at once.
+//!
+//! A replica that a move is filling has no vote to regain either, and does not hold the node back.
 
-use norikv_placement::{MapChange, NodeEntry, NodeRole};
+use alloc::collections::BTreeMap;
+
+use norikv_placement::{ClusterMap, MapChange, NodeEntry, NodeRole};
+use norikv_types::GroupId;
 
 use super::context::Context;
 use super::map::MapCopy;
 use super::planner::Planner;
-use super::replicas::LocalReplicas;
+use super::replicas::{LocalReplica, LocalReplicas};
 use crate::FoundingRole;
+
+/// The groups in which this node should vote but does not yet, as far as this process knows why.
+#[derive(Debug, Default)]
+pub(crate) struct Readiness(BTreeMap<GroupId, Cause>);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Cause {
+    /// The map has moved a replica here.
+    Move,
+    /// The replica here was erased, to be filled again.
+    LostVote,
+}
+
+impl Readiness {
+    pub(crate) fn note_lost_vote(&mut self, group: GroupId) {
+        self.0.insert(group, Cause::LostVote);
+    }
+
+    /// Notes the groups that `next` moves here, before it replaces the copy.
+    pub(crate) fn note_moves(&mut self, cx: &Context, map: &MapCopy, next: &ClusterMap) {
+        let Some(map) = map.get().filter(|map| map.revision < next.revision) else {
+            return;
+        };
+        let has_own = |map: &ClusterMap, group| map.replicas(group).contains(&cx.config.id);
+        for group in cx.data_groups() {
+            if has_own(next, group) && !has_own(map, group) {
+                self.0.entry(group).or_insert(Cause::Move);
+            }
+        }
+    }
+
+    /// Forgets the groups in which this node votes by now, or no longer should.
+    pub(crate) fn refresh(&mut self, cx: &Context, replicas: &LocalReplicas, map: &MapCopy) {
+        self.0
+            .retain(|group, _| lacks_vote(cx, replicas, map, *group));
+    }
+
+    /// Whether no erased replica awaits its vote, and all others can serve, except those that a move
+    /// is filling.
+    pub(crate) fn has_replicas_ready(
+        &self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        map: &MapCopy,
+    ) -> bool {
+        let own = cx.config.id;
+        let is_filling = |replica: &LocalReplica| {
+            let members = replica.raft.configuration();
+            // A leader with a newer map may invite this node before that map arrives here.
+            let is_unplanned = map.get().is_some() && !map.plan_of(cx, replica.id).contains(&own);
+            (is_unplanned || self.0.get(&replica.id) == Some(&Cause::Move))
+                && !replica.is_in_doubt()
+                && !members.is_some_and(|members| members.is_voter(own))
+        };
+        // Without a map, the plan does not show that an operator has removed a replica.
+        let causes = self.0.iter().filter(|_| map.get().is_some());
+        let mut lost = causes.filter(|(_, cause)| **cause == Cause::LostVote);
+        let mut data = replicas.iter().filter(|replica| replica.id != GroupId::MAP);
+        !lost.any(|(group, _)| lacks_vote(cx, replicas, map, *group))
+            && data.all(|replica| replica.ready() || is_filling(replica))
+    }
+}
+
+/// Whether the plan has this node in `group`, and it does not vote there.
+fn lacks_vote(cx: &Context, replicas: &LocalReplicas, map: &MapCopy, group: GroupId) -> bool {
+    let own = cx.config.id;
+    map.plan_of(cx, group).contains(&own)
+        && replicas
+            .get(group)
+            .is_none_or(|replica| !replica.votes(own))
+}
 
 /// Whether this node started empty in an existing cluster, and a group still lacks the vote that
 /// was lost with its disk.
@@ -36,13 +112,9 @@ pub(crate) fn is_regaining_votes(
     if map.get().is_none() && lacks_plan {
         return true;
     }
-    let groups = cx.all_groups().filter(|group| cx.has_group(*group));
-    let mut planned = groups.filter(|group| map.plan_of(cx, *group).contains(&own));
-    let lacks_vote = planned.any(|group| {
-        let replica = replicas.get(group);
-        replica.is_none_or(|replica| !replica.votes(own))
-    });
-    lacks_vote || may_be_leaving_groups(cx, map, planner)
+    let mut groups = cx.all_groups().filter(|group| cx.has_group(*group));
+    groups.any(|group| lacks_vote(cx, replicas, map, group))
+        || may_be_leaving_groups(cx, map, planner)
 }
 
 /// Whether a group may still list this node although its plan does not, as during a drain. Such

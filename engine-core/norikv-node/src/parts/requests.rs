@@ -123,8 +123,8 @@ impl Action {
 
 impl Requests {
     /// Registers a request. The caller dispatches it.
-    pub(crate) fn insert(&mut self, now: Mono, request: NewRequest) -> PendingId {
-        self.table.insert(PendingRequest::new(request, now, HOPS))
+    pub(crate) fn insert(&mut self, cx: &Context, request: NewRequest) -> PendingId {
+        self.table.insert(PendingRequest::new(cx, request, HOPS))
     }
 
     pub(crate) fn resume(&mut self, id: PendingId) -> Action {
@@ -271,6 +271,11 @@ impl Requests {
         }
         let pending = self.table.remove(id)?;
         let result = result.map_err(|mut failure| {
+            if pending.is_age_estimated && failure.kind == ErrorKind::IdempotencyExpired {
+                // A client that still waits sends the write again, with its true age.
+                let message = "the node was paused, and cannot tell how long the write has waited";
+                failure = Failure::refused(ErrorKind::TimedOut, message);
+            }
             let is_decided = matches!(
                 failure.kind,
                 ErrorKind::PreconditionFailed | ErrorKind::IdempotencyMismatch

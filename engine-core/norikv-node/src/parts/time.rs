@@ -2,11 +2,11 @@
 //!
 //! **Invariant: the replicated time alone decides which values have expired.** It is the highest
 //! stamp of all applied entries. **It never goes back, and advances with every write**: a leader
-//! stamps with its wall clock, but with no less than the highest stamp in its log plus the time
-//! since that stamp came in. So no value lives longer because a wall clock is set back or the next
-//! leader's clock is behind.
+//! stamps with the [`majority`]'s time, but with no less than the highest stamp in its log plus the
+//! time since that stamp came in. So no value lives longer because wall clocks are set back.
 
 pub(crate) mod history;
+pub(crate) mod majority;
 
 use nori_raft::{Entry, Payload};
 use norikv_types::{Mono, WallMs};

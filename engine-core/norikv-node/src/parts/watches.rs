@@ -9,8 +9,10 @@
 //! watch may see. So a write costs nothing for watches of other prefixes, however many there are.
 //! For every other group, this node long-polls a node with a replica, for a second at a time. **In
 //! a group without events for the watch, the cursor moves to the applied index** when the watch
-//! answers.
+//! answers. A watch fails while one of its groups has no leader here, so a page without events says
+//! that nothing has changed, not only that this node has heard nothing.
 
+mod freshness;
 mod interest;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -23,6 +25,7 @@ use nori_raft::Entries;
 use norikv_protocol::{Answer, Failure, WatchEvent, WatchPage};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
 
+use self::freshness::Freshness;
 use self::interest::Interest;
 use super::context::Context;
 use super::context::metrics::CallKind;
@@ -43,6 +46,7 @@ pub(crate) struct Watches {
     by_id: BTreeMap<WatchId, Watch>,
     deadlines: BTreeSet<(Mono, WatchId)>,
     interest: Interest,
+    pub(crate) freshness: Freshness,
     /// Entries that the storage is applying. Their keys wake watches once they are applied.
     applying: VecDeque<(GroupId, Entries)>,
 }
@@ -141,12 +145,16 @@ impl Watches {
         taken.map(|(_, entries)| entries).unwrap_or_default()
     }
 
-    /// Registers a watch. Returns its id, and its groups that have no replica here.
+    /// Registers a watch, which then asks about its groups that have no replica here, or fails.
     pub(crate) fn register(
         &mut self,
+        cx: &mut Context,
         replicas: &LocalReplicas,
         mut watch: Watch,
-    ) -> (WatchId, Vec<GroupId>) {
+    ) -> (WatchId, Option<WatchEffect>) {
+        let freshness = self
+            .freshness
+            .check(cx, replicas, watch.cursor.keys().copied());
         let mut remote = Vec::new();
         for (group, seen) in &mut watch.cursor {
             match replicas.get(*group) {
@@ -157,7 +165,11 @@ impl Watches {
                 None => remote.push(*group),
             }
         }
-        (self.insert(watch), remote)
+        let id = self.insert(watch);
+        match freshness {
+            Ok(()) => (id, Some(WatchEffect::AskRemotely(remote))),
+            Err(failure) => (id, self.end(cx, id, Err(failure))),
+        }
     }
 
     /// The request that asks a node with a replica of the group.
@@ -254,12 +266,18 @@ impl Watches {
         &mut self,
         cx: &mut Context,
         replicas: &LocalReplicas,
-        id: WatchId,
+        (id, group): (WatchId, GroupId),
         result: Result<Answer, Failure>,
     ) -> Option<WatchEffect> {
+        let has_timed_out = result.is_err() && is_quiet(&result);
+        self.freshness.note_remote(cx.now, group, has_timed_out);
         self.by_id.get_mut(&id)?.catch_up(replicas);
-        if result.is_err() && is_quiet(&result) {
-            return None;
+        if has_timed_out {
+            let failure = self
+                .freshness
+                .check(cx, replicas, [group].into_iter())
+                .err()?;
+            return self.end(cx, id, Err(failure));
         }
         self.handle_answer(cx, replicas, id, result)
     }
@@ -272,6 +290,12 @@ impl Watches {
         id: WatchId,
     ) -> Option<WatchEffect> {
         let watch = self.by_id.get_mut(&id)?;
+        if let Err(failure) = self
+            .freshness
+            .check(cx, replicas, watch.cursor.keys().copied())
+        {
+            return self.end(cx, id, Err(failure));
+        }
         watch.catch_up(replicas);
         if watch.has_all_positions() {
             return self.answer(cx, id, Vec::new());
@@ -449,5 +473,5 @@ pub(crate) fn is_quiet(result: &Result<Answer, Failure>) -> bool {
 
 /// The capacity that `applying` keeps when it is empty.
 const APPLYING_IDLE_CAPACITY: usize = 32;
-/// How long a remote replica waits for events before it answers.
+/// The timeout of a request to a remote replica. Without events it answers shortly before.
 const REMOTE_WAIT: Duration = Duration::from_secs(1);

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_types::NodeId;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::append;
@@ -21,11 +22,13 @@ pub(crate) struct Introduction {
     pub(crate) nodes: Vec<NodeId>,
     pub(crate) groups: u32,
     pub(crate) replication: u32,
-    /// Where the groups begin. Encoded last, and left out if it is `None`.
+    /// Where the groups begin.
     pub(crate) beginning: Option<Beginning>,
     pub(crate) directory: Directory,
     /// The highest cluster version that the node supports.
     pub(crate) version_max: u16,
+    /// Whether the node sends and reads `Item::Clock`.
+    pub(crate) exchanges_clocks: bool,
 }
 
 /// The fields that every introduction has.
@@ -59,6 +62,7 @@ impl Introduction {
             beginning: config.beginning,
             directory: config.directory.clone(),
             version_max: config.version_max,
+            exchanges_clocks: config.version_max > 1,
         }
     }
 
@@ -70,6 +74,7 @@ impl Introduction {
             beginning,
             directory,
             version_max,
+            exchanges_clocks,
         } = self.clone();
         let founding = Founding {
             nodes,
@@ -91,9 +96,7 @@ impl Introduction {
                     founders,
                 },
             );
-            if beginning.is_some() {
-                append(&mut bytes, &beginning);
-            }
+            append(&mut bytes, &(beginning, exchanges_clocks));
         }
         bytes.into()
     }
@@ -116,13 +119,8 @@ impl Introduction {
             }
             _ => postcard::take_from_bytes(rest).ok()?,
         };
-        let beginning = match rest {
-            [] => None,
-            _ => {
-                let (beginning, _later_fields) = postcard::take_from_bytes(rest).ok()?;
-                beginning
-            }
-        };
+        let (beginning, rest) = take_appended(rest)?;
+        let (exchanges_clocks, _later_fields) = take_appended(rest)?;
         (format == FORMAT).then_some(Self {
             nodes: founding.nodes,
             groups: founding.groups,
@@ -135,7 +133,16 @@ impl Introduction {
                 map_founders: map.founders,
             },
             version_max: map.version_max,
+            exchanges_clocks,
         })
+    }
+}
+
+/// Reads a field that earlier releases leave out.
+fn take_appended<T: DeserializeOwned + Default>(bytes: &[u8]) -> Option<(T, &[u8])> {
+    match bytes {
+        [] => Some((T::default(), bytes)),
+        _ => postcard::take_from_bytes(bytes).ok(),
     }
 }
 

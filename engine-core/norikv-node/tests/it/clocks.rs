@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use norikv_node::Event;
 use norikv_node::io::Input;
 use norikv_protocol::{Answer, Call, Consistency, Delete, Expect, Expiry, Get, Put};
 use norikv_types::{Mutant, NodeId, WallMs};
@@ -135,6 +136,47 @@ fn absolute_expiry_is_kept_after_the_leaders_clock_is_set_back() {
         matches!(read, Ok(Answer::Value { expires_at: Some(at), .. }) if at == end),
         "{read:?}"
     );
+}
+
+#[test]
+fn one_clock_that_is_a_year_ahead_expires_nothing_even_after_a_restart() {
+    const YEAR_MS: u64 = 365 * 24 * HOUR_MS;
+    // As a host does, every half second.
+    let tell_time = |cluster: &mut Cluster, wrong: Option<NodeId>, ticks: u32| {
+        for _ in 0..ticks {
+            let wall = HOUR_MS + cluster.now.as_nanos() / 1_000_000;
+            for id in (1..=3).map(NodeId) {
+                let ahead = if wrong == Some(id) { YEAR_MS } else { 0 };
+                cluster.input(id, Input::Wall(WallMs(wall + ahead)));
+            }
+            cluster.run_for(Duration::from_millis(500));
+        }
+    };
+    let mut cluster = crate::map::cluster(3, 1);
+    crate::map::until_placed(&mut cluster);
+    tell_time(&mut cluster, None, 4);
+    let leader = cluster.leader(HELLO).unwrap();
+    written(cluster.call(leader, lock(HOUR_MS)));
+    for restarts in [false, true] {
+        if restarts {
+            cluster.kill(leader);
+            cluster.start(leader);
+        }
+        tell_time(&mut cluster, Some(leader), 20);
+        assert_eq!(cluster.leader(HELLO), Some(leader));
+        cluster.put(leader, "{hello}.other", "v");
+        let read = cluster.get(leader, "hello", Consistency::Linearizable);
+        assert_eq!(read.as_deref(), Some("mine"));
+        assert!(cluster.node(leader).wall() < WallMs(2 * HOUR_MS));
+    }
+    let is_warning = |(_, event): &&(NodeId, Event)| matches!(event, Event::ClockOutvoted { .. });
+    let warned: Vec<NodeId> = cluster
+        .events
+        .iter()
+        .filter(is_warning)
+        .map(|(id, _)| *id)
+        .collect();
+    assert_eq!(warned, [leader, leader]);
 }
 
 /// Whether a leader answers a read under its lease right after it was cut off.

@@ -54,6 +54,8 @@ pub(crate) struct Cluster {
     pub(crate) lookup_ms: u64,
     /// If set, no node is told when another one stops or starts.
     pub(crate) silent: bool,
+    /// A paused node, and the inputs that wait for it.
+    paused: Option<(NodeId, Vec<Input>)>,
     /// The connections that there were: a node, its start, and the other node.
     met: BTreeSet<(NodeId, u64, NodeId)>,
 }
@@ -113,6 +115,7 @@ impl Cluster {
             unapplied: Vec::new(),
             lookup_ms: 1,
             silent: false,
+            paused: None,
             met: BTreeSet::new(),
         };
         let founders: Vec<_> = ids.iter().map(|id| (*id, DirectoryId(id.0))).collect();
@@ -330,7 +333,9 @@ impl Cluster {
     }
 
     pub(crate) fn input(&mut self, id: NodeId, input: Input) {
-        if let Some(running) = &mut self.servers.get_mut(&id).unwrap().running {
+        if let Some((_, waiting)) = self.paused.as_mut().filter(|(paused, _)| *paused == id) {
+            waiting.push(input);
+        } else if let Some(running) = &mut self.servers.get_mut(&id).unwrap().running {
             running.node.handle_input(self.now, input);
             self.drain(id);
         }
@@ -503,24 +508,19 @@ impl Cluster {
 
     /// Pauses one node for `time`. Then it gets its timeout first, then the waiting messages.
     pub(crate) fn pause(&mut self, id: NodeId, time: Duration) {
-        let end = self.now + time;
-        let mut still = self.servers.get_mut(&id).unwrap().running.take();
-        let mut waiting = Vec::new();
-        while self.now < end {
-            let due = self
-                .queue
-                .iter()
-                .filter(|((at, _), (to, ..))| *at < end && *to == id);
-            let due: Vec<_> = due.map(|(when, _)| *when).collect();
-            waiting.extend(due.iter().filter_map(|when| self.queue.remove(when)));
-            self.step();
-        }
-        self.servers.get_mut(&id).unwrap().running = still.take();
+        self.pause_during(id, |cluster| cluster.run_for(time));
+    }
+
+    /// Like [`pause`](Self::pause), for as long as `meanwhile` takes.
+    pub(crate) fn pause_during(&mut self, id: NodeId, meanwhile: impl FnOnce(&mut Self)) {
+        let still = self.servers.get_mut(&id).unwrap().running.take();
+        self.paused = Some((id, Vec::new()));
+        meanwhile(self);
+        self.servers.get_mut(&id).unwrap().running = still;
+        let (_, waiting) = self.paused.take().unwrap();
         self.input(id, Input::Timeout);
-        for (to, start, input) in waiting {
-            if self.servers[&to].start == start {
-                self.input(to, input);
-            }
+        for input in waiting {
+            self.input(id, input);
         }
     }
 

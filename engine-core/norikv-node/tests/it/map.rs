@@ -397,3 +397,44 @@ fn map_is_created_despite_a_disk_loss_during_founding() {
         });
     }
 }
+
+#[test]
+fn fewer_replicas_while_a_node_is_down_leave_every_group_serving() {
+    for down in (1..=3).map(NodeId) {
+        let mut cluster = cluster(3, down.0);
+        let at = NodeId(down.0 % 3 + 1);
+        cluster.kill(down);
+        cluster.run_for(Duration::from_secs(2));
+        change(&mut cluster, at, MapChange::SetReplication(1)).unwrap();
+        cluster.run_until(
+            REPLACE_AFTER / 2,
+            "one live voter of each group",
+            |cluster| {
+                let mut groups = (0..8).map(|group| holders(cluster, GroupId(group)));
+                groups.all(|held| held.is_some_and(|(voters, leader)| voters == [leader]))
+            },
+        );
+        change(&mut cluster, at, MapChange::Pause(true)).unwrap();
+    }
+}
+
+#[test]
+fn a_live_voter_stays_while_the_others_have_no_majority_without_it() {
+    let mut cluster = cluster(3, 1);
+    until_placed(&mut cluster);
+    let [leader, down, live] = map(&cluster, NodeId(1)).replicas(HELLO)[..] else {
+        panic!("three replicas");
+    };
+    cluster.kill(down);
+    cluster.run_for(Duration::from_secs(1));
+    let admin = Admin::ChangeReplicas {
+        group: HELLO,
+        add: Vec::new(),
+        remove: vec![live],
+    };
+    let failure = cluster.call(leader, Call::Admin(admin)).unwrap_err();
+    assert!(failure.message.contains("no majority"), "{failure}");
+    cluster.put(leader, "hello", "still served");
+    cluster.start(down);
+    until_placed(&mut cluster);
+}

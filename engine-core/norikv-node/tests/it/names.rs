@@ -111,6 +111,11 @@ fn new_leader_never_applies_a_retry_twice_regardless_of_its_clock() {
             cluster.kill(leader);
             let at = NodeId(leader.0 % 3 + 1);
             set_wall_clocks(&mut cluster, HOUR_MS + ahead_ms);
+            // The new time counts once the nodes have compared their clocks.
+            for second in [1_000, 2_000] {
+                cluster.run_for(Duration::from_secs(1));
+                set_wall_clocks(&mut cluster, HOUR_MS + ahead_ms + second);
+            }
             let again = count(&mut cluster, at, "a", created_at);
             if others || ahead_ms > 0 {
                 assert_expired(&again);
@@ -121,6 +126,34 @@ fn new_leader_never_applies_a_retry_twice_regardless_of_its_clock() {
             let created_at = cluster.now;
             assert_eq!(count(&mut cluster, at, "b", created_at), Ok(2));
         }
+    }
+}
+
+#[test]
+fn write_that_waited_in_a_paused_node_is_not_applied_again() {
+    for (seed, pauses_leader) in [(6, true), (7, false)] {
+        let mut cluster = cluster(seed, 2);
+        let leader = cluster.leader(HELLO).unwrap();
+        let (next, last) = (NodeId(leader.0 % 3 + 1), NodeId((leader.0 + 1) % 3 + 1));
+        let (paused, other) = if pauses_leader {
+            (leader, next)
+        } else {
+            (last, next)
+        };
+        let created_at = cluster.now;
+        cluster.pause_during(paused, |cluster| {
+            cluster.run_for(Duration::from_secs(3));
+            assert_eq!(count(cluster, other, "a", created_at), Ok(1));
+            write_others(cluster, other);
+        });
+        // The first attempt has waited in a socket, and says that the key is new.
+        let now = cluster.now;
+        let failure = count(&mut cluster, paused, "a", now).unwrap_err();
+        assert_eq!(failure.kind, ErrorKind::TimedOut, "{failure}");
+        assert_eq!(number(&mut cluster, other).as_deref(), Some("1"));
+        cluster.run_for(Duration::from_secs(6));
+        let now = cluster.now;
+        assert_eq!(count(&mut cluster, paused, "b", now), Ok(2));
     }
 }
 

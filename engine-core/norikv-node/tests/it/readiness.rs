@@ -102,3 +102,27 @@ fn a_node_that_loses_its_disk_during_a_drain_waits_until_it_is_replaced() {
         assert_eq!(voters, Some([1, 2, 3].map(NodeId).to_vec()), "{group}");
     }
 }
+
+#[test]
+fn nodes_stay_ready_while_a_drain_fills_their_learners() {
+    let (mut cluster, drained) = (cluster(4, 1), NodeId(4));
+    until_placed(&mut cluster);
+    cluster.until_ready();
+    change(&mut cluster, NodeId(1), MapChange::Drain(drained)).unwrap();
+    let mut has_seen_learner = false;
+    while (0..8).any(|group| cluster.node(drained).holds(GroupId(group))) {
+        cluster.step();
+        for node in (1..=3).map(NodeId) {
+            let status = cluster.status(node);
+            let replicas = status.groups.iter().filter_map(|it| it.replica.as_ref());
+            let (voters, learners): (Vec<_>, Vec<_>) = replicas.partition(|replica| {
+                let members = replica.configuration.as_ref();
+                members.is_some_and(|members| members.is_voter(node))
+            });
+            has_seen_learner |= learners.iter().any(|learner| !learner.ready);
+            // A voter is not ready for the moment in which its leader changes.
+            assert_eq!(status.ready, voters.iter().all(|voter| voter.ready));
+        }
+    }
+    assert!(has_seen_learner);
+}

@@ -208,6 +208,47 @@ fn lost_nodes_that_return_are_dismissed_and_refuse_calls() {
 }
 
 #[test]
+fn lost_nodes_that_changed_their_own_map_stop_at_first_contact_and_erase_nothing() {
+    let mut cluster = cluster(3, 1);
+    fill(&mut cluster);
+    let gone = [2, 3].map(NodeId);
+    lose(&mut cluster, &gone);
+    recover(&mut cluster, &gone);
+    cluster.partition(&[NodeId(1)]);
+    gone.into_iter().for_each(|id| cluster.start(id));
+    cluster.run_for(Duration::from_secs(5));
+    for paused in [true, false].repeat(10) {
+        change(&mut cluster, NodeId(2), MapChange::Pause(paused)).unwrap();
+    }
+    cluster.heal();
+    cluster.run_for(Duration::from_secs(10));
+    cluster.put(NodeId(1), "hello", "survivor");
+    for id in gone {
+        assert!(cluster.call(id, put("hello", "lost")).is_err());
+        assert!((0..8).all(|group| cluster.node(id).holds(GroupId(group))));
+    }
+}
+
+#[test]
+fn two_sides_that_were_both_recovered_report_it_once() {
+    let mut cluster = cluster(3, 1);
+    lose(&mut cluster, &[2, 3].map(NodeId));
+    recover(&mut cluster, &[2, 3].map(NodeId));
+    cluster.kill(NodeId(1));
+    cluster.start(NodeId(2));
+    cluster.run_for(Duration::from_secs(40));
+    recover(&mut cluster, &[1, 3].map(NodeId));
+    cluster.start(NodeId(1));
+    cluster.run_for(Duration::from_secs(10));
+    for (own, peer) in [(1, 2), (2, 1)].map(|(own, peer)| (NodeId(own), NodeId(peer))) {
+        let events = cluster.events.iter();
+        let reports = events.filter(|event| **event == (own, Event::Split { peer }));
+        assert_eq!(reports.count(), 1);
+        assert_eq!(map(&cluster, own).members.len(), 1);
+    }
+}
+
+#[test]
 fn a_survivor_that_was_behind_follows_the_one_with_the_newest_log() {
     for seed in 0..10 {
         let mut cluster = Cluster::with_map(5, seed, |config| config.replication = 5);

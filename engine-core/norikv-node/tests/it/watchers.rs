@@ -1,11 +1,11 @@
-//! What a write costs when many clients watch.
+//! What a write costs when many clients watch, and what a page without events proves.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use norikv_node::RequestId;
 use norikv_protocol::{Answer, Call, Watch, WatchPage};
-use norikv_types::{GroupId, LogIndex, NodeId};
+use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId};
 
 use crate::cluster::{Cluster, HELLO};
 
@@ -64,4 +64,51 @@ fn write_wakes_only_matching_watches() {
             assert_eq!((page.events, &page.cursor), (vec![], &applied));
         }
     }
+}
+
+/// The result of a watch that waits for ten seconds.
+fn watched(cluster: &mut Cluster, at: NodeId) -> Result<(), ErrorKind> {
+    let request = watch(cluster, at, "nobody writes here", 1)[0];
+    let result = cluster.finish(request);
+    result.map(drop).map_err(|failure| failure.kind)
+}
+
+#[test]
+fn watch_at_a_node_that_is_cut_off_fails() {
+    // With one group among five nodes, a node leads it, follows, or has no replica.
+    for (at, sleeps) in (1..=5).flat_map(|at| [(NodeId(at), true), (NodeId(at), false)]) {
+        let mut cluster = Cluster::with(5, 1, |config| {
+            config.groups = 1;
+            config.raft.quiesce_after = sleeps.then_some(Duration::from_secs(1));
+        });
+        cluster.until_ready();
+        let watched = |cluster: &mut Cluster| {
+            let call = Watch::new(Bytes::new(), vec![(GroupId(0), LogIndex(1))], 100);
+            let result = cluster.call(at, Call::Watch(call));
+            result.map(drop).map_err(|failure| failure.kind)
+        };
+        assert_eq!(watched(&mut cluster), Ok(()));
+        let holds = cluster.node(at).holds(GroupId(0));
+        if holds {
+            let replica = cluster.status(at).groups[0].replica.clone().unwrap();
+            assert_eq!(replica.asleep, sleeps, "a watch wakes no group");
+            cluster.partition(&[at]);
+        } else {
+            // It reaches only a replica that has lost the two others.
+            let replicas = cluster.status(at).groups[0].replicas.clone();
+            replicas[1..].iter().for_each(|id| cluster.kill(*id));
+            cluster.run_for(Duration::from_secs(3));
+        }
+        assert_eq!(watched(&mut cluster), Err(ErrorKind::NoLeader), "{at}");
+        assert!(!holds || !cluster.node(at).ready());
+    }
+}
+
+#[test]
+fn watch_outlasts_an_election() {
+    let mut cluster = Cluster::new(3, 1);
+    cluster.until_ready();
+    cluster.kill(NodeId(1));
+    cluster.run_for(Duration::from_millis(10));
+    assert_eq!(watched(&mut cluster, NodeId(2)), Ok(()));
 }

@@ -21,7 +21,8 @@ fn giving_up_a_node_may_leave_fewer_nodes_than_replicas() {
     let map = changed(&founded(3), &[place(2, &[], &[1]), lead(3, 1)]);
     let given_up = [NodeId(3), NodeId(2)].map(MapChange::GiveUp);
     let left = changed(&map, &given_up);
-    assert_eq!((left.members.len(), left.revision), (1, map.revision + 2));
+    assert_eq!(left.members.len(), 1);
+    assert_eq!(left.revision, map.revision + (2 << 32));
     assert!(left.was_removed(NodeId(2)) && !left.was_removed(NodeId(1)));
     let held = |group: usize| &left.groups[group].replicas[..];
     assert_eq!((held(2), held(3)), (&[][..], &[NodeId(1)][..]));

@@ -34,19 +34,25 @@ pub(crate) fn summary(lane: Option<Lane>, bytes: &[u8]) -> FrameSummary {
     })
 }
 
-/// Every Raft message of a frame, up to the first item of another kind.
+/// Every Raft message of a frame, up to the first item of another kind. A clock may precede the
+/// votes on their lane, so it is skipped.
 pub(crate) fn raft_messages(bytes: &[u8]) -> Vec<(GroupId, Message)> {
     let mut messages = Vec::new();
     let Ok((_, mut rest)) = postcard::take_from_bytes::<Envelope>(bytes) else {
         return messages;
     };
-    while let Ok(((RAFT, group, message), after)) =
-        postcard::take_from_bytes::<(u32, GroupId, Message)>(rest)
-    {
-        messages.push((group, message));
-        rest = after;
+    loop {
+        if let Ok(((CLOCK, _), after)) = postcard::take_from_bytes::<(u32, u64)>(rest) {
+            rest = after;
+        } else if let Ok(((RAFT, group, message), after)) =
+            postcard::take_from_bytes::<(u32, GroupId, Message)>(rest)
+        {
+            messages.push((group, message));
+            rest = after;
+        } else {
+            return messages;
+        }
     }
-    messages
 }
 
 fn read_summary(bytes: &[u8]) -> Option<FrameSummary> {
@@ -86,3 +92,4 @@ fn read_summary(bytes: &[u8]) -> Option<FrameSummary> {
 }
 
 const RAFT: u32 = 0;
+const CLOCK: u32 = 17;

@@ -77,7 +77,8 @@ impl Changes {
         let Some(configuration) = replica.raft.configuration() else {
             return Step::Done;
         };
-        if plan.is_empty() {
+        // A node that was given up keeps its replicas as they are: they may hold the last writes.
+        if plan.is_empty() || map.is_removed(cx) {
             return Step::Done;
         }
         if self.is_leaving {
@@ -88,7 +89,7 @@ impl Changes {
         let members = configuration.members().into_iter();
         let extra = members.filter(|node| !plan.contains(node) && *node != own);
         let extra: Vec<NodeId> = extra.collect();
-        match next_step(replica, plan, &extra) {
+        match next_step(cx, liveness, replica, plan, &extra) {
             Step::Done => {}
             step => return step,
         }

@@ -35,6 +35,7 @@ pub(crate) struct NodeMetrics {
     pub(crate) groups_led: Gauge,
     pub(crate) groups_asleep: Gauge,
     pub(crate) halted: Gauge,
+    pub(crate) clock_ahead: Gauge,
     commits: Counter,
     committed: BTreeMap<GroupId, LogIndex>,
     leader_changes: Counter,
@@ -101,6 +102,10 @@ impl NodeMetrics {
             halted: gauge(
                 "norikv_halted",
                 "1 when the node stopped for a failed disk.",
+            )?,
+            clock_ahead: gauge(
+                "norikv_clock_ahead_seconds",
+                "How far this node's clock is ahead of the majority's time; 0 within a second.",
             )?,
             commits: counter("norikv_commits", "Log entries committed.")?,
             committed: BTreeMap::new(),
@@ -183,6 +188,8 @@ impl NodeMetrics {
             | Event::MapFounded
             | Event::MapLearnt { .. }
             | Event::Dismissed
+            | Event::ClockOutvoted { .. }
+            | Event::Split { .. }
             | Event::AwaitsPeers(_)
             | Event::PeerRefused(_)
             | Event::Applied { .. }

@@ -8,7 +8,7 @@ use alloc::format;
 use core::time::Duration;
 
 use norikv_protocol::{Answer, Failure};
-use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId};
+use norikv_types::{Applied, ErrorKind, GroupId, NodeId};
 
 use super::pending::{Client, PendingRequest, Stage};
 use super::{Action, NewRequest, Requests};
@@ -18,7 +18,7 @@ use crate::parts::context::Context;
 use crate::parts::founding::Founding;
 use crate::parts::ids::PendingId;
 use crate::parts::liveness::Liveness;
-use crate::wire::{Item, Reply, Request, Work};
+use crate::wire::{FrameReader, Item, Reply, Request, Work};
 
 /// The tokens of recent requests, by sender and boot. Used to drop duplicates.
 #[derive(Debug, Default)]
@@ -97,7 +97,11 @@ impl Requests {
         let Some(pending) = self.table.get_mut(id) else {
             return;
         };
-        let remaining = pending.deadline.since(cx.now).as_nanos();
+        let mut remaining = pending.deadline.since(cx.now).as_nanos();
+        if matches!(pending.work, Work::Watch { .. }) {
+            // A watch without events answers at its deadline, and that answer must arrive in time.
+            remaining -= remaining / 4;
+        }
         let age_ms = pending.key_age_ms(cx.now);
         if let (Work::Write { command, .. }, Some(age_ms)) = (&mut pending.work, age_ms) {
             *command = Command::with_since(core::mem::take(command), age_ms);
@@ -119,17 +123,33 @@ impl Requests {
         self.seen.record_if_new(from, request.boot, request.token)
     }
 
+    /// Refuses the requests in a frame at a halted node, so that the sender asks another one.
+    pub(crate) fn refuse_all(&mut self, cx: &mut Context, from: NodeId, frame: &[u8]) {
+        let Ok(mut reader) = FrameReader::open(frame, cx.config.cluster, from, cx.config.id) else {
+            return;
+        };
+        while let Ok(Some(item)) = reader.next() {
+            if let Item::Request(request) = item
+                && self.is_new(from, &request)
+            {
+                let message = "this node stopped for a failure of its disk";
+                let failure = Failure::refused(ErrorKind::NotLeader, message);
+                cx.refuse_request(from, &request, None, failure);
+            }
+        }
+    }
+
     /// Registers a peer's request. The caller dispatches it.
-    pub(crate) fn accept(&mut self, now: Mono, from: NodeId, request: Request) -> PendingId {
+    pub(crate) fn accept(&mut self, cx: &Context, from: NodeId, request: Request) -> PendingId {
         let client = Client::Peer {
             node: from,
             boot: request.boot,
             token: request.token,
         };
-        let deadline = now + Duration::from_nanos(request.remaining_ns);
+        let deadline = cx.now + Duration::from_nanos(request.remaining_ns);
         let new = NewRequest::new(request.group, request.work, client, deadline);
         self.table
-            .insert(PendingRequest::new(new, now, request.hops))
+            .insert(PendingRequest::new(cx, new, request.hops))
     }
 
     /// The request that waits for this reply, and its group.

@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use norikv_types::{Applied, GroupId, LogIndex, Mono, NodeId, Version};
 
 use super::NewRequest;
+use crate::parts::context::Context;
 use crate::parts::context::metrics::CallKind;
 use crate::parts::ids::{MapTaskId, PendingId, ScanId, WatchId};
 use crate::wire::Work;
@@ -25,6 +26,8 @@ pub(crate) struct PendingRequest {
     /// The age of the write's idempotency key at `started`, in milliseconds, if the client supplied
     /// it.
     pub(crate) key_age_ms: Option<u64>,
+    /// `key_age_ms` includes a pause of this node, so it may be too high.
+    pub(crate) is_age_estimated: bool,
     pub(crate) deadline: Mono,
     /// How many more times it may be forwarded.
     pub(crate) hops: u8,
@@ -38,20 +41,22 @@ pub(crate) struct PendingRequest {
 }
 
 impl PendingRequest {
-    /// A new request that may be forwarded `hops` times.
-    pub(crate) fn new(request: NewRequest, started: Mono, hops: u8) -> Self {
+    /// A request that this node has just read, and that may be forwarded `hops` times.
+    pub(crate) fn new(cx: &Context, request: NewRequest, hops: u8) -> Self {
         let NewRequest {
             group,
             work,
             client,
             deadline,
         } = request;
+        let unread_ms = cx.pauses.unread_ms(cx.now);
         Self {
             group,
-            key_age_ms: work.key_age_ms(),
+            key_age_ms: work.key_age_ms().map(|age| age.saturating_add(unread_ms)),
+            is_age_estimated: unread_ms > 0,
             work,
             client,
-            started,
+            started: cx.now,
             deadline,
             hops,
             attempts: 0,

@@ -109,7 +109,7 @@ impl Requests {
                 limit: 1,
             };
             let request = NewRequest::new(replica.id, work, Client::Internal, deadline);
-            let id = self.table.insert(PendingRequest::new(request, cx.now, 1));
+            let id = self.table.insert(PendingRequest::new(cx, request, 1));
             self.send(cx, id, node);
         }
     }

@@ -36,7 +36,7 @@ const BEGINNING: Beginning = Beginning {
 
 #[test]
 fn an_introduction_is_written_as_the_documented_bytes() {
-    let golden = [&FOUNDING[..], &MAP].concat();
+    let golden = [&FOUNDING[..], &MAP, &[0x00, 0x01]].concat();
     assert_eq!(crate::tests::example_of_peer_frames(0), golden);
     assert_eq!(introduction().encode()[..], golden);
     assert_eq!(Introduction::decode(&golden), Some(introduction()));
@@ -46,19 +46,28 @@ fn an_introduction_is_written_as_the_documented_bytes() {
 fn introduction_without_a_map_omits_the_map_fields() {
     let mut older = introduction();
     older.version_max = 1;
+    older.exchanges_clocks = false;
     older.directory.map_founders.clear();
     assert_eq!(older.encode()[..], FOUNDING);
     assert_eq!(Introduction::decode(&FOUNDING), Some(older));
 }
 
 #[test]
-fn beginning_of_a_restored_cluster_is_encoded_last() {
+fn beginning_of_a_restored_cluster_follows_the_map_fields() {
     let mut restored = introduction();
     restored.beginning = Some(BEGINNING);
-    let end = [0x01, 0x07, 0xac, 0x02, 0xe8, 0x07];
+    let end = [0x01, 0x07, 0xac, 0x02, 0xe8, 0x07, 0x01];
     let golden = [&FOUNDING[..], &MAP, &end].concat();
     assert_eq!(restored.encode()[..], golden);
     assert_eq!(Introduction::decode(&golden), Some(restored));
+}
+
+#[test]
+fn released_node_is_sent_no_clocks() {
+    let mut released = introduction();
+    released.exchanges_clocks = false;
+    let bytes = [&FOUNDING[..], &MAP].concat();
+    assert_eq!(Introduction::decode(&bytes), Some(released));
 }
 
 #[test]
@@ -73,7 +82,7 @@ fn fields_that_a_later_release_appends_are_ignored() {
 #[test]
 fn truncated_introduction_and_unknown_format_are_refused() {
     let bytes = introduction().encode();
-    for len in (0..bytes.len()).filter(|len| *len != FOUNDING.len()) {
+    for len in (0..FOUNDING.len() + MAP.len()).filter(|len| *len != FOUNDING.len()) {
         assert_eq!(Introduction::decode(&bytes[..len]), None, "{len} bytes");
     }
     let mut other = bytes.to_vec();

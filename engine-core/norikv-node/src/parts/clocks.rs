@@ -1,0 +1,50 @@
+//! Sends this node's wall clock to its peers, and warns if the majority outvotes it.
+//!
+//! Reports follow the host's [`Input::Wall`](crate::io::Input::Wall), so they need no timer.
+
+use core::time::Duration;
+
+use bytes::Bytes;
+use norikv_types::{NodeId, WallMs};
+
+use super::context::Context;
+use crate::wire::{Introduction, Item};
+use crate::{Event, Lane};
+
+/// Takes the host's time of day.
+pub(crate) fn handle_wall(cx: &mut Context, wall: WallMs) {
+    cx.clocks.set_own(cx.now, wall);
+    let ahead_ms = cx.clocks.ahead_ms();
+    cx.metrics.clock_ahead.set(ahead_ms / 1_000);
+    if cx.now < cx.clocks.report_at {
+        return;
+    }
+    cx.clocks.report_at = cx.now + REPORT_INTERVAL;
+    for peer in &cx.clocks.listeners {
+        cx.frames.push(*peer, Lane::Control, &Item::Clock { wall });
+    }
+    cx.clocks.outvoted_for = match ahead_ms {
+        0 => 0,
+        _ => cx.clocks.outvoted_for.saturating_add(1),
+    };
+    if cx.clocks.outvoted_for == REPORTS_BEFORE_WARNING {
+        cx.emit_event(Event::ClockOutvoted { ahead_ms });
+    }
+}
+
+/// Sends the clock to a new peer. It precedes every vote on the lane, so no node is elected before it
+/// has heard another clock.
+pub(crate) fn peer_up(cx: &mut Context, peer: NodeId, introduction: Option<&Bytes>) {
+    let theirs = introduction.and_then(|bytes| Introduction::decode(bytes));
+    if cx.config.version_max == 1 || !theirs.is_some_and(|theirs| theirs.exchanges_clocks) {
+        return cx.clocks.disconnect(peer);
+    }
+    cx.clocks.listeners.insert(peer);
+    if let Some(wall) = cx.clocks.own(cx.now) {
+        cx.frames.push(peer, Lane::Control, &Item::Clock { wall });
+    }
+}
+
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+/// Reports that waited in a paused node make its clock look ahead, but only until the next ones come.
+const REPORTS_BEFORE_WARNING: u32 = 3;

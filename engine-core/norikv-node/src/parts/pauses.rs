@@ -1,0 +1,46 @@
+//! Pauses of this node, during which requests wait unread in its sockets.
+//!
+//! **Invariant: a request that is read soon after a pause counts as having arrived when the pause
+//! began.** The node cannot tell such a request from a new one. Its client may have given up, repeated
+//! the write elsewhere and written a newer value.
+
+use core::time::Duration;
+
+use norikv_types::Mono;
+
+/// The latest pause, or run of pauses.
+#[derive(Debug, Default)]
+pub(crate) struct Pauses {
+    began: Mono,
+    /// By this time the node has read everything that arrived during the pause.
+    drained_at: Mono,
+}
+
+impl Pauses {
+    /// Notes that the node had no input between `previous` and `now`. `due` is its next deadline: an
+    /// idle node has no inputs either, but it meets its deadlines.
+    pub(crate) fn note_gap(&mut self, previous: Mono, now: Mono, due: Option<Mono>) {
+        if due.is_none_or(|due| now.since(due) < PAUSE_MIN) {
+            return;
+        }
+        if previous >= self.drained_at {
+            self.began = previous;
+        }
+        self.drained_at = self
+            .drained_at
+            .max(now + now.since(previous).min(DRAIN_MAX));
+    }
+
+    /// How long a request that is read at `now` may have waited, in milliseconds.
+    pub(crate) fn unread_ms(&self, now: Mono) -> u64 {
+        if now >= self.drained_at {
+            return 0;
+        }
+        u64::try_from(now.since(self.began).as_millis()).unwrap_or(u64::MAX)
+    }
+}
+
+/// A shorter delay is ordinary scheduling.
+pub(crate) const PAUSE_MIN: Duration = Duration::from_millis(250);
+/// A node reads its backlog in less time than the pause took, and within this time.
+const DRAIN_MAX: Duration = Duration::from_secs(5);
