@@ -36,7 +36,9 @@ pub use body::{ItemBody, VersionBody, WrittenBody};
 pub use error::{ErrorBody, PositionBody, http_status, next_step};
 pub use host_port::{HostPort, HostPortError};
 pub use map::{GroupPlanBody, InviteBody, MapBody, MapChangeBody, MapMemberBody, MapStatusBody};
-pub use status::{ClusterBody, GroupBody, MemberBody, PeerBody, ProcessBody, ReplicaBody};
+pub use status::{
+    ClusterBody, DiskBody, GroupBody, MemberBody, PeerBody, ProcessBody, ReplicaBody, ReportBody,
+};
 pub use text::Text;
 pub use transaction::{
     CompareBody, CountedBody, ResultBody, StepBody, StepOp, TransactedBody, TransactionBody,

@@ -44,6 +44,45 @@ pub struct ProcessBody {
     pub now_ms: u64,
 }
 
+/// The file system of a node's data directory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct DiskBody {
+    /// The bytes that the node can still use.
+    pub free_bytes: u64,
+    /// The size of the file system.
+    pub total_bytes: u64,
+}
+
+impl DiskBody {
+    /// A file system with `free_bytes` of `total_bytes` left.
+    #[must_use]
+    pub const fn new(free_bytes: u64, total_bytes: u64) -> Self {
+        Self {
+            free_bytes,
+            total_bytes,
+        }
+    }
+}
+
+/// The whole answer of `/meta/cluster`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ReportBody {
+    /// The node's view of itself and its cluster.
+    #[serde(flatten)]
+    pub view: ClusterBody,
+    /// Its disk; absent in answers of older releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk: Option<DiskBody>,
+}
+
+impl From<ClusterBody> for ReportBody {
+    fn from(view: ClusterBody) -> Self {
+        Self { view, disk: None }
+    }
+}
+
 /// A cluster member as the answering node sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberBody {

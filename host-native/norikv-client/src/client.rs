@@ -24,8 +24,8 @@ use hyper_rustls::HttpsConnectorBuilder;
 use hyper_util::client::legacy::Client as Pool;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use norikv_api::{
-    CURSOR, ClusterBody, ErrorBody, IDEMPOTENCY_KEY, IDEMPOTENCY_KEY_AGE, ItemBody, WATCH_CURSOR,
-    cursor, path,
+    CURSOR, ClusterBody, ErrorBody, IDEMPOTENCY_KEY, IDEMPOTENCY_KEY_AGE, ItemBody, ReportBody,
+    WATCH_CURSOR, cursor, path,
 };
 use norikv_protocol::{Consistency, Expect, Page};
 use norikv_types::{ErrorKind, Version};
@@ -295,6 +295,14 @@ impl Client {
     /// `Unreachable` if the node does not answer, `Refused` if it was removed from the cluster, and
     /// `Endpoint` if `endpoint` is invalid.
     pub async fn status_of(&self, endpoint: &str) -> Result<ClusterBody, Error> {
+        Ok(self.report_of(endpoint).await?.view)
+    }
+
+    /// Like [`status_of`](Self::status_of), with the node's disk.
+    ///
+    /// # Errors
+    /// See [`Error`].
+    pub async fn report_of(&self, endpoint: &str) -> Result<ReportBody, Error> {
         self.uri(endpoint, "/meta/cluster")?;
         let timeout = self.inner.config.attempt_timeout;
         let call = Call::get("/meta/cluster");

@@ -19,7 +19,7 @@ use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
 use norikv_types::{ErrorKind, NodeId, WallMs};
 
 use crate::connections::{Account, Plaintext};
-use crate::{Budget, RateLimit, Service, Visitor, reply};
+use crate::{Budget, RateLimit, Service, Visitor};
 
 /// The client that sent a request, as identified by the request headers.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -211,7 +211,7 @@ impl<S: Service> Guarded<S> {
         // inventing a new token for each request.
         let access = self.service.access();
         let address = self.visitor.as_deref().map(Visitor::address);
-        let account = match self.caller.identify(&access, reply::now())? {
+        let account = match self.caller.identify(&access, self.cluster_time())? {
             Some(token) => Account::Token(token.id),
             None => address.map_or(Account::Others, Account::Address),
         };
@@ -225,14 +225,16 @@ impl<S: Service> Guarded<S> {
     /// As [`Caller::identify`].
     pub fn check(&self) -> Result<(), Failure> {
         let access = self.service.access();
-        self.caller.identify(&access, reply::now()).map(|_limit| ())
+        self.caller
+            .identify(&access, self.cluster_time())
+            .map(|_limit| ())
     }
 }
 
 impl<S: Service> Service for Guarded<S> {
     async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
         let access = self.service.access();
-        self.caller.authorize(&access, &call, reply::now())?;
+        self.caller.authorize(&access, &call, self.cluster_time())?;
         match self.budget() {
             Some(budget) => budget.call(&*self.service, call, timeout).await,
             None => self.service.call(call, timeout).await,
@@ -245,6 +247,14 @@ impl<S: Service> Service for Guarded<S> {
 
     fn access(&self) -> Arc<KnownAccess> {
         self.service.access()
+    }
+
+    async fn disk(&self) -> Option<norikv_api::DiskBody> {
+        self.service.disk().await
+    }
+
+    fn cluster_time(&self) -> WallMs {
+        self.service.cluster_time()
     }
 
     fn rate_limit(&self) -> Option<&RateLimit> {

@@ -136,8 +136,11 @@ async fn check_request<S: Service>(
         Ok(())
     } else {
         let (access, plaintext) = (service.access(), request.extensions().get::<Plaintext>());
-        (access::check_tls(&access, plaintext))
-            .and_then(|()| caller.identify(&access, reply::now()).map(|_limit| ()))
+        (access::check_tls(&access, plaintext)).and_then(|()| {
+            caller
+                .identify(&access, service.cluster_time())
+                .map(|_limit| ())
+        })
     };
     if let Some(visitor) = request.extensions().get::<Arc<Visitor>>().cloned() {
         match &known {

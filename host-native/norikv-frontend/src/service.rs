@@ -4,11 +4,12 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use norikv_api::DiskBody;
 use norikv_placement::Access;
 use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
-use norikv_types::NodeId;
+use norikv_types::{NodeId, WallMs};
 
-use crate::RateLimit;
+use crate::{RateLimit, reply};
 
 /// A node that carries out calls.
 pub trait Service: Send + Sync + 'static {
@@ -25,9 +26,19 @@ pub trait Service: Send + Sync + 'static {
     /// The node's view of itself and its cluster; `None` when the node has stopped.
     fn status(&self) -> impl Future<Output = Option<NodeStatus>> + Send;
 
+    /// The file system of the node's data; unknown by default.
+    fn disk(&self) -> impl Future<Output = Option<DiskBody>> + Send {
+        async { None }
+    }
+
     /// The access rules that the node knows. By default, every client may do everything.
     fn access(&self) -> Arc<KnownAccess> {
         Arc::new(KnownAccess::Map(Access::default()))
+    }
+
+    /// The time of day by which values, tokens and invitations expire. By default, this machine's.
+    fn cluster_time(&self) -> WallMs {
+        reply::now()
     }
 
     /// The limit on the requests of each client; none by default.

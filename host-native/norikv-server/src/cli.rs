@@ -18,7 +18,7 @@ use clap::{Args, Parser, Subcommand};
 
 use crate::output::Output;
 pub(crate) use backup::Backup;
-pub(crate) use cluster::{Cluster, Init, Invite, Join, Recover, Setting};
+pub(crate) use cluster::{Cluster, Init, Invite, Join, MayStop, Recover, Setting};
 use doctor::DOCTOR_HELP;
 pub(crate) use doctor::Doctor;
 pub(crate) use keys::{Freshness, Put, Scan, Txn, Watch};

@@ -9,6 +9,7 @@ mod commands;
 mod config;
 mod export;
 mod folders;
+mod health;
 mod import;
 mod invitation;
 mod log;

@@ -75,7 +75,7 @@ pub(crate) async fn change_map<S: Service>(
 ) -> Response<Body> {
     match body::<MapChangeBody>(request).await {
         Ok((change, timeout)) => {
-            let call = Call::ChangeMap(change.at(reply::now()));
+            let call = Call::ChangeMap(change.at(service.cluster_time()));
             answer_map(&service, call, timeout).await
         }
         Err(why) => reply::refused(ErrorKind::Invalid, why),

@@ -65,7 +65,7 @@ pub(crate) async fn read<S: Service>(
     // A malformed condition does not prevent a read.
     let conditions = Conditions::of(&headers).unwrap_or_default();
     match read_call(&uri) {
-        Ok((call, timeout)) => conditions.of_read(service.call(call, timeout).await),
+        Ok((call, timeout)) => conditions.of_read(&service, service.call(call, timeout).await),
         Err(refused) => *refused,
     }
 }

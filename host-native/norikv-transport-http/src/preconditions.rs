@@ -78,15 +78,29 @@ impl Conditions {
     }
 
     /// The response to a read with these conditions.
-    pub(crate) fn of_read(&self, answer: Result<Answer, Failure>) -> Response<Body> {
-        let actual = match &answer {
-            Ok(Answer::Value { version, .. }) => Some(*version),
+    pub(crate) fn of_read(
+        &self,
+        service: &impl Service,
+        answer: Result<Answer, Failure>,
+    ) -> Response<Body> {
+        let (actual, expires_at) = match &answer {
+            Ok(Answer::Value {
+                version,
+                expires_at,
+                ..
+            }) => (Some(*version), *expires_at),
             _ => return reply::of_result(answer),
         };
         if !self.is_matched(actual) {
             return reply::of_result(Err(failed(actual)));
         }
         let mut response = reply::of_result(answer);
+        if let Some(at) = expires_at {
+            let remaining_ms = at.0.saturating_sub(service.cluster_time().0);
+            response
+                .headers_mut()
+                .insert(norikv_api::TTL_MS, remaining_ms.into());
+        }
         if self.fails_if_none_match(actual) {
             *response.status_mut() = StatusCode::NOT_MODIFIED;
             *response.body_mut() = Body::empty();

@@ -4,13 +4,13 @@ use axum::body::Body;
 use axum::http::header::{CONTENT_TYPE, ETAG};
 use axum::http::{HeaderValue, Response, StatusCode};
 use norikv_api::{
-    CURSOR, CountedBody, ErrorBody, ItemBody, NDJSON, ReplicasBody, ResultBody, TTL_MS,
-    TransactedBody, WATCH_CURSOR, WrittenBody, cursor, etag, path,
+    CURSOR, CountedBody, ErrorBody, ItemBody, NDJSON, ReplicasBody, ResultBody, TransactedBody,
+    WATCH_CURSOR, WrittenBody, cursor, etag, path,
 };
 use norikv_frontend::Charged;
 pub(crate) use norikv_frontend::reply::{json, now, of_error, refused, with_status};
 use norikv_protocol::{Answer, Failure, Page};
-use norikv_types::{ErrorKind, WallMs};
+use norikv_types::ErrorKind;
 
 /// The response to a call.
 pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
@@ -21,11 +21,7 @@ pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
                 version: version.into(),
             },
         ),
-        Ok(Answer::Value {
-            value,
-            version,
-            expires_at,
-        }) => {
+        Ok(Answer::Value { value, version, .. }) => {
             let mut response = Response::new(Body::from(value));
             response.extensions_mut().insert(Charged::default());
             let headers = response.headers_mut();
@@ -35,9 +31,6 @@ pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
             );
             if let Ok(tag) = HeaderValue::from_str(&etag::format(version)) {
                 headers.insert(ETAG, tag);
-            }
-            if let Some(at) = expires_at {
-                headers.insert(TTL_MS, HeaderValue::from(remaining_ms(at)));
             }
             response
         }
@@ -66,11 +59,6 @@ pub(crate) fn of_result(result: Result<Answer, Failure>) -> Response<Body> {
         Ok(_) => refused(ErrorKind::Internal, "unexpected answer type"),
         Err(failure) => of_error(&ErrorBody::from(&failure)),
     }
-}
-
-/// The milliseconds remaining until `at`, by this machine's clock.
-fn remaining_ms(at: WallMs) -> u64 {
-    at.0.saturating_sub(now().0)
 }
 
 fn of_page(page: &Page) -> Response<Body> {

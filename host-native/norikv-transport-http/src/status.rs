@@ -7,7 +7,7 @@ use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderValue, Response, StatusCode};
 use axum::response::IntoResponse;
-use norikv_api::{ClusterBody, ProcessBody};
+use norikv_api::{ClusterBody, ProcessBody, ReportBody};
 use norikv_frontend::Service;
 use norikv_protocol::{KnownAccess, NodeStatus};
 use norikv_types::ErrorKind;
@@ -22,10 +22,11 @@ pub(crate) async fn cluster<S: Service>(State(service): State<Arc<S>>) -> Respon
                 version: env!("CARGO_PKG_VERSION").to_owned(),
                 now_ms: reply::now().0,
             };
-            let body = ClusterBody {
+            let mut body = ReportBody::from(ClusterBody {
                 process: Some(process),
                 ..ClusterBody::new(&status, service.founders())
-            };
+            });
+            body.disk = service.disk().await;
             reply::json(StatusCode::OK, &body)
         }
         None => reply::refused(ErrorKind::Internal, "the node has stopped"),

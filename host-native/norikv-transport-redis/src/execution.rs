@@ -7,10 +7,9 @@ use core::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
-use nori_env::{Clock, SystemClock};
 use norikv_frontend::Service;
 use norikv_protocol::{Answer, Call, Consistency, Delete, Expect, Failure, Get, Increment, Put};
-use norikv_types::{ErrorKind, Version, WallMs};
+use norikv_types::{ErrorKind, Version};
 use tokio::time::Instant;
 
 use crate::command::Data;
@@ -67,7 +66,7 @@ async fn run_one<S: Service>(
         } else {
             (KeyState::default(), Expect::Any)
         };
-        let (reply, change) = operation.apply(seen.entry.as_ref(), now());
+        let (reply, change) = operation.apply(seen.entry.as_ref(), node.cluster_time());
         let Some(change) = change else {
             return Ok(reply);
         };
@@ -121,11 +120,6 @@ fn write(key: Bytes, change: Change, expect: Expect) -> Call {
 /// The time left until `deadline`.
 pub(crate) fn left(deadline: Instant) -> Duration {
     deadline.saturating_duration_since(Instant::now())
-}
-
-/// The current wall-clock time.
-pub(crate) fn now() -> WallMs {
-    SystemClock.wall()
 }
 
 pub(crate) fn unexpected_answer() -> Failure {

@@ -6,14 +6,13 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
 use norikv_frontend::Service;
+use norikv_frontend::reply::now;
 use norikv_placement::{Access, SHARD_COUNT, shard_of};
 use norikv_protocol::{
     Answer, Call, Check, Delete, Expect, Expiry, Failure, Get, Increment, Item, KnownAccess,
     NodeStatus, Page, ScanShards, Step, StepAnswer, Transact,
 };
 use norikv_types::{Applied, ErrorKind, LogIndex, Term, Version, WallMs};
-
-use crate::execution::now;
 
 /// Keys of a cluster with [`GROUPS`] groups.
 #[derive(Debug, Default)]

@@ -14,7 +14,7 @@ use norikv_types::{ErrorKind, Version, WallMs};
 use tokio::time::Instant;
 
 use crate::command::Data;
-use crate::execution::{COMMAND_TIMEOUT, KeyState, REPLY_BYTES_MAX, left, now, read, too_long};
+use crate::execution::{COMMAND_TIMEOUT, KeyState, REPLY_BYTES_MAX, left, read, too_long};
 use crate::operation::{Change, Entry};
 use crate::reply::Reply;
 
@@ -45,7 +45,7 @@ pub(crate) async fn execute<S: Service>(node: &S, watched: &Watched, commands: &
         if !view.agrees_with(watched) {
             return Reply::NullArray;
         }
-        let now = now();
+        let now = node.cluster_time();
         let replies: Vec<_> = commands.iter().map(|data| view.apply(data, now)).collect();
         if replies.iter().map(Reply::size).sum::<usize>() > REPLY_BYTES_MAX {
             return too_long();

@@ -66,7 +66,7 @@ const PARTS: [&str; 24] = [
 ];
 
 /// The modules of `norikv-server`, from the bottom up.
-const SERVER: [&str; 15] = [
+const SERVER: [&str; 16] = [
     "output",
     "shell",
     "records",
@@ -74,6 +74,7 @@ const SERVER: [&str; 15] = [
     "import",
     "export",
     "backup",
+    "health",
     "recovery",
     "cli",
     "folders",

@@ -14,6 +14,8 @@ pub(crate) enum Cluster {
     /// Show which nodes are alive and ready, which groups they lead, and how many replicas still
     /// have to move.
     Status,
+    /// Tell whether every group keeps its majority if a node stops now. Exits with 1 if not.
+    MayStop(MayStop),
     /// Create an invitation for a new node: one line of text with everything the node needs to
     /// join.
     #[command(after_help = INVITE_HELP)]
@@ -63,6 +65,16 @@ pub(crate) struct Member {
     /// The node.
     #[arg(value_parser = number(1..=u64::MAX))]
     pub(crate) node: u64,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct MayStop {
+    /// The node.
+    #[arg(value_parser = number(1..=u64::MAX))]
+    pub(crate) node: u64,
+    /// Wait until the node may stop. Ends at once if waiting cannot help.
+    #[arg(long)]
+    pub(crate) wait: bool,
 }
 
 #[derive(Debug, Args)]

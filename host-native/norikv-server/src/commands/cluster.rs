@@ -4,17 +4,21 @@
 
 mod change;
 pub(super) mod invite;
+mod may_stop;
 pub(super) mod moves;
 mod recover;
 
 use std::process::ExitCode;
 
 use anyhow::Result;
-use norikv_api::{ClusterBody, MapChangeBody};
-use norikv_client::{Client, Error};
+use norikv_api::MapChangeBody;
+use norikv_client::Client;
+use norikv_types::GroupId;
 use serde::Serialize;
 
 use crate::cli::{Cluster, Setting, Target};
+pub(super) use crate::health::first_answer;
+use crate::health::{Survey, format_groups};
 use crate::output::{self, Output};
 use moves::Moves;
 
@@ -54,6 +58,7 @@ pub(super) async fn run(
         Cluster::Status => return status(client, output).await,
         Cluster::Invite(args) => return invite::run(client, &args, &target.data_dir).await,
         Cluster::Recover(args) => return recover::run(client, &args, output).await,
+        Cluster::MayStop(args) => return may_stop::run(client, &args, output).await,
         Cluster::Drain(member) => MapChangeBody::Drain(member.node),
         Cluster::Restore(member) => MapChangeBody::Restore(member.node),
         Cluster::Remove(member) => MapChangeBody::Remove(member.node),
@@ -67,19 +72,11 @@ pub(super) async fn run(
 }
 
 async fn status(client: &Client, output: Output) -> Result<ExitCode> {
-    let seen = first_answer(client).await?;
-    let map = match &seen.map {
-        Some(_) => client.map().await.ok(),
-        None => None,
-    };
+    let survey = Survey::take(client).await?;
+    let Survey { seen, map, .. } = &survey;
     let mut rows = Vec::new();
-    let mut views = vec![seen.clone()];
     for member in &seen.members {
-        let own = match &member.http {
-            _ if member.node == seen.node => Some(seen.clone()),
-            Some(address) => client.status_of(address).await.ok(),
-            None => None,
-        };
+        let own = survey.view_of(member.node);
         let replicas = || {
             own.iter()
                 .flat_map(|own| &own.groups)
@@ -106,13 +103,17 @@ async fn status(client: &Client, output: Output) -> Result<ExitCode> {
             gets: Vec::new(),
             gives: Vec::new(),
         });
-        views.extend(own.filter(|own| own.node != seen.node));
     }
-    let moves = map.as_ref().map(|map| moves::outstanding(map, &views));
+    let moves = map
+        .as_ref()
+        .map(|map| moves::outstanding(map, &survey.groups));
     let moves = moves.unwrap_or_default();
     for row in &mut rows {
         let Moves { gets, gives } = moves.get(&row.node).cloned().unwrap_or_default();
         (row.gets, row.gives) = (gets, gives);
+        for groups in [&mut row.gets, &mut row.gives] {
+            groups.retain(|group| *group != GroupId::MAP.0);
+        }
     }
     match output {
         Output::Json => {
@@ -122,24 +123,15 @@ async fn status(client: &Client, output: Output) -> Result<ExitCode> {
         }
         Output::Table => {
             output::line(table(&rows).to_string())?;
-            if let Some(map) = &map {
-                output::line(moves::summary(map, &moves, &views))?;
+            if let Some(progress) = moves::progress(&survey) {
+                output::line(progress)?;
+            }
+            for it in survey.problems() {
+                output::line(format!("{}: {}; {}", it.groups, it.found, it.remedy))?;
             }
         }
     }
     Ok(ExitCode::SUCCESS)
-}
-
-/// The view of the first node that answers.
-pub(super) async fn first_answer(client: &Client) -> Result<ClusterBody, Error> {
-    let mut last = None;
-    for endpoint in client.endpoints() {
-        match client.status_of(endpoint).await {
-            Ok(seen) => return Ok(seen),
-            Err(error) => last = Some(error),
-        }
-    }
-    Err(last.expect("a client has an endpoint"))
 }
 
 fn table(rows: &[Row]) -> comfy_table::Table {
@@ -173,33 +165,3 @@ fn table(rows: &[Row]) -> comfy_table::Table {
     }
     table
 }
-
-/// Formats group numbers for a table cell. Three or more consecutive groups are shown as
-/// `first-last`. If there are more than `RUNS_MAX` ranges, only the number of groups is shown.
-pub(super) fn format_groups(groups: &[u32]) -> String {
-    let mut runs: Vec<(u32, u32)> = Vec::new();
-    for &group in groups {
-        match runs.last_mut() {
-            Some((_, last)) if *last + 1 == group => *last = group,
-            _ => runs.push((group, group)),
-        }
-    }
-    let words: Vec<String> = (runs.iter())
-        .map(|(first, last)| match last - first {
-            0 => first.to_string(),
-            1 => format!("{first} {last}"),
-            _ => format!("{first}-{last}"),
-        })
-        .collect();
-    match words.len() {
-        0 => "-".to_owned(),
-        1..=RUNS_MAX => words.join(" "),
-        _ => format!("{} groups", groups.len()),
-    }
-}
-
-/// Maximum number of ranges of consecutive groups in a table cell.
-const RUNS_MAX: usize = 8;
-
-#[cfg(test)]
-mod tests;

@@ -10,7 +10,6 @@ mod disk;
 mod groups;
 mod nodes;
 mod open_files;
-mod survey;
 mod sync;
 mod versions;
 
@@ -21,6 +20,7 @@ use serde::Serialize;
 
 use crate::cli::Target;
 use crate::config::{self, NodeFile};
+use crate::health::Survey;
 use crate::output::{self, Output};
 
 /// The result of a check.
@@ -71,8 +71,11 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
         let folder = path.parent().unwrap_or(path);
         findings.push(configuration::check(path));
         findings.extend(certificates::check(&folder.join("tls")));
-        findings.extend(disk::check(folder));
-        findings.push(sync::check(folder));
+        // An operator's folder has copies of the nodes' folders, without their data.
+        if files.len() == 1 || folder.join("store").exists() {
+            findings.extend(disk::check(folder));
+            findings.push(sync::check(folder));
+        }
     }
     if target.endpoints.is_empty() {
         // Contact the nodes whose files are valid. They may know the addresses of the others.
@@ -83,9 +86,13 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
     // options to use.
     if files.is_empty() || !target.endpoints.is_empty() {
         let client = super::client(&target)?;
-        match survey::Survey::take(&client).await {
+        match Survey::take(&client).await {
             Ok(survey) => {
                 findings.extend(nodes::check(&survey));
+                let disks = survey.disks.iter();
+                findings.extend(
+                    disks.map(|(node, disk)| disk::check_space(format!("node {node}"), *disk)),
+                );
                 findings.push(clocks::check(&survey));
                 findings.push(versions::check(&survey));
                 findings.extend(groups::check(&survey));

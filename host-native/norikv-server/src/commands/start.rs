@@ -145,6 +145,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         is_stopping: Arc::clone(&is_stopping),
         founders: file.founders(),
         names: file.names(),
+        store: folder.join("store"),
         rate_limit: rate.and_then(NonZeroU32::new).map(RateLimit::new),
         telemetry: telemetry.clone(),
     };
@@ -252,6 +253,7 @@ struct Node {
     is_stopping: Arc<AtomicBool>,
     founders: Vec<NodeId>,
     names: Vec<String>,
+    store: std::path::PathBuf,
     rate_limit: Option<RateLimit>,
     telemetry: Option<Arc<Telemetry>>,
 }
@@ -277,6 +279,16 @@ impl Service for Node {
 
     fn access(&self) -> Arc<KnownAccess> {
         self.handle.access()
+    }
+
+    async fn disk(&self) -> Option<norikv_api::DiskBody> {
+        let store = self.store.clone();
+        let measured = tokio::task::spawn_blocking(move || crate::health::disk_of(&store));
+        measured.await.ok()?
+    }
+
+    fn cluster_time(&self) -> norikv_types::WallMs {
+        self.handle.cluster_time()
     }
 
     fn rate_limit(&self) -> Option<&RateLimit> {

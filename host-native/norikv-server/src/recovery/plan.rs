@@ -11,7 +11,7 @@ use norikv_types::GroupId;
 use serde::Serialize;
 
 use super::{format_nodes, numbers};
-use crate::output;
+use crate::{health, output};
 
 /// The plan of a recovery.
 #[derive(Debug)]
@@ -72,7 +72,7 @@ impl Loss {
         latest: u64,
     ) -> Option<Self> {
         let held = views.iter();
-        let held = held.filter_map(|(node, view)| Some((*node, replica(view, group)?)));
+        let held = held.filter_map(|(node, view)| Some((*node, health::replica_of(view, group)?)));
         // A replica without a configuration has not received anything from a leader yet.
         let held = held.filter(|(_, replica)| replica.configuration.is_some());
         let mut held: Vec<(u64, &ReplicaBody)> = held.collect();
@@ -186,21 +186,9 @@ fn replicas(view: &ClusterBody) -> impl Iterator<Item = &ReplicaBody> {
     groups.chain(view.map.iter().filter_map(|map| map.replica.as_ref()))
 }
 
-fn replica(view: &ClusterBody, group: u32) -> Option<&ReplicaBody> {
-    if group == GroupId::MAP.0 {
-        return view.map.as_ref()?.replica.as_ref();
-    }
-    let mut groups = view.groups.iter();
-    groups.find(|own| own.group == group)?.replica.as_ref()
-}
-
-/// Whether the surviving voters are a majority, in both halves of a joint configuration.
-fn has_majority(members: &ReplicasBody, gone: &BTreeSet<u64>) -> bool {
-    let decides = |voters: &[u64]| {
-        let left = voters.iter().filter(|node| !gone.contains(node)).count();
-        voters.is_empty() || left > voters.len() / 2
-    };
-    decides(&members.voters) && decides(&members.outgoing)
+/// Whether the voters that are not `gone` are a majority.
+pub(super) fn has_majority(members: &ReplicasBody, gone: &BTreeSet<u64>) -> bool {
+    health::has_majority(members, |node| !gone.contains(&node))
 }
 
 #[cfg(test)]

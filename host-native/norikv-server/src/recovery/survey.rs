@@ -4,11 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use futures::future::join_all;
 use norikv_api::{ClusterBody, MapBody, MapChangeBody, RecoverBody};
-use norikv_client::{Client, Config, Security};
+use norikv_client::{Client, Config, Consistency, Security};
 use norikv_types::{ErrorKind, GroupId};
 
-use super::plan::{Loss, Plan};
+use super::plan::{Loss, Plan, has_majority};
+use super::{format_nodes, numbers};
+use crate::health::{self, GroupHealth, name_groups};
 
 /// The answers of all nodes that are not gone.
 pub(crate) struct Survey {
@@ -38,6 +41,16 @@ impl Survey {
             map,
             security: client.security().clone(),
         };
+        // The given endpoints come first: they may be the sockets for operators.
+        let ask = async |endpoint: &String| {
+            Some((client.status_of(endpoint).await.ok()?, endpoint.clone()))
+        };
+        let given = join_all(client.endpoints().iter().map(ask)).await;
+        for (view, endpoint) in given.into_iter().flatten() {
+            if view.cluster == seen.cluster {
+                survey.addresses.entry(view.node).or_insert(endpoint);
+            }
+        }
         survey.learn(seen);
         // Each answer may name members that were not known before.
         while let Some(node) = survey.next_to_ask(gone) {
@@ -58,6 +71,7 @@ impl Survey {
             survey.views.insert(node, view);
         }
         survey.check(client, gone).await?;
+        survey.check_data(gone)?;
         Ok(survey)
     }
 
@@ -79,6 +93,33 @@ impl Survey {
         for loss in plan.losses.iter().filter(|loss| !is_map(loss)) {
             self.recover(loss, &plan.gone).await?;
         }
+        // A leader answers this read only once a majority has stored an entry of its term.
+        let client = self.newest_map()?;
+        let read = client.scan(b"", None, 1, Consistency::Linearizable).await;
+        read.context(
+            "not every group serves yet; see `norikv cluster status`, and run this command again",
+        )?;
+        Ok(())
+    }
+
+    /// Fails if a group's majority counts on survivors that have lost their data.
+    fn check_data(&self, gone: &BTreeSet<u64>) -> Result<()> {
+        let groups = GroupHealth::of_all(&Vec::from_iter(self.views.values()));
+        let is_stuck = |own: &&GroupHealth| {
+            let is_live = |node| own.live.contains(&node);
+            !own.live.is_empty()
+                && has_majority(&own.members, gone)
+                && !health::has_majority(&own.members, is_live)
+        };
+        let stuck: Vec<_> = groups.iter().filter(is_stuck).collect();
+        let empty: BTreeSet<u64> = stuck.iter().flat_map(|own| &own.missing() - gone).collect();
+        ensure!(
+            stuck.is_empty(),
+            "{} would still have no majority, because the data of {} is lost too; stop {1} for good, and repeat this with --gone {}",
+            name_groups(&stuck),
+            format_nodes(&empty),
+            numbers(&(gone | &empty), ",")
+        );
         Ok(())
     }
 

@@ -50,6 +50,8 @@ fn healthy_cluster_gets_every_check_and_passes_the_cluster_checks() {
         let was_made = found.iter().any(|finding| finding["check"] == check);
         assert!(was_made, "{check}: {found:?}");
     }
+    let is_own_disk = |it: &&Value| it["check"] == "disk" && it["place"] == "node 2";
+    assert_eq!(found.iter().filter(is_own_disk).count(), 1, "{found:?}");
     let table = output_text(&cluster.run(&["doctor"]));
     for words in [
         "WHAT TO DO",

@@ -137,7 +137,7 @@ fn every_command_of_the_manual_works() {
     let (network, _) = own.rsplit_once(".0:").unwrap();
     let page = CLUSTER.replace("10.0.0.", &format!("{network}."));
     let mut world = World::new();
-    let (mut in_block, mut commands) = (false, 0);
+    let (mut in_block, mut has_majority, mut commands) = (false, true, 0);
     for line in page.lines() {
         if line.starts_with("## A machine that is lost") {
             world.running.remove(&format!("{network}.2")).unwrap();
@@ -147,14 +147,16 @@ fn every_command_of_the_manual_works() {
                 world.running.remove(&format!("{network}.{host}")).unwrap();
             }
             world.wait_until_missed("3,4");
+            has_majority = false;
         }
         if line.starts_with("```") {
-            if in_block && world.exports.contains("NORIKV_DATA_DIR") {
+            if in_block && has_majority && world.exports.contains("NORIKV_DATA_DIR") {
                 world.wait_until_settled();
             }
             in_block = line == "```console";
         } else if in_block {
             commands += 1;
+            has_majority |= line.ends_with("--yes");
             match line.split_once("$ ").unwrap() {
                 ("", command) => drop(world.operate(command)),
                 (machine, command) => {

@@ -83,3 +83,24 @@ fn single_survivor_of_three_serves_after_recovery() {
     assert!(left.ready());
     drop(back);
 }
+
+#[test]
+fn a_voter_on_an_empty_disk_is_no_survivor() {
+    let cluster = Cluster::start();
+    wait_for("the map", || {
+        let changed = cluster.run(&["cluster", "resume"]);
+        changed.status.success().then_some(())
+    });
+    cluster.nodes[1..]
+        .iter()
+        .for_each(crate::cluster::Node::kill);
+    cluster.nodes[1].wait_for_port();
+    std::fs::remove_dir_all(cluster.nodes[1].folder.join("store")).unwrap();
+    let _empty = cluster.nodes[1].restart();
+    wait_for("a refusal that names node 2", || {
+        let output = recover(&cluster, &["--gone", "3", "--yes"]);
+        let said = output_text(&output);
+        assert!(!output.status.success(), "{said}");
+        said.contains("--gone 2,3").then_some(())
+    });
+}

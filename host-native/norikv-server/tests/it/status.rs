@@ -121,3 +121,42 @@ fn dev_is_ready_within_two_seconds_and_its_nodes_exit_with_it() {
         });
     }
 }
+
+#[test]
+fn status_and_may_stop_follow_the_nodes_that_answer() {
+    let cluster = Cluster::start();
+    let may_stop = |args: &[&str]| cluster.run(&[&["cluster", "may-stop"], args].concat());
+    let status = || output_text(&cluster.run(&["cluster", "status"]));
+    wait_for("a node that may stop", || {
+        may_stop(&["1"]).status.success().then_some(())
+    });
+    assert!(output_text(&may_stop(&["9", "--wait"])).contains("no member"));
+
+    cluster.nodes[2].kill();
+    let refused = wait_for("node 3 to be missing", || {
+        Some(may_stop(&["1"])).filter(|output| !output.status.success())
+    });
+    assert!(output_text(&refused).contains("must not stop now"));
+    assert!(status().contains("(missing: node 3)"), "{}", status());
+    let back = cluster.nodes[2].restart();
+    assert!(may_stop(&["1", "--wait"]).status.success());
+
+    drop(back);
+    cluster.nodes[1].kill();
+    let said = wait_for("the loss of the majority", || {
+        Some(status()).filter(|said| said.contains("there is no majority"))
+    });
+    assert!(!said.contains("where it belongs"), "{said}");
+}
+
+#[test]
+fn may_stop_does_not_wait_for_groups_with_one_replica() {
+    let cluster = Cluster::start();
+    wait_for("one replica of each group", || {
+        let set = cluster.run(&["cluster", "set", "replication", "1"]);
+        let verdict = output_text(&cluster.run(&["cluster", "may-stop", "1"]));
+        (set.status.success() && verdict.contains("however long")).then_some(())
+    });
+    let waited = cluster.run(&["cluster", "may-stop", "1", "--wait"]);
+    assert_eq!(waited.status.code(), Some(1), "{}", output_text(&waited));
+}

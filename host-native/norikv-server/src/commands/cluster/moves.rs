@@ -1,11 +1,11 @@
 //! Outstanding moves: the differences between the map and the actual replicas.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use norikv_api::{ClusterBody, MapBody};
+use norikv_api::{ClusterBody, MapBody, ReplicasBody};
 use norikv_node::config::SnapshotOptions;
 
-use crate::commands::shard::moves::held;
+use crate::health::{GroupHealth, Survey};
 
 /// The replicas that a node still has to receive or remove.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
@@ -16,38 +16,51 @@ pub(in crate::commands) struct Moves {
     pub(super) gives: Vec<u32>,
 }
 
-/// The nodes with outstanding moves, according to the groups in `views`.
-pub(in crate::commands) fn outstanding(
-    map: &MapBody,
-    views: &[ClusterBody],
-) -> BTreeMap<u64, Moves> {
+/// The nodes with outstanding moves. A drained node has to give up its replicas, even while the plan
+/// has no other place for them.
+pub(super) fn outstanding(map: &MapBody, groups: &[GroupHealth]) -> BTreeMap<u64, Moves> {
     let mut moves = BTreeMap::<u64, Moves>::new();
-    let groups = views.first().map_or(&[][..], |view| &view.groups);
-    for (plan, group) in map.groups.iter().zip(groups) {
-        let held = held(group, views);
-        for node in plan
-            .replicas
-            .iter()
-            .filter(|node| !held.voters.contains(node))
-        {
-            moves.entry(*node).or_default().gets.push(plan.group);
+    let is_active = |node: &u64| map.member(*node).is_none_or(|own| own.role == "active");
+    let plans = map.groups.iter().map(|plan| &plan.replicas);
+    for (plan, health) in plans.chain([&map.map_replicas]).zip(groups) {
+        let plan: BTreeSet<u64> = plan.iter().copied().filter(is_active).collect();
+        let ReplicasBody {
+            voters, learners, ..
+        } = &health.members;
+        for node in plan.iter().filter(|node| !voters.contains(node)) {
+            moves.entry(*node).or_default().gets.push(health.group);
         }
-        let mut holders = [held.voters, held.outgoing, held.learners].concat();
-        holders.sort_unstable();
-        holders.dedup();
-        for node in holders.iter().filter(|node| !plan.replicas.contains(node)) {
-            moves.entry(*node).or_default().gives.push(plan.group);
+        let mut holders = health.voters();
+        holders.extend(learners);
+        for node in holders.difference(&plan) {
+            moves.entry(*node).or_default().gives.push(health.group);
         }
     }
     moves
 }
 
-/// The text below the table of nodes.
-pub(in crate::commands) fn summary(
-    map: &MapBody,
-    moves: &BTreeMap<u64, Moves>,
-    views: &[ClusterBody],
-) -> String {
+/// What is still to move. `None` while a group does not serve: its members may be out of date.
+pub(in crate::commands) fn progress(survey: &Survey) -> Option<String> {
+    let map = survey.map.as_ref().filter(|_| survey.serves())?;
+    let moves = outstanding(map, &survey.groups);
+    let summary = summary(map, &moves, &survey.views);
+    let active = map.members.iter().filter(|member| member.role == "active");
+    let hosts = active
+        .filter(|member| survey.view_of(member.node).is_some())
+        .count();
+    let lacks_hosts =
+        hosts < map.replication as usize && moves.values().any(|own| !own.gives.is_empty());
+    Some(if lacks_hosts && stall_reason(map).is_none() {
+        format!(
+            "{summary}\nonly {hosts} active nodes answer, and each group needs {}; start the others, or add one with `norikv cluster invite`",
+            map.replication
+        )
+    } else {
+        summary
+    })
+}
+
+fn summary(map: &MapBody, moves: &BTreeMap<u64, Moves>, views: &[ClusterBody]) -> String {
     let count: usize = moves.values().map(|moves| moves.gets.len()).sum();
     let extra: usize = moves.values().map(|moves| moves.gives.len()).sum();
     let placed = match (count, extra) {

@@ -1,10 +1,9 @@
 //! Checks how far the nodes' clocks differ.
 //!
-//! Clock skew does not cause data loss, because leaders timestamp each write and a group's time
-//! never decreases. After a leader change, however, values expire early or late by the skew.
+//! The majority outvotes a wrong clock. If most clocks are wrong, values expire early or late.
 
 use super::Finding;
-use super::survey::{Clock, Survey};
+use crate::health::{Clock, Survey};
 
 pub(super) fn check(survey: &Survey) -> Finding {
     evaluate(&survey.clocks)
@@ -25,7 +24,7 @@ fn evaluate(clocks: &[Clock]) -> Finding {
                 "its clock is {skew} ms ahead of that of node {}",
                 first.node
             ),
-            "synchronise both clocks with NTP; values expire early or late by the difference",
+            "synchronise both clocks with NTP; once most clocks are wrong, values expire early or late",
         )
     } else {
         Finding::healthy(

@@ -2,13 +2,15 @@
 
 use std::path::Path;
 
-use rustix::fs::{statfs, statvfs};
+use norikv_api::DiskBody;
+use rustix::fs::statfs;
 
 use super::Finding;
+use crate::health::disk_of;
 
 pub(super) fn check(folder: &Path) -> Vec<Finding> {
     let place = folder.display();
-    let (Ok(kind), Ok(space)) = (statfs(folder), statvfs(folder)) else {
+    let (Ok(kind), Some(space)) = (statfs(folder), disk_of(folder)) else {
         let remedy = "mount the disk, or make the folder readable for this user";
         return vec![Finding::problem(
             "disk",
@@ -17,21 +19,7 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
             remedy,
         )];
     };
-    let (free, all) = (
-        space.f_bavail.saturating_mul(space.f_frsize),
-        space.f_blocks.saturating_mul(space.f_frsize),
-    );
-    let found = format!("{:.1} of {:.1} GiB are free", gib(free), gib(all));
-    let space = if free < FREE_BYTES_MIN || free < all / 10 {
-        Finding::problem(
-            "disk",
-            &place,
-            found,
-            "make room: a node stops when its disk is full",
-        )
-    } else {
-        Finding::healthy("disk", &place, found)
-    };
+    let space = check_space(&place, space);
     // The magic numbers of the file systems are listed in statfs(2).
     let file_system = match u32::try_from(kind.f_type) {
         Ok(0x0102_1994 | 0x8584_58f6) => Some((
@@ -47,6 +35,17 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
     let file_system =
         file_system.map(|(found, remedy)| Finding::problem("file system", &place, found, remedy));
     [space].into_iter().chain(file_system).collect()
+}
+
+pub(super) fn check_space(place: impl ToString, disk: DiskBody) -> Finding {
+    let (free, all) = (disk.free_bytes, disk.total_bytes);
+    let found = format!("{:.1} of {:.1} GiB are free", gib(free), gib(all));
+    if free < FREE_BYTES_MIN || free < all / 10 {
+        let remedy = "make room: a node stops when its disk is full";
+        Finding::problem("disk", place, found, remedy)
+    } else {
+        Finding::healthy("disk", place, found)
+    }
 }
 
 fn gib(bytes: u64) -> f64 {

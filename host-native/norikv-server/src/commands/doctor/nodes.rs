@@ -3,7 +3,7 @@
 use norikv_api::{ClusterBody, MemberBody};
 
 use super::Finding;
-use super::survey::Survey;
+use crate::health::Survey;
 
 pub(super) fn check(survey: &Survey) -> Vec<Finding> {
     let belongs = |node: u64| {
@@ -15,7 +15,7 @@ pub(super) fn check(survey: &Survey) -> Vec<Finding> {
     let members = members.filter(|member| belongs(member.node));
     let mut findings: Vec<Finding> = members
         .filter_map(|member| {
-            let view = survey.views.iter().find(|view| view.node == member.node);
+            let view = survey.view_of(member.node);
             let (found, remedy) = diagnose(member, view)?;
             let place = format!("node {}", member.node);
             Some(Finding::problem("nodes", place, found, remedy))

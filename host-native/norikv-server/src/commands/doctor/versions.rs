@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Finding;
-use super::survey::Survey;
+use crate::health::Survey;
 
 pub(super) fn check(survey: &Survey) -> Finding {
     let mut nodes = BTreeMap::<String, Vec<String>>::new();

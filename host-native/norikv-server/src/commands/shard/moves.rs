@@ -61,18 +61,6 @@ pub(crate) async fn list(client: &Client, output: Output) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Returns the replicas of a group as its leader sees them. If no leader answered, uses another
-/// node's view.
-pub(in crate::commands) fn held(group: &GroupBody, views: &[ClusterBody]) -> ReplicasBody {
-    let row = row(group, views);
-    ReplicasBody {
-        voters: row.voters,
-        outgoing: row.outgoing,
-        learners: row.learners,
-        leader: row.leader,
-    }
-}
-
 fn row(group: &GroupBody, views: &[ClusterBody]) -> Row {
     let replicas = views
         .iter()

@@ -46,7 +46,7 @@ fn view(groups: &[&[u64]]) -> ClusterBody {
 fn outstanding_moves_are_reported_per_node() {
     let mut map = map(&[&[1, 2, 4], &[1, 2, 3]]);
     let mut views = [view(&[&[1, 2, 3], &[1, 2, 3]])];
-    let moves = outstanding(&map, &views);
+    let moves = outstanding(&map, &GroupHealth::of_all(&[&views[0]]));
     let (gets, gives) = (vec![0], vec![0]);
     let expected = [
         (
@@ -79,4 +79,13 @@ fn outstanding_moves_are_reported_per_node() {
     assert!(message.contains("nodes 3 and 4 are gone"), "{message}");
     map.paused = true;
     assert!(summary(&map, &BTreeMap::new(), &views).contains("norikv cluster resume"));
+}
+
+#[test]
+fn a_drained_node_has_replicas_to_give_up_even_if_the_plan_keeps_them() {
+    let mut map = map(&[&[1, 2, 3]]);
+    let drained = r#"{"node":3,"role":"draining","weight":100}"#;
+    map.members = vec![serde_json::from_str(drained).unwrap()];
+    let moves = outstanding(&map, &GroupHealth::of_all(&[&view(&[&[1, 2, 3]])]));
+    assert_eq!(moves[&3].gives, [0]);
 }

@@ -1,0 +1,60 @@
+//! Says what is wrong with the groups, and what mends it.
+
+use std::collections::BTreeSet;
+
+use super::{Condition, GroupHealth, Survey, name_groups};
+
+/// A problem that some groups share.
+#[derive(Debug)]
+pub(crate) struct Problem {
+    pub(crate) groups: String,
+    pub(crate) found: String,
+    pub(crate) remedy: &'static str,
+}
+
+impl Survey {
+    /// The problems of the groups, the worst last.
+    pub(crate) fn problems(&self) -> Vec<Problem> {
+        let wanted = self.map.as_ref().map_or(0, |map| map.replication as usize);
+        let mut few = self.groups_in(Condition::Serves);
+        few.extend(self.groups_in(Condition::NoLeader));
+        few.retain(|own| !own.missing().is_empty() || own.voters().len() < wanted);
+        few.sort_by_key(|own| own.group);
+        let problems = [
+            problem(
+                &few,
+                "fewer replicas answer than there should be",
+                "bring back the nodes that are away, or add one with `norikv cluster invite`",
+            ),
+            problem(
+                &self.groups_in(Condition::NoLeader),
+                "there is no leader",
+                "ask again in a moment; if it lasts, check that the nodes reach each other over UDP",
+            ),
+            problem(
+                &self.groups_in(Condition::Unknown),
+                "too few replicas can be reached from here to tell whether they serve",
+                "ask again in a moment, or from a machine that reaches all nodes",
+            ),
+            problem(
+                &self.groups_in(Condition::NoMajority),
+                "there is no majority, so nothing can be read or written",
+                "start the nodes that are away; if they are lost, see `norikv cluster recover --help`",
+            ),
+        ];
+        problems.into_iter().flatten().collect()
+    }
+}
+
+fn problem(groups: &[&GroupHealth], found: &str, remedy: &'static str) -> Option<Problem> {
+    let missing: BTreeSet<u64> = groups.iter().flat_map(|own| own.missing()).collect();
+    let missing: Vec<String> = missing.iter().map(u64::to_string).collect();
+    (!groups.is_empty()).then(|| Problem {
+        groups: name_groups(groups),
+        found: match missing.as_slice() {
+            [] => found.to_owned(),
+            nodes => format!("{found} (missing: node {})", nodes.join(", ")),
+        },
+        remedy,
+    })
+}
