@@ -117,4 +117,11 @@ pub enum Event {
         /// Its bytes.
         payload: Bytes,
     },
+    /// Another running process has this member's id: it keeps overriding this member's record with
+    /// other metadata. Both get this event until a host stops one of them. A restart with new
+    /// metadata is no conflict.
+    IdConflict {
+        /// The other process's metadata.
+        metadata: Bytes,
+    },
 }

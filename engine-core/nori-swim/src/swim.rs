@@ -50,6 +50,8 @@ pub struct Swim {
     proxies: Proxies,
     suspicions: Suspicions,
     health: Health,
+    /// How often this member has refuted being alive with other metadata.
+    overridden_count: u32,
     gossip: Gossip,
     broadcasts: Broadcasts,
     joining: Joining,
@@ -140,6 +142,7 @@ impl Swim {
             proxies: Proxies::default(),
             suspicions: Suspicions::default(),
             health: Health::new(config.health_max),
+            overridden_count: 0,
             gossip: Gossip::default(),
             broadcasts: Broadcasts::default(),
             joining: Joining::default(),

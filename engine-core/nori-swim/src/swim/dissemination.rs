@@ -98,6 +98,7 @@ impl Swim {
         if claim == own {
             return;
         }
+        let is_other_process = claim.state == MemberState::Alive && claim.metadata != own.metadata;
         let incarnation = claim.incarnation.next();
         #[cfg(feature = "mutants")]
         let incarnation = super::mutants::unraised_incarnation(claim).unwrap_or(incarnation);
@@ -114,6 +115,12 @@ impl Swim {
         if claim.state == MemberState::Suspect {
             // Another member got no answer from this node (Lifeguard §III).
             self.update_health(|health| health.worsen(1));
+        }
+        self.overridden_count += u32::from(is_other_process);
+        if self.overridden_count == OVERRIDES_PER_CONFLICT {
+            self.overridden_count = 0;
+            let metadata = claim.metadata.clone();
+            self.emit(Event::IdConflict { metadata });
         }
     }
 
@@ -175,5 +182,7 @@ impl Swim {
     }
 }
 
+/// A stopped process leaves a few records in circulation. Only a running one makes this many.
+const OVERRIDES_PER_CONFLICT: u32 = 8;
 /// Members that are told at once when this one leaves.
 const LEAVE_FANOUT: u32 = 32;

@@ -1,5 +1,6 @@
 //! One machine against scripted peers: one test a rule.
 
+mod conflict;
 mod probing;
 
 use alloc::vec;
