@@ -148,6 +148,13 @@ impl Repair {
         }
     }
 
+    /// The term or the vote may be lost.
+    pub(crate) fn doubt_vote(&mut self, now: Mono) {
+        self.damage
+            .get_or_insert_with(|| Box::new(Damage::new(now)))
+            .amnesia = true;
+    }
+
     /// The next request for missing entries and its receiver, if one is due. The leader is asked
     /// first, and then every second time. `last` is the log's end.
     pub(crate) fn request(

@@ -6,7 +6,7 @@
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 
-use norikv_types::{LogIndex, Mono, NodeId, Term};
+use norikv_types::{LogIndex, Mono, NodeId, Term, Version};
 
 use crate::protocol::{Config, Configuration, Error, Input, Output, Restored, Role, Status};
 use crate::raft::{Common, Dormant, Raft};
@@ -58,6 +58,11 @@ impl Replica {
     /// Those of [`Raft::handle_input`]; the state is unchanged.
     pub fn handle_input(&mut self, now: Mono, input: Input) -> Result<(), Error> {
         self.activate().handle_input(now, input)
+    }
+
+    /// See [`Raft::check_rollback`].
+    pub fn check_rollback(&mut self, term: Term, acknowledged: Version) -> bool {
+        self.activate().check_rollback(term, acknowledged)
     }
 
     /// See [`Raft::poll_output`].

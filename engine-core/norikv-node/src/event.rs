@@ -127,6 +127,12 @@ pub enum Event {
         /// The peer.
         peer: NodeId,
     },
+    /// The replica here lacks entries that it has acknowledged: the disk is an old copy. Its vote is
+    /// in doubt, so its leader replaces it.
+    RolledBack {
+        /// The group.
+        group: GroupId,
+    },
 }
 
 /// Why a frame was dropped.

@@ -39,7 +39,7 @@
 //! | stamp | the time that a leader writes into a command; values expire by the highest one |
 //! | release | to drop the applied prefix of a log; log compaction in the Raft paper |
 //! | asleep | quiescent: an idle group sends no heartbeats and has no timers |
-//! | in doubt | damage in the log may have destroyed the replica's latest term or vote |
+//! | in doubt | the replica may have lost its latest term or vote, to damage or to an old copy of its disk |
 
 pub(crate) mod calls;
 pub(crate) mod changes;

@@ -15,7 +15,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_raft as raft;
 use norikv_protocol::Consistency;
-use norikv_types::{GroupId, LogIndex, NodeId, ShardId, Version, WallMs};
+use norikv_types::{GroupId, LogIndex, NodeId, ShardId, Term, Version, WallMs};
 use postcard::ser_flavors::Flavor;
 use serde::{Deserialize, Serialize};
 
@@ -106,8 +106,18 @@ pub(crate) enum Item {
         at: Version,
         boot: u64,
     },
-    /// The sender's wall clock. Only for nodes whose introduction asks for it.
+    /// The sender's wall clock.
     Clock { wall: WallMs },
+    /// From a leader: the receiver lacks an entry that it has acknowledged.
+    LostEntries(LostEntries),
+}
+
+/// An entry that a follower has acknowledged to the leader of `term`, and no longer has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LostEntries {
+    pub(crate) group: GroupId,
+    pub(crate) term: Term,
+    pub(crate) acknowledged: Version,
 }
 
 /// Work carried out for another node.

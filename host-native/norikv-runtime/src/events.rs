@@ -54,6 +54,7 @@ pub(crate) fn log(own: NodeId, event: &Event) {
         Event::MapLearnt { revision } => tracing::debug!(revision, "the cluster's map changed"),
         Event::Dismissed => tracing::warn!("{own} {DISMISSED}"),
         Event::ClockOutvoted { ahead_ms } => tracing::warn!(ahead_ms, "{CLOCK_OUTVOTED}"),
+        Event::RolledBack { group } => tracing::warn!(group = group.0, "{ROLLED_BACK}"),
         Event::Split { peer } => tracing::error!("{own} and {peer} {SPLIT}"),
         Event::FrameRefused { from, reason } => {
             tracing::warn!(from = from.0, ?reason, "frame refused");
@@ -76,3 +77,6 @@ const CLOCK_OUTVOTED: &str = "this node's clock disagrees with the other nodes, 
 /// Logged when two sides of a cluster went on without each other.
 const SPLIT: &str = "have each removed the other, and both sides may take writes: stop the nodes of \
     one side for good";
+/// Logged when a replica's storage has gone back in time.
+const ROLLED_BACK: &str = "this replica lacks writes that it has acknowledged, as on an old copy of \
+    the disk; its leader replaces it, so stop no other node until this one is ready";

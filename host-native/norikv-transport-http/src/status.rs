@@ -46,8 +46,9 @@ pub(crate) async fn ready<S: Service>(State(service): State<Arc<S>>) -> Response
         Some(status) if was_removed(&status) => removed(&status),
         Some(status) if any_in_doubt(&status) => reply::refused(
             ErrorKind::NoLeader,
-            "votes of this node may be lost because its log is damaged; it counts again once \
-             its replicas are replaced by leaders that a majority of the other replicas follows",
+            "votes of this node may be lost because its log is damaged or an old copy; it counts \
+             again once its replicas are replaced by leaders that a majority of the other replicas \
+             follows",
         ),
         Some(_) if *service.access() == KnownAccess::Unknown => reply::refused(
             ErrorKind::NoLeader,

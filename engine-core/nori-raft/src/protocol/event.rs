@@ -1,6 +1,6 @@
 //! Events of a replica, for observers. No behaviour depends on them.
 
-use norikv_types::{LogIndex, NodeId, Term};
+use norikv_types::{LogIndex, NodeId, Term, Version};
 use serde::{Deserialize, Serialize};
 
 use super::entry::SnapshotMeta;
@@ -89,5 +89,15 @@ pub enum Event {
         snapshot: SnapshotMeta,
         /// Whether the log was kept.
         log_kept: bool,
+    },
+    /// A peer lacks an entry that it has acknowledged to this leader. The event repeats with each
+    /// heartbeat. A peer with a damaged log repairs itself. Any other peer has an empty disk or an
+    /// old copy of it, and never catches up: its host calls
+    /// [`Raft::check_rollback`](crate::Raft::check_rollback).
+    PeerLostEntries {
+        /// The peer.
+        peer: NodeId,
+        /// The entry.
+        acknowledged: Version,
     },
 }

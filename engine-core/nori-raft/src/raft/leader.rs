@@ -193,8 +193,9 @@ impl Raft {
         let RoleState::Leader(leader) = &mut self.role else {
             return;
         };
-        let replication = &mut leader.replication;
-        let advance = replication.receive_reply(from, reply, &self.log, self.now, &mut self.outbox);
+        let (replication, round) = (&mut leader.replication, leader.reads.round());
+        let advance =
+            replication.receive_reply(from, reply, round, &self.log, self.now, &mut self.outbox);
         if let Some(match_index) = advance.match_index {
             self.advance_transfer();
             if match_index > self.commit_index {

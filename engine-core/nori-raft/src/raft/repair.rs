@@ -21,6 +21,22 @@ impl Raft {
         self.repair.is_in_doubt()
     }
 
+    /// Takes an [`Event::PeerLostEntries`](crate::Event::PeerLostEntries) about this replica from
+    /// the leader of `term`. Returns whether the storage has gone back in time: the entry is
+    /// missing, and no damage explains that. Later votes may be lost too, so the replica is then
+    /// [in doubt](Self::is_in_doubt). A late or repeated call changes nothing.
+    pub fn check_rollback(&mut self, term: Term, acknowledged: Version) -> bool {
+        let lacks =
+            acknowledged.index >= self.log.start().index && !self.log.contains(acknowledged);
+        let follows = term == self.term && matches!(self.role, RoleState::Follower);
+        let is_rolled_back = lacks && follows && !self.is_damaged();
+        if is_rolled_back {
+            self.wake(self.now);
+            self.repair.doubt_vote(self.now);
+        }
+        is_rolled_back
+    }
+
     /// Stored entries cannot be read.
     pub(super) fn damaged(&mut self, stretch: IndexRange) {
         self.repair.damaged(

@@ -21,6 +21,9 @@ pub(super) struct Peer {
     pub(super) id: NodeId,
     /// Up to here its log matches the leader's and is durable.
     pub(super) match_index: LogIndex,
+    /// The leader's newest round when `match_index` last grew. The peer held those entries before
+    /// any later round began.
+    pub(super) match_round: u64,
     /// Up to here its log matches, durable or not, according to its last answer.
     received_index: LogIndex,
     /// The last index of the snapshot that it is installing, according to its last answer.
@@ -113,6 +116,7 @@ impl Peer {
         Self {
             id,
             match_index: LogIndex(0),
+            match_round: 0,
             received_index: LogIndex(0),
             installing: None,
             since_round: 0,
@@ -134,6 +138,7 @@ impl Peer {
         let mut peer = Self::new(id, last.next(), now);
         peer.accepted(round, last, last, None, last);
         peer.answered(round, now);
+        peer.match_round = round;
         peer
     }
 

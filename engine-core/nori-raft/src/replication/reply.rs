@@ -1,6 +1,6 @@
 //! A leader's handling of the answers to its appends.
 
-use norikv_types::{LogIndex, Mono, NodeId};
+use norikv_types::{LogIndex, Mono, NodeId, Version};
 
 use super::Replication;
 use crate::log::Log;
@@ -16,12 +16,14 @@ pub(crate) struct Advance {
 }
 
 impl Replication {
-    /// Updates a peer's progress from a validated reply of this term.
+    /// Updates a peer's progress from a validated reply of this term. `round` is the leader's
+    /// newest.
     #[inline]
     pub(crate) fn receive_reply(
         &mut self,
         from: NodeId,
         reply: AppendReply,
+        round: u64,
         log: &Log,
         now: Mono,
         outbox: &mut Outbox,
@@ -50,9 +52,26 @@ impl Replication {
                     log.agreement_before(hint).index
                 };
                 peer.rejected(prev_index, agreed);
+                // The round rules out a delayed rejection from before the acknowledgement.
+                if prev_index <= matched
+                    && reply.round > peer.match_round.max(answered)
+                    && let Some(term) = log.term(prev_index)
+                {
+                    let acknowledged = Version {
+                        term,
+                        index: prev_index,
+                    };
+                    outbox.event(Event::PeerLostEntries {
+                        peer: from,
+                        acknowledged,
+                    });
+                }
             }
         }
         peer.answered(reply.round, now);
+        if peer.match_index > matched {
+            peer.match_round = round;
+        }
         if peer.state() != state {
             outbox.event(Event::PeerStateChanged {
                 peer: from,

@@ -14,6 +14,7 @@ mod paper;
 mod quiescence;
 mod recovery;
 mod repair;
+mod rollback;
 
 #[global_allocator]
 static ALLOCATOR: allocations::Counting = allocations::Counting;

@@ -43,7 +43,7 @@ impl Node {
         if self.liveness.connect(peer) {
             self.resume_all_parked();
         }
-        clocks::peer_up(&mut self.cx, peer, introduction);
+        clocks::peer_up(&mut self.cx, peer, self.founding.is_extended(peer));
         self.map.peer_up(&mut self.cx, &self.founding, peer);
         self.snapshots.peer_up(&mut self.cx, peer);
     }
@@ -144,6 +144,7 @@ impl Node {
             }
             Item::Map { bytes } => self.handle_map(from, &bytes),
             Item::Clock { wall } => cx.clocks.note_report(cx.now, from, wall),
+            Item::LostEntries(lost) => lifecycle::handle_lost_entries(cx, replicas, lost),
         }
     }
 

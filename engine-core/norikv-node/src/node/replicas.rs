@@ -119,6 +119,11 @@ impl Node {
                 peer,
                 state: raft::PeerState::Replicate,
             } => self.snapshots.caught_up(&self.replicas, group, peer),
+            raft::Event::PeerLostEntries { peer, acknowledged }
+                if self.founding.is_extended(peer) =>
+            {
+                lifecycle::report_lost_entries(&mut self.cx, replica, peer, acknowledged);
+            }
             raft::Event::RepairStalled => {
                 let hold = self.snapshots.oldest_needed(group, self.cx.now);
                 self.replicas.release_unrepaired(&mut self.cx, group, hold);

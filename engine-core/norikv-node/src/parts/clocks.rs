@@ -4,11 +4,10 @@
 
 use core::time::Duration;
 
-use bytes::Bytes;
 use norikv_types::{NodeId, WallMs};
 
 use super::context::Context;
-use crate::wire::{Introduction, Item};
+use crate::wire::Item;
 use crate::{Event, Lane};
 
 /// Takes the host's time of day.
@@ -34,9 +33,8 @@ pub(crate) fn handle_wall(cx: &mut Context, wall: WallMs) {
 
 /// Sends the clock to a new peer. It precedes every vote on the lane, so no node is elected before it
 /// has heard another clock.
-pub(crate) fn peer_up(cx: &mut Context, peer: NodeId, introduction: Option<&Bytes>) {
-    let theirs = introduction.and_then(|bytes| Introduction::decode(bytes));
-    if cx.config.version_max == 1 || !theirs.is_some_and(|theirs| theirs.exchanges_clocks) {
+pub(crate) fn peer_up(cx: &mut Context, peer: NodeId, reads_clocks: bool) {
+    if cx.config.version_max == 1 || !reads_clocks {
         return cx.clocks.disconnect(peer);
     }
     cx.clocks.listeners.insert(peer);

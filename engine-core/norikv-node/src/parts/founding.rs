@@ -101,6 +101,11 @@ impl Founding {
         self.version_of(peer) >= VERSION
     }
 
+    /// Whether a peer's introduction [is extended](Introduction::is_extended).
+    pub(crate) fn is_extended(&self, peer: NodeId) -> bool {
+        matches!(self.peers.get(&peer), Some(Peer::Known(theirs)) if theirs.is_extended)
+    }
+
     /// Whether a node without a map has evidence that the cluster has none yet. An empty directory
     /// is no evidence, and neither is a founder's missing copy of the map.
     pub(crate) fn precedes_map(&self, directory: &Directory) -> bool {

@@ -22,12 +22,14 @@
 //! | `invitations` | the leader invites nodes that report no replica |
 //! | `creation` | the invited node creates an empty replica |
 //! | `removal` | a node learns that its replica was removed, and drains it |
+//! | `rollback` | a node learns that its disk is an old copy, so that its vote is in doubt |
 //!
 //! This file advances a creation or a removal when the host has completed a step.
 
 mod creation;
 mod invitations;
 mod removal;
+mod rollback;
 
 use alloc::collections::BTreeMap;
 use alloc::vec;
@@ -38,6 +40,7 @@ use norikv_types::{GroupId, Mono, Term, Version};
 use self::invitations::Invitations;
 use self::removal::Draining;
 pub(crate) use self::removal::{answer_member_query, is_removed_at, notify_removed_candidate};
+pub(crate) use self::rollback::{handle_lost_entries, report_lost_entries};
 use super::context::Context;
 #[cfg(feature = "mutants")]
 use super::mutants;

@@ -183,11 +183,15 @@ impl LocalReplicas {
         group: GroupId,
         input: raft::Input,
     ) -> Result<(), raft::Error> {
-        let Some(replica) = self.by_group.get_mut(&group) else {
-            return Ok(());
-        };
+        let raft = self.raft_mut(group);
+        raft.map_or(Ok(()), |raft| raft.handle_input(now, input))
+    }
+
+    /// A group's Raft, for a change. It is drained afterwards.
+    pub(crate) fn raft_mut(&mut self, group: GroupId) -> Option<&mut raft::Replica> {
+        let replica = self.by_group.get_mut(&group)?;
         self.dirty.insert(group);
-        replica.raft.handle_input(now, input)
+        Some(&mut replica.raft)
     }
 
     /// Feeds `input` to the Raft of each replica that `is_wanted` selects.

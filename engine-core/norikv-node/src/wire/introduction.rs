@@ -27,8 +27,9 @@ pub(crate) struct Introduction {
     pub(crate) directory: Directory,
     /// The highest cluster version that the node supports.
     pub(crate) version_max: u16,
-    /// Whether the node sends and reads `Item::Clock`.
-    pub(crate) exchanges_clocks: bool,
+    /// Whether the node reads `Item::Clock` and `Item::LostEntries`, and founds the map without
+    /// initial nodes that never came.
+    pub(crate) is_extended: bool,
 }
 
 /// The fields that every introduction has.
@@ -62,7 +63,7 @@ impl Introduction {
             beginning: config.beginning,
             directory: config.directory.clone(),
             version_max: config.version_max,
-            exchanges_clocks: config.version_max > 1,
+            is_extended: config.version_max > 1,
         }
     }
 
@@ -74,7 +75,7 @@ impl Introduction {
             beginning,
             directory,
             version_max,
-            exchanges_clocks,
+            is_extended,
         } = self.clone();
         let founding = Founding {
             nodes,
@@ -96,7 +97,7 @@ impl Introduction {
                     founders,
                 },
             );
-            append(&mut bytes, &(beginning, exchanges_clocks));
+            append(&mut bytes, &(beginning, is_extended));
         }
         bytes.into()
     }
@@ -120,7 +121,7 @@ impl Introduction {
             _ => postcard::take_from_bytes(rest).ok()?,
         };
         let (beginning, rest) = take_appended(rest)?;
-        let (exchanges_clocks, _later_fields) = take_appended(rest)?;
+        let (is_extended, _later_fields) = take_appended(rest)?;
         (format == FORMAT).then_some(Self {
             nodes: founding.nodes,
             groups: founding.groups,
@@ -133,7 +134,7 @@ impl Introduction {
                 map_founders: map.founders,
             },
             version_max: map.version_max,
-            exchanges_clocks,
+            is_extended,
         })
     }
 }

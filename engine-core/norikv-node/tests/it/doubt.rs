@@ -201,3 +201,32 @@ fn replica_in_doubt_that_is_removed_stays_removed() {
         cluster.until_ready();
     }
 }
+
+#[test]
+fn a_replica_on_an_old_copy_of_its_disk_is_made_a_learner_and_replaced() {
+    for seed in 0..10 {
+        let mut cluster = crate::map::cluster(3, seed);
+        crate::map::until_placed(&mut cluster);
+        cluster.put(NodeId(1), "hello", "old");
+        let leader = cluster.leader(HELLO).unwrap();
+        let (node, group) = (NodeId(leader.0 % 3 + 1), HELLO);
+        let copy = cluster.log(node).copy();
+        cluster.put(leader, "hello", "new");
+        cluster.run_for(Duration::from_secs(1));
+        cluster.kill(node);
+        cluster.servers.get_mut(&node).unwrap().log = copy;
+        cluster.start(node);
+        cluster.run_until(crate::map::SOON, "doubt", |it| is_in_doubt(it, node));
+        cluster.run_until(crate::map::SOON, "readiness", |it| it.node(node).ready());
+        let position = |event| cluster.events.iter().position(|it| *it == event).unwrap();
+        let steps = [
+            (node, Event::RolledBack { group }),
+            (leader, Event::ReplicaLost { group, node }),
+            (node, Event::ReplicaRemoved { group }),
+        ];
+        assert!(steps.map(position).is_sorted());
+        assert_eq!(voters(&cluster), ALL);
+        let read = cluster.get(node, "hello", Consistency::StaleOk);
+        assert_eq!(read.as_deref(), Some("new"));
+    }
+}

@@ -101,6 +101,13 @@ struct LogInner {
 }
 
 impl MemoryLog {
+    /// A log with the same content, which later appends do not change.
+    pub(crate) fn copy(&self) -> Self {
+        let copy = Self::default();
+        copy.inner.lock().unwrap().groups = self.inner.lock().unwrap().groups.clone();
+        copy
+    }
+
     pub(crate) fn fail(&self) {
         self.inner.lock().unwrap().fails = true;
     }

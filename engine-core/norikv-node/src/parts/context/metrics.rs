@@ -190,6 +190,7 @@ impl NodeMetrics {
             | Event::Dismissed
             | Event::ClockOutvoted { .. }
             | Event::Split { .. }
+            | Event::RolledBack { .. }
             | Event::AwaitsPeers(_)
             | Event::PeerRefused(_)
             | Event::Applied { .. }

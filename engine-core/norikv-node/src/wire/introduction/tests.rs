@@ -46,7 +46,7 @@ fn an_introduction_is_written_as_the_documented_bytes() {
 fn introduction_without_a_map_omits_the_map_fields() {
     let mut older = introduction();
     older.version_max = 1;
-    older.exchanges_clocks = false;
+    older.is_extended = false;
     older.directory.map_founders.clear();
     assert_eq!(older.encode()[..], FOUNDING);
     assert_eq!(Introduction::decode(&FOUNDING), Some(older));
@@ -63,9 +63,9 @@ fn beginning_of_a_restored_cluster_follows_the_map_fields() {
 }
 
 #[test]
-fn released_node_is_sent_no_clocks() {
+fn released_introduction_is_not_extended() {
     let mut released = introduction();
-    released.exchanges_clocks = false;
+    released.is_extended = false;
     let bytes = [&FOUNDING[..], &MAP].concat();
     assert_eq!(Introduction::decode(&bytes), Some(released));
 }
