@@ -19,7 +19,8 @@
 //! **The group of the cluster's map is founded in the same way**, once all initial nodes support
 //! maps. A node votes in that group as a founder only after each initial node has reported, since
 //! this node started, that it knows of no such group yet, or that it counts this directory among
-//! its founders.
+//! its founders. If the cluster was founded without some initial nodes, its founding directories
+//! are enough: they hold every vote that their nodes ever cast.
 //!
 //! **Nodes with different settings ignore each other**: they would place keys and count majorities
 //! differently. Each introduces itself on every connection before its first frame.
@@ -219,7 +220,7 @@ impl Founding {
             directory.standing = role;
             directory.founders = founders;
         }
-        directory.map_founders = match self.map_founders(cx) {
+        directory.map_founders = match self.map_founders(cx, &directory) {
             Some(founders) => founders,
             None if cx.is_undecided() => Vec::new(),
             None => return,
@@ -274,7 +275,11 @@ impl Founding {
     }
 
     /// The founding directories of the map's group, once they are known for certain.
-    fn map_founders(&self, cx: &Context) -> Option<Vec<(NodeId, DirectoryId)>> {
+    fn map_founders(
+        &self,
+        cx: &Context,
+        decided: &Directory,
+    ) -> Option<Vec<(NodeId, DirectoryId)>> {
         let Directory { id, .. } = cx.config.directory;
         if cx.config.version_max < VERSION || cx.config.directory.has_map() {
             return None;
@@ -297,12 +302,8 @@ impl Founding {
                 reported = &directory.map_founders;
             }
         }
-        if !cx
-            .config
-            .nodes
-            .iter()
-            .all(|node| answered.contains_key(node))
-        {
+        let has_all = (cx.config.nodes.iter()).all(|node| answered.contains_key(node));
+        if !has_all && !self.has_all_founders(cx, decided, &answered) {
             return None;
         }
         Some(if reported.is_empty() {
@@ -310,6 +311,25 @@ impl Founding {
         } else {
             reported.clone()
         })
+    }
+
+    /// Whether this directory and all others that founded the cluster have `answered`, and can
+    /// elect the map's leader among themselves.
+    fn has_all_founders(
+        &self,
+        cx: &Context,
+        decided: &Directory,
+        answered: &BTreeMap<NodeId, DirectoryId>,
+    ) -> bool {
+        let (own, founders) = (cx.config.id, &decided.founders);
+        let takes_part = |(node, id): &(NodeId, DirectoryId)| {
+            answered.get(node) == Some(id) && (*node == own || self.is_extended(*node))
+        };
+        let voters = cx.router.replicas(GroupId::MAP);
+        let present = founders.iter().filter(|(node, _)| voters.contains(node));
+        decided.names(own, decided.id)
+            && founders.iter().all(takes_part)
+            && present.count() > voters.len() / 2
     }
 
     /// Puts the decision into effect once it is durable. A founder starts its replicas.

@@ -5,10 +5,12 @@ use std::time::Duration;
 use norikv_node::config::NodeConfig;
 use norikv_node::io::Input;
 use norikv_node::{Directory, DirectoryId, Event, FoundingRole, InitialCluster, Setting};
+use norikv_placement::MapChange;
 use norikv_protocol::{Call, Consistency, Get};
 use norikv_types::{ErrorKind, NodeId};
 
 use crate::cluster::{Cluster, HELLO, put};
+use crate::map;
 
 /// Nodes whose directories are all empty.
 fn empty(nodes: u64, seed: u64) -> Cluster {
@@ -294,4 +296,29 @@ fn running_cluster_refuses_a_node_with_a_different_node_list() {
             .call(wrong, Call::Get(Get::new(key, consistency)))
             .is_err()
     );
+}
+
+#[test]
+fn an_initial_node_that_never_came_is_replaced_or_joins_late() {
+    for seed in 0..10 {
+        let mut cluster = Cluster::with_map(3, seed, |config| {
+            config.directory = Directory::new(DirectoryId(config.id.0));
+            config.initial_cluster = InitialCluster::New;
+        });
+        cluster.kill(NodeId(3));
+        map::until_known(&mut cluster);
+        cluster.put(NodeId(1), "hello", "world");
+        let third = NodeId(3 + seed % 2);
+        if third == NodeId(3) {
+            cluster.start(third);
+        } else {
+            map::join(&mut cluster, NodeId(1));
+            cluster.run_for(Duration::from_secs(5));
+            map::change(&mut cluster, NodeId(1), MapChange::Remove(NodeId(3))).unwrap();
+        }
+        cluster.run_for(map::SOON * 2);
+        assert_eq!(voters(&cluster), [NodeId(1), NodeId(2), third]);
+        cluster.kill(NodeId(1));
+        map::change(&mut cluster, third, MapChange::Pause(true)).unwrap();
+    }
 }
