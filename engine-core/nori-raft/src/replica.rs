@@ -65,6 +65,20 @@ impl Replica {
         self.activate().check_rollback(term, acknowledged)
     }
 
+    /// See [`Raft::can_skip`].
+    #[must_use]
+    pub fn can_skip(&self) -> bool {
+        match &self.state {
+            State::Active(raft) => raft.can_skip(),
+            State::Dormant(dormant) => dormant.unpack(&self.common).can_skip(),
+        }
+    }
+
+    /// See [`Raft::skip_to`].
+    pub fn skip_to(&mut self, index: LogIndex) {
+        self.activate().skip_to(index);
+    }
+
     /// See [`Raft::poll_output`].
     pub fn poll_output(&mut self) -> Option<Output> {
         let State::Active(raft) = &mut self.state else {

@@ -252,6 +252,7 @@ pub enum Output {
     },
     /// Replace the group's content with the staged snapshot, durably, then answer with
     /// [`Input::Installed`]. No apply of this group is under way.
+    /// A session that [is a skip](SessionId::is_skip) keeps the content.
     Install {
         /// The session.
         session: SessionId,
@@ -317,6 +318,21 @@ pub struct ReadToken(pub u64);
 /// The node's id for an outgoing or incoming snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct SessionId(pub u64);
+
+impl SessionId {
+    const SKIP: u64 = 1 << 63;
+
+    pub(crate) fn skip_of(group: GroupId) -> Self {
+        Self(Self::SKIP | u64::from(group.0))
+    }
+
+    /// Whether the session stages nothing. Its install is a
+    /// [`Storage::skip_to`](crate::ports::Storage::skip_to).
+    #[must_use]
+    pub const fn is_skip(self) -> bool {
+        self.0 & Self::SKIP != 0
+    }
+}
 
 /// The streams between two nodes. They never wait for each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

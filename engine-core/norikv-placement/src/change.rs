@@ -389,7 +389,7 @@ fn count(nodes: usize) -> u32 {
 }
 
 /// How far giving up a node advances the revision: further than any cluster changes its map.
-const GIVE_UP_REVISIONS: u64 = 1 << 32;
+pub(crate) const GIVE_UP_REVISIONS: u64 = 1 << 32;
 /// The supported replication factors. An even factor tolerates no more failures than the odd factor
 /// below it.
 const REPLICATIONS: [u32; 3] = [1, 3, 5];

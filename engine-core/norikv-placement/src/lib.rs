@@ -14,6 +14,7 @@ mod access;
 mod assign;
 mod change;
 mod error;
+mod floor;
 mod map;
 mod moves;
 mod placement;

@@ -11,12 +11,48 @@
 
 use alloc::boxed::Box;
 
+use norikv_types::LogIndex;
+
 use super::Raft;
 use super::role::RoleState;
 use crate::election::Survivor;
-use crate::protocol::{Recovery, RecoveryFault};
+use crate::protocol::{Outbox, Recovery, RecoveryFault, SnapshotMeta};
 
 impl Raft {
+    /// Whether this replica leads as the only voter, and has applied its whole log.
+    #[must_use]
+    pub fn can_skip(&self) -> bool {
+        let members = self.membership.current();
+        matches!(self.role, RoleState::Leader(_))
+            && members.voters() == [self.config.id]
+            && !members.is_joint()
+            && self.applier.applied_index() == self.log.last_index()
+    }
+
+    /// Continues the log after `index`, so that a recovered group does not use the indexes of its
+    /// lost entries again. The host has durably made (current term, `index`) the applied position
+    /// of its state. The replica then elects itself again, and its learners need a snapshot.
+    ///
+    /// # Panics
+    /// Unless it [`can_skip`](Self::can_skip), and `index` is above the log's end.
+    pub fn skip_to(&mut self, index: LogIndex) {
+        assert!(
+            self.can_skip(),
+            "only a sole voter with nothing to apply skips"
+        );
+        let snapshot = SnapshotMeta {
+            index,
+            term: self.term,
+        };
+        self.wake(self.now);
+        self.become_follower(self.term, None);
+        // The host has installed it unasked.
+        self.applier.install(snapshot, &mut Outbox::default());
+        self.snapshot_installed(snapshot, self.configuration().cloned());
+        self.start_pre_vote();
+        self.dirty = true;
+    }
+
     /// Begins to lead alone.
     ///
     /// # Errors

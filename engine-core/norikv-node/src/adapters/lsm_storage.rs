@@ -456,6 +456,23 @@ impl Storage for LsmStorage {
         Ok(())
     }
 
+    fn skip_to(&self, group: GroupId, at: Version) -> Result<(), PortError> {
+        let record = GroupRecord {
+            applied: at,
+            stamp: self.replicated_time(group)?,
+        };
+        let key = group_key(group);
+        let only_key = key.clone()..[&key[..], &[0]].concat().into();
+        let mut entry = Some((key, encode_group(record)));
+        // This flushes the group's earlier writes first.
+        self.inner
+            .lsm
+            .replace_ranges(&[only_key], &mut || Ok(entry.take()))
+            .map_err(from_lsm)?;
+        self.inner.replaced(group, record);
+        Ok(())
+    }
+
     fn export(&self, group: GroupId) -> Result<Box<dyn Export>, PortError> {
         let view = LsmView::new(&self.inner.lsm);
         let record = group_record(&view, group)?;

@@ -69,6 +69,7 @@ impl SnapshotWorker {
             SnapshotTask::Install { session, group, at } => {
                 let installed = match self.stagings.remove(&session) {
                     Some(staging) => staging.install(at),
+                    None if session.is_skip() => self.storage.skip_to(group, at),
                     None => Err(PortError::new(
                         PortErrorKind::BadSnapshot,
                         "nothing was staged",

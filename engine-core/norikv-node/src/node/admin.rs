@@ -77,6 +77,7 @@ impl Node {
     }
 
     pub(super) fn place(&mut self, group: GroupId) {
+        self.replicas.start_skip(&mut self.cx, group);
         let request =
             self.changes
                 .start_placing(&self.cx, &self.replicas, &self.liveness, &self.map, group);

@@ -140,6 +140,7 @@ impl Node {
     fn learn_map(&mut self, map: ClusterMap) {
         let revision = map.revision;
         self.readiness.note_moves(&self.cx, &self.map, &map);
+        self.replicas.raise_floor(&self.cx, &map);
         if !self.map.adopt(&mut self.cx, map) {
             return;
         }

@@ -178,6 +178,13 @@ impl Node {
         result: Result<Option<raft::Configuration>, PortError>,
         time: WallMs,
     ) {
+        if session.is_skip() {
+            let result = result.map(|_| time);
+            return match self.replicas.finish_skip(&mut self.cx, session, result) {
+                Ok(group) => self.wake_watches(self.watches.ids(), group),
+                Err(error) => self.halt(error),
+            };
+        }
         let Some(installed) = self.snapshots.finish_install(session) else {
             return;
         };

@@ -84,6 +84,9 @@ impl Changes {
             };
         }
         let step = match &pending.work {
+            _ if replicas.awaits_skip(cx, group) => Step::Wait(String::from(
+                "its log moves above the entries of lost nodes",
+            )),
             Work::Change { .. } if client == Client::Placing => {
                 self.next_placement(cx, liveness, map, replica)
             }

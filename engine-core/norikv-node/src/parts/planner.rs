@@ -213,6 +213,9 @@ fn first_map(
         unreachable!("the router was made of the same");
     };
     map.version = VERSION.max(common_version(cx, founding, &map));
+    if let Some(beginning) = config.beginning {
+        map.begin_at(beginning.at.index);
+    }
     map.access = config.access.clone().unwrap_or_default();
     for token in &mut map.access.tokens {
         token.created = cx.wall();

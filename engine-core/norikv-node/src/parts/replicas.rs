@@ -6,6 +6,7 @@
 mod local_replica;
 mod release;
 mod retention;
+mod skip;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -20,6 +21,7 @@ use norikv_types::{ErrorKind, GroupId, LogIndex, Mono, NodeId, Term, Version, Wa
 
 pub(crate) use self::local_replica::LocalReplica;
 use self::local_replica::common_of;
+use self::skip::Skips;
 use super::context::Context;
 use super::ids::PendingId;
 #[cfg(feature = "mutants")]
@@ -47,6 +49,7 @@ pub(crate) struct LocalReplicas {
     /// A flush was requested, and none has completed since.
     flush_requested: bool,
     pressure: Pressure,
+    skips: Skips,
 }
 
 /// The consequences of a batch of applied entries.
@@ -79,7 +82,11 @@ impl LocalReplicas {
             unflushed_bytes: 0,
             flush_requested: false,
             pressure: Pressure::None,
+            skips: Skips::default(),
         };
+        if let Some(map) = &config.map {
+            replicas.raise_floor(cx, map);
+        }
         for (id, restored) in restored {
             let founders = restored.first_members(&cx.config, id, cx.router.replicas(id));
             // A node that was never invited has no replica, even if its log is damaged: an
@@ -183,6 +190,9 @@ impl LocalReplicas {
         group: GroupId,
         input: raft::Input,
     ) -> Result<(), raft::Error> {
+        if self.skips.blocks(group, &input) {
+            return Ok(());
+        }
         let raft = self.raft_mut(group);
         raft.map_or(Ok(()), |raft| raft.handle_input(now, input))
     }

@@ -126,6 +126,18 @@ pub trait Storage: Send + Sync + fmt::Debug {
     /// I/O. The groups are as they were.
     fn begin(&self, groups: &[GroupId], beginning: Beginning) -> Result<(), PortError>;
 
+    /// Makes `at` the applied position of `group` and keeps its content: all or nothing, durable
+    /// when it returns. Watches from before `at` are then compacted. No apply of the group is under
+    /// way.
+    ///
+    /// # Errors
+    /// I/O. By default `BadSnapshot`: a recovered group then uses the indexes of its lost entries
+    /// again, and old cursors may skip writes.
+    fn skip_to(&self, group: GroupId, at: Version) -> Result<(), PortError> {
+        let detail = alloc::format!("this storage cannot move {group} to {at}");
+        Err(PortError::new(crate::PortErrorKind::BadSnapshot, detail))
+    }
+
     /// Opens an export of `group` as it is now; later applies do not show in it.
     ///
     /// # Errors

@@ -5,7 +5,7 @@ use std::time::Duration;
 use norikv_node::Event;
 use norikv_placement::MapChange;
 use norikv_protocol::{
-    Admin, Answer, Call, Consistency, Failure, GroupStatus, Recovery, ReplicaStatus,
+    Admin, Answer, Call, Consistency, Failure, GroupStatus, Recovery, ReplicaStatus, Watch,
 };
 use norikv_types::{ErrorKind, GroupId, NodeId, Term, Version};
 
@@ -108,9 +108,10 @@ fn recover_group(cluster: &mut Cluster, group: GroupId, gone: &[NodeId]) -> bool
 /// Does what the operator's command does; returns how many groups had lost their majority.
 fn recover(cluster: &mut Cluster, gone: &[NodeId]) -> usize {
     let own = recover_group(cluster, GroupId::MAP, gone);
-    let at = running(cluster)[0];
-    for id in gone {
-        change(cluster, at, MapChange::GiveUp(*id)).unwrap();
+    for at in running(cluster) {
+        for id in gone {
+            change(cluster, at, MapChange::GiveUp(*id)).unwrap();
+        }
     }
     let groups = (0..8).map(GroupId);
     let recovered = groups.filter(|group| recover_group(cluster, *group, gone));
@@ -370,4 +371,43 @@ fn a_cluster_without_a_map_is_not_recovered() {
     };
     let failure = refused(cluster.call(NodeId(1), Call::Admin(admin)));
     assert!(failure.message.contains("restore a backup"), "{failure}");
+}
+
+#[test]
+fn a_cursor_from_before_a_recovery_is_refused_wherever_the_survivor_crashes() {
+    let (survivor, gone) = (NodeId(1), [2, 3].map(NodeId));
+    let watch = |index| Call::Watch(Watch::new(bytes::Bytes::new(), vec![(HELLO, index)], 10));
+    for crash_after_ms in (0..16).map(Some).chain([None]) {
+        let mut cluster = cluster(3, 1);
+        fill(&mut cluster);
+        cluster.partition(&[survivor]);
+        cluster.run_for(Duration::from_secs(3));
+        let undone = (0..20).map(|_| cluster.put(NodeId(2), "hello", "undone"));
+        let undone = undone.max().unwrap();
+        lose(&mut cluster, &gone);
+        if let Some(millis) = crash_after_ms {
+            recover_group(&mut cluster, GroupId::MAP, &gone);
+            for id in gone {
+                change(&mut cluster, survivor, MapChange::GiveUp(id)).unwrap();
+            }
+            let admin = Admin::Recover {
+                group: HELLO,
+                recovery: Recovery::new(gone.to_vec(), Term(0), Version::default()),
+                empty: false,
+            };
+            cluster.begin(survivor, Call::Admin(admin), SOON);
+            cluster.run_for(Duration::from_millis(millis));
+            cluster.kill(survivor);
+            cluster.start(survivor);
+            cluster.run_for(Duration::from_secs(2));
+        }
+        recover(&mut cluster, &gone);
+        let written = cluster.put(survivor, "hello", "after");
+        assert!(written.index > undone.index, "{crash_after_ms:?}");
+        let failure = refused(cluster.call(survivor, watch(undone.index)));
+        assert_eq!(failure.kind, ErrorKind::Compacted);
+        let page = cluster.call(survivor, watch(written.index.prev()));
+        assert!(matches!(page, Ok(Answer::Watched(page)) if page.events.len() == 1));
+        assert_eq!(kept(&mut cluster, survivor), KEYS);
+    }
 }

@@ -90,6 +90,14 @@ impl Survey {
             let newest = self.newest_map()?;
             newest.change_map(MapChangeBody::GiveUp(*node)).await?;
         }
+        // A survivor needs the new map before it leads alone, or it would use lost indexes again.
+        // Repeating a change makes a node read the map.
+        if let Some(lost) = plan.gone.last() {
+            for node in self.views.keys() {
+                let survivor = self.client_of(*node)?;
+                survivor.change_map(MapChangeBody::GiveUp(*lost)).await?;
+            }
+        }
         for loss in plan.losses.iter().filter(|loss| !is_map(loss)) {
             self.recover(loss, &plan.gone).await?;
         }

@@ -37,6 +37,7 @@ impl Requests {
             return Some(Action::FindReplica);
         };
         match (pending.work.consistency(), replica.leader) {
+            _ if replicas.awaits_skip(cx, replica.id) => Some(Action::RetryLater),
             (Some(Consistency::StaleOk), _) => Some(Action::Read),
             _ if leads => self.submit(cx, replicas, id),
             (Some(Consistency::Follower), Some(_)) => self.submit(cx, replicas, id),

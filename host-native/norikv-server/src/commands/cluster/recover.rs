@@ -39,7 +39,6 @@ pub(in crate::commands) async fn run(
     survey.execute(&plan).await?;
     output::note(format!(
         "done: every group serves again. Never start {} again, and delete the data directories there. \
-         Older cursors may skip new writes: start watches from a new scan, and make the next backup with --full. \
          `norikv cluster status` shows what is still to move; `norikv cluster invite` adds a node",
         format_nodes(&gone)
     ));
