@@ -7,7 +7,7 @@ use norikv_types::NodeId;
 
 use crate::transport::Transport;
 
-/// The peers' addresses from the configuration file, used until the node has a cluster map.
+/// The peers' addresses from the configuration file.
 pub(crate) struct Peers(pub(crate) BTreeMap<NodeId, String>);
 
 impl Peers {
@@ -26,18 +26,19 @@ impl Peers {
         transport.set_peers(peers, guests_below);
     }
 
-    /// Returns the members of `map` with their addresses. If the map has no address for a member,
-    /// the address from the configuration file is used. Without a map, returns the nodes in that
-    /// file.
+    /// Returns the members of `map`, each with its address in the map and that in the configuration
+    /// file. The file counts too, because the map cannot change while a majority has moved. Without
+    /// a map, returns the nodes in that file.
     fn addresses(&self, map: Option<&ClusterMap>) -> BTreeMap<NodeId, String> {
         let Some(map) = map else {
             return self.0.clone();
         };
         let members = map.members.iter().map(|member| {
             let known = Some(&member.peer_address).filter(|address| !address.is_empty());
-            let address = known.or_else(|| self.0.get(&member.node));
+            let configured = self.0.get(&member.node).filter(|own| known != Some(*own));
+            let addresses: Vec<_> = known.into_iter().chain(configured).cloned().collect();
             // An invited node has no known address yet, so it has to dial this node.
-            (member.node, address.cloned().unwrap_or_default())
+            (member.node, addresses.join(","))
         });
         members.collect()
     }
@@ -54,7 +55,7 @@ mod tests {
         assert_eq!(peers.addresses(None).len(), 3);
         let mut map = ClusterMap::founding(&[2, 3, 4].map(NodeId), 1, 3).expect("a map");
         map.members[0].peer_address = "map-2:1".to_owned();
-        let expected = [(2, "map-2:1"), (3, "file-3:1"), (4, "")];
+        let expected = [(2, "map-2:1,file-2:1"), (3, "file-3:1"), (4, "")];
         let expected = expected.map(|(node, address)| (NodeId(node), address.to_owned()));
         assert_eq!(peers.addresses(Some(&map)), expected.into());
     }

@@ -47,8 +47,8 @@ pub trait Network: Send + fmt::Debug + 'static {
 /// 3. Never deliver a frame to a later start of its receiver.
 /// 4. Vouch for the sender of each frame and datagram.
 pub trait Transport: Send + Sync + fmt::Debug {
-    /// Sets the nodes to connect to, with their addresses. Other nodes may connect if their ids are
-    /// below `guests_below`.
+    /// Sets the nodes to connect to, each with its addresses, separated by commas. Other nodes may
+    /// connect if their ids are below `guests_below`.
     fn set_peers(&self, peers: BTreeMap<NodeId, String>, guests_below: NodeId);
 
     /// Replaces the node's introduction for later connections.

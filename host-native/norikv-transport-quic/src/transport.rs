@@ -181,6 +181,7 @@ impl Transport {
     /// before this returns, and refused when they dial. A changed address takes effect at the next
     /// dial, and an existing connection stays open. A peer with an empty address may connect but is
     /// not dialled. Names are resolved at each dial, and the resulting addresses are tried in turn.
+    /// A peer may have several `HOST:PORT`, separated by commas.
     pub fn set_peers(&self, mut peers: BTreeMap<NodeId, String>) {
         let shared = &self.shared;
         peers.remove(&shared.id);

@@ -1,5 +1,6 @@
 //! Resolves a peer's `HOST:PORT` for each dial, since the addresses behind a name may change.
 
+use std::io;
 use std::net::SocketAddr;
 
 use tokio::net::lookup_host;
@@ -24,14 +25,14 @@ impl Lookup {
             // A peer without an address is not dialled. It has to dial this node.
             return Vec::new();
         }
-        let found = lookup_host(address.as_str()).await;
+        let found = resolve(&address).await;
         let changed = self.record_outcome(&address, found.is_err());
         match found {
             Ok(found) => {
                 if changed {
                     tracing::info!(peer = peer.id.0, address, "address of a peer resolved");
                 }
-                found.collect()
+                found
             }
             Err(error) => {
                 if changed {
@@ -49,6 +50,22 @@ impl Lookup {
         let changed = failed != self.failed;
         self.failed = failed;
         changed
+    }
+}
+
+/// Resolves each `HOST:PORT` of a comma-separated list. Fails only if none has an address.
+async fn resolve(list: &str) -> io::Result<Vec<SocketAddr>> {
+    let (mut found, mut failure) = (Vec::new(), None);
+    for name in list.split(',') {
+        match lookup_host(name).await {
+            Ok(addresses) => found.extend(addresses),
+            Err(error) => failure = Some(error),
+        }
+    }
+    found.dedup();
+    match failure {
+        Some(error) if found.is_empty() => Err(error),
+        _ => Ok(found),
     }
 }
 

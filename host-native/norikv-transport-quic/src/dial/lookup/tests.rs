@@ -19,3 +19,13 @@ fn lookup_is_reported_only_when_its_outcome_changes() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_list_resolves_if_any_of_its_addresses_does() {
+    let found = resolve("no port,127.0.0.1:1,127.0.0.2:2").await.unwrap();
+    assert_eq!(
+        found.iter().map(SocketAddr::port).collect::<Vec<_>>(),
+        [1, 2]
+    );
+    resolve("no port").await.unwrap_err();
+}
