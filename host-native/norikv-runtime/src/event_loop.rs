@@ -17,7 +17,7 @@ use norikv_node::node::Node;
 use norikv_node::ports::Storage;
 use norikv_node::{Directory, Event, Lane, RequestId};
 use norikv_placement::ClusterMap;
-use norikv_transport_quic::{Inbound, SendError};
+use norikv_transport_quic::{Inbound, Refusal, SendError};
 use norikv_types::{Mono, NodeId};
 use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::task::{spawn_blocking, yield_now};
@@ -52,6 +52,8 @@ pub(crate) struct EventLoop {
     pub(crate) next_request: u64,
     /// When to pass the time of day to the node again.
     pub(crate) wall_due: Mono,
+    /// When this process first had a connection to a peer.
+    pub(crate) first_connected: Option<Mono>,
     /// Outputs of the current turn, collected so that they are sent together at its end.
     pub(crate) out: TurnOutputs,
 }
@@ -213,6 +215,7 @@ impl EventLoop {
                 boot,
                 introduction,
             } => {
+                self.first_connected.get_or_insert_with(|| self.clock.now());
                 self.shared.notify(Notice::PeerUp { peer, boot });
                 self.feed(Input::PeerUp { peer, introduction });
             }
@@ -226,6 +229,9 @@ impl EventLoop {
                 dialled,
                 reason,
             } => {
+                if dialled && matches!(reason, Refusal::IdInUse(_)) && self.is_newcomer() {
+                    self.shared.fail(format!("{reason}; {ID_IN_USE_REMEDY}"));
+                }
                 self.shared.notify(Notice::PeerRefused {
                     peer,
                     address,
@@ -234,6 +240,13 @@ impl EventLoop {
                 });
             }
         }
+    }
+
+    /// Whether this process yields to another one with its id. An established member does not: a
+    /// clone may merely have been first at a peer that restarted.
+    fn is_newcomer(&self) -> bool {
+        let is_recent = |first| self.clock.now().since(first) < NEWCOMER_PERIOD;
+        self.first_connected.is_none_or(is_recent)
     }
 
     fn feed(&mut self, input: Input) {
@@ -373,6 +386,10 @@ async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'stat
     }
 }
 
+const ID_IN_USE_REMEDY: &str = "if this machine is a copy, delete its data directory and join \
+    with a new `norikv cluster invite`; if the node has moved, stop the other process first";
+/// How long after its first connection a process yields to another one with its id.
+const NEWCOMER_PERIOD: Duration = Duration::from_secs(5);
 /// The timer is never set further ahead, so that a distant deadline cannot overflow it.
 const WAIT_MAX: Duration = Duration::from_secs(3_600);
 /// How often the node gets the time of day while it has inputs.

@@ -111,6 +111,7 @@ impl Runtime {
             waiting: BTreeMap::new(),
             next_request: 1,
             wall_due: Mono::ZERO,
+            first_connected: None,
             out: TurnOutputs::default(),
         };
         let guard = PanicGuard::new(executor::NAME, &inbox, &shared);

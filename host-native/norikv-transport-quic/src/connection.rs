@@ -40,7 +40,11 @@ pub(crate) async fn accept(shared: &Arc<Shared>, incoming: quinn::Incoming) {
         let opened = accept_handshake(shared, &connection).await;
         if let Err(ConnectError::Refused(reason)) = &opened {
             let text = reason_for_peer(reason, shared);
-            connection.close(close::REFUSED.into(), text.as_bytes());
+            let code = match reason {
+                Refusal::IdInUse(_) => close::ID_IN_USE,
+                _ => close::REFUSED,
+            };
+            connection.close(code.into(), text.as_bytes());
         }
         opened
     };
@@ -65,6 +69,10 @@ async fn accept_handshake(
     };
     let introduction = read_introduction(&mut control, connection).await?;
     let (boot, dialled_by) = (hello.boot, hello.node);
+    let address = connection.remote_address();
+    if let Some(twin) = peer.live_twin(boot, address, &shared.limits).await {
+        return Err(ConnectError::Refused(Refusal::IdInUse(twin.to_string())));
+    }
     let joined = peer
         .join(
             connection,
@@ -498,6 +506,12 @@ pub(crate) fn failed(error: &ConnectionError) -> ConnectError {
         {
             ConnectError::Duplicate
         }
+        ConnectionError::ApplicationClosed(frame)
+            if frame.error_code == close::ID_IN_USE.into() =>
+        {
+            let address = String::from_utf8_lossy(&frame.reason).into_owned();
+            ConnectError::Refused(Refusal::IdInUse(address))
+        }
         _ => ConnectError::Lost,
     }
 }
@@ -541,6 +555,7 @@ fn reason_for_peer(reason: &Refusal, shared: &Shared) -> String {
             format!("the caller says it is {claimed}, but its certificate does not")
         }
         Refusal::UnknownNode(node) => format!("{node} is not among the peers of {here}"),
+        Refusal::IdInUse(address) => address.clone(),
         Refusal::Certificate(_)
         | Refusal::OurCertificate(_)
         | Refusal::NotAPeer

@@ -130,6 +130,9 @@ pub enum Refusal {
     /// The other side is not a current peer, or has this node's own id.
     #[error("{0} is not among this node's peers")]
     UnknownNode(NodeId),
+    /// Two processes have the identity of one node. The one that was connected first stays.
+    #[error("another process runs as the same node, and answers at {0}")]
+    IdInUse(String),
     /// Not a NoriKV server.
     #[error("it does not speak this protocol")]
     NotAPeer,

@@ -3,8 +3,8 @@
 //!
 //! **Invariant: both sides of a pair keep the same connection.** Of two connections to the same
 //! process of the peer, the one dialled by the node with the lower id wins; if the same node
-//! dialled both, the newer wins. A connection from a restarted peer always wins. **A removed peer
-//! never gets a connection again.**
+//! dialled both, the newer wins. A connection from a restarted peer wins, unless the earlier process
+//! still answers. **A removed peer never gets a connection again.**
 
 use core::sync::atomic::{AtomicBool, Ordering};
 use std::net::SocketAddr;
@@ -164,6 +164,36 @@ impl Peer {
             .map_err(|_lost| SendError::NotConnected(self.id))
     }
 
+    /// The address of another process with this peer's id, if that process still answers.
+    ///
+    /// A restart at the same address is never delayed: two processes cannot share a socket.
+    pub(crate) async fn live_twin(
+        &self,
+        boot: u64,
+        address: SocketAddr,
+        limits: &Limits,
+    ) -> Option<SocketAddr> {
+        let earlier = (self.state.lock().link.as_ref())
+            .filter(|link| link.boot != boot && link.connection.remote_address() != address)
+            .map(|link| link.connection.clone())?;
+        // A live process sends or acknowledges a ping in every keep-alive interval.
+        let timeout = (limits.keep_alive * 3 / 2).min(limits.dial_timeout * 3 / 4);
+        let received = || {
+            let frames = earlier.stats().frame_rx;
+            frames.acks + frames.ping
+        };
+        let answered = async {
+            // The last packets of a dead process may still be in flight.
+            tokio::time::sleep(TWIN_POLL_INTERVAL).await;
+            let before = received();
+            while received() == before && earlier.close_reason().is_none() {
+                tokio::time::sleep(TWIN_POLL_INTERVAL).await;
+            }
+        };
+        tokio::time::timeout(timeout, answered).await.ok()?;
+        (earlier.close_reason().is_none()).then(|| earlier.remote_address())
+    }
+
     /// Makes `connection` the peer's active connection, unless the existing one wins. A replaced
     /// connection finishes its streams and is closed a little later; after a restart of the peer it
     /// is closed at once.
@@ -296,6 +326,8 @@ impl Peer {
 /// How long a replaced connection may keep delivering the data that was written to it.
 pub(crate) const LINGER: core::time::Duration = core::time::Duration::from_secs(1);
 
+const TWIN_POLL_INTERVAL: core::time::Duration = core::time::Duration::from_millis(100);
+
 /// Error codes for closing a connection.
 pub(crate) mod close {
     /// The node is shutting down.
@@ -308,4 +340,6 @@ pub(crate) mod close {
     pub(crate) const PROTOCOL: u32 = 3;
     /// The other side is no longer a peer of this node.
     pub(crate) const REMOVED: u32 = 4;
+    /// Another process has the caller's id; the close reason is its address.
+    pub(crate) const ID_IN_USE: u32 = 5;
 }

@@ -236,3 +236,26 @@ fn node_added_to_dev_cluster_is_included_after_restart() {
         (own["role"] == "active").then_some(())
     });
 }
+
+#[test]
+fn a_clone_of_a_node_stops_and_says_why() {
+    let cluster = Cluster::start();
+    let original = &cluster.nodes[2];
+    let clone = tempfile::tempdir().unwrap();
+    std::os::unix::fs::symlink(original.folder.join("tls"), clone.path().join("tls")).unwrap();
+    let file = fs::read_to_string(original.folder.join("norikv.toml")).unwrap();
+    let mut file: toml::Table = file.parse().unwrap();
+    file.extend(["http", "quic"].map(|key| (key.to_owned(), address(171).into())));
+    file.remove("redis");
+    let config = clone.path().join("norikv.toml");
+    fs::write(&config, file.to_string()).unwrap();
+
+    let mut start = norikv();
+    start.args(["start", "--config"]).arg(config);
+    let mut started = Started(start.stderr(Stdio::piped()).spawn().unwrap());
+    let ended = wait_for("the end of the clone", || started.0.try_wait().unwrap());
+    let said = std::io::read_to_string(started.0.stderr.take().unwrap()).unwrap();
+    assert_eq!(ended.code(), Some(1), "{said}");
+    assert!(said.contains("if this machine is a copy"), "{said}");
+    assert!(original.ready());
+}

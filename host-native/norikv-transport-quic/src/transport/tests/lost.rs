@@ -31,6 +31,7 @@ fn a_peer_that_restarts_unnoticed_is_down_and_up_again() {
     let one = fixture.start(fixture.config(1, &[(2, nowhere())]));
     let first = fixture.connect_raw(2, &one, &hello(2));
     assert_eq!(one.until_up(2), 5);
+    first.runtime.shutdown_background();
     let again = Hello {
         cluster: CLUSTER,
         node: NodeId(2),
@@ -40,7 +41,25 @@ fn a_peer_that_restarts_unnoticed_is_down_and_up_again() {
     let _second = fixture.connect_raw(2, &one, &framed(&again.encode()));
     assert_eq!(one.until_down(), DownReason::Restarted);
     assert_eq!(one.until_up(2), 6);
-    first.until_closed();
+}
+
+#[test]
+fn a_clone_is_refused_while_the_original_answers() {
+    let fixture = Fixture::new();
+    let one = fixture.start(fixture.config(1, &[(2, nowhere())]));
+    let config = fixture.config(2, &[(1, one.transport.address())]);
+    let original = fixture.start(config.clone());
+    assert_eq!(one.until_up(2), 200);
+    let clone = fixture.start(Config {
+        boot: 201,
+        ..config
+    });
+    let in_use = Refusal::IdInUse(original.transport.address().to_string());
+    assert_eq!(clone.until_refused(), (Some(1), in_use));
+
+    fixture.runtime.block_on(original.transport.close());
+    assert_eq!(one.until_down(), DownReason::Closed);
+    assert_eq!(one.until_up(2), 201);
 }
 
 #[test]
