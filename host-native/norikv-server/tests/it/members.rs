@@ -116,7 +116,8 @@ fn a_machine_joins_by_invitation_and_leaves_when_it_is_removed() {
 
     // From now on the node needs only its own folder.
     drop(joined);
-    let again = crate::cluster::start(&folder.join("norikv.toml"));
+    fs::remove_file(&invitation).unwrap();
+    let again = join(&folder, &invitation, &fourth);
     wait_for("the node to be back", || {
         (http::get(&fourth, "/readyz")?.status == 200).then_some(())
     });

@@ -14,30 +14,58 @@ use crate::cli::Join;
 use crate::config::{Advertise, FILE_NAME, NodeFile, Tuning};
 use crate::invitation::{self, Invitation};
 
-/// Writes the folder of the invited node and returns its configuration file.
+/// Writes the folder of the invited node, unless an earlier start has, and returns its
+/// configuration file.
 pub(super) async fn prepare(args: &Join, source: &Path, folder: &Path) -> Result<PathBuf> {
-    invitation::check_vacant(folder)?;
-    let invitation = Invitation::decode(&read(source)?)
-        .with_context(|| format!("the invitation in {}", source.display()))?;
+    let path = folder.join(FILE_NAME);
     let (Some(http), Some(quic)) = (args.http, args.quic) else {
         unreachable!("clap asks for both")
     };
-    let advertise = Advertise {
-        quic: args.advertise_quic.clone(),
-        http: args.advertise_http.clone(),
-        names: Vec::new(),
+    let invitation = read(source).and_then(|text| {
+        Invitation::decode(&text).with_context(|| format!("the invitation in {}", source.display()))
+    });
+    let existing = path.exists().then(|| NodeFile::load(&path)).transpose()?;
+    // The invitation is a secret, so it may have been deleted since the first start.
+    let is_restart = |file: &NodeFile| {
+        let is_own = |own: &Invitation| own.cluster == file.cluster && own.node == file.node;
+        file.has_joined() && invitation.as_ref().ok().is_none_or(is_own)
     };
-    let mut file = file_of(&invitation, http, quic, advertise);
-    file.zone.clone_from(&args.zone);
+    if let Some(before) = existing.filter(is_restart) {
+        let file = with_flags(
+            NodeFile {
+                http,
+                quic,
+                ..before.clone()
+            },
+            args,
+        )?;
+        if file != before {
+            file.save(&path)?;
+        }
+        return Ok(path);
+    }
+    invitation::check_vacant(folder)?;
+    let invitation = invitation?;
+    let file = with_flags(file_of(&invitation, http, quic, Advertise::default()), args)?;
+    check_valid(&invitation).await?;
+    invitation.settle(&file, folder)?;
+    Ok(path)
+}
+
+/// Enters the optional flags into `file`, and checks it.
+fn with_flags(mut file: NodeFile, args: &Join) -> Result<NodeFile> {
+    file.advertise.quic = args.advertise_quic.clone().or(file.advertise.quic);
+    file.advertise.http = args.advertise_http.clone().or(file.advertise.http);
+    file.zone = args.zone.clone().or(file.zone);
     file.check()?;
     ensure!(
         file.advertised()?.is_some(),
-        "no other machine reaches node {} by {quic} and {http}; give its reachable addresses with --advertise-quic HOST:PORT and --advertise-http HOST:PORT",
-        file.node
+        "no other machine reaches node {} by {} and {}; give its reachable addresses with --advertise-quic HOST:PORT and --advertise-http HOST:PORT",
+        file.node,
+        file.quic,
+        file.http
     );
-    check_valid(&invitation).await?;
-    invitation.settle(&file, folder)?;
-    Ok(folder.join(FILE_NAME))
+    Ok(file)
 }
 
 /// The configuration file of an invited node.
