@@ -85,7 +85,7 @@ async fn status(client: &Client, output: Output) -> Result<ExitCode> {
         let entry = map.as_ref().and_then(|map| map.member(member.node));
         rows.push(Row {
             node: member.node,
-            address: member.http.clone(),
+            address: survey.address_of(member.node).cloned(),
             state: member.state.clone(),
             groups_led: seen
                 .groups

@@ -5,27 +5,25 @@ mod client_threads;
 pub(super) mod join;
 mod open;
 mod open_files;
+mod service;
 mod service_manager;
 mod tuning;
+mod wildcard;
 
 use std::net::SocketAddr;
-use std::num::NonZeroU32;
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
-use bytes::Bytes;
 use norikv_api::NodeAddress;
-use norikv_frontend::{Connections, Port, RateLimit, Service, refuse_operators};
+use norikv_frontend::{Connections, Port, refuse_operators};
 use norikv_node::InitialCluster;
 use norikv_node::config::NodeConfig;
 use norikv_placement::NodeEntry;
-use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
 use norikv_runtime::transport::Quic;
-use norikv_runtime::{Ports, Runtime, RuntimeHandle, Settings};
+use norikv_runtime::{Ports, Runtime, Settings};
 use norikv_transport_grpc::Grpc;
 use norikv_transport_http::Http;
 use norikv_transport_quic::Credentials;
@@ -37,6 +35,7 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 
 use self::client_threads::ClientThreads;
+use self::service::Node;
 use crate::cli::Start;
 use crate::commands::listen::Listen;
 use crate::commands::signals::StopSignals;
@@ -66,7 +65,11 @@ pub(super) async fn run(args: &Start, data_dir: &Path) -> Result<ExitCode> {
         (None, Some(source)) => join::prepare(&args.joining, source, data_dir).await?,
         (None, None) => unreachable!("clap asks for one of them"),
     };
-    let file = NodeFile::load(&config)?;
+    let mut file = NodeFile::load(&config)?;
+    tokio::join!(
+        wildcard::follow_advertised(&mut file.http, file.advertise.http.as_ref()),
+        wildcard::follow_advertised(&mut file.quic, file.advertise.quic.as_ref()),
+    );
     let folder = config.parent().unwrap_or_else(|| Path::new("."));
     log::start(&folder.join("log"))?;
     let node = file.node;
@@ -138,17 +141,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         let mut stopping = stop.subscribe();
         async move { drop(stopping.wait_for(|stop| *stop).await) }
     };
-    let is_stopping = Arc::new(AtomicBool::new(false));
-    let rate = file.tuning.client_requests_per_second;
-    let service = Node {
-        handle: handle.clone(),
-        is_stopping: Arc::clone(&is_stopping),
-        founders: file.founders(),
-        names: file.names(),
-        store: folder.join("store"),
-        rate_limit: rate.and_then(NonZeroU32::new).map(RateLimit::new),
-        telemetry: telemetry.clone(),
-    };
+    let service = Node::new(&file, folder, handle.clone(), telemetry.clone());
     let service = Arc::new(service);
     let threads = ClientThreads::start(file.tuning.client_threads, &handle)
         .context("starting the threads for clients")?;
@@ -158,7 +151,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         let served = connections.clone();
         threads.spawn(served.serve_protocol(listener, redis, stopped()))
     });
-    let port = Port::new(service).with(&Http).with(&Grpc);
+    let port = Port::new(Arc::clone(&service)).with(&Http).with(&Grpc);
     let mut routes = port.router();
     let pushes = telemetry.zip(exporter).map(|(telemetry, exporter)| {
         routes = Telemetry::layer(core::mem::take(&mut routes));
@@ -180,7 +173,7 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
     };
     tracing::info!(node, "stopping");
     service_manager::notify(node, NotifyState::Stopping);
-    is_stopping.store(true, Ordering::Relaxed);
+    service.begin_stop();
     if failed.is_none() && !handle.hand_over(HANDOVER_TIMEOUT).await {
         tracing::warn!(
             node,
@@ -230,7 +223,7 @@ fn settings(file: &NodeFile, address: Option<NodeAddress>, folder: &Path) -> Res
         ..entry
     };
     node.access = file.founding_access()?;
-    node.address = address.map_or_else(Bytes::new, |address| address.to_string().into());
+    node.address = address.map_or_else(|| wildcard::metadata(file), |own| own.to_string().into());
     let mut settings = Settings::new(folder.join("store"), node);
     tuning::apply(&file.tuning, &mut settings.node, &mut settings.storage);
     settings.peers = (file.peers.iter())
@@ -244,66 +237,4 @@ async fn end_of_stdin() {
     let mut buffer = [0; 64];
     let mut stdin = tokio::io::stdin();
     while !matches!(stdin.read(&mut buffer).await, Ok(0) | Err(_)) {}
-}
-
-/// Exposes the running node to the client transports.
-struct Node {
-    handle: RuntimeHandle,
-    /// Whether it was told to stop.
-    is_stopping: Arc<AtomicBool>,
-    founders: Vec<NodeId>,
-    names: Vec<String>,
-    store: std::path::PathBuf,
-    rate_limit: Option<RateLimit>,
-    telemetry: Option<Arc<Telemetry>>,
-}
-
-impl Service for Node {
-    async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
-        let Some(telemetry) = &self.telemetry else {
-            return self.handle.execute(call, timeout).await;
-        };
-        let started = telemetry.started(&call);
-        let result = self.handle.execute(call, timeout).await;
-        telemetry.finished(started, &result);
-        result
-    }
-
-    async fn status(&self) -> Option<NodeStatus> {
-        let mut status = self.handle.node_status().await?;
-        status.halted |= self.handle.failure().is_some();
-        let is_known = *self.handle.access() != KnownAccess::Unknown;
-        status.ready &= !status.halted && is_known && !self.is_stopping.load(Ordering::Relaxed);
-        Some(status)
-    }
-
-    fn access(&self) -> Arc<KnownAccess> {
-        self.handle.access()
-    }
-
-    async fn disk(&self) -> Option<norikv_api::DiskBody> {
-        let store = self.store.clone();
-        let measured = tokio::task::spawn_blocking(move || crate::health::disk_of(&store));
-        measured.await.ok()?
-    }
-
-    fn cluster_time(&self) -> norikv_types::WallMs {
-        self.handle.cluster_time()
-    }
-
-    fn rate_limit(&self) -> Option<&RateLimit> {
-        self.rate_limit.as_ref()
-    }
-
-    fn founders(&self) -> &[NodeId] {
-        &self.founders
-    }
-
-    fn names(&self) -> &[String] {
-        &self.names
-    }
-
-    fn metrics(&self) -> String {
-        nori_observe_prom::encode(self.handle.metrics())
-    }
 }

@@ -87,6 +87,15 @@ impl Survey {
         self.views.iter().find(|view| view.node == node)
     }
 
+    /// A node's address for clients. A node that listens on `0.0.0.0` does not know its own.
+    pub(crate) fn address_of(&self, node: u64) -> Option<&String> {
+        let views = [&self.seen].into_iter().chain(&self.views);
+        let members = views.flat_map(|view| &view.members);
+        members
+            .filter(|own| own.node == node)
+            .find_map(|own| own.http.as_ref())
+    }
+
     /// The groups in this condition.
     pub(crate) fn groups_in(&self, condition: Condition) -> Vec<&GroupHealth> {
         let groups = self.groups.iter();

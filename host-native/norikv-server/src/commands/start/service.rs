@@ -1,0 +1,105 @@
+//! Exposes the running node to the client transports.
+
+use std::num::NonZeroU32;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use norikv_frontend::{RateLimit, Service};
+use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
+use norikv_runtime::RuntimeHandle;
+use norikv_types::NodeId;
+
+use super::wildcard;
+use crate::config::NodeFile;
+use crate::telemetry::Telemetry;
+
+pub(super) struct Node {
+    handle: RuntimeHandle,
+    /// Whether it was told to stop.
+    is_stopping: AtomicBool,
+    founders: Vec<NodeId>,
+    names: Vec<String>,
+    file: NodeFile,
+    folder: PathBuf,
+    rate_limit: Option<RateLimit>,
+    telemetry: Option<Arc<Telemetry>>,
+}
+
+impl Node {
+    pub(super) fn new(
+        file: &NodeFile,
+        folder: &Path,
+        handle: RuntimeHandle,
+        telemetry: Option<Arc<Telemetry>>,
+    ) -> Self {
+        let rate = file.tuning.client_requests_per_second;
+        Self {
+            handle,
+            is_stopping: AtomicBool::new(false),
+            founders: file.founders(),
+            names: file.names(),
+            file: file.clone(),
+            folder: folder.to_owned(),
+            rate_limit: rate.and_then(NonZeroU32::new).map(RateLimit::new),
+            telemetry,
+        }
+    }
+
+    /// From now on the node reports that it is not ready.
+    pub(super) fn begin_stop(&self) {
+        self.is_stopping.store(true, Ordering::Relaxed);
+    }
+}
+
+impl Service for Node {
+    async fn call(&self, call: Call, timeout: Duration) -> Result<Answer, Failure> {
+        let Some(telemetry) = &self.telemetry else {
+            return self.handle.execute(call, timeout).await;
+        };
+        let started = telemetry.started(&call);
+        let result = self.handle.execute(call, timeout).await;
+        telemetry.finished(started, &result);
+        result
+    }
+
+    async fn status(&self) -> Option<NodeStatus> {
+        let mut status = self.handle.node_status().await?;
+        status.halted |= self.handle.failure().is_some();
+        let is_known = *self.handle.access() != KnownAccess::Unknown;
+        status.ready &= !status.halted && is_known && !self.is_stopping.load(Ordering::Relaxed);
+        wildcard::complete(&mut status.members, &self.file.peers);
+        Some(status)
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        self.handle.access()
+    }
+
+    async fn disk(&self) -> Option<norikv_api::DiskBody> {
+        let store = self.folder.join("store");
+        let measured = tokio::task::spawn_blocking(move || crate::health::disk_of(&store));
+        measured.await.ok()?
+    }
+
+    fn cluster_time(&self) -> norikv_types::WallMs {
+        self.handle.cluster_time()
+    }
+
+    fn rate_limit(&self) -> Option<&RateLimit> {
+        self.rate_limit.as_ref()
+    }
+
+    fn founders(&self) -> &[NodeId] {
+        &self.founders
+    }
+
+    fn names(&self) -> &[String] {
+        &self.names
+    }
+
+    fn metrics(&self) -> String {
+        nori_observe_prom::encode(self.handle.metrics())
+    }
+}
