@@ -15,6 +15,7 @@ mod compat;
 pub mod cursor;
 mod error;
 pub mod etag;
+mod health;
 mod host_port;
 pub mod idempotency;
 mod map;
@@ -34,6 +35,7 @@ pub use admin::{ChangeReplicasBody, RecoverBody, ReplicasBody, TransferBody};
 pub use bearer::BearerToken;
 pub use body::{ItemBody, VersionBody, WrittenBody};
 pub use error::{ErrorBody, PositionBody, http_status, next_step};
+pub use health::{HealthBody, MayStopBody};
 pub use host_port::{HostPort, HostPortError};
 pub use map::{GroupPlanBody, InviteBody, MapBody, MapChangeBody, MapMemberBody, MapStatusBody};
 pub use status::{

@@ -2,7 +2,7 @@
 
 use hyper::Method;
 use norikv_api::{
-    ChangeReplicasBody, MapBody, MapChangeBody, RecoverBody, ReplicasBody, TransferBody,
+    ChangeReplicasBody, HealthBody, MapBody, MapChangeBody, RecoverBody, ReplicasBody, TransferBody,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -12,6 +12,14 @@ use crate::routes::Target;
 use crate::{Client, Error};
 
 impl Client {
+    /// The cluster's health, gathered by the node that answers. It needs no majority.
+    ///
+    /// # Errors
+    /// See [`Error`]; `not_found` at a node that runs bb40dbb9 or an older release.
+    pub async fn health(&self) -> Result<HealthBody, Error> {
+        self.admin(Method::GET, "/admin/health", None::<&()>).await
+    }
+
     /// The cluster's map.
     ///
     /// # Errors
@@ -75,7 +83,8 @@ impl Client {
         body: Option<&impl Serialize>,
     ) -> Result<A, Error> {
         // The node must report its progress before this client's own timeout.
-        let timeout_ms = self.config().attempt_timeout.as_millis() * 9 / 10;
+        let config = self.config();
+        let timeout_ms = config.attempt_timeout.min(config.timeout).as_millis() * 9 / 10;
         let body = match body.map(serde_json::to_vec).transpose() {
             Ok(body) => body.unwrap_or_default().into(),
             Err(why) => unreachable!("numbers are always JSON: {why}"),

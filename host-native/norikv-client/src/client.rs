@@ -304,7 +304,7 @@ impl Client {
     /// See [`Error`].
     pub async fn report_of(&self, endpoint: &str) -> Result<ReportBody, Error> {
         self.uri(endpoint, "/meta/cluster")?;
-        let timeout = self.inner.config.attempt_timeout;
+        let timeout = self.config().attempt_timeout.min(self.config().timeout);
         let call = Call::get("/meta/cluster");
         match self.attempt(endpoint, &call, false, timeout).await {
             Ok(answer) if answer.status.is_success() => serde_json::from_slice(&answer.body)
@@ -316,6 +316,14 @@ impl Client {
                 last,
             }),
         }
+    }
+
+    /// A client with the same settings whose only endpoint is `endpoint`.
+    #[must_use]
+    pub fn at(&self, endpoint: &str) -> Self {
+        let mut config = self.config().clone();
+        config.endpoints = vec![endpoint.to_owned()];
+        Self::secured(config, self.security().clone())
     }
 
     /// Whether the node at `endpoint` reports that it is ready. Does not retry and needs no token.

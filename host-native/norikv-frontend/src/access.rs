@@ -13,7 +13,7 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderMap};
 use bytes::Bytes;
-use norikv_api::{BearerToken, prefix_text};
+use norikv_api::{BearerToken, HealthBody, prefix_text};
 use norikv_placement::{Access, AccessMode, Token};
 use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
 use norikv_types::{ErrorKind, NodeId, WallMs};
@@ -216,6 +216,17 @@ impl<S: Service> Guarded<S> {
             None => address.map_or(Account::Others, Account::Address),
         };
         limit.count(account, Instant::now())
+    }
+
+    /// The cluster's health, for a client that may read the map.
+    ///
+    /// # Errors
+    /// As [`Caller::authorize`] and [`Service::gather_health`].
+    pub async fn health(&self, timeout: Duration) -> Result<HealthBody, Failure> {
+        let access = self.service.access();
+        self.caller
+            .authorize(&access, &Call::Map, self.cluster_time())?;
+        self.service.gather_health(&self.caller, timeout).await
     }
 
     /// Checks that the client is still authenticated. Reading the node's status is not a [`Call`],

@@ -4,12 +4,12 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use norikv_api::DiskBody;
+use norikv_api::{DiskBody, HealthBody};
 use norikv_placement::Access;
 use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
-use norikv_types::{NodeId, WallMs};
+use norikv_types::{ErrorKind, NodeId, WallMs};
 
-use crate::{RateLimit, reply};
+use crate::{Caller, RateLimit, reply};
 
 /// A node that carries out calls.
 pub trait Service: Send + Sync + 'static {
@@ -29,6 +29,19 @@ pub trait Service: Send + Sync + 'static {
     /// The file system of the node's data; unknown by default.
     fn disk(&self) -> impl Future<Output = Option<DiskBody>> + Send {
         async { None }
+    }
+
+    /// Gathers the cluster's health from its nodes within `timeout`, with the rights of `caller`.
+    ///
+    /// # Errors
+    /// `not_found` by default, since a service need not know other nodes.
+    fn gather_health(
+        &self,
+        _caller: &Caller,
+        _timeout: Duration,
+    ) -> impl Future<Output = Result<HealthBody, Failure>> + Send {
+        let why = "this server does not gather the health of a cluster";
+        async move { Err(Failure::refused(ErrorKind::NotFound, why)) }
     }
 
     /// The access rules that the node knows. By default, every client may do everything.

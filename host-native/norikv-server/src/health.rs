@@ -5,6 +5,7 @@
 //! do not report.
 
 mod problems;
+mod stops;
 mod survey;
 
 use std::collections::BTreeSet;

@@ -6,6 +6,7 @@
 mod admin;
 mod batch;
 mod events;
+mod health;
 mod keys;
 mod openapi;
 mod preconditions;

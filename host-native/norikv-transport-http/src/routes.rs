@@ -12,7 +12,7 @@ use norikv_types::ErrorKind;
 
 use crate::transactions::{increment, transact};
 use crate::watch::watch;
-use crate::{admin, batch, keys, openapi, reply, status};
+use crate::{admin, batch, health, keys, openapi, reply, status};
 
 /// The HTTP API, for a [`Port`](norikv_frontend::Port).
 #[derive(Debug, Clone, Copy, Default)]
@@ -39,6 +39,8 @@ impl Api for Http {
                 "/admin/map",
                 get(admin::map::<S>).post(admin::change_map::<S>),
             )
+            .route("/admin/health", get(health::get::<S>))
+            .route("/admin/nodes/{node}/may-stop", get(health::may_stop::<S>))
             .route("/meta/cluster", get(status::cluster::<S>))
             .route("/livez", get(|| async { "ok\n" }))
             .route("/readyz", get(status::ready::<S>))

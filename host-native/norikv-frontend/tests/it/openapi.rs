@@ -60,7 +60,9 @@ async fn the_document_has_the_routes_and_methods_of_the_router() {
             .filter(|method| methods.get(**method).is_some());
         let methods: BTreeSet<_> = methods.map(|method| method.to_uppercase()).collect();
         let uri = path.replace("{key}", "k").replace("{group}", "1");
-        let request = Request::patch(uri).body(Body::empty()).unwrap();
+        let request = Request::patch(uri.replace("{node}", "1"))
+            .body(Body::empty())
+            .unwrap();
         let response = ask(&service, request).await;
         let allowed = response.headers()["allow"].to_str().unwrap().split(',');
         let allowed = allowed

@@ -17,8 +17,7 @@ use norikv_types::GroupId;
 use serde::Serialize;
 
 use crate::cli::{Cluster, Setting, Target};
-pub(super) use crate::health::first_answer;
-use crate::health::{Survey, format_groups};
+use crate::health::{Survey, first_answer, format_groups};
 use crate::output::{self, Output};
 use moves::Moves;
 
@@ -126,8 +125,8 @@ async fn status(client: &Client, output: Output) -> Result<ExitCode> {
             if let Some(progress) = moves::progress(&survey) {
                 output::line(progress)?;
             }
-            for it in survey.problems() {
-                output::line(format!("{}: {}; {}", it.groups, it.found, it.remedy))?;
+            for problem in survey.problems() {
+                output::line(problem.to_string())?;
             }
         }
     }

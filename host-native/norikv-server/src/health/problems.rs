@@ -1,6 +1,7 @@
 //! Says what is wrong with the groups, and what mends it.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use super::{Condition, GroupHealth, Survey, name_groups};
 
@@ -10,6 +11,12 @@ pub(crate) struct Problem {
     pub(crate) groups: String,
     pub(crate) found: String,
     pub(crate) remedy: &'static str,
+}
+
+impl fmt::Display for Problem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}; {}", self.groups, self.found, self.remedy)
+    }
 }
 
 impl Survey {

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use futures::future::join_all;
-use norikv_api::{ClusterBody, DiskBody, MapBody};
+use futures::future::{join_all, select_ok};
+use norikv_api::{ClusterBody, DiskBody, HealthBody, MapBody, ReportBody};
 use norikv_client::{Client, Error};
 
 use super::{Condition, GroupHealth};
@@ -33,37 +33,46 @@ pub(crate) struct Clock {
     pub(crate) error_ms: i64,
 }
 
+/// The answers, by node.
+type Reports = BTreeMap<u64, (ReportBody, Option<Clock>)>;
+
 impl Survey {
-    /// Gets the member list from the first node that answers, then asks all members at once.
+    /// Asks all members at once. The first node that answers asks those that only it can reach.
     pub(crate) async fn take(client: &Client) -> Result<Self, Error> {
-        let seen = first_answer(client).await?;
-        let map = match &seen.map {
-            Some(_) => client.map().await.ok(),
-            None => None,
-        };
-        let ask = async |address: &String| {
+        let (endpoint, seen) = first_answer(client).await?;
+        let first = client.at(endpoint);
+        let (map, mut reports) = tokio::join!(map_at(&first, &seen), ask_members(client, &seen));
+        let mut alive = seen.members.iter().filter(|own| own.state == "alive");
+        if alive.any(|own| !reports.contains_key(&own.node)) {
             let (sent_ms, start) = (unix_ms(), Instant::now());
-            let report = client.report_of(address).await.ok()?;
-            let process = report.view.process.as_ref();
-            let clock = process.map(|process| {
-                Clock::read(report.view.node, process.now_ms, sent_ms, start.elapsed())
-            });
-            Some((report, clock))
-        };
-        // The given endpoints may reach a node whose advertised address does not.
-        let advertised = seen
-            .members
-            .iter()
-            .filter_map(|member| member.http.as_ref());
-        let addresses: BTreeSet<&String> = advertised.chain(client.endpoints()).collect();
-        let answers = join_all(addresses.into_iter().map(ask)).await;
-        let answers = answers.into_iter().flatten().filter(|(report, _)| {
-            let is_member = seen.members.iter().any(|own| own.node == report.view.node);
-            is_member && report.view.cluster == seen.cluster
-        });
-        let by_node: BTreeMap<u64, _> = answers.map(|it| (it.0.view.node, it)).collect();
+            for report in first.health().await.unwrap_or_default().reports {
+                let clock = Clock::of(&report.view, sent_ms, start);
+                reports.entry(report.view.node).or_insert((report, clock));
+            }
+        }
+        Ok(Self::new(seen, map, reports))
+    }
+
+    /// The answer of `GET /admin/health` at the node that `client` is for.
+    pub(crate) async fn gather(client: &Client) -> Result<HealthBody, Error> {
+        let (_, seen) = first_answer(client).await?;
+        let (map, reports) = tokio::join!(map_at(client, &seen), ask_members(client, &seen));
+        let mut body = HealthBody::default();
+        body.reports = reports.values().map(|(report, _)| report.clone()).collect();
+        let survey = Self::new(seen, map, reports);
+        let members = survey.seen.members.iter().map(|member| member.node);
+        body.serves = survey.serves();
+        body.problems = survey.problems().iter().map(ToString::to_string).collect();
+        body.stops = members.clone().map(|node| survey.may_stop(node)).collect();
+        body.missing = members
+            .filter(|node| survey.view_of(*node).is_none())
+            .collect();
+        Ok(body)
+    }
+
+    fn new(seen: ClusterBody, map: Option<MapBody>, reports: Reports) -> Self {
         let (mut views, mut clocks, mut disks) = (Vec::new(), Vec::new(), Vec::new());
-        for (node, (report, clock)) in by_node {
+        for (node, (report, clock)) in reports {
             clocks.extend(clock);
             disks.extend(report.disk.map(|disk| (node, disk)));
             views.push(report.view);
@@ -72,14 +81,14 @@ impl Survey {
             // It has answered only the first request.
             views.push(seen.clone());
         }
-        Ok(Self {
+        Self {
             groups: GroupHealth::of_all(&Vec::from_iter(&views)),
             disks,
             seen,
             map,
             views,
             clocks,
-        })
+        }
     }
 
     /// The view of a node, if it answers.
@@ -107,19 +116,49 @@ impl Survey {
     }
 }
 
-/// The view of the first node that answers.
-pub(crate) async fn first_answer(client: &Client) -> Result<ClusterBody, Error> {
-    let mut last = None;
-    for endpoint in client.endpoints() {
-        match client.status_of(endpoint).await {
-            Ok(seen) => return Ok(seen),
-            Err(error) => last = Some(error),
-        }
+/// The first endpoint that answers, and its view. Each endpoint has a head start on the next, so
+/// that a node that hangs costs little.
+pub(crate) async fn first_answer(client: &Client) -> Result<(&str, ClusterBody), Error> {
+    let mut asked = Vec::new();
+    for (nth, endpoint) in (0..).zip(client.endpoints()) {
+        asked.push(Box::pin(async move {
+            tokio::time::sleep(HEAD_START * nth).await;
+            let seen = client.status_of(endpoint).await?;
+            Ok::<_, Error>((endpoint.as_str(), seen))
+        }));
     }
-    Err(last.expect("a client has an endpoint"))
+    Ok(select_ok(asked).await?.0)
+}
+
+async fn map_at(client: &Client, seen: &ClusterBody) -> Option<MapBody> {
+    seen.map.as_ref()?;
+    client.map().await.ok()
+}
+
+async fn ask_members(client: &Client, seen: &ClusterBody) -> Reports {
+    // The given endpoints may reach a node whose advertised address does not.
+    let mut addresses = BTreeSet::from_iter(client.endpoints());
+    addresses.extend(seen.members.iter().filter_map(|own| own.http.as_ref()));
+    let mut asked = Vec::new();
+    for address in addresses {
+        asked.push(async move {
+            let (sent_ms, start) = (unix_ms(), Instant::now());
+            let report = client.report_of(address).await.ok()?;
+            let (node, clock) = (report.view.node, Clock::of(&report.view, sent_ms, start));
+            let is_member = seen.members.iter().any(|own| own.node == node);
+            (is_member && report.view.cluster == seen.cluster).then_some((node, (report, clock)))
+        });
+    }
+    join_all(asked).await.into_iter().flatten().collect()
 }
 
 impl Clock {
+    /// The clock in a view that has just arrived.
+    fn of(view: &ClusterBody, sent_ms: i64, start: Instant) -> Option<Self> {
+        let now_ms = view.process.as_ref()?.now_ms;
+        Some(Self::read(view.node, now_ms, sent_ms, start.elapsed()))
+    }
+
     /// Estimates the clock offset. `reported_ms` is the time that the node reported, `sent_ms` is the local
     /// time at which the request was sent, and `round_trip` is the round-trip time.
     fn read(node: u64, reported_ms: u64, sent_ms: i64, round_trip: Duration) -> Self {
@@ -138,3 +177,5 @@ fn unix_ms() -> i64 {
         i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
     })
 }
+
+const HEAD_START: Duration = Duration::from_millis(100);

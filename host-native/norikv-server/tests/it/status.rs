@@ -130,6 +130,10 @@ fn status_and_may_stop_follow_the_nodes_that_answer() {
     wait_for("a node that may stop", || {
         may_stop(&["1"]).status.success().then_some(())
     });
+    let get = |path| http::get(&cluster.nodes[0].http, path).unwrap();
+    wait_for("the same answer over HTTP", || {
+        (get("/admin/nodes/1/may-stop").status == 200).then_some(())
+    });
     assert!(output_text(&may_stop(&["9", "--wait"])).contains("no member"));
 
     cluster.nodes[2].kill();
@@ -138,6 +142,7 @@ fn status_and_may_stop_follow_the_nodes_that_answer() {
     });
     assert!(output_text(&refused).contains("must not stop now"));
     assert!(status().contains("(missing: node 3)"), "{}", status());
+    assert_eq!(get("/admin/nodes/1/may-stop").status, 503);
     let back = cluster.nodes[2].restart();
     assert!(may_stop(&["1", "--wait"]).status.success());
 
@@ -147,6 +152,9 @@ fn status_and_may_stop_follow_the_nodes_that_answer() {
         Some(status()).filter(|said| said.contains("there is no majority"))
     });
     assert!(!said.contains("where it belongs"), "{said}");
+    let health = get("/admin/health").json();
+    assert_eq!(health["serves"], false);
+    assert_eq!(health["missing"], serde_json::json!([2, 3]));
 }
 
 #[test]

@@ -70,7 +70,7 @@ pub(in crate::commands) async fn make(
             authority.display()
         )
     })?;
-    let seen = first_answer(client).await?;
+    let seen = first_answer(client).await?.1;
     ensure!(
         !seen.founders.is_empty(),
         "node {} runs an older release, which does not support invitations; upgrade it",

@@ -19,7 +19,7 @@ pub(in crate::commands) async fn run(
     output: Output,
 ) -> Result<ExitCode> {
     let gone: BTreeSet<u64> = args.gone.iter().copied().collect();
-    let survey = Survey::of(client, &first_answer(client).await?, &gone).await?;
+    let survey = Survey::of(client, &first_answer(client).await?.1, &gone).await?;
     let plan = survey.plan(&gone);
     if plan.losses.is_empty() {
         output::note(nothing_to_do(&gone, &survey.map));

@@ -9,6 +9,7 @@ use norikv_client::{Client, Error};
 use norikv_types::Remedy;
 use serde::Serialize;
 
+use crate::health::Survey;
 use crate::output::{self, Output};
 
 #[derive(Serialize)]
@@ -40,15 +41,7 @@ struct Behind {
 
 /// Lists every group as its leader sees it. If no leader answers, uses another node's view.
 pub(crate) async fn list(client: &Client, output: Output) -> Result<ExitCode> {
-    let seen = super::super::cluster::first_answer(client).await?;
-    let mut views = vec![seen.clone()];
-    for member in &seen.members {
-        if member.node != seen.node
-            && let Some(address) = &member.http
-        {
-            views.extend(client.status_of(address).await.ok());
-        }
-    }
+    let Survey { seen, views, .. } = Survey::take(client).await?;
     let rows: Vec<Row> = seen.groups.iter().map(|group| row(group, &views)).collect();
     match output {
         Output::Json => {

@@ -6,13 +6,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use norikv_frontend::{RateLimit, Service};
+use norikv_api::HealthBody;
+use norikv_client::{Client, Config, Security};
+use norikv_frontend::{Caller, RateLimit, Service};
 use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
 use norikv_runtime::RuntimeHandle;
-use norikv_types::NodeId;
+use norikv_transport_quic::Credentials;
+use norikv_types::{ErrorKind, NodeId};
 
 use super::wildcard;
 use crate::config::NodeFile;
+use crate::health::Survey;
 use crate::telemetry::Telemetry;
 
 pub(super) struct Node {
@@ -45,6 +49,19 @@ impl Node {
             rate_limit: rate.and_then(NonZeroU32::new).map(RateLimit::new),
             telemetry,
         }
+    }
+
+    /// A client of this node with the rights of `caller`. A token travels only over TLS, to nodes
+    /// that the cluster's authority has certified.
+    fn client_for(&self, caller: &Caller, timeout: Duration) -> anyhow::Result<Client> {
+        let mut config = Config::new([self.file.http.to_string()]);
+        (config.timeout, config.attempt_timeout) = (timeout, timeout);
+        let Caller::Bearer(token) = caller else {
+            return Ok(Client::new(config));
+        };
+        let authorities = self.folder.join("tls").join(Credentials::AUTHORITY_FILE);
+        let security = Security::trusting(&std::fs::read_to_string(authorities)?)?;
+        Ok(Client::secured(config, security.with_token(token.clone())))
     }
 
     /// From now on the node reports that it is not ready.
@@ -81,6 +98,21 @@ impl Service for Node {
         let store = self.folder.join("store");
         let measured = tokio::task::spawn_blocking(move || crate::health::disk_of(&store));
         measured.await.ok()?
+    }
+
+    async fn gather_health(
+        &self,
+        caller: &Caller,
+        timeout: Duration,
+    ) -> Result<HealthBody, Failure> {
+        // There are two rounds: this node's view, then those of its members.
+        let client = self.client_for(caller, timeout / 2);
+        let client =
+            client.map_err(|why| Failure::refused(ErrorKind::Internal, why.to_string()))?;
+        Survey::gather(&client).await.map_err(|error| match error {
+            norikv_client::Error::Refused(body) => Failure::refused(body.code, body.message),
+            _ => Failure::refused(ErrorKind::TimedOut, "this node gave no status in time"),
+        })
     }
 
     fn cluster_time(&self) -> norikv_types::WallMs {

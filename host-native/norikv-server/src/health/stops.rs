@@ -1,0 +1,50 @@
+//! Decides whether a node may stop.
+
+use norikv_api::MayStopBody;
+use norikv_types::GroupId;
+
+use super::{GroupHealth, Survey, name_groups};
+
+impl Survey {
+    /// Whether every group keeps a majority that has caught up, if `node` stops now.
+    pub(crate) fn may_stop(&self, node: u64) -> MayStopBody {
+        let needing: Vec<_> = self
+            .groups
+            .iter()
+            .filter(|own| !own.can_spare(node))
+            .collect();
+        let lasting: Vec<_> = needing
+            .iter()
+            .copied()
+            .filter(|own| is_too_small(self, own))
+            .collect();
+        let reason = if needing.is_empty() {
+            format!("node {node} may stop now: it costs no group its majority")
+        } else if lasting.is_empty() {
+            format!(
+                "node {node} must not stop now: {} would have no majority that has caught up; `norikv cluster status` shows who is missing",
+                name_groups(&needing)
+            )
+        } else {
+            format!(
+                "node {node} cannot stop without an outage, however long you wait: {} would need three replicas; add nodes with `norikv cluster invite`, or raise `norikv cluster set replication`",
+                name_groups(&lasting)
+            )
+        };
+        let mut verdict = MayStopBody::default();
+        (verdict.node, verdict.reason) = (node, reason);
+        (verdict.may_stop, verdict.lasting) = (needing.is_empty(), !lasting.is_empty());
+        verdict
+    }
+}
+
+/// Whether a group has fewer than three replicas, and no move will change that.
+fn is_too_small(survey: &Survey, health: &GroupHealth) -> bool {
+    let plan = survey.map.as_ref().and_then(|map| match health.group {
+        group if group == GroupId::MAP.0 => Some(&map.map_replicas),
+        group => map.groups.get(group as usize).map(|plan| &plan.replicas),
+    });
+    let voters = health.voters();
+    let moves = plan.is_some_and(|plan| voters != plan.iter().copied().collect());
+    voters.len() < 3 && health.members.learners.is_empty() && !moves
+}

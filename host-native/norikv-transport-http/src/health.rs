@@ -1,0 +1,63 @@
+//! The routes that report on the whole cluster.
+
+use axum::body::Body;
+use axum::extract::Path;
+use axum::extract::rejection::PathRejection;
+use axum::http::{Response, StatusCode, Uri};
+use norikv_api::{ErrorBody, HealthBody};
+use norikv_frontend::{Guarded, Service};
+use norikv_protocol::Failure;
+use norikv_types::ErrorKind;
+
+use crate::query::Query;
+use crate::reply;
+
+/// `GET /admin/health`.
+pub(crate) async fn get<S: Service>(service: Guarded<S>, uri: Uri) -> Response<Body> {
+    match gather(&service, &uri).await {
+        Ok(health) => reply::json(StatusCode::OK, &health),
+        Err(failure) => reply::of_result(Err(failure)),
+    }
+}
+
+/// `GET /admin/nodes/{node}/may-stop`. Only a yes has status 200, so that `curl --fail` can gate.
+pub(crate) async fn may_stop<S: Service>(
+    service: Guarded<S>,
+    node: Result<Path<u64>, PathRejection>,
+    uri: Uri,
+) -> Response<Body> {
+    let Ok(Path(node)) = node else {
+        return reply::refused(ErrorKind::Invalid, "a node is a number");
+    };
+    let health = match gather(&service, &uri).await {
+        Ok(health) => health,
+        Err(failure) => return reply::of_result(Err(failure)),
+    };
+    let Some(verdict) = health.stops.into_iter().find(|own| own.node == node) else {
+        let why = format!("node {node} is no member of this cluster");
+        return reply::refused(ErrorKind::Invalid, why);
+    };
+    if verdict.may_stop {
+        return reply::json(StatusCode::OK, &verdict);
+    }
+    let (status, kind, next) = if verdict.lasting {
+        let next = "add replicas, or accept the outage";
+        (
+            StatusCode::PRECONDITION_FAILED,
+            ErrorKind::PreconditionFailed,
+            next,
+        )
+    } else {
+        let next = "ask again when the other nodes have caught up";
+        (StatusCode::SERVICE_UNAVAILABLE, ErrorKind::NoLeader, next)
+    };
+    let mut body = ErrorBody::refused(kind, verdict.reason);
+    next.clone_into(&mut body.next);
+    reply::json(status, &body)
+}
+
+async fn gather<S: Service>(service: &Guarded<S>, uri: &Uri) -> Result<HealthBody, Failure> {
+    let query = Query::parse(uri.query(), &["timeout_ms"]);
+    let query = query.map_err(|why| Failure::refused(ErrorKind::Invalid, why))?;
+    service.health(query.timeout()).await
+}
