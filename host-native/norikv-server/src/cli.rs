@@ -84,9 +84,10 @@ pub(crate) struct Target {
     /// file `token` in --data-dir]
     #[arg(long, value_name = "FILE", global = true)]
     pub(crate) token_file: Option<PathBuf>,
-    /// How long to keep retrying, in seconds.
-    #[arg(long, value_name = "SECONDS", global = true, default_value_t = 10.0, value_parser = seconds)]
-    timeout: f64,
+    /// How long to wait for an answer, retries included, in seconds [default: 10; 60 for streams,
+    /// transfers, moves and `recover`]
+    #[arg(long, value_name = "SECONDS", global = true, value_parser = seconds)]
+    timeout: Option<f64>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -323,11 +324,11 @@ const EVERYWHERE: &str = "Options of every command";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Shard {
-    /// Compute the shard and group of a key, without contacting a node.
+    /// Compute the shard and group of a key.
     Locate {
         /// The key.
         key: OsString,
-        /// How many groups the cluster has [default: as in the data directory, else 8].
+        /// How many groups the cluster has [default: as at --endpoint or in --data-dir, else 8].
         #[arg(long, value_parser = groups)]
         groups: Option<u32>,
     },
@@ -418,9 +419,15 @@ pub(crate) enum Bench {
 }
 
 impl Target {
-    /// How long a call may take.
-    pub(crate) fn timeout(&self) -> Duration {
-        Duration::try_from_secs_f64(self.timeout).unwrap_or(Duration::from_secs(10))
+    /// How long a call may take, if the command line says so.
+    pub(crate) fn timeout(&self) -> Option<Duration> {
+        Duration::try_from_secs_f64(self.timeout?).ok()
+    }
+
+    /// The nodes that the command line names. A trailing comma or an empty variable names none.
+    pub(crate) fn named_endpoints(&self) -> Vec<String> {
+        let named = self.endpoints.iter().filter(|it| !it.trim().is_empty());
+        named.cloned().collect()
     }
 }
 

@@ -12,6 +12,7 @@ mod inspect;
 mod kv;
 mod listen;
 mod lock;
+mod members;
 mod shard;
 mod signals;
 mod sim;
@@ -31,7 +32,7 @@ use norikv_transport_quic::Authority;
 
 use crate::cli::{Bench, Cli, Command, Freshness, Target};
 use crate::folders::AUTHORITY;
-use crate::{config, output, token};
+use crate::{output, token};
 
 /// Carries out a command line.
 pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
@@ -77,10 +78,17 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
         Command::Import(args) => import::run(|| long_timeout_client(&target), args, output).await,
         Command::Export(args) => export::run(&long_timeout_client(&target)?, args).await,
         Command::Backup(args) => backup::run(|| long_timeout_client(&target), args, output).await,
-        Command::Cluster(args) => cluster::run(&client(&target)?, args, &target, output).await,
+        Command::Cluster(args) => {
+            let client = match args {
+                crate::cli::Cluster::Recover(_) => long_timeout_client(&target)?,
+                _ => client(&target)?,
+            };
+            let command = cluster::run(&client, args, &target, output);
+            tokio::join!(command, members::remember(&client, &target.data_dir)).0
+        }
         Command::Token(args) => tokens::run(&client(&target)?, args, output).await,
         Command::Shard(crate::cli::Shard::Locate { key, groups }) => {
-            shard::locate(&key, groups, &target.data_dir, output)
+            shard::locate(&key, groups, &target, output).await
         }
         Command::Shard(crate::cli::Shard::List) => {
             shard::moves::list(&client(&target)?, output).await
@@ -126,10 +134,10 @@ fn client(target: &Target) -> Result<Client> {
     client_with(target, |_| {})
 }
 
-/// A client for long operations. Its timeout is long enough to outlast a leader election.
+/// A client for long operations. Its default timeout outlasts a leader election.
 fn long_timeout_client(target: &Target) -> Result<Client> {
     client_with(target, |config| {
-        config.timeout = config.timeout.max(LONG_TIMEOUT);
+        config.timeout = target.timeout().unwrap_or(LONG_TIMEOUT);
     })
 }
 
@@ -143,7 +151,7 @@ fn lock_client(target: &Target, ttl: Duration) -> Result<Client> {
 
 fn client_with(target: &Target, adjust: impl FnOnce(&mut Config)) -> Result<Client> {
     let mut config = Config::new(endpoints(target)?);
-    config.timeout = target.timeout();
+    config.timeout = target.timeout().unwrap_or(TIMEOUT);
     adjust(&mut config);
     config.check()?;
     Ok(Client::secured(config, security(target)?))
@@ -174,11 +182,9 @@ fn security(target: &Target) -> Result<Security> {
 }
 
 fn endpoints(target: &Target) -> Result<Vec<String>> {
-    // Skip empty entries, which come from a trailing comma or an empty environment variable.
-    let named = target.endpoints.iter().filter(|it| !it.trim().is_empty());
-    let named: Vec<String> = named.cloned().collect();
+    let named = target.named_endpoints();
     if named.is_empty() {
-        config::endpoints_in(&target.data_dir)
+        members::endpoints_in(&target.data_dir)
     } else {
         Ok(named)
     }
@@ -195,5 +201,6 @@ impl From<Freshness> for Consistency {
     }
 }
 
+const TIMEOUT: Duration = Duration::from_secs(10);
 const LONG_TIMEOUT: Duration = Duration::from_secs(60);
 const ATTEMPT_TIMEOUT_MIN: Duration = Duration::from_millis(500);

@@ -112,7 +112,7 @@ impl Client {
                         Failed::NotSent(what) => (false, what),
                         Failed::Lost(what) => (true, what),
                     };
-                    maybe_applied |= lost;
+                    maybe_applied |= lost && rpc.is_write();
                     last = Some(self.timeout_error(maybe_applied, format!("{endpoint}: {what}")));
                 }
             }

@@ -1,10 +1,9 @@
-//! `shard locate`: computes the shard and group of a key, without asking a node.
+//! `shard locate`: computes the shard and group of a key.
 
 pub(super) mod moves;
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Result;
@@ -13,7 +12,9 @@ use norikv_placement::{Placement, shard_of};
 use norikv_types::NodeId;
 use serde::Serialize;
 
+use crate::cli::Target;
 use crate::config::{self, NodeFile};
+use crate::health::first_answer;
 use crate::output::{self, Output};
 
 #[derive(Serialize)]
@@ -29,15 +30,19 @@ struct Located {
 }
 
 /// Prints the shard and group of `key`. The number of groups comes from `groups` if given,
-/// otherwise from the nodes in `data_dir`, otherwise from the default.
-pub(super) fn locate(
+/// otherwise from a named node or the data directory, otherwise from the default.
+pub(super) async fn locate(
     key: &OsStr,
     groups: Option<u32>,
-    data_dir: &Path,
+    target: &Target,
     output: Output,
 ) -> Result<ExitCode> {
-    let groups = match (groups, config::files_in(data_dir)?.first()) {
+    let groups = match (groups, config::files_in(&target.data_dir)?.first()) {
         (Some(groups), _) => groups,
+        (None, _) if !target.named_endpoints().is_empty() => {
+            let (_, seen) = first_answer(&super::client(target)?).await?;
+            u32::try_from(seen.groups.len())?
+        }
         (None, Some(path)) => NodeFile::load(path)?.groups,
         (None, None) => Placement::GROUPS_DEFAULT,
     };

@@ -1,12 +1,11 @@
 //! Asks the survivors for their state, and tells them to go on.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use futures::future::join_all;
 use norikv_api::{ClusterBody, MapBody, MapChangeBody, RecoverBody};
-use norikv_client::{Client, Config, Consistency, Security};
+use norikv_client::{Client, Consistency};
 use norikv_types::{ErrorKind, GroupId};
 
 use super::plan::{Loss, Plan, has_majority};
@@ -18,8 +17,7 @@ pub(crate) struct Survey {
     views: BTreeMap<u64, ClusterBody>,
     addresses: BTreeMap<u64, String>,
     pub(crate) map: MapBody,
-    /// The client's trusted authorities and token.
-    security: Security,
+    client: Client,
 }
 
 impl Survey {
@@ -39,7 +37,7 @@ impl Survey {
             views: BTreeMap::new(),
             addresses: BTreeMap::new(),
             map,
-            security: client.security().clone(),
+            client: client.clone(),
         };
         // The given endpoints come first: they may be the sockets for operators.
         let ask = async |endpoint: &String| {
@@ -179,9 +177,7 @@ impl Survey {
     fn client_of(&self, node: u64) -> Result<Client> {
         let address = self.addresses.get(&node);
         let address = address.with_context(|| format!("node {node} has no address"))?;
-        let mut config = Config::new([address.clone()]);
-        config.timeout = RECOVERY_TIMEOUT;
-        Ok(Client::secured(config, self.security.clone()))
+        Ok(self.client.at(address))
     }
 
     /// A client of the node that has the newest copy of the map.
@@ -217,7 +213,3 @@ impl Survey {
         bail!("{} was not recovered: {why}", loss.name())
     }
 }
-
-/// Timeout for recovering one group. It includes the time until the replica notices that the leader
-/// is gone.
-const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);

@@ -168,3 +168,33 @@ fn may_stop_does_not_wait_for_groups_with_one_replica() {
     let waited = cluster.run(&["cluster", "may-stop", "1", "--wait"]);
     assert_eq!(waited.status.code(), Some(1), "{}", output_text(&waited));
 }
+
+#[test]
+fn a_shard_is_located_in_the_cluster_that_the_endpoint_names() {
+    let flags = ["--nodes", "1", "--groups", "2"];
+    let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &flags);
+    let mut locate = crate::norikv();
+    locate.args(["shard", "locate", "world", "--output", "json", "--endpoint"]);
+    let output = locate.arg(&cluster.nodes[0].http).output().unwrap();
+    let located: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(located["group"], 1);
+}
+
+#[test]
+fn commands_report_the_given_timeout_and_only_writes_may_have_been_applied() {
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = silent.local_addr().unwrap().to_string();
+    for (command, is_write) in [
+        ("get k", false),
+        ("cluster status", false),
+        ("shard list", false),
+        ("put k v", true),
+        ("shard add-replica 0 1", true),
+    ] {
+        let mut run = crate::norikv();
+        run.args(["--timeout", "1", "--endpoint", &address]);
+        let said = output_text(&run.args(command.split(' ')).output().unwrap());
+        assert!(said.contains("within 1 s"), "{command}: {said}");
+        assert_eq!(said.contains("was applied"), is_write, "{command}: {said}");
+    }
+}
