@@ -38,7 +38,7 @@ const ROUND: [Step; 6] = [
     Step::Retire,
     Step::Join,
     Step::RestartAll,
-    Step::Empty,
+    Step::EmptyAll,
 ];
 
 #[derive(Debug, Clone, Copy)]
@@ -47,7 +47,7 @@ enum Step {
     Lose,
     Retire,
     RestartAll,
-    Empty,
+    EmptyAll,
 }
 
 /// The changes of a run.
@@ -89,10 +89,7 @@ impl Rounds<'_> {
                     self.change(Change::Retire(retired)).await?;
                 }
                 Step::RestartAll => self.restart_all(members).await?,
-                Step::Empty => {
-                    let emptied = self.draw(&members);
-                    self.change(Change::Empty(emptied)).await?;
-                }
+                Step::EmptyAll => self.empty_all(members).await?,
             }
         }
         Ok(())
@@ -118,6 +115,22 @@ impl Rounds<'_> {
         Ok(())
     }
 
+    /// Replaces every node's disk in turn. Like an orchestrator, it waits only until the nodes
+    /// say that they are ready.
+    async fn empty_all(&mut self, mut members: Vec<u64>) -> Result<(), Violation> {
+        self.prng.shuffle(&mut members);
+        let Some((last, others)) = members.split_last() else {
+            return Ok(());
+        };
+        for &node in others {
+            let (at, since) = (self.started.elapsed(), Instant::now());
+            self.empty(node).await?;
+            self.machines.cluster.ready().await.map_err(failure)?;
+            self.report(Change::Empty(node), node, at, since.elapsed());
+        }
+        self.change(Change::Empty(*last)).await.map(drop)
+    }
+
     /// Carries out a change, waits until every group has all its replicas, and records the change.
     /// Returns the number of the node.
     async fn change(&mut self, change: Change) -> Result<u64, Violation> {
@@ -137,6 +150,11 @@ impl Rounds<'_> {
         let whole = since.elapsed();
         let pause = self.prng.duration(PAUSE_MIN, PAUSE_MAX);
         tokio::time::sleep(pause).await;
+        self.report(change, node, at, whole);
+        Ok(node)
+    }
+
+    fn report(&self, change: Change, node: u64, at: Duration, whole: Duration) {
         self.changes.lock().push(Changed {
             at_ms: millis(at),
             node,
@@ -144,7 +162,6 @@ impl Rounds<'_> {
             whole_ms: millis(whole),
             longest: LongestCall::new(self.record.take_longest()),
         });
-        Ok(node)
     }
 
     async fn lose(&self, number: u64) -> Result<u64, Violation> {

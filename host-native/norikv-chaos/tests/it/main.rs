@@ -182,7 +182,7 @@ fn no_call_fails_while_members_join_get_lost_leave_and_restart() {
         // SIGTERM and SIGKILL alternate.
         ("is restarted by SIGTERM", 4 + 2),
         ("is restarted by SIGKILL", 2),
-        ("is killed and starts without its data", 1),
+        ("is killed and starts without its data", 5),
     ] {
         let count = changes.iter().filter(|own| own["change"] == what).count();
         assert!(count >= least, "{what}: {report:#}");
