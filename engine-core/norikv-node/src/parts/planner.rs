@@ -162,7 +162,8 @@ impl Planner {
             let long = cx.now.since(**since) >= cx.config.replace_after;
             long || shrinks || !missing_with_replicas.contains(node)
         });
-        let silent = self.silent.iter().filter(|_| shrinks);
+        let silent = self.silent.iter();
+        let silent = silent.filter(|node| shrinks || !map.places_on(**node));
         away.map(|(node, _)| node).chain(silent).copied().collect()
     }
 
