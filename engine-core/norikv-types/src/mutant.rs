@@ -424,6 +424,11 @@ mutants! {
     FaultyNeverTriedAgain: "nori-swim", Gossip, "never contacts a faulty member again";
     /// SWIM §4.2: an alive message from before the verdict does not override it.
     OldAliveRevives: "nori-swim", Gossip, "revives a faulty member on a stale alive message";
+
+    /// One clock that is ahead then expires values early, and for good.
+    TrustsOwnClock: "norikv-node", Cluster, "takes the time of day from its own clock alone";
+    /// A request that waited in a socket then overwrites a newer write.
+    PauseNotCounted: "norikv-node", Cluster, "does not add its own pauses to the age of a write";
 }
 
 #[cfg(all(test, feature = "mutants"))]

@@ -16,6 +16,16 @@ pub(crate) fn stamps_by_wall_clock() -> bool {
     breaks(Mutant::StampsByWallClock)
 }
 
+/// Ignores the clocks of the other members.
+pub(crate) fn trusts_own_clock() -> bool {
+    breaks(Mutant::TrustsOwnClock)
+}
+
+/// Takes a request that waited through a pause for a new one.
+pub(crate) fn pause_not_counted() -> bool {
+    breaks(Mutant::PauseNotCounted)
+}
+
 /// Serves a read before its read index is applied.
 pub(crate) fn reads_before_applied() -> bool {
     breaks(Mutant::ReadsBeforeApplied)

@@ -8,6 +8,9 @@ use core::time::Duration;
 
 use norikv_types::Mono;
 
+#[cfg(feature = "mutants")]
+use super::mutants;
+
 /// The latest pause, or run of pauses.
 #[derive(Debug, Default)]
 pub(crate) struct Pauses {
@@ -33,6 +36,10 @@ impl Pauses {
 
     /// How long a request that is read at `now` may have waited, in milliseconds.
     pub(crate) fn unread_ms(&self, now: Mono) -> u64 {
+        #[cfg(feature = "mutants")]
+        if mutants::pause_not_counted() {
+            return 0;
+        }
         if now >= self.drained_at {
             return 0;
         }

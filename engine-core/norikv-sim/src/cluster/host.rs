@@ -31,7 +31,7 @@ use norikv_testkit::{DiskOptions, SimDisk, SimEntropy, VirtualClock};
 use norikv_types::{GroupId, Mono, NodeId, Prng, WallMs};
 
 use crate::cluster::SimConfig;
-use crate::cluster::plan::{Action, Disk};
+use crate::cluster::plan::Disk;
 
 /// A machine. It outlives its processes.
 #[derive(Debug)]
@@ -546,12 +546,9 @@ fn other(error: norikv_node::Error) -> PortError {
 }
 
 /// Whether groups forget idempotency keys within seconds. Then only the age in a call keeps a
-/// repeated write from taking effect twice: older releases do not know ages, and a paused node does
-/// not count how long a request waits for it.
-pub(crate) fn forgets_idempotency_keys_early(config: &SimConfig) -> bool {
-    let mut actions = config.plan.iter().map(|entry| &entry.action);
-    let waits = actions.any(|action| matches!(action, Action::Pause { .. }));
-    config.seed % 2 == 1 && !config.upgraded && !waits
+/// repeated write from taking effect twice: older releases do not know ages.
+pub(crate) const fn forgets_idempotency_keys_early(config: &SimConfig) -> bool {
+    config.seed % 2 == 1 && !config.upgraded
 }
 
 /// The distance between the directory ids of one machine, so that those of two machines never

@@ -50,7 +50,7 @@ use self::once::IdempotencyKeys;
 use self::recovered::Replica;
 use self::removed::CommittedConfigurations;
 pub(crate) use self::scanned::Scanned;
-use self::time::Time;
+use self::time::{Jumps, Time};
 use self::voted::Votes;
 use self::watched::Changes;
 use crate::cluster::Violation;
@@ -68,8 +68,7 @@ pub(crate) struct Invariants {
     /// The replication factor.
     replication: usize,
     now: Mono,
-    /// The sum of all forward clock jumps.
-    jumped_ms: i64,
+    pub(crate) jumps: Jumps,
 }
 
 #[derive(Debug, Default)]
@@ -97,11 +96,6 @@ impl Invariants {
     /// Sets the current time for the following checks.
     pub(crate) const fn set_time(&mut self, now: Mono) {
         self.now = now;
-    }
-
-    /// Records a clock jump.
-    pub(crate) fn clock_jumped(&mut self, by_ms: i64) {
-        self.jumped_ms += by_ms.max(0);
     }
 
     /// Checks and records a node's request to persist Raft state.
@@ -325,7 +319,7 @@ impl Invariants {
             if decided.version.index >= fresh {
                 state.idempotency_keys.check(group, entry, decided)?;
                 state.changes.add(entry, decided);
-                state.time.check(group, entry, self.jumped_ms)?;
+                state.time.check(group, entry, self.jumps.allowed_ms())?;
             }
         }
         Ok(())

@@ -234,12 +234,17 @@ impl Simulation {
             }
             Action::JumpWall { by_ms, .. } => {
                 self.hosts[host].jump_wall(*by_ms);
-                self.invariants.clock_jumped(*by_ms);
+                if self.config.upgraded || self.config.nodes < 3 {
+                    self.invariants.jumps.unchecked(*by_ms);
+                } else {
+                    self.invariants.jumps.wall(host, *by_ms);
+                }
             }
             Action::JumpClock { by_ms, .. } => {
                 self.hosts[host].jump_clock(ms(*by_ms));
                 self.invariants
-                    .clock_jumped(i64::try_from(*by_ms).unwrap_or(i64::MAX));
+                    .jumps
+                    .unchecked(i64::try_from(*by_ms).unwrap_or(i64::MAX));
             }
             Action::SlowDisk { times, for_ms, .. } => {
                 let until = self.now + ms(*for_ms);

@@ -10,6 +10,8 @@ use alloc::vec::Vec;
 use norikv_types::{Mono, NodeId, WallMs};
 
 use super::{millis, signed};
+#[cfg(feature = "mutants")]
+use crate::parts::mutants;
 
 /// The wall clocks of this node and its peers. Each is kept as its reading when this node's monotonic
 /// clock was 0, so the report of a peer that is away stays usable.
@@ -81,6 +83,10 @@ impl Clocks {
 
     fn agree(&mut self) {
         self.agreed = self.own.map(|own| {
+            #[cfg(feature = "mutants")]
+            if mutants::trusts_own_clock() {
+                return own;
+            }
             let mut clocks: Vec<i64> = self.peers.values().copied().chain([own]).collect();
             clocks.sort_unstable();
             // The latest time that a majority has reached.

@@ -1,8 +1,8 @@
 //! The replicated time of a group never goes backwards. It advances at the rate of real time even
 //! if the wall clocks of its leaders jump, so a value with a TTL of three seconds expires after
-//! three seconds.
+//! three seconds. One wall clock that is ahead does not move it.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 
 use nori_raft::{Entry, Payload};
 use norikv_node::command::Command;
@@ -10,6 +10,39 @@ use norikv_types::{GroupId, Mono, Version, WallMs};
 
 use crate::cluster::Violation;
 use crate::cluster::host::WALL_AT_START;
+
+/// The forward jumps of clocks in a run.
+#[derive(Debug, Default)]
+pub(crate) struct Jumps {
+    /// The sum of those that no majority can correct.
+    unchecked_ms: i64,
+    /// The sum of the others, and their hosts.
+    outvoted_ms: i64,
+    hosts: BTreeSet<usize>,
+}
+
+impl Jumps {
+    /// Records a jump of a monotonic clock, or of a wall clock that no peer checks.
+    pub(crate) fn unchecked(&mut self, by_ms: i64) {
+        self.unchecked_ms += by_ms.max(0);
+    }
+
+    /// Records a jump of a wall clock among nodes that compare their clocks.
+    pub(crate) fn wall(&mut self, host: usize, by_ms: i64) {
+        if by_ms > 0 {
+            self.outvoted_ms += by_ms;
+            self.hosts.insert(host);
+        }
+    }
+
+    /// How far a group's time may be ahead. Two clocks may be all that a node has heard.
+    pub(super) fn allowed_ms(&self) -> i64 {
+        match self.hosts.len() {
+            0 | 1 => self.unchecked_ms,
+            _ => self.unchecked_ms + self.outvoted_ms,
+        }
+    }
+}
 
 /// Tracks the timestamps in a group's log against true time.
 #[derive(Debug, Default)]
@@ -32,7 +65,7 @@ impl Time {
         self.proposed.insert(at, now);
     }
 
-    /// Checks an entry when it is first applied. `jumped_ms` is the sum of all forward clock jumps.
+    /// Checks an entry when it is first applied. `jumped_ms` is how far clocks may have moved it ahead.
     pub(super) fn check(
         &mut self,
         group: GroupId,
