@@ -14,3 +14,11 @@ pub enum KnownAccess {
     /// The rules of the newest map that the node knows.
     Map(Access),
 }
+
+impl KnownAccess {
+    /// Every client may do everything.
+    #[must_use]
+    pub fn open() -> Self {
+        Self::Map(Access::default())
+    }
+}

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use norikv_api::{DiskBody, HealthBody};
-use norikv_placement::Access;
 use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
 use norikv_types::{ErrorKind, NodeId, WallMs};
 
@@ -44,10 +43,9 @@ pub trait Service: Send + Sync + 'static {
         async move { Err(Failure::refused(ErrorKind::NotFound, why)) }
     }
 
-    /// The access rules that the node knows. By default, every client may do everything.
-    fn access(&self) -> Arc<KnownAccess> {
-        Arc::new(KnownAccess::Map(Access::default()))
-    }
+    /// The access rules that the node knows, as from `RuntimeHandle::access`. There is no default:
+    /// it would let everybody into a cluster that requires tokens.
+    fn access(&self) -> Arc<KnownAccess>;
 
     /// The time of day by which values, tokens and invitations expire. By default, this machine's.
     fn cluster_time(&self) -> WallMs {

@@ -14,7 +14,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use norikv_frontend::{Port, Service, serve};
-use norikv_protocol::{Answer, Call, Failure, NodeStatus};
+use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
 use norikv_transport_grpc::Grpc;
 use norikv_transport_grpc::v1::kv_client::KvClient;
 use norikv_transport_grpc::v1::{GetRequest, Operation, operation::Request};
@@ -40,6 +40,10 @@ impl Service for InstantNode {
 
     async fn status(&self) -> Option<NodeStatus> {
         None
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        KnownAccess::open().into()
     }
 
     fn metrics(&self) -> String {

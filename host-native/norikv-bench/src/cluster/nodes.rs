@@ -14,7 +14,7 @@ use nori_env::{Entropy, OsEntropy};
 use norikv_frontend::{Port, Service, serve};
 use norikv_node::config::NodeConfig;
 use norikv_placement::MapChange;
-use norikv_protocol::{Answer, Call, Failure, NodeStatus};
+use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
 use norikv_runtime::transport::Quic;
 use norikv_runtime::{Ports, Runtime, RuntimeHandle, Settings, StorageOptions};
 use norikv_transport_grpc::Grpc;
@@ -237,6 +237,10 @@ impl Service for NodeService {
 
     async fn status(&self) -> Option<NodeStatus> {
         self.0.node_status().await
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        self.0.access()
     }
 
     fn metrics(&self) -> String {

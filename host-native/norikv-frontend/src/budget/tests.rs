@@ -1,7 +1,9 @@
 use bytes::Bytes;
 use futures::FutureExt;
 use nori_observe::{Counter, Gauge};
-use norikv_protocol::{Change, Consistency, Get, NodeStatus, Scan, Watch, WatchEvent, WatchPage};
+use norikv_protocol::{
+    Change, Consistency, Get, KnownAccess, NodeStatus, Scan, Watch, WatchEvent, WatchPage,
+};
 use norikv_types::{GroupId, Version};
 
 use super::*;
@@ -38,6 +40,10 @@ impl Service for Node {
 
     async fn status(&self) -> Option<NodeStatus> {
         None
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        KnownAccess::open().into()
     }
 
     fn metrics(&self) -> String {

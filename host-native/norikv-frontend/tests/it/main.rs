@@ -27,7 +27,7 @@ use http_body_util::BodyExt;
 use norikv_api::{CURSOR, ErrorBody, WATCH_CURSOR, cursor};
 use norikv_frontend::{Port, Service};
 use norikv_protocol::{
-    Answer, Call, Consistency, Expect, Failure, Get, Item, NodeStatus, Page, Put, Scan,
+    Answer, Call, Consistency, Expect, Failure, Get, Item, KnownAccess, NodeStatus, Page, Put, Scan,
 };
 use norikv_transport_grpc::Grpc;
 use norikv_transport_http::Http;
@@ -64,6 +64,10 @@ impl Service for Recorder {
 
     fn names(&self) -> &[String] {
         &self.names
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        KnownAccess::open().into()
     }
 
     fn metrics(&self) -> String {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use norikv_frontend::Service;
-use norikv_protocol::{Answer, Call, Delete, Expect, Failure, NodeStatus, Put};
+use norikv_protocol::{Answer, Call, Delete, Expect, Failure, KnownAccess, NodeStatus, Put};
 use norikv_types::{ErrorKind, LogIndex, Term, Version};
 
 use crate::connections::Server;
@@ -53,6 +53,10 @@ impl Service for Key {
 
     async fn status(&self) -> Option<NodeStatus> {
         None
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        KnownAccess::open().into()
     }
 
     fn metrics(&self) -> String {

@@ -2,7 +2,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
 use norikv_frontend::Caller;
-use norikv_protocol::{Call, NodeStatus};
+use norikv_protocol::{Call, KnownAccess, NodeStatus};
 
 use super::*;
 use crate::v1::PutRequest;
@@ -23,6 +23,10 @@ impl Service for Silent {
 
     async fn status(&self) -> Option<NodeStatus> {
         None
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        KnownAccess::open().into()
     }
 
     fn metrics(&self) -> String {

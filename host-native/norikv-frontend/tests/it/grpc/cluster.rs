@@ -7,7 +7,8 @@ use axum::Router;
 use futures::stream;
 use norikv_frontend::Service;
 use norikv_protocol::{
-    Admin, Answer, Call, Failure, GroupStatus, Member, MemberState, NodeStatus, Replicas,
+    Admin, Answer, Call, Failure, GroupStatus, KnownAccess, Member, MemberState, NodeStatus,
+    Replicas,
 };
 use norikv_transport_grpc::v1::admin_client::AdminClient;
 use norikv_transport_grpc::v1::meta_client::MetaClient;
@@ -63,6 +64,10 @@ impl Service for Cluster {
         status.groups = (0..4).map(group).collect();
         status.members = vec![member(1), member(2)];
         Some(status)
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        KnownAccess::open().into()
     }
 
     fn metrics(&self) -> String {

@@ -8,7 +8,7 @@ use futures::stream;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use norikv_frontend::Service;
-use norikv_protocol::{Answer, Call, Failure, Get, NodeStatus, WatchPage};
+use norikv_protocol::{Answer, Call, Failure, Get, KnownAccess, NodeStatus, WatchPage};
 use norikv_transport_grpc::v1::kv_client::KvClient;
 use norikv_transport_grpc::v1::operation::Request;
 use norikv_transport_grpc::v1::{self, GetRequest, Operation, WatchRequest, outcome};
@@ -38,6 +38,10 @@ impl Service for BarrierNode {
 
     async fn status(&self) -> Option<NodeStatus> {
         None
+    }
+
+    fn access(&self) -> Arc<KnownAccess> {
+        KnownAccess::open().into()
     }
 
     fn metrics(&self) -> String {
