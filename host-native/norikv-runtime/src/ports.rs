@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use norikv_node::adapters::PlacementRouter;
 use norikv_node::config::NodeConfig;
 use norikv_node::ports::Storage;
 use norikv_node::{Membership, ReplicatedLog, Router};
-use norikv_types::GroupId;
+use norikv_placement::SHARD_COUNT;
+use norikv_types::{GroupId, ShardId};
 
 use crate::Error;
 use crate::transport::Network;
@@ -56,6 +58,14 @@ impl Ports {
             let founders = node.nodes.iter().filter(|id| replicas.contains(id));
             replicas.len() == wanted && founders.count() == wanted
         };
+        let standard = PlacementRouter::new(&node.nodes, node.groups, node.replication);
+        let standard = standard.map_err(Error::config)?;
+        // Every shard, and as many sample keys.
+        let maps_alike = |nth: u16| {
+            let (key, shard) = (nth.to_be_bytes(), ShardId(nth));
+            router.shard_of(&key) == standard.shard_of(&key)
+                && router.group_of(shard) == standard.group_of(shard)
+        };
         let why = if node.beginning.is_some() {
             "a cluster with a `beginning` needs the standard router".to_owned()
         } else if router.groups() != node.groups {
@@ -64,6 +74,9 @@ impl Ports {
                 router.groups(),
                 node.groups
             )
+        } else if !(0..SHARD_COUNT).all(maps_alike) {
+            "the router must map keys and shards as `PlacementRouter` does, because the storage and \
+             the clients rely on that; it may only choose other replicas".to_owned()
         } else if let Some(group) = (0..node.groups).find(|group| !fits(*group)) {
             format!("the router must place group {group} on {wanted} of the cluster's nodes")
         } else {

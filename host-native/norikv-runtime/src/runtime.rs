@@ -7,9 +7,10 @@ use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 
 use nori_env::{Clock, Entropy, OsEntropy, SystemClock};
+use nori_observe::Meter;
 use norikv_node::adapters::{PlacementRouter, SwimMembership};
 use norikv_node::config::NodeConfig;
-use norikv_node::host::{begin, restore};
+use norikv_node::host::{Stored, begin, restore};
 use norikv_node::node::Node;
 use norikv_node::ports::Storage;
 use norikv_node::{Maintenance, Membership, Router};
@@ -45,6 +46,9 @@ impl Runtime {
     pub fn compose(settings: Settings, ports: Ports) -> Result<Self, Error> {
         settings.check()?;
         ports.check(&settings.node)?;
+        if ports.log.is_some() || ports.storage.is_some() {
+            check_by_dry_run(&settings.node)?;
+        }
         let stores = Stores::open(&settings, ports.log, ports.storage)?;
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
         let Settings {
@@ -165,6 +169,28 @@ impl Runtime {
             .map_err(Error::Thread)?;
         finished.await.unwrap_or(Ok(()))
     }
+}
+
+/// Refuses invalid settings before the directory records for good that a store is supplied.
+fn check_by_dry_run(node: &NodeConfig) -> Result<(), Error> {
+    let groups = Node::groups_of(node).map_err(Error::config)?;
+    let empty = groups
+        .into_iter()
+        .map(|group| (group, Stored::fresh()))
+        .collect();
+    let (router, membership) = (
+        standard_router(node)?,
+        standard_membership(node, Mono::ZERO)?,
+    );
+    let composed = Node::compose(
+        node.clone(),
+        router,
+        membership,
+        empty,
+        &Meter::new(),
+        Mono::ZERO,
+    );
+    composed.map(drop).map_err(Error::config)
 }
 
 fn standard_router(node: &NodeConfig) -> Result<Box<dyn Router>, Error> {

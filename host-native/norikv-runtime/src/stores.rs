@@ -78,6 +78,7 @@ impl Stores {
         supplied::check(&directory.join(DATA), storage.is_some())?;
         let new_id = DirectoryId(OsEntropy.draw());
         let identity = Identity::claim(directory, &config.node, new_id)?;
+        check_log_is_there(directory)?;
         let map = kept_map::read(directory).map_err(|source| Error::Io {
             path: directory.to_path_buf(),
             source,
@@ -213,6 +214,23 @@ impl Stores {
             None => Ok(()),
         }
     }
+}
+
+/// Refuses a storage without its log. The log is created first, so somebody has removed it.
+fn check_log_is_there(directory: &Path) -> Result<(), Error> {
+    let is_empty = |name| match directory.join(name).read_dir() {
+        Ok(mut entries) => entries.next().is_none(),
+        Err(why) => why.kind() == std::io::ErrorKind::NotFound,
+    };
+    if is_empty(LOG) && !is_empty(DATA) {
+        return Err(Error::Config(format!(
+            "{} is missing or empty, and held this node's votes and newest writes; put it back, or \
+             remove all of {} to fill the node from its peers",
+            directory.join(LOG).display(),
+            directory.display()
+        )));
+    }
+    Ok(())
 }
 
 fn open_locked(path: &Path, owner: Owner) -> Result<DirStore, Error> {

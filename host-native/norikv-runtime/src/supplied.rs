@@ -1,6 +1,6 @@
 //! Remembers which stores of a node its caller supplies.
 //!
-//! **Invariant: a node never starts with an empty store in place of the one that holds its data.**
+//! **Invariant: a node never changes between a supplied store and the standard one.**
 //! Where the caller supplies a store, a file stands in the place of the standard store's folder.
 
 use std::fs::File;

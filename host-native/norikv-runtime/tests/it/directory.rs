@@ -264,3 +264,12 @@ fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
 }
 
 const KEYS: u32 = 500;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn directory_without_its_log_is_refused() {
+    let cluster = Cluster::of(1);
+    cluster.start(1).shutdown().await.expect("clean");
+    fs::remove_dir_all(cluster.data_dir(1).join("log")).expect("there");
+    let error = cluster.refused(cluster.settings(1));
+    assert!(error.to_string().contains("log is missing"), "{error}");
+}

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nori_env::{DirStore, OsEntropy};
-use norikv_node::Beginning;
 use norikv_node::adapters::{PlacementRouter, WalLog};
+use norikv_node::{Beginning, Router};
 use norikv_runtime::transport::MemoryNetwork;
 use norikv_runtime::{Ports, Runtime};
-use norikv_types::{LogIndex, NodeId, Term, Version, WallMs};
+use norikv_types::{GroupId, LogIndex, NodeId, ShardId, Term, Version, WallMs};
 
 use crate::cluster::{Cluster, get, put, until_ready};
 
@@ -37,6 +37,9 @@ async fn supplied_log_is_needed_at_every_start_or_at_none() {
     node.shutdown().await.expect("clean");
 
     let other = Cluster::of(1);
+    let mut invalid = other.settings(1);
+    invalid.node.raft.heartbeat_interval = Duration::from_secs(99);
+    Runtime::compose(invalid, with_log("unused")).expect_err("refused");
     other.start(1).shutdown().await.expect("clean");
     let error = Runtime::compose(other.settings(1), with_log("other")).expect_err("refused");
     assert!(error.to_string().contains("cannot replace"), "{error}");
@@ -86,4 +89,28 @@ async fn neither_another_cluster_nor_a_refused_start_disconnects_a_node_in_memor
     for node in nodes.into_iter().chain([foreign]) {
         node.shutdown().await.expect("clean");
     }
+}
+
+#[test]
+fn router_with_its_own_shards_is_refused() {
+    #[derive(Debug)]
+    struct OneShard;
+    impl Router for OneShard {
+        fn shard_of(&self, _key: &[u8]) -> ShardId {
+            ShardId(0)
+        }
+        fn group_of(&self, _shard: ShardId) -> GroupId {
+            GroupId(0)
+        }
+        fn replicas(&self, _group: GroupId) -> &[NodeId] {
+            &[NodeId(1)]
+        }
+        fn groups(&self) -> u32 {
+            8
+        }
+    }
+    let (cluster, mut ports) = (Cluster::of(1), standard());
+    ports.router = Some(Box::new(OneShard));
+    let error = Runtime::compose(cluster.settings(1), ports).expect_err("refused");
+    assert!(error.to_string().contains("must map keys"), "{error}");
 }
