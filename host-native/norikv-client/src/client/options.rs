@@ -12,8 +12,8 @@ pub struct PutOptions {
     pub expect: Expect,
     /// When the value expires; never by default.
     pub expiry: Expiry,
-    /// The caller's idempotency key: 1 to 256 bytes, without control characters or spaces at its
-    /// ends. By default the client generates one.
+    /// The caller's idempotency key: 1 to 256 bytes, valid in an HTTP header.
+    /// By default the client generates one.
     pub idempotency_key: Option<String>,
 }
 
@@ -23,8 +23,8 @@ pub struct PutOptions {
 pub struct DeleteOptions {
     /// The precondition; none by default.
     pub expect: Expect,
-    /// The caller's idempotency key: 1 to 256 bytes, without control characters or spaces at its
-    /// ends. By default the client generates one.
+    /// The caller's idempotency key: 1 to 256 bytes, valid in an HTTP header.
+    /// By default the client generates one.
     pub idempotency_key: Option<String>,
 }
 
@@ -32,8 +32,8 @@ pub struct DeleteOptions {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct WriteOptions {
-    /// The caller's idempotency key: 1 to 256 bytes, without control characters or spaces at its
-    /// ends. By default the client generates one.
+    /// The caller's idempotency key: 1 to 256 bytes, valid in an HTTP header.
+    /// By default the client generates one.
     pub idempotency_key: Option<String>,
 }
 
