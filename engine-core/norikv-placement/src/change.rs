@@ -269,6 +269,12 @@ impl ClusterMap {
         if self.was_removed(node) {
             return Ok(());
         }
+        // A survivor's map may be older than a lost node's invitation. The number is retired all the
+        // same, or a later member would share it with the lost node.
+        if (node.0.checked_sub(self.next_node.0)).is_some_and(|ahead| ahead < UNSEEN_NODES_MAX) {
+            self.next_node = NodeId(node.0.saturating_add(1));
+            return Ok(());
+        }
         self.entry(node)?;
         self.members.retain(|member| member.node != node);
         if self.active_members() == 0 {
@@ -390,6 +396,8 @@ fn count(nodes: usize) -> u32 {
 
 /// How far giving up a node advances the revision: further than any cluster changes its map.
 pub(crate) const GIVE_UP_REVISIONS: u64 = 1 << 32;
+/// How many invitations a survivor's map may have missed. A higher number is a typing error.
+const UNSEEN_NODES_MAX: u64 = 1_024;
 /// The supported replication factors. An even factor tolerates no more failures than the odd factor
 /// below it.
 const REPLICATIONS: [u32; 3] = [1, 3, 5];

@@ -404,6 +404,9 @@ fn a_cursor_from_before_a_recovery_is_refused_wherever_the_survivor_crashes() {
         recover(&mut cluster, &gone);
         let written = cluster.put(survivor, "hello", "after");
         assert!(written.index > undone.index, "{crash_after_ms:?}");
+        // An old index on top of the floor would add up, and pass the floor of a later recovery.
+        let floor = map(&cluster, survivor).index_floor();
+        assert!(written.index.0 <= floor.0 + 4, "{written:?}");
         let failure = refused(cluster.call(survivor, watch(undone.index)));
         assert_eq!(failure.kind, ErrorKind::Compacted);
         let page = cluster.call(survivor, watch(written.index.prev()));

@@ -41,6 +41,17 @@ fn giving_up_a_node_may_leave_fewer_nodes_than_replicas() {
     assert!(matches!(last, Err(Refusal::TooFewNodes { left: 0, .. })));
 }
 
+#[test]
+fn giving_up_a_node_that_the_map_has_not_seen_retires_its_number() {
+    let map = changed(&founded(3), &[MapChange::GiveUp(NodeId(5))]);
+    assert!(map.was_removed(NodeId(5)));
+    let far = NodeId(u64::MAX);
+    assert_eq!(
+        map.change(&MapChange::GiveUp(far)),
+        Err(Refusal::NoMember(far))
+    );
+}
+
 fn place(group: u32, add: &[u64], remove: &[u64]) -> MapChange {
     MapChange::Place {
         group: GroupId(group),

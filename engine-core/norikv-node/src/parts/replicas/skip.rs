@@ -66,9 +66,8 @@ impl LocalReplicas {
             && !self.skips.is_pending(group)
             && let Some(replica) = self.get(group).filter(|own| own.raft.can_skip())
         {
-            let index = LogIndex(self.skips.floor.0.saturating_add(replica.applied.index.0));
             let at = Version {
-                index,
+                index: self.skips.floor,
                 ..replica.applied
             };
             let session = SessionId::skip_of(group);
