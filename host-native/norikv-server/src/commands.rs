@@ -153,6 +153,10 @@ fn client_with(target: &Target, adjust: impl FnOnce(&mut Config)) -> Result<Clie
     let mut config = Config::new(endpoints(target)?);
     config.timeout = target.timeout().unwrap_or(TIMEOUT);
     adjust(&mut config);
+    if config.endpoints.len() > 1 {
+        // A node that hangs must leave time for another one.
+        config.attempt_timeout = config.attempt_timeout.min(config.timeout / 2);
+    }
     config.check()?;
     Ok(Client::secured(config, security(target)?))
 }

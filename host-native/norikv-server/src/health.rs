@@ -20,7 +20,7 @@ pub(crate) use self::survey::{Clock, Survey, first_answer};
 #[derive(Debug)]
 pub(crate) struct GroupHealth {
     pub(crate) group: u32,
-    /// The members by the newest log, or by the plan if no replica answers.
+    /// The members by the newest log. If no replica answers, the nodes that may hold one.
     pub(crate) members: ReplicasBody,
     /// The nodes that answer with a replica whose votes count.
     pub(crate) live: BTreeSet<u64>,
@@ -81,7 +81,7 @@ impl GroupHealth {
         Self {
             group,
             members: members.unwrap_or_else(|| ReplicasBody {
-                voters: plan.to_vec(),
+                voters: possible_holders(plan, views),
                 ..ReplicasBody::default()
             }),
             live: held.iter().map(|(node, _)| *node).collect(),
@@ -96,13 +96,12 @@ impl GroupHealth {
             is_live(node) || self.unreachable.contains(&node)
         }) {
             Condition::NoMajority
-        } else if !self.current.is_empty() {
-            // A replica loses its leader within an election timeout of the majority's loss.
-            Condition::Serves
-        } else if has_majority(&self.members, is_live) {
+        } else if !has_majority(&self.members, is_live) {
+            Condition::Unknown
+        } else if self.current.is_empty() {
             Condition::NoLeader
         } else {
-            Condition::Unknown
+            Condition::Serves
         }
     }
 
@@ -121,6 +120,19 @@ impl GroupHealth {
     pub(crate) fn can_spare(&self, node: u64) -> bool {
         let stays = |voter| voter != node && self.current.contains(&voter);
         !self.voters().contains(&node) || has_majority(&self.members, stays)
+    }
+}
+
+/// The nodes that may hold a group of which no replica answers. The plan is ahead of the facts if it
+/// has moved the group off a node that is away.
+fn possible_holders(plan: &[u64], views: &[&ClusterBody]) -> Vec<u64> {
+    let members = views.iter().flat_map(|view| &view.members);
+    let mut silent: BTreeSet<u64> = members.map(|member| member.node).collect();
+    silent.retain(|node| views.iter().all(|view| view.node != *node));
+    if silent.is_empty() || plan.iter().all(|node| silent.contains(node)) {
+        plan.to_vec()
+    } else {
+        Vec::from_iter(silent)
     }
 }
 

@@ -7,7 +7,7 @@ use axum::extract::State;
 use axum::http::header::CONTENT_TYPE;
 use axum::http::{HeaderValue, Response, StatusCode};
 use axum::response::IntoResponse;
-use norikv_api::{ClusterBody, ProcessBody, ReportBody};
+use norikv_api::{ClusterBody, ErrorBody, ProcessBody, ReportBody};
 use norikv_frontend::Service;
 use norikv_protocol::{KnownAccess, NodeStatus};
 use norikv_types::ErrorKind;
@@ -77,7 +77,9 @@ fn was_removed(status: &NodeStatus) -> bool {
 
 fn removed(status: &NodeStatus) -> Response<Body> {
     let message = format!("{} was removed from the cluster", status.node);
-    reply::refused(ErrorKind::NoLeader, message)
+    let mut body = ErrorBody::refused(ErrorKind::NoLeader, message);
+    "stop this node, and ask a member".clone_into(&mut body.next);
+    reply::json(StatusCode::SERVICE_UNAVAILABLE, &body)
 }
 
 fn any_in_doubt(status: &NodeStatus) -> bool {

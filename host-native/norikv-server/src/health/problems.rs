@@ -48,6 +48,11 @@ impl Survey {
                 "there is no majority, so nothing can be read or written",
                 "start the nodes that are away; if they are lost, see `norikv cluster recover --help`",
             ),
+            self.rivals.first().map(|node| Problem {
+                groups: "the cluster".to_owned(),
+                found: format!("it is split: node {node} was recovered apart, and takes writes too"),
+                remedy: "stop the nodes of one side for good; `norikv export --endpoint` saves their keys first",
+            }),
         ];
         problems.into_iter().flatten().collect()
     }

@@ -21,6 +21,8 @@ pub(crate) struct Survey {
     /// The disk of each node that reports it.
     pub(crate) disks: Vec<(u64, DiskBody)>,
     pub(crate) groups: Vec<GroupHealth>,
+    /// Nodes that serve apart from this cluster: each side has given the other up.
+    pub(crate) rivals: Vec<u64>,
 }
 
 /// A node's clock, as read from this machine.
@@ -72,7 +74,12 @@ impl Survey {
 
     fn new(seen: ClusterBody, map: Option<MapBody>, reports: Reports) -> Self {
         let (mut views, mut clocks, mut disks) = (Vec::new(), Vec::new(), Vec::new());
+        let mut rivals = Vec::new();
         for (node, (report, clock)) in reports {
+            if !has_member(&seen, node) {
+                rivals.extend(report.view.ready.then_some(node));
+                continue;
+            }
             clocks.extend(clock);
             disks.extend(report.disk.map(|disk| (node, disk)));
             views.push(report.view);
@@ -83,6 +90,7 @@ impl Survey {
         }
         Self {
             groups: GroupHealth::of_all(&Vec::from_iter(&views)),
+            rivals,
             disks,
             seen,
             map,
@@ -130,6 +138,10 @@ pub(crate) async fn first_answer(client: &Client) -> Result<(&str, ClusterBody),
     Ok(select_ok(asked).await?.0)
 }
 
+fn has_member(view: &ClusterBody, node: u64) -> bool {
+    view.members.iter().any(|own| own.node == node)
+}
+
 async fn map_at(client: &Client, seen: &ClusterBody) -> Option<MapBody> {
     seen.map.as_ref()?;
     client.map().await.ok()
@@ -145,8 +157,8 @@ async fn ask_members(client: &Client, seen: &ClusterBody) -> Reports {
             let (sent_ms, start) = (unix_ms(), Instant::now());
             let report = client.report_of(address).await.ok()?;
             let (node, clock) = (report.view.node, Clock::of(&report.view, sent_ms, start));
-            let is_member = seen.members.iter().any(|own| own.node == node);
-            (is_member && report.view.cluster == seen.cluster).then_some((node, (report, clock)))
+            let counts = has_member(seen, node) || !has_member(&report.view, seen.node);
+            (counts && report.view.cluster == seen.cluster).then_some((node, (report, clock)))
         });
     }
     join_all(asked).await.into_iter().flatten().collect()

@@ -54,7 +54,7 @@ fn only_voters_that_hold_the_data_make_a_majority() {
 
 #[test]
 fn nodes_that_only_the_operator_cannot_reach_are_not_called_lost() {
-    assert_eq!(health(&[2, 3], &["ready"]).condition(), Condition::Serves);
+    assert_eq!(health(&[2, 3], &["ready"]).condition(), Condition::Unknown);
     assert_eq!(health(&[2, 3], &["waits"]).condition(), Condition::Unknown);
 }
 
@@ -69,4 +69,11 @@ fn a_voter_can_be_spared_only_if_a_current_majority_remains() {
         );
     }
     assert!(!health(&[3], &["ready", "ready"]).can_spare(1));
+}
+
+#[test]
+fn a_group_that_no_planned_node_holds_needs_the_node_that_is_away() {
+    let health = health(&[4], &["empty"; 3]);
+    assert_eq!(health.missing(), [4].into());
+    assert!(!health.can_spare(4));
 }

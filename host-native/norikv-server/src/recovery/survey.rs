@@ -21,18 +21,15 @@ pub(crate) struct Survey {
 }
 
 impl Survey {
-    /// Asks every node that is not `gone`, beginning with those that the view `seen` names.
-    pub(crate) async fn of(
-        client: &Client,
-        seen: &ClusterBody,
-        gone: &BTreeSet<u64>,
-    ) -> Result<Self> {
+    /// Asks every node that is not `gone`, beginning with those that the first answer names.
+    pub(crate) async fn of(client: &Client, gone: &BTreeSet<u64>) -> Result<Self> {
+        let (endpoint, seen) = health::first_answer(client).await?;
         ensure!(
             seen.map.is_some(),
             "node {} has no cluster map, which is required to recover from a lost majority; restore a backup",
             seen.node
         );
-        let map = client.map().await?;
+        let map = client.at(endpoint).map().await?;
         let mut survey = Self {
             views: BTreeMap::new(),
             addresses: BTreeMap::new(),
@@ -49,7 +46,7 @@ impl Survey {
                 survey.addresses.entry(view.node).or_insert(endpoint);
             }
         }
-        survey.learn(seen);
+        survey.learn(&seen);
         // Each answer may name members that were not known before.
         while let Some(node) = survey.next_to_ask(gone) {
             let address = survey.addresses.get(&node).with_context(|| {

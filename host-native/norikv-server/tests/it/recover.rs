@@ -104,3 +104,30 @@ fn a_voter_on_an_empty_disk_is_no_survivor() {
         said.contains("--gone 2,3").then_some(())
     });
 }
+
+#[test]
+fn status_reports_two_sides_that_were_both_recovered() {
+    let cluster = Cluster::start();
+    let succeeds = |args: &[&str]| cluster.run(args).status.success().then_some(());
+    wait_for("a map on every node", || {
+        let has_map = |node: &crate::cluster::Node| node.folder.join("store/map").exists();
+        cluster.nodes.iter().all(has_map).then_some(())
+    });
+    let recover = |gone| {
+        wait_for("a recovery", || {
+            succeeds(&["cluster", "recover", "--gone", gone, "--yes"])
+        });
+    };
+    cluster.nodes[0].kill();
+    cluster.nodes[1].kill();
+    recover("1,2");
+    cluster.nodes[2].kill();
+    let _first = cluster.nodes[0].restart();
+    recover("2,3");
+    let _third = cluster.nodes[2].restart();
+    wait_for("a report of the split", || {
+        output_text(&cluster.run(&["cluster", "status"]))
+            .contains("it is split")
+            .then_some(())
+    });
+}

@@ -7,7 +7,6 @@ use anyhow::Result;
 use norikv_api::MapBody;
 use norikv_client::Client;
 
-use super::first_answer;
 use crate::cli::Recover;
 use crate::output::{self, Output};
 use crate::recovery::{Survey, format_nodes, numbers};
@@ -19,7 +18,7 @@ pub(in crate::commands) async fn run(
     output: Output,
 ) -> Result<ExitCode> {
     let gone: BTreeSet<u64> = args.gone.iter().copied().collect();
-    let survey = Survey::of(client, &first_answer(client).await?.1, &gone).await?;
+    let survey = Survey::of(client, &gone).await?;
     let plan = survey.plan(&gone);
     if plan.losses.is_empty() {
         output::note(nothing_to_do(&gone, &survey.map));
