@@ -276,21 +276,17 @@ pub(crate) fn next_step(
             ));
         }
     }
-    let stays = |node: &&NodeId| !remove.contains(node);
-    let voters: BTreeSet<&NodeId> = configuration
-        .voters()
-        .iter()
-        .chain(add)
-        .filter(stays)
-        .collect();
-    let away = voters.iter().filter(|node| !liveness.is_live(cx, ***node));
-    let away: Vec<NodeId> = away.map(|node| **node).collect();
-    let loses_voter = remove.iter().any(|node| configuration.is_voter(*node));
-    if loses_voter && !away.is_empty() && away.len() * 2 >= voters.len() {
-        return Step::Wait(format!(
-            "the remaining voters would have no majority until these nodes are back: {}",
-            Ids(&away)
-        ));
+    if remove.iter().any(|node| configuration.is_voter(*node)) {
+        let voters = configuration.voters().iter().chain(add).copied();
+        let voters: BTreeSet<NodeId> = voters.filter(|node| !remove.contains(node)).collect();
+        let away = voters.iter().filter(|node| !liveness.is_live(cx, **node));
+        let away: Vec<NodeId> = away.copied().collect();
+        if !away.is_empty() && away.len() * 2 >= voters.len() {
+            return Step::Wait(format!(
+                "the remaining voters would have no majority until these nodes are back: {}",
+                Ids(&away)
+            ));
+        }
     }
     let promoted = add
         .iter()
