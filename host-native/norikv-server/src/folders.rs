@@ -139,11 +139,7 @@ pub(crate) fn of_node(folder: &Path, node: u64) -> std::path::PathBuf {
 
 /// Returns the host of `address`, without the port and without IPv6 brackets.
 fn host(address: &HostPort) -> String {
-    let text = address.to_string();
-    let host = text
-        .rsplit_once(':')
-        .map_or(text.as_str(), |(host, _)| host);
-    host.trim_matches(['[', ']']).to_owned()
+    address.host().trim_matches(['[', ']']).to_owned()
 }
 
 /// Marks the folder of a complete cluster.

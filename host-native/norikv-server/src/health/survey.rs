@@ -165,21 +165,16 @@ async fn ask_members(client: &Client, seen: &ClusterBody) -> Reports {
 }
 
 impl Clock {
-    /// The clock in a view that has just arrived.
+    /// Estimates the offset of the clock in a view that has just arrived. The request left at
+    /// `start`, when the local time was `sent_ms`.
     fn of(view: &ClusterBody, sent_ms: i64, start: Instant) -> Option<Self> {
-        let now_ms = view.process.as_ref()?.now_ms;
-        Some(Self::read(view.node, now_ms, sent_ms, start.elapsed()))
-    }
-
-    /// Estimates the clock offset. `reported_ms` is the time that the node reported, `sent_ms` is the local
-    /// time at which the request was sent, and `round_trip` is the round-trip time.
-    fn read(node: u64, reported_ms: u64, sent_ms: i64, round_trip: Duration) -> Self {
-        let half = i64::try_from(round_trip.as_millis() / 2).unwrap_or(i64::MAX);
-        Self {
-            node,
+        let reported_ms = view.process.as_ref()?.now_ms;
+        let half = i64::try_from(start.elapsed().as_millis() / 2).unwrap_or(i64::MAX);
+        Some(Self {
+            node: view.node,
             ahead_ms: reported_ms.cast_signed() - sent_ms - half,
             error_ms: half + 1,
-        }
+        })
     }
 }
 

@@ -13,7 +13,7 @@ use crate::commands::cluster::invite;
 use crate::commands::security;
 use crate::commands::signals::StopSignals;
 use crate::commands::start::join;
-use crate::config::{self, Advertise};
+use crate::config;
 use crate::folders;
 use crate::output::Output;
 
@@ -33,7 +33,7 @@ pub(super) async fn run(target: &Target, restart: bool, output: Output) -> Resul
     let invitation = invitation.context("inviting a node; `norikv dev` must be running")?;
     let mut ports = Ports::default();
     let (http, quic) = ports.draw()?;
-    let file = join::file_of(&invitation, http, quic, Advertise::default());
+    let file = join::file_of(&invitation, http, quic);
     let folder = folders::of_node(data_dir, file.node);
     invitation.settle(&file, &folder)?;
     drop(ports);

@@ -46,7 +46,7 @@ pub(super) async fn prepare(args: &Join, source: &Path, folder: &Path) -> Result
     }
     invitation::check_vacant(folder)?;
     let invitation = invitation?;
-    let file = with_flags(file_of(&invitation, http, quic, Advertise::default()), args)?;
+    let file = with_flags(file_of(&invitation, http, quic), args)?;
     check_valid(&invitation).await?;
     invitation.settle(&file, folder)?;
     Ok(path)
@@ -73,7 +73,6 @@ pub(in crate::commands) fn file_of(
     invitation: &Invitation,
     http: SocketAddr,
     quic: SocketAddr,
-    advertise: Advertise,
 ) -> NodeFile {
     NodeFile {
         cluster: invitation.cluster.clone(),
@@ -87,7 +86,7 @@ pub(in crate::commands) fn file_of(
         weight: None,
         founders: invitation.founders.clone(),
         access: None,
-        advertise,
+        advertise: Advertise::default(),
         begin: None,
         tuning: Tuning::default(),
         telemetry: None,

@@ -43,7 +43,7 @@ fn address_of(metadata: &[u8], quic: &HostPort) -> Option<NodeAddress> {
     let listens = str::from_utf8(metadata).ok()?.strip_prefix(PREFIX)?;
     let http = match listens.parse::<SocketAddr>() {
         Ok(own) if own.ip().to_canonical().is_unspecified() => {
-            format!("{}:{}", quic.to_string().rsplit_once(':')?.0, own.port())
+            format!("{}:{}", quic.host(), own.port())
         }
         _ => listens.to_owned(),
     };
