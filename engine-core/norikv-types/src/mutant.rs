@@ -429,6 +429,29 @@ mutants! {
     TrustsOwnClock: "norikv-node", Cluster, "takes the time of day from its own clock alone";
     /// A request that waited in a socket then overwrites a newer write.
     PauseNotCounted: "norikv-node", Cluster, "does not add its own pauses to the age of a write";
+    /// Its client cannot tell a quiet cluster from a node that is cut off.
+    WatchIgnoresSilence: "norikv-node", Cluster, "continues a watch although it hears no leader";
+    /// A cursor from before the recovery then skips new writes.
+    RecoveryReusesIndexes: "norikv-node", Cluster,
+        "continues a recovered group at the indexes of its lost entries";
+    /// Lost nodes that have changed their map often enough then serve beside the survivors.
+    RecoveryOutranked: "norikv-node", Cluster, "counts a recovery as one change of the map";
+    /// The group then has no majority, although the recovery is done.
+    RecoveryCountsEmpty: "norikv-node", Cluster, "counts a voter on an empty disk as a survivor";
+    /// The change takes effect at once, and can never commit.
+    RemovesLiveVoter: "norikv-node", Cluster,
+        "removes a voter although the others have no live majority";
+    /// The move can never end.
+    PlansSoleReplicaAway: "norikv-node", Cluster, "plans a sole replica on a node that is away";
+    /// A leader never sends entries that a follower has acknowledged.
+    OldCopyUnnoticed: "norikv-node", Cluster, "keeps a replica whose disk is an old copy";
+    /// Without a map no node can be invited or removed.
+    MapAwaitsAllFounders: "norikv-node", Cluster,
+        "founds no map while an initial node has never started";
+    /// A node may answer with an empty disk, or while it is cut off from its peers.
+    HealthCountsAnswers: "norikv-node", Cluster, "counts every voter that answers as healthy";
+    /// The other voters may be down or empty.
+    MayStopByPlan: "norikv-node", Cluster, "lets a node stop if its groups list enough other voters";
 }
 
 #[cfg(all(test, feature = "mutants"))]

@@ -22,6 +22,8 @@ use super::context::Context;
 use super::ids::PendingId;
 use super::liveness::Liveness;
 use super::map::MapCopy;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use super::replicas::{LocalReplica, LocalReplicas};
 use super::requests::{Action, Client, NewRequest, Requests};
 use crate::mismatch::Ids;
@@ -276,7 +278,10 @@ pub(crate) fn next_step(
             ));
         }
     }
-    if remove.iter().any(|node| configuration.is_voter(*node)) {
+    let removes_voter = remove.iter().any(|node| configuration.is_voter(*node));
+    #[cfg(feature = "mutants")]
+    let removes_voter = removes_voter && !mutants::removes_live_voter();
+    if removes_voter {
         let voters = configuration.voters().iter().chain(add).copied();
         let voters: BTreeSet<NodeId> = voters.filter(|node| !remove.contains(node)).collect();
         let away = voters.iter().filter(|node| !liveness.is_live(cx, **node));

@@ -321,6 +321,10 @@ impl Founding {
         decided: &Directory,
         answered: &BTreeMap<NodeId, DirectoryId>,
     ) -> bool {
+        #[cfg(feature = "mutants")]
+        if mutants::map_awaits_all_founders() {
+            return false;
+        }
         let (own, founders) = (cx.config.id, &decided.founders);
         let takes_part = |(node, id): &(NodeId, DirectoryId)| {
             answered.get(node) == Some(id) && (*node == own || self.is_extended(*node))

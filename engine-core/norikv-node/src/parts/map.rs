@@ -19,6 +19,8 @@ use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use super::context::Context;
 use super::founding::Founding;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use crate::config::NodeConfig;
 use crate::io::Output;
 use crate::mismatch::Ids;
@@ -58,6 +60,10 @@ impl MapCopy {
 
     /// Replaces the copy if `map` is newer. Returns whether it is.
     pub(crate) fn adopt(&mut self, cx: &mut Context, map: ClusterMap) -> bool {
+        #[cfg(feature = "mutants")]
+        if mutants::outranks_recovery(self.revision(), map.revision) {
+            return false;
+        }
         if self.revision() >= Some(map.revision) {
             return false;
         }

@@ -76,3 +76,39 @@ pub(crate) fn term_of_other_entry(decided: Option<&Decided>) -> Option<Term> {
     let decided = decided.filter(|_| breaks(Mutant::OutcomeByIndexAlone))?;
     Some(decided.version.term)
 }
+
+/// Continues a watch although a group has no leader here.
+pub(crate) fn watch_ignores_silence() -> bool {
+    breaks(Mutant::WatchIgnoresSilence)
+}
+
+/// Ignores the index above which recovered groups continue.
+pub(crate) fn recovery_reuses_indexes() -> bool {
+    breaks(Mutant::RecoveryReusesIndexes)
+}
+
+/// Keeps its `own` map if that has seen more changes than `theirs`, even if those are recoveries.
+pub(crate) fn outranks_recovery(own: Option<u64>, theirs: u64) -> bool {
+    let changes = |revision: u64| (revision >> 32) + (revision & u64::from(u32::MAX));
+    breaks(Mutant::RecoveryOutranked) && own.map(changes) >= Some(changes(theirs))
+}
+
+/// Removes a voter without asking whether the others are live.
+pub(crate) fn removes_live_voter() -> bool {
+    breaks(Mutant::RemovesLiveVoter)
+}
+
+/// Lets a group shrink onto a node that is away.
+pub(crate) fn plans_sole_replica_away() -> bool {
+    breaks(Mutant::PlansSoleReplicaAway)
+}
+
+/// Ignores a leader's report of lost entries.
+pub(crate) fn old_copy_unnoticed() -> bool {
+    breaks(Mutant::OldCopyUnnoticed)
+}
+
+/// Founds the map only with all initial nodes.
+pub(crate) fn map_awaits_all_founders() -> bool {
+    breaks(Mutant::MapAwaitsAllFounders)
+}

@@ -19,6 +19,8 @@ use super::founding::Founding;
 use super::liveness::Liveness;
 use super::map::MapCopy;
 use super::map_tasks::MapGoal;
+#[cfg(feature = "mutants")]
+use super::mutants;
 use crate::config::VERSION;
 
 /// The planner's inputs besides the map.
@@ -157,6 +159,8 @@ impl Planner {
         let missing_with_replicas = self.missing_with_replicas(map);
         let mut plans = map.groups.iter();
         let shrinks = plans.any(|plan| !plan.pinned && plan.replicas.len() > replication(map));
+        #[cfg(feature = "mutants")]
+        let shrinks = shrinks && !mutants::plans_sole_replica_away();
         let gone = self.gone.iter();
         let away = gone.filter(|(node, since)| {
             let long = cx.now.since(**since) >= cx.config.replace_after;

@@ -6,6 +6,8 @@
 use norikv_types::{NodeId, Version};
 
 use crate::parts::context::Context;
+#[cfg(feature = "mutants")]
+use crate::parts::mutants;
 use crate::parts::replicas::{LocalReplica, LocalReplicas};
 use crate::wire::{Item, LostEntries};
 use crate::{Event, Lane};
@@ -31,6 +33,10 @@ pub(crate) fn handle_lost_entries(
     replicas: &mut LocalReplicas,
     lost: LostEntries,
 ) {
+    #[cfg(feature = "mutants")]
+    if mutants::old_copy_unnoticed() {
+        return;
+    }
     let group = lost.group;
     let raft = replicas.raft_mut(group);
     if raft.is_some_and(|raft| raft.check_rollback(lost.term, lost.acknowledged)) {

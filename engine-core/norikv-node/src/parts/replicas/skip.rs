@@ -14,6 +14,8 @@ use norikv_types::{GroupId, LogIndex, Version, WallMs};
 use super::LocalReplicas;
 use crate::io::Output;
 use crate::parts::context::Context;
+#[cfg(feature = "mutants")]
+use crate::parts::mutants;
 use crate::{PortError, PortErrorKind, SessionId};
 
 #[derive(Debug, Default)]
@@ -37,6 +39,10 @@ impl Skips {
 impl LocalReplicas {
     /// Takes the floor from `map`, unless that has removed this node.
     pub(crate) fn raise_floor(&mut self, cx: &Context, map: &ClusterMap) {
+        #[cfg(feature = "mutants")]
+        if mutants::recovery_reuses_indexes() {
+            return;
+        }
         if !map.was_removed(cx.config.id) {
             self.skips.floor = self.skips.floor.max(map.index_floor());
         }

@@ -13,6 +13,8 @@ use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use super::REMOTE_WAIT;
 use crate::parts::context::Context;
+#[cfg(feature = "mutants")]
+use crate::parts::mutants;
 use crate::parts::replicas::LocalReplicas;
 
 #[derive(Debug, Default)]
@@ -49,6 +51,10 @@ impl Freshness {
         replicas: &LocalReplicas,
         mut groups: impl Iterator<Item = GroupId>,
     ) -> Result<(), Failure> {
+        #[cfg(feature = "mutants")]
+        if mutants::watch_ignores_silence() {
+            return Ok(());
+        }
         self.leaderless.retain(|group, _| replicas.contains(*group));
         self.unanswered
             .retain(|_, (_, last)| is_recent(cx.now, *last));
