@@ -284,7 +284,14 @@ pub(crate) fn next_step(
     if removes_voter {
         let voters = configuration.voters().iter().chain(add).copied();
         let voters: BTreeSet<NodeId> = voters.filter(|node| !remove.contains(node)).collect();
-        let away = voters.iter().filter(|node| !liveness.is_live(cx, **node));
+        // A node may be back with an empty disk, so it must also have accepted entries since.
+        let lags = |node: NodeId| {
+            let mut peers = status.peers.iter();
+            peers.any(|peer| peer.id == node && peer.state != PeerState::Replicate)
+        };
+        let away = voters
+            .iter()
+            .filter(|node| !liveness.is_live(cx, **node) || lags(**node));
         let away: Vec<NodeId> = away.copied().collect();
         if !away.is_empty() && away.len() * 2 >= voters.len() {
             return Step::Wait(format!(
