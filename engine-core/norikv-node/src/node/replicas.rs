@@ -204,6 +204,7 @@ impl Node {
         let (own, version) = (cx.config.id, snapshot.version());
         let is_member = configuration.as_ref().map(|members| members.contains(own));
         let (proposals, reads) = replicas.skip_to_snapshot(cx, group, version, time, is_member);
+        self.lifecycle.schedule_member_queries(cx);
         cx.emit_event(Event::SnapshotInstalled {
             group,
             from: installed.source,

@@ -36,7 +36,8 @@ impl Lifecycle {
 
     /// Asks all nodes whether the leaderless local replicas are still members. Such a replica may
     /// have been removed while this node was down. Its campaigns do not find that out if the
-    /// members that it knows have left too.
+    /// members that it knows have left too. A replica that its own configuration lacks asks as well: it
+    /// may have got its removal in a snapshot, and then never applies that entry.
     pub(crate) fn handle_timeout(
         &mut self,
         cx: &mut Context,
@@ -48,11 +49,12 @@ impl Lifecycle {
         }
         self.query_at = None;
         let own = cx.config.id;
-        let leaderless = replicas.groups_where(|replica| replica.leader.is_none());
-        if !leaderless.is_empty() {
+        let unsure =
+            replicas.groups_where(|replica| replica.leader.is_none() || !replica.has_member(own));
+        if !unsure.is_empty() {
             self.schedule_member_queries(cx);
         }
-        for group in leaderless {
+        for group in unsure {
             for node in map.nodes().iter().filter(|node| **node != own) {
                 let item = Item::MemberQuery { group };
                 cx.frames.push(*node, Lane::Control, &item);
