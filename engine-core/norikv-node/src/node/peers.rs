@@ -79,7 +79,7 @@ impl Node {
             Ok(reader) => reader,
             Err(reason) => return self.refuse_frame(from, reason),
         };
-        let removed = self.map.get().is_some_and(|map| map.was_removed(from));
+        let removed = self.map.was_removed(from);
         loop {
             match reader.next() {
                 Ok(Some(item)) if removed => self.map.handle_removed(&mut self.cx, from, item),

@@ -30,6 +30,7 @@ impl Node {
         let (cx, replicas) = (&mut self.cx, &mut self.replicas);
         match output {
             raft::Output::Persist(persist) => replicas.persist(cx, group, persist),
+            raft::Output::Send { to, .. } if self.map.was_removed(to) => {}
             raft::Output::Send { to, message } => cx.send_raft(to, group, message),
             raft::Output::Apply { entries } => {
                 self.watches.begin_apply(group, &entries);

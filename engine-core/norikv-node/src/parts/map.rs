@@ -123,7 +123,13 @@ impl MapCopy {
 
     /// Whether the map says that this node was removed. A map from before its invitation does not.
     pub(crate) fn is_removed(&self, cx: &Context) -> bool {
-        self.get().is_some_and(|map| map.was_removed(cx.config.id))
+        self.was_removed(cx.config.id)
+    }
+
+    /// Whether `node` was removed. No Raft message may pass between it and a member: after a recovery
+    /// their logs differ, even within one term.
+    pub(crate) fn was_removed(&self, node: NodeId) -> bool {
+        self.get().is_some_and(|map| map.was_removed(node))
     }
 
     /// Schedules the next poll. Returns whether the regular work on the map is due now.
