@@ -1,13 +1,13 @@
 //! The copy of the cluster map in a node's data directory.
 //!
 //! **Invariant: a damaged copy counts as missing.** A starting node uses the copy to find the other
-//! members, which then send it the newest map. So the file is not synced, and losing it in a power
-//! cut does no harm.
+//! members, which then send it the newest map. The last survivor of a cluster has nobody to ask,
+//! so the file is synced.
 //!
 //! The file `map` is described in `docs/formats/kept-map.md`.
 
-use std::fs;
-use std::io;
+use std::fs::{self, File};
+use std::io::{self, Write};
 use std::path::Path;
 
 use norikv_placement::ClusterMap;
@@ -34,11 +34,14 @@ pub(crate) fn read(directory: &Path) -> io::Result<Option<ClusterMap>> {
 /// Stores a newer map in the directory.
 ///
 /// # Errors
-/// When an I/O operation fails. The old file is then unchanged.
+/// When an I/O operation fails. The file then holds the old map or the new one.
 pub(crate) fn write(directory: &Path, map: &ClusterMap) -> io::Result<()> {
     let temp_path = directory.join("map.new");
-    fs::write(&temp_path, encode(map))?;
-    fs::rename(&temp_path, directory.join(FILE))
+    let mut file = File::create(&temp_path)?;
+    file.write_all(&encode(map))?;
+    file.sync_all()?;
+    fs::rename(&temp_path, directory.join(FILE))?;
+    File::open(directory)?.sync_all()
 }
 
 fn encode(map: &ClusterMap) -> Vec<u8> {
