@@ -18,6 +18,7 @@ pub mod config;
 mod directory;
 mod error;
 mod event;
+pub mod health;
 pub mod host;
 pub mod io;
 mod mismatch;

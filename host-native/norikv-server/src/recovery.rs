@@ -14,10 +14,13 @@ use std::collections::BTreeSet;
 
 pub(crate) use self::survey::Survey;
 
-/// `node 2`, or `nodes 2 and 3`.
+/// `node 2`, or `nodes 2, 3 and 4`.
 pub(crate) fn format_nodes(nodes: &BTreeSet<u64>) -> String {
-    let word = if nodes.len() == 1 { "node" } else { "nodes" };
-    format!("{word} {}", numbers(nodes, " and "))
+    let all = numbers(nodes, ", ");
+    match all.rsplit_once(", ") {
+        Some((others, last)) => format!("nodes {others} and {last}"),
+        None => format!("node {all}"),
+    }
 }
 
 pub(crate) fn numbers(nodes: &BTreeSet<u64>, between: &str) -> String {

@@ -13,7 +13,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use norikv_api::MapChangeBody;
 use norikv_client::Client;
-use norikv_types::GroupId;
+use norikv_types::{GroupId, NodeId};
 use serde::Serialize;
 
 use crate::cli::{Cluster, Setting, Target};
@@ -28,7 +28,7 @@ struct Row {
     address: Option<String>,
     /// The node's SWIM state, as the answering node sees it.
     state: String,
-    /// The groups it leads, as the answering node sees it.
+    /// The groups that it leads, by its own report.
     groups_led: Vec<u32>,
     /// The node's highest term, as it reports it. Absent if it does not answer.
     term: Option<u64>,
@@ -86,11 +86,9 @@ async fn status(client: &Client, output: Output) -> Result<ExitCode> {
             node: member.node,
             address: survey.address_of(member.node).cloned(),
             state: member.state.clone(),
-            groups_led: seen
-                .groups
-                .iter()
-                .filter(|group| group.leader == Some(member.node))
-                .map(|group| group.group)
+            groups_led: (survey.groups.iter())
+                .filter(|own| own.leader == Some(NodeId(member.node)) && own.group != GroupId::MAP)
+                .map(|own| own.group.0)
                 .collect(),
             term: replicas().map(|replica| replica.term).max(),
             applied: own

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::{Condition, GroupHealth, Survey, name_groups};
+use norikv_node::health::{Condition, GroupHealth};
+
+use super::{Survey, name_groups};
 
 /// A problem that some groups share.
 #[derive(Debug)]
@@ -46,7 +48,7 @@ impl Survey {
             problem(
                 &self.groups_in(Condition::NoMajority),
                 "there is no majority, so nothing can be read or written",
-                "start the nodes that are away; if they are lost, see `norikv cluster recover --help`",
+                "start the nodes that are away; if they or their disks are lost, see `norikv cluster recover --help`",
             ),
             self.rivals.first().map(|node| Problem {
                 groups: "the cluster".to_owned(),
@@ -59,10 +61,10 @@ impl Survey {
 }
 
 fn problem(groups: &[&GroupHealth], found: &str, remedy: &'static str) -> Option<Problem> {
-    let missing: BTreeSet<u64> = groups.iter().flat_map(|own| own.missing()).collect();
-    let missing: Vec<String> = missing.iter().map(u64::to_string).collect();
+    let missing: BTreeSet<_> = groups.iter().flat_map(|own| own.missing()).collect();
+    let missing: Vec<String> = missing.iter().map(|node| node.0.to_string()).collect();
     (!groups.is_empty()).then(|| Problem {
-        groups: name_groups(groups),
+        groups: name_groups(groups.iter().map(|own| own.group)),
         found: match missing.as_slice() {
             [] => found.to_owned(),
             nodes => format!("{found} (missing: node {})", nodes.join(", ")),

@@ -1,9 +1,10 @@
 //! Decides whether a node may stop.
 
 use norikv_api::MayStopBody;
-use norikv_types::GroupId;
+use norikv_node::health::GroupHealth;
+use norikv_types::{GroupId, NodeId};
 
-use super::{GroupHealth, Survey, name_groups};
+use super::{Survey, name_groups};
 
 impl Survey {
     /// Whether every group keeps a majority that has caught up, if `node` stops now.
@@ -11,7 +12,7 @@ impl Survey {
         let needing: Vec<_> = self
             .groups
             .iter()
-            .filter(|own| !own.can_spare(node))
+            .filter(|own| !own.can_spare(NodeId(node)))
             .collect();
         let lasting: Vec<_> = needing
             .iter()
@@ -23,12 +24,12 @@ impl Survey {
         } else if lasting.is_empty() {
             format!(
                 "node {node} must not stop now: {} would have no majority that has caught up; `norikv cluster status` shows who is missing",
-                name_groups(&needing)
+                name_groups(needing.iter().map(|own| own.group))
             )
         } else {
             format!(
                 "node {node} cannot stop without an outage, however long you wait: {} would need three replicas; add nodes with `norikv cluster invite`, or raise `norikv cluster set replication`",
-                name_groups(&lasting)
+                name_groups(lasting.iter().map(|own| own.group))
             )
         };
         let mut verdict = MayStopBody::default();
@@ -41,10 +42,10 @@ impl Survey {
 /// Whether a group has fewer than three replicas, and no move will change that.
 fn is_too_small(survey: &Survey, health: &GroupHealth) -> bool {
     let plan = survey.map.as_ref().and_then(|map| match health.group {
-        group if group == GroupId::MAP.0 => Some(&map.map_replicas),
-        group => map.groups.get(group as usize).map(|plan| &plan.replicas),
+        GroupId::MAP => Some(&map.map_replicas),
+        group => map.groups.get(group.0 as usize).map(|plan| &plan.replicas),
     });
     let voters = health.voters();
-    let moves = plan.is_some_and(|plan| voters != plan.iter().copied().collect());
+    let moves = plan.is_some_and(|plan| voters != plan.iter().copied().map(NodeId).collect());
     voters.len() < 3 && health.members.learners.is_empty() && !moves
 }

@@ -6,8 +6,9 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use futures::future::{join_all, select_ok};
 use norikv_api::{ClusterBody, DiskBody, HealthBody, MapBody, ReportBody};
 use norikv_client::{Client, Error};
+use norikv_node::health::{Condition, GroupHealth};
 
-use super::{Condition, GroupHealth};
+use super::status_of;
 
 pub(crate) struct Survey {
     /// The view of the first node that answered.
@@ -89,7 +90,7 @@ impl Survey {
             views.push(seen.clone());
         }
         Self {
-            groups: GroupHealth::of_all(&Vec::from_iter(&views)),
+            groups: GroupHealth::of_all(&Vec::from_iter(views.iter().map(status_of))),
             rivals,
             disks,
             seen,

@@ -1,3 +1,6 @@
+use norikv_api::ClusterBody;
+use norikv_node::health::{Condition, GroupHealth};
+use norikv_types::NodeId;
 use serde_json::json;
 
 use super::*;
@@ -34,9 +37,8 @@ fn view(node: u64, alive: &[u64], replica: &str) -> ClusterBody {
 fn health(alive: &[u64], replicas: &[&str]) -> GroupHealth {
     let views = (1..)
         .zip(replicas)
-        .map(|(node, own)| view(node, alive, own));
-    let views: Vec<ClusterBody> = views.collect();
-    GroupHealth::of_all(&Vec::from_iter(&views)).remove(0)
+        .map(|(node, own)| status_of(&view(node, alive, own)));
+    GroupHealth::of_all(&Vec::from_iter(views)).remove(0)
 }
 
 #[test]
@@ -44,6 +46,7 @@ fn only_voters_that_hold_the_data_make_a_majority() {
     let condition = |alive, replicas| health(alive, replicas).condition();
     assert_eq!(condition(&[], &["ready", "ready"]), Condition::Serves);
     assert_eq!(condition(&[], &["waits", "waits"]), Condition::NoLeader);
+    assert_eq!(condition(&[], &["ready", "waits"]), Condition::NoLeader);
     assert_eq!(condition(&[], &["ready"]), Condition::NoMajority);
     assert_eq!(condition(&[2], &["waits", "empty"]), Condition::NoMajority);
     assert_eq!(
@@ -60,20 +63,20 @@ fn nodes_that_only_the_operator_cannot_reach_are_not_called_lost() {
 
 #[test]
 fn a_voter_can_be_spared_only_if_a_current_majority_remains() {
-    assert!(health(&[], &["ready"; 3]).can_spare(1));
+    assert!(health(&[], &["ready"; 3]).can_spare(NodeId(1)));
     for third in ["waits", "empty", "in doubt"] {
         let health = health(&[], &["ready", "ready", third]);
         assert_eq!(
-            [1, 3, 4].map(|node| health.can_spare(node)),
+            [1, 3, 4].map(|node| health.can_spare(NodeId(node))),
             [false, true, true]
         );
     }
-    assert!(!health(&[3], &["ready", "ready"]).can_spare(1));
+    assert!(!health(&[3], &["ready", "ready"]).can_spare(NodeId(1)));
 }
 
 #[test]
 fn a_group_that_no_planned_node_holds_needs_the_node_that_is_away() {
     let health = health(&[4], &["empty"; 3]);
-    assert_eq!(health.missing(), [4].into());
-    assert!(!health.can_spare(4));
+    assert_eq!(health.missing(), [NodeId(4)].into());
+    assert!(!health.can_spare(NodeId(4)));
 }

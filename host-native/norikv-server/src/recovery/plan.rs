@@ -1,136 +1,85 @@
-//! Determines which groups lost their majority, and which surviving replica takes over each group.
-//!
-//! **Invariant: the survivor with the newest log is tried first.** Logs are compared by last term
-//! and then by last index, as in a Raft election among all survivors.
+//! Shows a [`RecoveryPlan`] to the operator.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use norikv_api::{ClusterBody, ReplicaBody, ReplicasBody, VersionBody};
-use norikv_types::GroupId;
+use anyhow::{Result, anyhow};
+use norikv_api::{ClusterBody, VersionBody};
+use norikv_node::health::{Loss, RecoveryPlan, RecoveryStep};
+use norikv_types::{GroupId, NodeId};
 use serde::Serialize;
 
 use super::{format_nodes, numbers};
-use crate::{health, output};
+use crate::health::{name_groups, status_of};
+use crate::output;
 
 /// The plan of a recovery.
 #[derive(Debug)]
 pub(crate) struct Plan {
-    pub(super) gone: BTreeSet<u64>,
+    gone: BTreeSet<u64>,
     /// The total number of groups, including the group that stores the cluster map.
     groups: usize,
-    pub(crate) losses: Vec<Loss>,
+    pub(crate) losses: Vec<LossRow>,
+    pub(crate) steps: Vec<RecoveryStep>,
 }
 
-/// A group that lost its majority.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct Loss {
-    pub(super) group: u32,
-    /// The surviving replicas, starting with the one that should take over. If there are none, the
-    /// group restarts without any keys.
-    pub(super) survivors: Vec<Survivor>,
-    /// The node on which the group restarts if it has no survivors.
+/// A [`Loss`] in the command's output.
+#[derive(Debug, Serialize)]
+pub(crate) struct LossRow {
+    group: u32,
+    survivors: Vec<Survivor>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) begins_on: Option<u64>,
-    /// The highest term that any survivor knows.
-    pub(super) term: u64,
-    /// The newest entry that any survivor knows to be committed.
-    pub(super) committed: VersionBody,
+    begins_on: Option<u64>,
+    term: u64,
+    committed: VersionBody,
 }
 
-/// A surviving replica.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub(super) struct Survivor {
-    pub(super) node: u64,
-    /// The last entry of its log.
-    pub(super) last: VersionBody,
+#[derive(Debug, Serialize)]
+struct Survivor {
+    node: u64,
+    last: VersionBody,
 }
 
 impl Plan {
     /// Derives the plan from `views`, which holds the status of each surviving node.
-    pub(super) fn of(gone: &BTreeSet<u64>, views: &BTreeMap<u64, ClusterBody>) -> Self {
-        let groups = views.values().map(|view| view.groups.len()).max();
-        let groups = u32::try_from(groups.unwrap_or(0)).unwrap_or(u32::MAX);
-        let groups = (0..groups).chain([GroupId::MAP.0]);
-        let latest = views.values().flat_map(replicas).map(|own| own.term).max();
-        let latest = latest.unwrap_or(0);
-        let losses = groups.clone();
-        let losses = losses.filter_map(|group| Loss::of(group, gone, views, latest));
-        Self {
+    pub(super) fn of(
+        gone: &BTreeSet<u64>,
+        views: &BTreeMap<u64, ClusterBody>,
+        map_replicas: &[u64],
+    ) -> Result<Self> {
+        let views = Vec::from_iter(views.values().map(status_of));
+        let lost = gone.iter().copied().map(NodeId).collect();
+        let map_replicas = Vec::from_iter(map_replicas.iter().copied().map(NodeId));
+        let plan = RecoveryPlan::new(&lost, &views, &map_replicas).map_err(|empty| {
+            let nodes = empty.nodes.iter().map(|node| node.0).collect();
+            anyhow!(
+                "{} would still have no majority, because the data of {} is lost too; stop {1} for good, and repeat this with --gone {}",
+                name_groups(empty.groups),
+                format_nodes(&nodes),
+                numbers(&(gone | &nodes), ",")
+            )
+        })?;
+        Ok(Self {
             gone: gone.clone(),
-            losses: losses.collect(),
-            groups: groups.count(),
-        }
+            groups: views.first().map_or(0, |view| view.groups.len() + 1),
+            losses: plan.losses.iter().map(LossRow::of).collect(),
+            steps: plan.steps,
+        })
     }
 }
 
-impl Loss {
-    fn of(
-        group: u32,
-        gone: &BTreeSet<u64>,
-        views: &BTreeMap<u64, ClusterBody>,
-        latest: u64,
-    ) -> Option<Self> {
-        let held = views.iter();
-        let held = held.filter_map(|(node, view)| Some((*node, health::replica_of(view, group)?)));
-        // A replica without a configuration has not received anything from a leader yet.
-        let held = held.filter(|(_, replica)| replica.configuration.is_some());
-        let mut held: Vec<(u64, &ReplicaBody)> = held.collect();
-        held.sort_by_key(|(node, replica)| {
-            (
-                replica.last_term,
-                replica.last_index,
-                std::cmp::Reverse(*node),
-            )
+impl LossRow {
+    fn of(loss: &Loss) -> Self {
+        let survivors = loss.survivors.iter().map(|&(node, last)| Survivor {
+            node: node.0,
+            last: last.into(),
         });
-        held.reverse();
-        let newest = held
-            .first()
-            .and_then(|(_, newest)| newest.configuration.as_ref());
-        if newest.is_some_and(|members| has_majority(members, gone)) {
-            return None;
-        }
-        let replicas = held.iter().map(|(_, replica)| *replica);
-        let committed = replicas.clone().map(|replica| VersionBody {
-            term: replica.commit_term,
-            index: replica.commit_index,
-        });
-        // The term is 0 if the log is damaged.
-        let committed = committed.filter(|at| at.term > 0);
-        let begins_on = views.keys().nth(group as usize % views.len().max(1));
-        Some(Self {
-            group,
-            term: replicas.map(|replica| replica.term).max().unwrap_or(latest),
-            committed: committed.max_by_key(|at| at.index).unwrap_or_default(),
-            begins_on: begins_on.copied().filter(|_| held.is_empty()),
-            survivors: held
-                .into_iter()
-                .map(|(node, replica)| Survivor {
-                    node,
-                    last: VersionBody {
-                        term: replica.last_term,
-                        index: replica.last_index,
-                    },
-                })
-                .collect(),
-        })
-    }
-
-    /// Whether the group has no surviving replica.
-    pub(super) const fn is_empty(&self) -> bool {
-        self.survivors.is_empty()
-    }
-
-    /// The nodes to ask to take over the group, in order of preference.
-    pub(super) fn candidates(&self) -> impl Iterator<Item = u64> {
-        let survivors = self.survivors.iter().map(|survivor| survivor.node);
-        survivors.chain(self.begins_on)
-    }
-
-    pub(super) fn name(&self) -> String {
-        match self.group {
-            group if group == GroupId::MAP.0 => "the cluster's map".to_owned(),
-            group => format!("group {group}"),
+        Self {
+            group: loss.group.0,
+            survivors: survivors.collect(),
+            begins_on: loss.begins_on.map(|node| node.0),
+            term: loss.recovery.term.0,
+            committed: loss.recovery.committed.into(),
         }
     }
 }
@@ -139,6 +88,12 @@ impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (count, all) = (self.losses.len(), self.groups);
         let gone = format_nodes(&self.gone);
+        if count == 0 {
+            return write!(
+                f,
+                "Every group has a majority, but the map has not given up {gone} yet."
+            );
+        }
         writeln!(
             f,
             "{count} of {all} groups lost the majority of their replicas with {gone}. In each group, the survivor with the newest log takes over:\n"
@@ -165,8 +120,12 @@ impl fmt::Display for Plan {
             f,
             "{table}\n\nThe last writes to these groups may be missing. A write is acknowledged once a majority of the replicas has it, and that majority may have consisted only of lost nodes. No survivor can tell."
         )?;
-        let empty = self.losses.iter().filter(|loss| loss.is_empty());
-        let empty: Vec<String> = empty.map(Loss::name).collect();
+        // The map goes on from a survivor's copy.
+        let empty = self
+            .losses
+            .iter()
+            .filter(|loss| loss.survivors.is_empty() && loss.group != GroupId::MAP.0);
+        let empty: Vec<String> = empty.map(|loss| format!("group {}", loss.group)).collect();
         if !empty.is_empty() {
             write!(
                 f,
@@ -176,19 +135,6 @@ impl fmt::Display for Plan {
         }
         Ok(())
     }
-}
-
-fn replicas(view: &ClusterBody) -> impl Iterator<Item = &ReplicaBody> {
-    let groups = view
-        .groups
-        .iter()
-        .filter_map(|group| group.replica.as_ref());
-    groups.chain(view.map.iter().filter_map(|map| map.replica.as_ref()))
-}
-
-/// Whether the voters that are not `gone` are a majority.
-pub(super) fn has_majority(members: &ReplicasBody, gone: &BTreeSet<u64>) -> bool {
-    health::has_majority(members, |node| !gone.contains(&node))
 }
 
 #[cfg(test)]

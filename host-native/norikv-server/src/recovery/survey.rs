@@ -6,11 +6,11 @@ use anyhow::{Context, Result, bail, ensure};
 use futures::future::join_all;
 use norikv_api::{ClusterBody, MapBody, MapChangeBody, RecoverBody};
 use norikv_client::{Client, Consistency};
-use norikv_types::{ErrorKind, GroupId};
+use norikv_node::health::{Loss, RecoveryStep};
+use norikv_types::ErrorKind;
 
-use super::plan::{Loss, Plan, has_majority};
-use super::{format_nodes, numbers};
-use crate::health::{self, GroupHealth, name_groups};
+use super::plan::Plan;
+use crate::health::{self, name_groups};
 
 /// The answers of all nodes that are not gone.
 pub(crate) struct Survey {
@@ -66,35 +66,25 @@ impl Survey {
             survey.views.insert(node, view);
         }
         survey.check(client, gone).await?;
-        survey.check_data(gone)?;
         Ok(survey)
     }
 
     /// The groups that have lost their majority, and how each goes on.
-    pub(crate) fn plan(&self, gone: &BTreeSet<u64>) -> Plan {
-        Plan::of(gone, &self.views)
+    pub(crate) fn plan(&self, gone: &BTreeSet<u64>) -> Result<Plan> {
+        Plan::of(gone, &self.views, &self.map.map_replicas)
     }
 
     /// Carries out `plan`.
     pub(crate) async fn execute(&self, plan: &Plan) -> Result<()> {
-        let is_map = |loss: &&Loss| loss.group == GroupId::MAP.0;
-        if let Some(own) = plan.losses.iter().find(is_map) {
-            self.recover(own, &plan.gone).await?;
-        }
-        for node in &plan.gone {
-            let newest = self.newest_map()?;
-            newest.change_map(MapChangeBody::GiveUp(*node)).await?;
-        }
-        // A survivor needs the new map before it leads alone, or it would use lost indexes again.
-        // Repeating a change makes a node read the map.
-        if let Some(lost) = plan.gone.last() {
-            for node in self.views.keys() {
-                let survivor = self.client_of(*node)?;
-                survivor.change_map(MapChangeBody::GiveUp(*lost)).await?;
+        for step in &plan.steps {
+            match step {
+                RecoveryStep::Recover(loss) => self.recover(loss).await?,
+                RecoveryStep::GiveUp { node, at } => {
+                    let survivor = self.client_of(at.0)?;
+                    survivor.change_map(MapChangeBody::GiveUp(node.0)).await?;
+                }
+                step => bail!("this command cannot carry out {step:?}"),
             }
-        }
-        for loss in plan.losses.iter().filter(|loss| !is_map(loss)) {
-            self.recover(loss, &plan.gone).await?;
         }
         // A leader answers this read only once a majority has stored an entry of its term.
         let client = self.newest_map()?;
@@ -102,27 +92,6 @@ impl Survey {
         read.context(
             "not every group serves yet; see `norikv cluster status`, and run this command again",
         )?;
-        Ok(())
-    }
-
-    /// Fails if a group's majority counts on survivors that have lost their data.
-    fn check_data(&self, gone: &BTreeSet<u64>) -> Result<()> {
-        let groups = GroupHealth::of_all(&Vec::from_iter(self.views.values()));
-        let is_stuck = |own: &&GroupHealth| {
-            let is_live = |node| own.live.contains(&node);
-            !own.live.is_empty()
-                && has_majority(&own.members, gone)
-                && !health::has_majority(&own.members, is_live)
-        };
-        let stuck: Vec<_> = groups.iter().filter(is_stuck).collect();
-        let empty: BTreeSet<u64> = stuck.iter().flat_map(|own| &own.missing() - gone).collect();
-        ensure!(
-            stuck.is_empty(),
-            "{} would still have no majority, because the data of {} is lost too; stop {1} for good, and repeat this with --gone {}",
-            name_groups(&stuck),
-            format_nodes(&empty),
-            numbers(&(gone | &empty), ",")
-        );
         Ok(())
     }
 
@@ -185,16 +154,16 @@ impl Survey {
     }
 
     /// Makes the first suitable survivor the leader of the group.
-    async fn recover(&self, loss: &Loss, gone: &BTreeSet<u64>) -> Result<()> {
+    async fn recover(&self, loss: &Loss) -> Result<()> {
         let body = RecoverBody {
-            gone: gone.iter().copied().collect(),
-            term: loss.term,
-            committed: loss.committed,
-            empty: loss.is_empty(),
+            gone: loss.recovery.gone.iter().map(|node| node.0).collect(),
+            term: loss.recovery.term.0,
+            committed: loss.recovery.committed.into(),
+            empty: loss.survivors.is_empty(),
         };
         let mut refused = None;
         for node in loss.candidates() {
-            let answer = self.client_of(node)?.recover(loss.group, &body).await;
+            let answer = self.client_of(node.0)?.recover(loss.group.0, &body).await;
             match answer {
                 Ok(_) => return Ok(()),
                 // Another survivor has committed entries that this one lacks.
@@ -207,6 +176,6 @@ impl Survey {
             }
         }
         let why = refused.map_or_else(|| "nobody holds it".to_owned(), |why| why.to_string());
-        bail!("{} was not recovered: {why}", loss.name())
+        bail!("{} was not recovered: {why}", name_groups([loss.group]))
     }
 }

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use norikv_api::{ClusterBody, MapBody, ReplicasBody};
+use norikv_api::{ClusterBody, MapBody};
 use norikv_node::config::SnapshotOptions;
+use norikv_node::health::GroupHealth;
+use norikv_types::NodeId;
 
-use crate::health::{GroupHealth, Survey};
+use crate::health::Survey;
 
 /// The replicas that a node still has to receive or remove.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
@@ -23,17 +25,15 @@ pub(super) fn outstanding(map: &MapBody, groups: &[GroupHealth]) -> BTreeMap<u64
     let is_active = |node: &u64| map.member(*node).is_none_or(|own| own.role == "active");
     let plans = map.groups.iter().map(|plan| &plan.replicas);
     for (plan, health) in plans.chain([&map.map_replicas]).zip(groups) {
-        let plan: BTreeSet<u64> = plan.iter().copied().filter(is_active).collect();
-        let ReplicasBody {
-            voters, learners, ..
-        } = &health.members;
+        let plan: BTreeSet<NodeId> = plan.iter().copied().filter(is_active).map(NodeId).collect();
+        let (voters, learners) = (&health.members.voters, &health.members.learners);
         for node in plan.iter().filter(|node| !voters.contains(node)) {
-            moves.entry(*node).or_default().gets.push(health.group);
+            moves.entry(node.0).or_default().gets.push(health.group.0);
         }
         let mut holders = health.voters();
         holders.extend(learners);
         for node in holders.difference(&plan) {
-            moves.entry(*node).or_default().gives.push(health.group);
+            moves.entry(node.0).or_default().gives.push(health.group.0);
         }
     }
     moves
@@ -65,6 +65,7 @@ fn summary(map: &MapBody, moves: &BTreeMap<u64, Moves>, views: &[ClusterBody]) -
     let extra: usize = moves.values().map(|moves| moves.gives.len()).sum();
     let placed = match (count, extra) {
         (0, 0) => "every replica is where it belongs".to_owned(),
+        (0, 1) => "1 replica is still to be given up".to_owned(),
         (0, extra) => format!("{extra} replicas are still to be given up"),
         (1, _) => "1 replica is still to move".to_owned(),
         (count, _) => format!("{count} replicas are still to move"),

@@ -19,8 +19,8 @@ pub(in crate::commands) async fn run(
 ) -> Result<ExitCode> {
     let gone: BTreeSet<u64> = args.gone.iter().copied().collect();
     let survey = Survey::of(client, &gone).await?;
-    let plan = survey.plan(&gone);
-    if plan.losses.is_empty() {
+    let plan = survey.plan(&gone)?;
+    if plan.steps.is_empty() {
         output::note(nothing_to_do(&gone, &survey.map));
         return Ok(ExitCode::SUCCESS);
     }

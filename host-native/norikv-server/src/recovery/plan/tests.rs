@@ -1,4 +1,4 @@
-use norikv_api::{GroupBody, MapStatusBody};
+use norikv_api::{GroupBody, MapStatusBody, ReplicaBody};
 
 use super::*;
 
@@ -68,9 +68,15 @@ fn survivor_with_the_newest_log_takes_over() {
             map(),
         ),
     ];
-    let plan = Plan::of(&[2, 3, 5].into(), &views.into());
-    let nodes = |loss: &Loss| (loss.group, loss.candidates().collect::<Vec<_>>());
-    let losses: Vec<_> = plan.losses.iter().map(nodes).collect();
+    let plan = Plan::of(&[2, 3, 5].into(), &views.into(), &[1, 2, 4]).expect("a plan");
+    let nodes = |step: &RecoveryStep| match step {
+        RecoveryStep::Recover(loss) => Some((
+            loss.group.0,
+            Vec::from_iter(loss.candidates().map(|node| node.0)),
+        )),
+        _ => None,
+    };
+    let losses: Vec<_> = plan.steps.iter().filter_map(nodes).collect();
     assert_eq!(losses, [(0, vec![1]), (2, vec![1]), (3, vec![4, 1])]);
     let last = &plan.losses[2];
     // The entry that is committed is not the one with the latest term.
@@ -84,18 +90,4 @@ fn survivor_with_the_newest_log_takes_over() {
         message.contains(": group 2. Each restarts empty"),
         "{message}"
     );
-}
-
-#[test]
-fn both_halves_of_a_joint_configuration_need_a_majority() {
-    let members = |voters: &[u64], outgoing: &[u64]| ReplicasBody {
-        voters: voters.to_vec(),
-        outgoing: outgoing.to_vec(),
-        ..ReplicasBody::default()
-    };
-    let gone = BTreeSet::from([2, 3]);
-    assert!(has_majority(&members(&[1, 2, 4], &[]), &gone));
-    assert!(!has_majority(&members(&[1, 2, 3], &[]), &gone));
-    assert!(!has_majority(&members(&[1, 2, 4], &[1, 2, 3]), &gone));
-    assert!(!has_majority(&members(&[1, 2, 3, 4], &[]), &gone));
 }

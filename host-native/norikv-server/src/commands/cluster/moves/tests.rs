@@ -1,6 +1,7 @@
 use norikv_api::{AccessBody, GroupBody, GroupPlanBody};
 
 use super::*;
+use crate::health::status_of;
 
 fn map(groups: &[&[u64]]) -> MapBody {
     let groups = (0..).zip(groups).map(|(group, replicas)| GroupPlanBody {
@@ -46,7 +47,7 @@ fn view(groups: &[&[u64]]) -> ClusterBody {
 fn outstanding_moves_are_reported_per_node() {
     let mut map = map(&[&[1, 2, 4], &[1, 2, 3]]);
     let mut views = [view(&[&[1, 2, 3], &[1, 2, 3]])];
-    let moves = outstanding(&map, &GroupHealth::of_all(&[&views[0]]));
+    let moves = outstanding(&map, &GroupHealth::of_all(&[status_of(&views[0])]));
     let (gets, gives) = (vec![0], vec![0]);
     let expected = [
         (
@@ -86,6 +87,9 @@ fn a_drained_node_has_replicas_to_give_up_even_if_the_plan_keeps_them() {
     let mut map = map(&[&[1, 2, 3]]);
     let drained = r#"{"node":3,"role":"draining","weight":100}"#;
     map.members = vec![serde_json::from_str(drained).unwrap()];
-    let moves = outstanding(&map, &GroupHealth::of_all(&[&view(&[&[1, 2, 3]])]));
+    let moves = outstanding(
+        &map,
+        &GroupHealth::of_all(&[status_of(&view(&[&[1, 2, 3]]))]),
+    );
     assert_eq!(moves[&3].gives, [0]);
 }

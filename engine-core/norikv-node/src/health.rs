@@ -1,0 +1,196 @@
+//! The health of a cluster, from what its nodes report and not from the plan.
+//!
+//! **Invariant: a voter counts only if it answers and holds its group's data.** The model needs no
+//! majority, and nothing that older releases do not report. The server's commands judge by it, and
+//! the simulator compares it with the truth.
+
+#[cfg(feature = "mutants")]
+mod mutants;
+mod recovery;
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use norikv_protocol::{Configuration, MemberState, NodeStatus, PeerState, ReplicaStatus, Role};
+use norikv_types::{GroupId, NodeId};
+
+pub use self::recovery::{EmptySurvivors, Loss, RecoveryPlan, RecoveryStep};
+
+/// The facts about one group.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct GroupHealth {
+    /// The group.
+    pub group: GroupId,
+    /// The members by the newest log. If no replica answers, the nodes that may hold one.
+    pub members: Configuration,
+    /// The leader of the latest term, if it answers.
+    pub leader: Option<NodeId>,
+    /// Other configurations that voters with a leader still go by. They count in the next election.
+    earlier: Vec<Configuration>,
+    /// The nodes that answer with a replica whose votes count.
+    live: BTreeSet<NodeId>,
+    /// Those of them that have a leader.
+    led: BTreeSet<NodeId>,
+    /// The nodes to which the leader cannot stream entries.
+    lagging: BTreeSet<NodeId>,
+    /// The nodes that do not answer, although other nodes hear them.
+    unreachable: BTreeSet<NodeId>,
+}
+
+/// Whether a group can serve, from best to worst.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Condition {
+    /// A majority has a leader.
+    Serves,
+    /// A majority is there, but has no leader.
+    NoLeader,
+    /// It depends on voters that the observer cannot reach.
+    Unknown,
+    /// Too many voters are away, or have lost their data.
+    NoMajority,
+}
+
+impl GroupHealth {
+    /// Every group in the `views` of the nodes that answer. The map's group is last.
+    #[must_use]
+    pub fn of_all(views: &[NodeStatus]) -> Vec<Self> {
+        let unreachable = silent_members(views, |state| state == MemberState::Alive);
+        let data = views.first().map_or(&[][..], |view| &view.groups);
+        let map = views.iter().find_map(|view| view.map.as_ref());
+        let groups = data.iter().chain(map.map(|map| &map.group));
+        groups
+            .map(|own| Self::of(own.group, &own.replicas, views, &unreachable))
+            .collect()
+    }
+
+    fn of(
+        group: GroupId,
+        plan: &[NodeId],
+        views: &[NodeStatus],
+        unreachable: &BTreeSet<NodeId>,
+    ) -> Self {
+        let running = views.iter().filter(|view| !view.halted);
+        let held = replicas_of(running, group).filter(|(_, own)| !own.in_doubt);
+        let newest = held
+            .clone()
+            .max_by_key(|(_, own)| (own.last_term, own.last_index));
+        let members = newest.and_then(|(_, own)| own.configuration.clone());
+        let members = members.unwrap_or_else(|| possible_holders(plan, views));
+        let voters = held
+            .clone()
+            .filter(|(node, own)| own.ready && members.is_voter(*node));
+        let in_force = voters.filter_map(|(_, own)| own.configuration.as_ref());
+        let leaders = held.clone().filter(|(_, own)| own.role == Role::Leader);
+        let leader = leaders.max_by_key(|(_, own)| own.term);
+        let peers = leader.iter().flat_map(|(_, own)| &own.peers);
+        let lagging = peers.filter(|peer| peer.state != PeerState::Replicate);
+        let health = Self {
+            group,
+            earlier: in_force.filter(|own| **own != members).cloned().collect(),
+            members,
+            leader: leader.map(|(node, _)| node),
+            live: held.clone().map(|(node, _)| node).collect(),
+            led: held
+                .filter_map(|(node, own)| own.ready.then_some(node))
+                .collect(),
+            lagging: lagging.map(|peer| peer.id).collect(),
+            unreachable: unreachable.clone(),
+        };
+        #[cfg(feature = "mutants")]
+        let health = mutants::count_answers(health, views);
+        health
+    }
+
+    /// Whether the group can serve.
+    #[must_use]
+    pub fn condition(&self) -> Condition {
+        let decide =
+            |nodes: &BTreeSet<NodeId>| has_majority(&self.members, |node| nodes.contains(&node));
+        if decide(&self.led) {
+            Condition::Serves
+        } else if decide(&self.live) {
+            Condition::NoLeader
+        } else if decide(&(&self.live | &self.unreachable)) {
+            Condition::Unknown
+        } else {
+            Condition::NoMajority
+        }
+    }
+
+    /// The voters of both halves of a joint configuration.
+    #[must_use]
+    pub fn voters(&self) -> BTreeSet<NodeId> {
+        let voters = self.members.voters.iter().chain(&self.members.outgoing);
+        voters.copied().collect()
+    }
+
+    /// The voters that do not answer, or hold no data.
+    #[must_use]
+    pub fn missing(&self) -> BTreeSet<NodeId> {
+        &self.voters() - &self.live
+    }
+
+    /// Whether the group keeps a majority that has caught up, if `node` stops now.
+    #[must_use]
+    pub fn can_spare(&self, node: NodeId) -> bool {
+        let is_current = |voter| self.led.contains(&voter) && !self.lagging.contains(&voter);
+        #[cfg(feature = "mutants")]
+        let is_current = |voter| is_current(voter) || mutants::may_stop_by_plan();
+        self.earlier.iter().chain([&self.members]).all(|members| {
+            !members.is_voter(node)
+                || has_majority(members, |voter| voter != node && is_current(voter))
+        })
+    }
+}
+
+/// The members that do not answer, and that some node sees in a state that `counts`.
+fn silent_members(views: &[NodeStatus], counts: impl Fn(MemberState) -> bool) -> BTreeSet<NodeId> {
+    let members = views.iter().flat_map(|view| &view.members);
+    let nodes = members.filter_map(|member| counts(member.state).then_some(member.node));
+    nodes
+        .filter(|node| views.iter().all(|view| view.node != *node))
+        .collect()
+}
+
+/// The nodes that may hold a group of which no replica answers. The plan is ahead of the facts if it
+/// has moved the group off a node that is away.
+fn possible_holders(plan: &[NodeId], views: &[NodeStatus]) -> Configuration {
+    let silent = silent_members(views, |_| true);
+    let mut members = Configuration::default();
+    if silent.is_empty() || plan.iter().all(|node| silent.contains(node)) {
+        members.voters.extend(plan);
+    } else {
+        members.voters.extend(silent);
+    }
+    members
+}
+
+/// Whether the voters that `count` are a majority, in both halves of a joint configuration.
+fn has_majority(members: &Configuration, count: impl Fn(NodeId) -> bool) -> bool {
+    let decides =
+        |voters: &[NodeId]| voters.iter().filter(|node| count(**node)).count() > voters.len() / 2;
+    decides(&members.voters) && (members.outgoing.is_empty() || decides(&members.outgoing))
+}
+
+/// The replicas of a group. One without a configuration has received nothing yet, and is left out.
+fn replicas_of<'a>(
+    views: impl Iterator<Item = &'a NodeStatus> + Clone,
+    group: GroupId,
+) -> impl Iterator<Item = (NodeId, &'a ReplicaStatus)> + Clone {
+    views.filter_map(move |view| {
+        let own = match group {
+            GroupId::MAP => &view.map.as_ref()?.group,
+            _ => view.groups.get(group.0 as usize)?,
+        };
+        let replica = own.replica.as_ref()?;
+        replica
+            .configuration
+            .is_some()
+            .then_some((view.node, replica))
+    })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,73 @@
+use bytes::Bytes;
+use norikv_protocol::{GroupStatus, MapStatus, Member};
+
+use super::*;
+
+fn members(voters: &[u64], outgoing: &[u64]) -> Configuration {
+    let mut members = Configuration::default();
+    members.voters.extend(voters.iter().copied().map(NodeId));
+    members
+        .outgoing
+        .extend(outgoing.iter().copied().map(NodeId));
+    members
+}
+
+#[test]
+fn both_halves_of_a_joint_configuration_need_a_majority() {
+    let decides = |voters, outgoing| {
+        has_majority(&members(voters, outgoing), |node| ![2, 3].contains(&node.0))
+    };
+    assert!(decides(&[1, 2, 4], &[]));
+    assert!(!decides(&[1, 2, 3], &[]));
+    assert!(!decides(&[1, 2, 4], &[1, 2, 3]));
+    assert!(!decides(&[1, 2, 3, 4], &[]));
+}
+
+#[test]
+fn a_leader_may_not_stop_while_only_it_knows_of_a_promotion() {
+    let may_stop = |known_to_others: &[u64]| {
+        let views = [1, 2, 3].map(|node| {
+            let mut group = GroupStatus::new(GroupId(0), Vec::new(), None);
+            let voters = if node == 1 {
+                &[1, 2, 3]
+            } else {
+                known_to_others
+            };
+            let replica = group.replica.get_or_insert_default();
+            replica.configuration = Some(members(voters, &[]));
+            replica.last_index.0 = voters.len() as u64;
+            replica.ready = true;
+            let mut view = NodeStatus::new(NodeId(node), 0);
+            view.groups.push(group);
+            view
+        });
+        GroupHealth::of_all(&views)[0].can_spare(NodeId(1))
+    };
+    assert!(!may_stop(&[1, 2]));
+    assert!(may_stop(&[1, 2, 3]));
+}
+
+#[test]
+fn a_recovery_that_has_only_recovered_the_map_still_gives_up_the_lost_nodes() {
+    let gives_up = |in_map: &[u64], planned: [u64; 3]| {
+        let mut group = GroupStatus::new(GroupId::MAP, Vec::new(), None);
+        group.replica.get_or_insert_default().configuration = Some(members(&[1], &[]));
+        let mut view = NodeStatus::new(NodeId(1), 0);
+        view.map = Some(MapStatus::new(1, 2, group));
+        view.members.extend(in_map.iter().map(|node| Member {
+            node: NodeId(*node),
+            state: MemberState::Faulty,
+            incarnation: 0,
+            metadata: Bytes::new(),
+        }));
+        let plan = RecoveryPlan::new(&[2, 3].map(NodeId).into(), &[view], &planned.map(NodeId));
+        let (node, at) = (NodeId(3), NodeId(1));
+        plan.expect("no empty disk")
+            .steps
+            .contains(&RecoveryStep::GiveUp { node, at })
+    };
+    assert!(gives_up(&[2, 3], [1, 2, 3]));
+    assert!(gives_up(&[3], [1, 3, 4]));
+    assert!(!gives_up(&[], [1, 4, 5]), "it is done");
+    assert!(!gives_up(&[2, 3], [1, 2, 4]), "no majority was lost");
+}
