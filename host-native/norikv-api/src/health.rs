@@ -1,5 +1,7 @@
 //! The body of `GET /admin/health`.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use crate::ReportBody;
@@ -10,6 +12,10 @@ use crate::ReportBody;
 pub struct HealthBody {
     /// Whether every group has a leader and a majority.
     pub serves: bool,
+    /// How many groups are in each condition: `serves`, `degraded` (it serves without one of its
+    /// voters), `no_leader`, `unknown` and `no_majority`. The map's group counts too.
+    #[serde(default)]
+    pub groups: BTreeMap<String, u64>,
     /// What is wrong, and what mends it.
     pub problems: Vec<String>,
     /// The members that did not answer in time.

@@ -4,6 +4,7 @@
 //! [`Guarded`], which checks each call against the node's latest cluster map. A watch consists of
 //! many calls, so it ends soon after its token is revoked.
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -227,6 +228,19 @@ impl<S: Service> Guarded<S> {
         self.caller
             .authorize(&access, &Call::Map, self.cluster_time())?;
         self.service.gather_health(&self.caller, timeout).await
+    }
+
+    /// [`HealthBody::groups`] and the number of missing members, for a client that may read metrics.
+    ///
+    /// # Errors
+    /// As [`Caller::identify`] and [`Service::gather_health`].
+    pub async fn health_counts(
+        &self,
+        timeout: Duration,
+    ) -> Result<(BTreeMap<String, u64>, usize), Failure> {
+        self.check()?;
+        let health = self.service.gather_health(&self.caller, timeout).await?;
+        Ok((health.groups, health.missing.len()))
     }
 
     /// Checks that the client is still authenticated. Reading the node's status is not a [`Call`],

@@ -35,7 +35,7 @@ run() {
     stop
 }
 
-run '^/(?!admin/)' "$examples"
+run '^/(?!admin/(groups|map))' "$examples"
 # These move replicas and remove nodes, so each has a cluster of its own.
 run '^/admin/groups/' $(((examples * 2 + 2) / 3))
 run '^/admin/map' "$examples"

@@ -1,5 +1,7 @@
 //! The routes that report on the whole cluster.
 
+use std::time::Duration;
+
 use axum::body::Body;
 use axum::extract::Path;
 use axum::extract::rejection::PathRejection;
@@ -10,7 +12,7 @@ use norikv_protocol::Failure;
 use norikv_types::ErrorKind;
 
 use crate::query::Query;
-use crate::reply;
+use crate::{reply, status};
 
 /// `GET /admin/health`.
 pub(crate) async fn get<S: Service>(service: Guarded<S>, uri: Uri) -> Response<Body> {
@@ -18,6 +20,29 @@ pub(crate) async fn get<S: Service>(service: Guarded<S>, uri: Uri) -> Response<B
         Ok(health) => reply::json(StatusCode::OK, &health),
         Err(failure) => reply::of_result(Err(failure)),
     }
+}
+
+/// `GET /metrics/cluster`. It asks every member, so `/metrics` does not include it.
+pub(crate) async fn metrics<S: Service>(service: Guarded<S>) -> Response<Body> {
+    let (groups, missing) = match service.health_counts(METRICS_TIMEOUT).await {
+        Ok(counts) => counts,
+        Err(failure) => return reply::of_result(Err(failure)),
+    };
+    let head = |name, help| format!("# TYPE {name} gauge\n# HELP {name} {help}\n");
+    let mut text = head(
+        GROUPS,
+        "Groups of the cluster, the map's included, by the health model.",
+    );
+    text.extend(
+        groups
+            .iter()
+            .map(|(word, count)| format!("{GROUPS}{{condition=\"{word}\"}} {count}\n")),
+    );
+    text += &head(
+        MISSING,
+        "Members that did not report their health to this node.",
+    );
+    status::openmetrics(format!("{text}{MISSING} {missing}\n# EOF\n"))
 }
 
 /// `GET /admin/nodes/{node}/may-stop`. Only a yes has status 200, so that `curl --fail` can gate.
@@ -61,3 +86,8 @@ async fn gather<S: Service>(service: &Guarded<S>, uri: &Uri) -> Result<HealthBod
     let query = query.map_err(|why| Failure::refused(ErrorKind::Invalid, why))?;
     service.health(query.timeout()).await
 }
+
+const GROUPS: &str = "norikv_cluster_groups";
+const MISSING: &str = "norikv_cluster_members_missing";
+/// Shorter than the usual timeout of a scrape.
+const METRICS_TIMEOUT: Duration = Duration::from_secs(4);

@@ -45,6 +45,7 @@ impl Api for Http {
             .route("/livez", get(|| async { "ok\n" }))
             .route("/readyz", get(status::ready::<S>))
             .route("/metrics", get(status::metrics::<S>))
+            .route("/metrics/cluster", get(health::metrics::<S>))
             .route("/openapi.json", get(openapi::document))
             .fallback(unknown_path)
     }
@@ -55,7 +56,8 @@ impl Api for Http {
 
     fn is_for_operators(&self, request: &Request) -> bool {
         let path = request.uri().path();
-        path == "/metrics" || path.starts_with("/admin/") && !request.method().is_safe()
+        matches!(path, "/metrics" | "/metrics/cluster")
+            || path.starts_with("/admin/") && !request.method().is_safe()
     }
 }
 

@@ -100,7 +100,11 @@ fn lacks_votes(status: &NodeStatus) -> bool {
 }
 
 pub(crate) async fn metrics<S: Service>(State(service): State<Arc<S>>) -> Response<Body> {
-    let mut response = Response::new(Body::from(service.metrics()));
+    openmetrics(service.metrics())
+}
+
+pub(crate) fn openmetrics(text: String) -> Response<Body> {
+    let mut response = Response::new(Body::from(text));
     let openmetrics = "application/openmetrics-text; version=1.0.0; charset=utf-8";
     response
         .headers_mut()

@@ -58,19 +58,19 @@ impl Node {
         })
     }
 
-    /// The body of `GET /metrics`.
+    /// The bodies of `GET /metrics` and `GET /metrics/cluster`.
     pub(super) fn fetch_metrics(&self) -> Result<String> {
+        Ok(self.fetch("/metrics")? + &self.fetch("/metrics/cluster")?)
+    }
+
+    fn fetch(&self, path: &str) -> Result<String> {
         let mut stream = TcpStream::connect(self.http).context("the node does not listen")?;
         stream.set_read_timeout(Some(Duration::from_secs(10)))?;
-        write!(
-            stream,
-            "GET /metrics HTTP/1.0\r\nHost: {}\r\n\r\n",
-            self.http
-        )?;
+        write!(stream, "GET {path} HTTP/1.0\r\nHost: {}\r\n\r\n", self.http)?;
         let mut response = String::new();
         stream.read_to_string(&mut response)?;
         let (head, body) = response.split_once("\r\n\r\n").unwrap_or_default();
-        ensure!(body.ends_with("# EOF\n"), "/metrics answers {head}");
+        ensure!(body.ends_with("# EOF\n"), "{path} answers {head}");
         Ok(body.to_owned())
     }
 }

@@ -65,6 +65,7 @@ impl Survey {
         let survey = Self::new(seen, map, reports);
         let members = survey.seen.members.iter().map(|member| member.node);
         body.serves = survey.serves();
+        body.groups = survey.count_groups();
         body.problems = survey.problems().iter().map(ToString::to_string).collect();
         body.stops = members.clone().map(|node| survey.may_stop(node)).collect();
         body.missing = members
@@ -118,6 +119,27 @@ impl Survey {
     pub(crate) fn groups_in(&self, condition: Condition) -> Vec<&GroupHealth> {
         let groups = self.groups.iter();
         groups.filter(|own| own.condition() == condition).collect()
+    }
+
+    fn count_groups(&self) -> BTreeMap<String, u64> {
+        let count = |condition| self.groups_in(condition).len();
+        let serving = self.groups_in(Condition::Serves);
+        let is_degraded = |own: &GroupHealth| {
+            // A voter that has lost its disk is a learner until it has caught up.
+            !own.missing().is_empty()
+                || (own.voters().len().is_multiple_of(2) && !own.members.learners.is_empty())
+        };
+        let degraded = serving.iter().filter(|own| is_degraded(own)).count();
+        let counts = [
+            ("serves", serving.len() - degraded),
+            ("degraded", degraded),
+            ("no_leader", count(Condition::NoLeader)),
+            ("unknown", count(Condition::Unknown)),
+            ("no_majority", count(Condition::NoMajority)),
+        ];
+        counts
+            .map(|(word, count)| (word.to_owned(), count as u64))
+            .into()
     }
 
     pub(crate) fn serves(&self) -> bool {

@@ -143,6 +143,11 @@ fn status_and_may_stop_follow_the_nodes_that_answer() {
     assert!(output_text(&refused).contains("must not stop now"));
     assert!(status().contains("(missing: node 3)"), "{}", status());
     assert_eq!(get("/admin/nodes/1/may-stop").status, 503);
+    let has_metric = |line| String::from_utf8_lossy(&get("/metrics/cluster").body).contains(line);
+    wait_for("the metrics to show the missing voter", || {
+        has_metric("norikv_cluster_groups{condition=\"degraded\"} 9\n").then_some(())
+    });
+    assert!(has_metric("norikv_cluster_members_missing 1\n"));
     let back = cluster.nodes[2].restart();
     assert!(may_stop(&["1", "--wait"]).status.success());
 
@@ -197,4 +202,14 @@ fn commands_report_the_given_timeout_and_only_writes_may_have_been_applied() {
         assert!(said.contains("within 1 s"), "{command}: {said}");
         assert_eq!(said.contains("was applied"), is_write, "{command}: {said}");
     }
+}
+
+#[test]
+fn a_node_that_hangs_does_not_keep_status_from_answering() {
+    let cluster = Cluster::start();
+    signal(cluster.nodes[0].pid, "STOP");
+    let output = cluster.run(&["--timeout", "2", "cluster", "status"]);
+    signal(cluster.nodes[0].pid, "CONT");
+    let said = output_text(&output);
+    assert!(said.contains("(missing: node 1)"), "{said}");
 }
