@@ -81,6 +81,9 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
         // Contact the nodes whose files are valid. They may know the addresses of the others.
         let sound = files.iter().filter_map(|path| NodeFile::load(path).ok());
         target.endpoints = sound.map(|file| file.endpoint()).collect();
+        target
+            .endpoints
+            .extend(super::members::remembered_in(&target.data_dir));
     }
     // If there are neither folders nor endpoints, `client` fails with an error that names the
     // options to use.

@@ -16,12 +16,14 @@ use crate::token;
 /// The client addresses in the configuration files under `folder`, then the remembered ones.
 pub(super) fn endpoints_in(folder: &Path) -> Result<Vec<String>> {
     let mut endpoints = config::endpoints_in(folder)?;
-    let remembered = fs::read_to_string(folder.join(FILE_NAME)).unwrap_or_default();
-    let valid = remembered
-        .lines()
-        .filter(|line| line.parse::<HostPort>().is_ok());
-    endpoints.extend(valid.map(str::to_owned));
+    endpoints.extend(remembered_in(folder));
     Ok(endpoints)
+}
+
+pub(super) fn remembered_in(folder: &Path) -> Vec<String> {
+    let text = fs::read_to_string(folder.join(FILE_NAME)).unwrap_or_default();
+    let valid = text.lines().filter(|line| line.parse::<HostPort>().is_ok());
+    valid.map(str::to_owned).collect()
 }
 
 /// Notes the cluster's members in `folder`. The file is only a hint, so a failure is no error.
