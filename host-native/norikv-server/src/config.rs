@@ -176,7 +176,14 @@ impl NodeFile {
     /// When it cannot be written.
     pub(crate) fn save(&self, path: &Path) -> Result<()> {
         let text = toml::to_string(self)?;
-        fs::write(path, text).with_context(|| format!("writing {}", path.display()))
+        // A crash must not leave half a file: a restart with `--join` may replace it.
+        let beside = path.with_extension("toml.new");
+        let replace = || {
+            fs::write(&beside, text)?;
+            fs::File::open(&beside)?.sync_all()?;
+            fs::rename(&beside, path)
+        };
+        replace().with_context(|| format!("writing {}", path.display()))
     }
 
     /// Where clients reach the node.
