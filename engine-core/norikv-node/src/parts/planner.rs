@@ -94,12 +94,14 @@ impl Planner {
     ) -> bool {
         let mut cache = core::mem::take(&mut self.cache);
         let is_placed = || self.planned(cx, founding, map) == *map;
-        let is_as_planned =
-            if self.pruned(cx, founding, map) == *map && self.awaited(map).is_empty() {
-                cache.is_balanced(self.away(cx, map), is_placed)
-            } else {
-                is_placed()
-            };
+        // Sole replicas also depend on who is silent, which the cache does not know.
+        let is_cached =
+            self.awaited(map).is_empty() && (map.replication > 1 || self.silent.is_empty());
+        let is_as_planned = if is_cached && self.pruned(cx, founding, map) == *map {
+            cache.is_balanced(self.away(cx, map), is_placed)
+        } else {
+            is_placed()
+        };
         self.cache = cache;
         is_as_planned
     }
@@ -127,7 +129,10 @@ impl Planner {
                 // With too few nodes left a replica stays where it is, even on a node that is gone:
                 // it may come back.
                 let wanted = plan.replicas.len().min(replication(map));
-                if placed.replicas.len() >= wanted {
+                let is_stranded = matches!(placed.replicas[..], [sole] if map.replication == 1 && self.silent.contains(&sole));
+                #[cfg(feature = "mutants")]
+                let is_stranded = is_stranded && !mutants::plans_sole_replica_away();
+                if placed.replicas.len() >= wanted && !is_stranded {
                     *plan = placed;
                 }
             }
