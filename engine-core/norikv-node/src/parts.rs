@@ -9,6 +9,7 @@
 //! | `ids` | the ids by which one part refers to the work of another |
 //! | `time` | a group's replicated time, its recent history, and the majority's time of day |
 //! | `pauses` | how long a request may have waited in a socket |
+//! | `transit` | how long a forwarded write was under way |
 //! | `context` | settings, the clock, meters, and the queue of outputs |
 //! | `clocks` | exchanges wall clocks with the peers |
 //! | `limits` | checks that refuse a call at once |
@@ -65,4 +66,5 @@ pub(crate) mod scans;
 pub(crate) mod scrub;
 pub(crate) mod snapshots;
 pub(crate) mod time;
+pub(crate) mod transit;
 pub(crate) mod watches;

@@ -15,7 +15,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_raft as raft;
 use norikv_protocol::Consistency;
-use norikv_types::{GroupId, LogIndex, NodeId, ShardId, Term, Version, WallMs};
+use norikv_types::{GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs};
 use postcard::ser_flavors::Flavor;
 use serde::{Deserialize, Serialize};
 
@@ -110,6 +110,8 @@ pub(crate) enum Item {
     Clock { wall: WallMs },
     /// From a leader: the receiver lacks an entry that it has acknowledged.
     LostEntries(LostEntries),
+    /// The sender's monotonic clock. It dates the request that follows, if one does.
+    Sent { at: Mono },
 }
 
 /// An entry that a follower has acknowledged to the leader of `term`, and no longer has.

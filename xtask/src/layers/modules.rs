@@ -38,11 +38,12 @@ const MODULES: [(&str, &[&str]); 2] = [
 ];
 
 /// The parts of `norikv-node`, from the bottom up.
-const PARTS: [&str; 24] = [
+const PARTS: [&str; 25] = [
     "mutants",
     "ids",
     "time",
     "pauses",
+    "transit",
     "context",
     "clocks",
     "limits",

@@ -144,6 +144,7 @@ impl Node {
             }
             Item::Map { bytes } => self.handle_map(from, &bytes),
             Item::Clock { wall } => cx.clocks.note_report(cx.now, from, wall),
+            Item::Sent { at } => clocks::handle_sent(cx, from, at),
             Item::LostEntries(lost) => lifecycle::handle_lost_entries(cx, replicas, lost),
         }
     }

@@ -4,7 +4,7 @@
 
 use core::time::Duration;
 
-use norikv_types::{NodeId, WallMs};
+use norikv_types::{Mono, NodeId, WallMs};
 
 use super::context::Context;
 use crate::wire::Item;
@@ -21,6 +21,8 @@ pub(crate) fn handle_wall(cx: &mut Context, wall: WallMs) {
     cx.clocks.report_at = cx.now + REPORT_INTERVAL;
     for peer in &cx.clocks.listeners {
         cx.frames.push(*peer, Lane::Control, &Item::Clock { wall });
+        cx.frames
+            .push(*peer, Lane::Control, &Item::Sent { at: cx.now });
     }
     cx.clocks.outvoted_for = match ahead_ms {
         0 => 0,
@@ -34,13 +36,22 @@ pub(crate) fn handle_wall(cx: &mut Context, wall: WallMs) {
 /// Sends the clock to a new peer. It precedes every vote on the lane, so no node is elected before it
 /// has heard another clock.
 pub(crate) fn peer_up(cx: &mut Context, peer: NodeId, reads_clocks: bool) {
+    cx.transit.forget(peer);
     if cx.config.version_max == 1 || !reads_clocks {
         return cx.clocks.disconnect(peer);
     }
     cx.clocks.listeners.insert(peer);
     if let Some(wall) = cx.clocks.own(cx.now) {
         cx.frames.push(peer, Lane::Control, &Item::Clock { wall });
+        cx.frames
+            .push(peer, Lane::Control, &Item::Sent { at: cx.now });
     }
+}
+
+/// Takes a reading of a peer's monotonic clock.
+pub(crate) fn handle_sent(cx: &mut Context, peer: NodeId, at: Mono) {
+    cx.transit
+        .note(peer, at, cx.now, cx.config.raft.clock_drift_ppm);
 }
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);

@@ -13,6 +13,7 @@ use norikv_types::{GroupId, Mono, NodeId, WallMs};
 use self::metrics::{CallKind, NodeMetrics};
 use super::pauses::Pauses;
 use super::time::majority::Clocks;
+use super::transit::Transit;
 use crate::config::NodeConfig;
 use crate::io::Output;
 use crate::wire::{FrameWriter, Item, Reply, Request};
@@ -27,6 +28,7 @@ pub(crate) struct Context {
     pub(crate) now: Mono,
     pub(crate) clocks: Clocks,
     pub(crate) pauses: Pauses,
+    pub(crate) transit: Transit,
     pub(crate) outbox: VecDeque<Output>,
     /// Items for peers. They join `outbox` as frames once the Rafts are drained.
     pub(crate) frames: FrameWriter,
@@ -46,6 +48,7 @@ impl Context {
             now,
             clocks: Clocks::new(members.unwrap_or(config.nodes.len())),
             pauses: Pauses::default(),
+            transit: Transit::default(),
             outbox: VecDeque::new(),
             frames: FrameWriter::new(config.cluster, config.id),
             metrics: NodeMetrics::register(meter)?,

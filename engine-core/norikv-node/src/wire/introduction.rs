@@ -27,7 +27,7 @@ pub(crate) struct Introduction {
     pub(crate) directory: Directory,
     /// The highest cluster version that the node supports.
     pub(crate) version_max: u16,
-    /// Whether the node reads `Item::Clock` and `Item::LostEntries`, and founds the map without
+    /// Whether the node reads the items from `Item::Clock` on, and founds the map without
     /// initial nodes that never came.
     pub(crate) is_extended: bool,
 }

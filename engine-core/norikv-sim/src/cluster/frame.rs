@@ -42,7 +42,7 @@ pub(crate) fn raft_messages(bytes: &[u8]) -> Vec<(GroupId, Message)> {
         return messages;
     };
     loop {
-        if let Ok(((CLOCK, _), after)) = postcard::take_from_bytes::<(u32, u64)>(rest) {
+        if let Ok(((CLOCK | SENT, _), after)) = postcard::take_from_bytes::<(u32, u64)>(rest) {
             rest = after;
         } else if let Ok(((RAFT, group, message), after)) =
             postcard::take_from_bytes::<(u32, GroupId, Message)>(rest)
@@ -79,7 +79,7 @@ fn read_summary(bytes: &[u8]) -> Option<FrameSummary> {
                 group: Some(group),
             });
         }
-        1 => "request",
+        1 | SENT => "request",
         2 => "reply",
         3 => "snapshot",
         4 => "snapshot fetch",
@@ -93,3 +93,4 @@ fn read_summary(bytes: &[u8]) -> Option<FrameSummary> {
 
 const RAFT: u32 = 0;
 const CLOCK: u32 = 17;
+const SENT: u32 = 19;

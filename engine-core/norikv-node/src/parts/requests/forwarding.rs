@@ -105,6 +105,10 @@ impl Requests {
         let age_ms = pending.key_age_ms(cx.now);
         if let (Work::Write { command, .. }, Some(age_ms)) = (&mut pending.work, age_ms) {
             *command = Command::with_since(core::mem::take(command), age_ms);
+            if cx.clocks.listeners.contains(&to) {
+                cx.frames
+                    .push(to, Lane::Forward, &Item::Sent { at: cx.now });
+            }
         }
         let request = Request {
             boot: cx.config.boot,

@@ -50,9 +50,13 @@ impl PendingRequest {
             deadline,
         } = request;
         let unread_ms = cx.pauses.unread_ms(cx.now);
+        let delay_ms = match client {
+            Client::Peer { node, .. } => cx.transit.delay_ms(node).max(unread_ms),
+            _ => unread_ms,
+        };
         Self {
             group,
-            key_age_ms: work.key_age_ms().map(|age| age.saturating_add(unread_ms)),
+            key_age_ms: work.key_age_ms().map(|age| age.saturating_add(delay_ms)),
             is_age_estimated: unread_ms > 0,
             work,
             client,

@@ -1,0 +1,71 @@
+//! How long a peer's frames were under way.
+//!
+//! A peer marks its clock reports and its forwarded writes with its monotonic clock. The fastest
+//! recent frame shows the difference between the two clocks. **Invariant: what a frame takes beyond
+//! that counts towards the age of its write.** A stalled link can hold a write until its group has
+//! forgotten an earlier attempt.
+
+use alloc::collections::BTreeMap;
+
+use norikv_types::{Mono, NodeId};
+
+/// The links from this node's peers.
+#[derive(Debug, Default)]
+pub(crate) struct Transit(BTreeMap<NodeId, Link>);
+
+#[derive(Debug)]
+struct Link {
+    /// When the fastest recent frame left, by the peer's clock.
+    sent: Mono,
+    /// When it arrived, by this node's clock.
+    arrived: Mono,
+    /// How much longer the newest frame took.
+    delay_ms: u64,
+}
+
+impl Transit {
+    /// Notes a frame that left `peer` when its clock showed `sent`.
+    pub(crate) fn note(&mut self, peer: NodeId, sent: Mono, now: Mono, drift_ppm: u32) {
+        let fastest = || Link {
+            sent,
+            arrived: now,
+            delay_ms: 0,
+        };
+        let link = self.0.entry(peer).or_insert_with(fastest);
+        let between =
+            |from: Mono, to: Mono| i128::from(to.as_nanos()) - i128::from(from.as_nanos());
+        let elapsed = between(link.sent, sent);
+        let delay = between(link.arrived, now) - elapsed;
+        link.delay_ms = u64::try_from(delay / 1_000_000).unwrap_or(0);
+        // A delay that drift explains must not add up.
+        if delay <= elapsed.max(0) * i128::from(drift_ppm) / 1_000_000 {
+            (link.sent, link.arrived) = (sent, now);
+        }
+    }
+
+    /// The delay of the peer's newest frame, in milliseconds.
+    pub(crate) fn delay_ms(&self, peer: NodeId) -> u64 {
+        self.0.get(&peer).map_or(0, |link| link.delay_ms)
+    }
+
+    /// A new connection may lead to a new process, with another clock.
+    pub(crate) fn forget(&mut self, peer: NodeId) {
+        self.0.remove(&peer);
+    }
+}
+
+#[test]
+fn a_stall_counts_in_full_and_drift_does_not_add_up() {
+    let mut transit = Transit::default();
+    let mut delay_ms = |sent_ms: u64, now_ms: u64| {
+        let [sent, now] = [sent_ms, now_ms].map(|ms| Mono::from_nanos(ms * 1_000_000));
+        transit.note(NodeId(2), sent, now, 10_000);
+        transit.delay_ms(NodeId(2))
+    };
+    for second in 0..=1_000 {
+        assert!(delay_ms(7_000 + second * 1_000, second * 1_005) <= 5);
+    }
+    assert_eq!(delay_ms(1_008_000, 1_018_000), 12_000);
+    assert_eq!(delay_ms(1_019_000, 1_018_000), 1_000);
+    assert_eq!(delay_ms(1_020_000, 1_018_000), 0);
+}
