@@ -75,6 +75,7 @@ impl Lifecycle {
             && is_configuration_applied
             && !configuration.is_joint()
             && reported_before(cx, replicas, group, from)
+            && has_majority_without(cx, replicas, group, from)
         {
             cx.emit_event(Event::ReplicaLost { group, node: from });
             let change = MembershipChange::Auto(vec![Change::AddLearner(from)]);
@@ -142,6 +143,28 @@ fn reported_before(cx: &Context, replicas: &LocalReplicas, group: GroupId, node:
         let silence = cx.now.since(peer.last_contact);
         peer.match_index == LogIndex(0) && silence >= cx.config.raft.heartbeat_interval
     })
+}
+
+/// Whether most other voters answer this leader now. If not, the demotion of `node` could not commit,
+/// and a late report would have cost the group its majority.
+fn has_majority_without(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    group: GroupId,
+    node: NodeId,
+) -> bool {
+    let Some(replica) = replicas.get(group) else {
+        return false;
+    };
+    let mut voters = replica.members().voters;
+    voters.retain(|voter| *voter != node);
+    let peers = replica.raft.status().peers;
+    let live = peers.iter().filter(|peer| {
+        voters.contains(&peer.id)
+            && peer.state == raft::PeerState::Replicate
+            && cx.now.since(peer.last_contact) <= cx.config.raft.heartbeat_interval * 2
+    });
+    1 + live.count() > voters.len() / 2
 }
 
 /// Set in the ids of proposals and reads that belong to no pending request.
