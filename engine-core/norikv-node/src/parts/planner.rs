@@ -94,7 +94,7 @@ impl Planner {
     ) -> bool {
         let mut cache = core::mem::take(&mut self.cache);
         let is_placed = || self.planned(cx, founding, map) == *map;
-        // Sole replicas also depend on who is silent, which the cache does not know.
+        // With replication 1, placement avoids silent nodes. The cache's key omits them.
         let is_cached =
             self.awaited(map).is_empty() && (map.replication > 1 || self.silent.is_empty());
         let is_as_planned = if is_cached && self.pruned(cx, founding, map) == *map {

@@ -438,3 +438,25 @@ fn a_live_voter_stays_while_the_others_have_no_majority_without_it() {
     cluster.start(down);
     until_placed(&mut cluster);
 }
+
+#[test]
+fn a_replica_placed_on_a_dead_node_draws_no_sole_replicas_there() {
+    let mut cluster = cluster(3, 1);
+    until_placed(&mut cluster);
+    let (own, dead) = (NodeId(1), NodeId(3));
+    cluster.kill(dead);
+    let (group, add, remove) = (HELLO, vec![dead], Vec::new());
+    for wanted in [
+        MapChange::SetReplication(1),
+        MapChange::Place { group, add, remove },
+    ] {
+        cluster.run_for(Duration::from_secs(1));
+        change(&mut cluster, own, wanted).unwrap();
+    }
+    cluster.run_for(Duration::from_secs(1));
+    let plans = &map(&cluster, own).groups;
+    assert!(
+        plans.iter().all(|plan| plan.replicas != [dead]),
+        "{plans:?}"
+    );
+}

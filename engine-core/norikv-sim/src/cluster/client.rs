@@ -143,6 +143,8 @@ pub(crate) enum Caller {
     Watcher(usize),
     /// The operator. The fields are the target group and whether the call moves replicas.
     Operator(GroupId, bool),
+    /// The script of an incident.
+    Incident,
     /// The final read or write of a group.
     Probe(GroupId),
     /// A visitor of the demo page.
@@ -389,6 +391,14 @@ impl Simulation {
         }
     }
 
+    /// Lets every client run random operations.
+    pub(crate) fn start_random_operations(&mut self) {
+        self.clients.free = true;
+        for client in 0..self.clients.clients.len() {
+            self.wake(client, self.now);
+        }
+    }
+
     /// Stops random operations. From now on, clients only follow the plan.
     pub(crate) fn stop_random_operations(&mut self) {
         self.clients.free = false;
@@ -464,7 +474,8 @@ impl Simulation {
             .clients
             .pending
             .get(&request)
-            .and_then(|pending| pending.writes);
+            .and_then(|pending| pending.writes)
+            .filter(|_| !self.is_split);
         if let (
             Some(group),
             Ok(

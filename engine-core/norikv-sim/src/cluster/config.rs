@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_testkit::{Delay, LinkFaults};
+use norikv_types::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::plan::{Action, Entry};
@@ -145,6 +146,14 @@ impl SimConfig {
     /// How many replicas a group can lose and still have a majority.
     pub(crate) fn spare_replicas(&self) -> usize {
         (self.replication.min(self.nodes) as usize - 1) / 2
+    }
+
+    /// The initial node that never starts, if any.
+    pub(crate) fn absent_founder(&self) -> Option<NodeId> {
+        self.plan.iter().find_map(|entry| match entry.action {
+            Action::NeverStarts { node } => Some(NodeId(node.into())),
+            _ => None,
+        })
     }
 
     /// Whether leases are safe, which requires that no monotonic clock jumps.

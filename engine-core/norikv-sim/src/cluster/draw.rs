@@ -10,7 +10,7 @@ use norikv_protocol::Consistency;
 use norikv_testkit::{Delay, LinkFaults};
 use norikv_types::Prng;
 
-use crate::cluster::plan::{Action, Deal, Disk, Entry, FaultKind, Wanted};
+use crate::cluster::plan::{Action, Deal, Disk, Entry, FaultKind, Incident, Wanted};
 use crate::cluster::workload::TAGS;
 use crate::cluster::{Clients, SimConfig, Sizes};
 
@@ -62,9 +62,33 @@ impl SimConfig {
             let deck = Deck::members(members, &config);
             config.plan.extend(deck.deal(members, until_ms));
         }
+        draw_incident(&mut Prng::new(seed ^ INCIDENT), &mut config);
         config.plan.sort_by_key(|entry| entry.at_ms);
         config
     }
+}
+
+/// Adds an incident to three of five runs.
+fn draw_incident(prng: &mut Prng, config: &mut SimConfig) {
+    let node = 1 + draw(prng, config.nodes);
+    let incident = match prng.below(40) {
+        0..=6 => Incident::Commands,
+        7..=12 => Incident::Recovery,
+        13 | 14 => Incident::OldCopy,
+        15 => Incident::Clone,
+        16 => Incident::RollingStop,
+        17 => Incident::NewAddresses,
+        18 => Incident::WrongClock,
+        19 | 24 | 25 => Incident::CutOffWatch,
+        20 | 21 if config.nodes == 3 && !config.upgraded => {
+            let action = Action::NeverStarts { node };
+            return config.plan.push(Entry { at_ms: 0, action });
+        }
+        22 | 23 => Incident::DelayedWrite,
+        _ => return,
+    };
+    let (at_ms, action) = (config.until_ms, Action::Incident { incident, node });
+    config.plan.push(Entry { at_ms, action });
 }
 
 /// Picks the number of groups. It is usually 8, as in a small cluster. Some runs have a single
@@ -547,3 +571,4 @@ const SIZE: u64 = 0x5157_4152_4d00_0003;
 const OPERATOR: u64 = 0x5157_4152_4d00_0004;
 const UPGRADE: u64 = 0x5157_4152_4d00_0005;
 const MEMBERS: u64 = 0x5157_4152_4d00_0006;
+const INCIDENT: u64 = 0x5157_4152_4d00_0007;

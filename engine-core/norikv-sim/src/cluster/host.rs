@@ -219,6 +219,8 @@ impl Host {
         let joins = self.id.0 > u64::from(config.nodes);
         if joins {
             node_config.initial_cluster = InitialCluster::Existing;
+        } else if self.directory.id == DirectoryId(self.id.0) && config.absent_founder().is_some() {
+            node_config.initial_cluster = InitialCluster::New;
         }
         if config.upgraded && self.generation == 0 && !joins {
             node_config.version_max = 1;
@@ -400,7 +402,7 @@ impl Host {
             self.closed = process.closed_segments();
         }
         if power_cut {
-            // The map is not synced, so it may be lost.
+            // A node must cope without its copy of the map, while it has peers.
             self.map = self.map.take().filter(|_| prng.below(4) > 0);
             if let Some(mut process) = process {
                 self.log_disk.power_off_after(prng.below(4));
@@ -562,6 +564,6 @@ pub(crate) const WALL_AT_START: u64 = 1_767_225_600_000;
 const REPLACE_AFTER: Duration = Duration::from_secs(4);
 const JOB_BYTES: u64 = 64 << 10;
 /// Idempotency keys that a group remembers in every other run.
-const REMEMBERED_KEYS_MAX: u32 = 8;
+pub(crate) const REMEMBERED_KEYS_MAX: u32 = 8;
 /// Short, so that a run sees several rounds.
 const SCRUB_INTERVAL: Duration = Duration::from_millis(100);

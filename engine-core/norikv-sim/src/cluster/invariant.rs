@@ -12,6 +12,7 @@ pub(crate) mod bounded;
 mod configuration;
 pub(crate) mod content;
 mod convergence;
+mod copied;
 mod election;
 pub(crate) mod fresh;
 mod hard_state;
@@ -41,6 +42,7 @@ use norikv_protocol::WatchPage;
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term, Version};
 
 use self::applied::AppliedHistory;
+pub(crate) use self::configuration::is_quorum;
 use self::content::Contents;
 pub(crate) use self::convergence::Convergence;
 use self::election::Leaders;
@@ -63,10 +65,12 @@ pub(crate) struct Invariants {
     replicas: BTreeMap<(NodeId, GroupId), Replica>,
     /// Snapshots that are being installed.
     installing: BTreeMap<(NodeId, SessionId), (GroupId, Version)>,
+    /// The log indexes of the invitations whose replicas are about to begin.
+    pub(crate) invited: BTreeMap<(NodeId, GroupId), LogIndex>,
     /// Stale leaders: another node already leads their group in a later term.
     stale_leaders: BTreeSet<(NodeId, GroupId)>,
-    /// The replication factor.
-    replication: usize,
+    /// The fewest voters that the operator has asked for.
+    pub(crate) replication: usize,
     now: Mono,
     pub(crate) jumps: Jumps,
 }
@@ -173,7 +177,7 @@ impl Invariants {
         state.leaders.check(node, group, term)?;
         if let Some(configuration) = replica.configurations.current() {
             let votes = |voter| voter == node || state.votes.of(voter, term) == Some(node);
-            if !configuration::is_quorum(configuration, votes) {
+            if !is_quorum(configuration, votes) {
                 return Err(Violation::ElectedByFew { node, group, term });
             }
         }
@@ -214,7 +218,7 @@ impl Invariants {
         // nodes have already applied the entry.
         let state = self.groups.get(&group);
         let known = state.is_some_and(|state| state.applied.is_applied(committed));
-        if known || configuration::is_quorum(&configuration, holds) {
+        if known || is_quorum(&configuration, holds) {
             return Ok(());
         }
         Err(Violation::CommittedByFew {

@@ -4,6 +4,7 @@
 //! process notice when it stops.
 
 use alloc::string::ToString;
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_node::{PortError, PortErrorKind, ReplicatedLog as _};
@@ -60,7 +61,7 @@ impl Simulation {
                 let process = self.hosts[host].process.as_ref();
                 let report = process.map(|process| process.wal.report());
                 self.salvaged(id, &report.unwrap_or_default());
-                for found in found {
+                for found in if self.is_split { Vec::new() } else { found } {
                     let checked = self.invariants.restarted(id, &found);
                     self.check(checked);
                     self.nemesis.salvaged.doubted += u64::from(found.restored.amnesia);

@@ -79,13 +79,33 @@ impl Simulation {
             self.nemesis.held_back += 1;
             return false;
         }
-        self.lose_disks(host);
-        self.hosts[host].retired = true;
-        self.hosts[host].gone = true;
+        self.scrap(host);
         if removed {
             self.nemesis_after(CALL_TIMEOUT_MS, NemesisEvent::Remove { host });
         }
         true
+    }
+
+    /// Keeps the founder that never starts switched off, and has the operator replace it.
+    pub(super) fn leave_out_absent_founder(&mut self) {
+        let Some(host) = self
+            .config
+            .absent_founder()
+            .and_then(|node| self.host_of(node))
+        else {
+            return;
+        };
+        self.scrap(host);
+        let count = self.hosts.len() + 1;
+        self.nemesis_after(GRACE_MS, NemesisEvent::Invited { count });
+        self.nemesis_after(CALL_TIMEOUT_MS, NemesisEvent::Remove { host });
+    }
+
+    /// Switches a machine off for good.
+    pub(super) fn scrap(&mut self, host: usize) {
+        self.lose_disks(host);
+        self.hosts[host].retired = true;
+        self.hosts[host].gone = true;
     }
 
     /// Requests the removal of a lost node from the cluster, and retries until the request takes

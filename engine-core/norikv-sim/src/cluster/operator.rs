@@ -14,6 +14,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use norikv_node::RequestId;
 use norikv_placement::{ClusterMap, MapChange, NodeRole};
 use norikv_protocol::{Admin, Answer, Call};
 use norikv_types::{GroupId, Mono, NodeId, Prng};
@@ -28,7 +29,9 @@ use crate::cluster::{SimConfig, Simulation};
 pub(crate) struct Operator {
     /// Whether the operator is active, which requires an operator action in the plan.
     pub(crate) enabled: bool,
-    prng: Prng,
+    pub(crate) prng: Prng,
+    /// The results of the calls that an incident waits for.
+    pub(crate) results: BTreeMap<RequestId, CallResult>,
     /// Groups in which a change may be in progress, and the time by which it must have finished.
     busy: BTreeMap<GroupId, Mono>,
     /// Nodes whose recovery is not complete. Such a node has new disks, or is rebuilding a replica
@@ -75,13 +78,19 @@ impl Operator {
     pub(crate) fn new(config: &SimConfig) -> Self {
         let mut faults = config.plan.iter().filter_map(|entry| entry.action.fault());
         Self {
-            enabled: faults.any(FaultKind::is_operators),
+            enabled: faults.any(FaultKind::is_operators) || config.absent_founder().is_some(),
             prng: Prng::new(config.seed ^ OPERATOR),
+            results: BTreeMap::new(),
             busy: BTreeMap::new(),
             incomplete: BTreeSet::new(),
             drained: BTreeSet::new(),
             counters: OperatorCounters::default(),
         }
+    }
+
+    /// Whether a change of replicas may be in progress.
+    pub(crate) fn is_busy(&self) -> bool {
+        !self.busy.is_empty()
     }
 }
 

@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use norikv_node::host::{Task, route};
 use norikv_node::io::{Input, Output};
-use norikv_node::{Directory, Event, FoundingRole, Lane, Router as _};
+use norikv_node::{Directory, Event, FoundingRole, Lane, Origin, Router as _};
 use norikv_types::{GroupId, NodeId, Prng};
 
 use crate::cluster::host::{Queues, RecoveredGroup, Worker};
@@ -44,6 +44,17 @@ impl Simulation {
 
     fn observe(&mut self, node: NodeId, output: &Output) -> Result<(), Violation> {
         match output {
+            Output::Event(Event::Misuse {
+                group,
+                from,
+                detail,
+            }) => Err(Violation::Misuse {
+                node,
+                group: *group,
+                from: *from,
+                detail: detail.clone(),
+            }),
+            _ if self.is_split => Ok(()),
             Output::Persist { group, .. } if self.is_misconfigured(node) => {
                 let group = *group;
                 Err(Violation::StoredByStranger { node, group })
@@ -52,6 +63,13 @@ impl Simulation {
             Output::Apply { group, entries } => self.invariants.apply(node, *group, entries),
             Output::Install { session, group, at } => {
                 self.invariants.install(node, *session, *group, *at);
+                Ok(())
+            }
+            Output::Clear {
+                group,
+                origin: Origin::Since(at),
+            } => {
+                self.invariants.invited.insert((node, *group), at.index);
                 Ok(())
             }
             Output::ReleaseLog { group, up_to } => {
@@ -113,16 +131,7 @@ impl Simulation {
                 self.operator.counters.begun += 1;
                 self.invariants.begun(node, *group)
             }
-            Output::Event(Event::Misuse {
-                group,
-                from,
-                detail,
-            }) => Err(Violation::Misuse {
-                node,
-                group: *group,
-                from: *from,
-                detail: detail.clone(),
-            }),
+            Output::Event(Event::RolledBack { group }) => self.invariants.rolled_back(node, *group),
             Output::Send {
                 to,
                 lane: Lane::Control | Lane::Append,
@@ -252,7 +261,10 @@ impl Simulation {
 
     /// Every lease on the group; none if leases are not safe in this run.
     fn leases(&self, group: GroupId) -> impl Iterator<Item = Lease> {
-        let trusted = self.hosts.iter().filter(|_| self.clients.leases);
+        let trusted = self
+            .hosts
+            .iter()
+            .filter(|_| self.clients.leases && !self.is_split);
         trusted.filter_map(move |host| {
             let groups = host.process.as_ref()?.node.status().groups;
             let replica = groups.into_iter().find(|own| own.group == group)?.replica?;

@@ -181,6 +181,37 @@ pub enum Action {
     },
     /// A process dies, and the node comes back under another address.
     Rename { node: u32, for_ms: u64 },
+    /// An initial node never starts. The others found the cluster without it, and the operator
+    /// replaces it. The entry's time has no meaning.
+    NeverStarts { node: u32 },
+    /// An incident around one node. It begins once the cluster has recovered from all faults.
+    Incident { incident: Incident, node: u32 },
+}
+
+/// An accident or a procedure that takes an operator several steps. The seed decides the details.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Incident {
+    /// The operator gives commands while the node is dead, empty or cut off. Some are given twice,
+    /// and some are interrupted.
+    Commands,
+    /// The operator restarts or empties every node in turn, as soon as the health model allows it.
+    RollingStop,
+    /// The node's disks are put back to an old copy.
+    OldCopy,
+    /// A clone of the node takes its place, under another address, while the node is cut off.
+    Clone,
+    /// All nodes restart under new addresses.
+    NewAddresses,
+    /// The node's wall clock is a year off for some seconds.
+    WrongClock,
+    /// A write waits in the paused node or on its links, while its client repeats it elsewhere.
+    DelayedWrite,
+    /// A client watches at the node while that is cut off.
+    CutOffWatch,
+    /// The node and another one are lost, the operator recovers the cluster, and they come back.
+    Recovery,
 }
 
 /// Which disk of a node.
@@ -410,6 +441,8 @@ impl Action {
             | Self::Drain { node, .. }
             | Self::Gone { node, .. }
             | Self::Rename { node, .. }
+            | Self::NeverStarts { node }
+            | Self::Incident { node, .. }
             | Self::Transfer { to: node, .. } => Some(*node),
             Self::Cut { from, .. } | Self::Clog { from, .. } | Self::Flap { from, .. } => {
                 Some(*from)

@@ -15,6 +15,7 @@ use norikv_testkit::{Message, Network, Schedule};
 use norikv_types::{GroupId, Mono, NodeId, Prng};
 
 use crate::cluster::client::{ClientEvent, ClientSide};
+use crate::cluster::health::Claims;
 use crate::cluster::host::{Host, Worker};
 use crate::cluster::invariant::{Convergence, Invariants, content};
 use crate::cluster::nemesis::{Nemesis, NemesisEvent};
@@ -53,6 +54,9 @@ pub struct Simulation {
     pub(crate) tags: Tags,
     pub(crate) invariants: Invariants,
     pub(crate) convergence: Convergence,
+    pub(crate) claims: Claims,
+    /// A recovery has split the groups' histories, so the checks of Raft's rules no longer apply.
+    pub(crate) is_split: bool,
     pub(crate) trace: Trace,
     pub(crate) clients: ClientSide,
     pub(crate) nemesis: Nemesis,
@@ -158,6 +162,8 @@ impl Simulation {
             router,
             invariants: Invariants::new(config.replication as usize),
             convergence: Convergence::default(),
+            claims: Claims::default(),
+            is_split: false,
             trace: Trace::new(&config),
             clients: ClientSide::new(&config, prng.fork()),
             nemesis: Nemesis::new(prng.fork()),
@@ -174,6 +180,7 @@ impl Simulation {
             prng,
             config,
         };
+        world.leave_out_absent_founder();
         for host in 0..world.hosts.len() {
             world.start(host);
         }
@@ -210,6 +217,7 @@ impl Simulation {
         if self.convergence.waits() {
             self.check_leaders();
         }
+        self.check_health();
         Some(Step {
             number: self.steps,
             at: self.now,
@@ -425,7 +433,9 @@ impl Simulation {
         process.queues.busy &= !worker.bit();
         let worked = process.work(worker);
         for input in worked.inputs {
-            if let (Input::Applied { group, results }, Some(task)) = (&input, &worked.applied) {
+            if let (Input::Applied { group, results }, Some(task)) = (&input, &worked.applied)
+                && !self.is_split
+            {
                 let checked = self.invariants.decided(id, *group, &task.entries, results);
                 self.check(checked);
                 let last = task.entries.last();

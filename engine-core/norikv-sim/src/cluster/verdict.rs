@@ -35,30 +35,32 @@ impl Simulation {
             self.wait_for_convergence();
         }
         self.must_serve();
+        self.run_incidents();
         self.clients.watching = false;
         self.must_have_expired();
         self.must_serve_after_idling();
         self.wait_for_convergence();
         self.compare_replicas();
         self.check_linearizable();
+        self.run_recovery();
     }
 
     /// Runs until every client is done and the replicas of each group have applied the same
     /// entries.
-    fn wait_for_convergence(&mut self) {
+    pub(super) fn wait_for_convergence(&mut self) {
+        self.wait_while(Self::not_converged_reason);
+    }
+
+    /// Runs while there is a `reason` to wait. A reason that lasts too long is a violation.
+    pub(super) fn wait_while(&mut self, reason: impl Fn(&Self) -> Option<String>) {
         let began = self.now;
-        while self.violation.is_none() {
-            let not_converged_reason = self.not_converged_reason();
-            if not_converged_reason.is_none() {
-                return;
-            }
+        while self.violation.is_none()
+            && let Some(what) = reason(self)
+        {
             let after = self.now.since(began);
             if after > CONVERGENCE_TIMEOUT {
-                self.record_violation(Violation::NotConverged {
-                    after_ms: u64::try_from(after.as_millis()).unwrap_or(u64::MAX),
-                    what: not_converged_reason.unwrap_or_default(),
-                });
-                return;
+                let after_ms = u64::try_from(after.as_millis()).unwrap_or(u64::MAX);
+                return self.record_violation(Violation::NotConverged { after_ms, what });
             }
             self.run_until(self.now + POLL_INTERVAL);
         }
@@ -165,7 +167,9 @@ impl Simulation {
             host.is_some_and(|host| !self.hosts[host].retired && self.hosts[host].process.is_some())
         };
         suspects.retain(|(_, node, _)| up(*node));
-        let (by, node, state) = suspects.first()?;
+        let Some((by, node, state)) = suspects.first() else {
+            return self.health_problem();
+        };
         Some(format!("{by} takes {node} for {state:?}"))
     }
 
@@ -282,7 +286,7 @@ impl Simulation {
 }
 
 /// The groups of which the node has a replica.
-fn hosted_groups(node: &Node) -> Vec<GroupId> {
+pub(super) fn hosted_groups(node: &Node) -> Vec<GroupId> {
     let groups = node.status().groups.into_iter();
     let hosted_groups = groups.filter(|group| group.replica.is_some());
     hosted_groups.map(|group| group.group).collect()

@@ -398,4 +398,32 @@ pub enum Violation {
         /// The operations of the counterexample, one per line.
         text: String,
     },
+    /// The health model never says better than the truth.
+    #[error("the health model says that {group} serves, but it has no connected majority")]
+    HealthTooGood {
+        /// The group.
+        group: GroupId,
+    },
+    /// A stop that the health model allows costs no group its majority.
+    #[error("the health model lets {node} stop, but {group} has no majority without it")]
+    UnsafeStop {
+        /// The node.
+        node: NodeId,
+        /// The group.
+        group: GroupId,
+    },
+    /// A watch is complete, or ends with an error.
+    #[error("a watch at {node} misses a write to {group}, and reports no error")]
+    WatchIncomplete {
+        /// The node.
+        node: NodeId,
+        /// The group.
+        group: GroupId,
+    },
+    /// An [`Incident`](crate::Incident) ends as the manual promises.
+    #[error("{what}")]
+    Mishandled {
+        /// What happened instead.
+        what: String,
+    },
 }

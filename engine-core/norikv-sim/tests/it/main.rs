@@ -2,6 +2,7 @@
 
 mod control;
 mod gossip;
+mod incidents;
 mod minimise;
 mod scenarios;
 mod storage;

@@ -32,6 +32,10 @@ impl Simulation {
             self.on_operator_result(group, moves, &call_result);
             return;
         }
+        if pending.caller == Caller::Incident {
+            self.operator.results.insert(request, call_result);
+            return;
+        }
         if let Caller::Probe(group) = pending.caller {
             if matches!(call_result, CallResult::Answered(Ok(_))) {
                 self.clients.probed.insert(group);

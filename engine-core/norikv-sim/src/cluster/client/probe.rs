@@ -21,15 +21,22 @@ impl Simulation {
     pub(crate) fn must_serve_after_idling(&mut self) {
         let asleep = self.now + Duration::from_millis(self.config.quiesce_after_ms);
         self.run_until(asleep + IDLE);
-        let keys = self.key_of_each_group();
-        self.probe(&keys, "read", |key| {
+        self.probe("read after idle time", |key| {
             Call::Get(Get::new(key, Consistency::Linearizable))
         });
-        self.probe(&keys, "write", |key| Call::Put(Put::new(key, Bytes::new())));
+        self.must_take_writes("after idle time");
+    }
+
+    /// Every group must take a write. `when` describes the situation.
+    pub(crate) fn must_take_writes(&mut self, when: &str) {
+        self.probe(&format!("write {when}"), |key| {
+            Call::Put(Put::new(key, Bytes::new()))
+        });
     }
 
     /// Sends a call to every group, and repeats it like a client: links still lose messages.
-    fn probe(&mut self, keys: &BTreeMap<GroupId, Bytes>, what: &str, call: fn(Bytes) -> Call) {
+    fn probe(&mut self, what: &str, call: fn(Bytes) -> Call) {
+        let keys = self.key_of_each_group();
         self.clients.probed.clear();
         let began = self.now;
         let mut resend_at = began;
@@ -45,7 +52,7 @@ impl Simulation {
             if waited > TIMEOUT {
                 return self.record_violation(Violation::NotConverged {
                     after_ms: u64::try_from(waited.as_millis()).unwrap_or(u64::MAX),
-                    what: format!("{first} answers no {what} after idle time"),
+                    what: format!("{first} answers no {what}"),
                 });
             }
             if self.now >= resend_at {
@@ -61,7 +68,7 @@ impl Simulation {
     }
 
     /// A key in each group that no client or watcher uses.
-    fn key_of_each_group(&self) -> BTreeMap<GroupId, Bytes> {
+    pub(crate) fn key_of_each_group(&self) -> BTreeMap<GroupId, Bytes> {
         let mut keys = BTreeMap::new();
         let mut number = 0;
         while keys.len() < self.config.groups as usize {

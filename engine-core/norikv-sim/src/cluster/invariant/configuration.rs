@@ -122,7 +122,7 @@ impl Configurations {
 
 /// Whether the nodes that agree form a majority, of both halves if the configuration is joint. This
 /// deliberately does not reuse the quorum code of the nodes.
-pub(super) fn is_quorum(configuration: &Configuration, agrees: impl Fn(NodeId) -> bool) -> bool {
+pub(crate) fn is_quorum(configuration: &Configuration, agrees: impl Fn(NodeId) -> bool) -> bool {
     let majority = |voters: &[NodeId]| {
         let agreed = voters.iter().filter(|voter| agrees(**voter)).count();
         voters.is_empty() || agreed * 2 > voters.len()

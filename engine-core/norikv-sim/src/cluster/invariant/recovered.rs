@@ -29,7 +29,7 @@ pub(super) enum Presence {
 }
 
 /// One replica's log as it was given out and as it is known to be durable.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Replica {
     pub(super) presence: Presence,
     /// The newest configuration that was committed when it began; 0: it is one of the first
@@ -45,7 +45,9 @@ pub(crate) struct Replica {
     /// How far the log reached when its end was lost. No later term was known then.
     lost_to: Option<Version>,
     /// It may have forgotten what it promised.
-    doubtful: bool,
+    pub(super) doubtful: bool,
+    /// Its disks were put back to an old copy.
+    pub(super) is_old_copy: bool,
     /// The term in which it leads.
     pub(super) leads: Option<Term>,
     /// It has committed something since it leads.
@@ -56,7 +58,7 @@ pub(crate) struct Replica {
     pub(super) configurations: Configurations,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Write {
     write: WriteId,
     hard_state: Option<HardState>,

@@ -1,5 +1,5 @@
 //! A replica is destroyed only when it is missing from the newest committed configuration or from
-//! one that was committed after it began, or when its vote is in doubt and the newest one has it as
+//! one that was committed after its invitation, or when its vote is in doubt and the newest one has it as
 //! a learner. An empty replica begins only where there is none and nothing is left of an earlier
 //! one. A node without a replica sends nothing (dissertation §4.2.2, §4.4: a removed server does
 //! not count).
@@ -147,6 +147,8 @@ impl Invariants {
     /// A node begins an empty replica.
     pub(crate) fn begun(&mut self, node: NodeId, group: GroupId) -> Result<(), Violation> {
         let newest = self.committed_config(group).map(|(at, _)| at);
+        // A slow disk may delay the beginning until after the next removal.
+        let newest = self.invited.remove(&(node, group)).or(newest).min(newest);
         let replica = self.replicas.entry((node, group)).or_default();
         let empty = match replica.presence {
             Presence::Present => false,

@@ -60,4 +60,8 @@ names! {
     TimeOff: "time-off",
     Outlived: "outlived",
     NotLinearizable: "not-linearizable",
+    HealthTooGood: "health-too-good",
+    UnsafeStop: "unsafe-stop",
+    WatchIncomplete: "watch-incomplete",
+    Mishandled: "mishandled",
 }

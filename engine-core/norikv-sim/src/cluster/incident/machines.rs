@@ -1,0 +1,102 @@
+//! Incidents of whole machines: planned stops, copies, addresses and clocks.
+
+use alloc::format;
+
+use crate::cluster::Simulation;
+
+impl Simulation {
+    /// Restarts or empties each node as soon as the health model lets it stop.
+    pub(super) fn stop_all_in_turn(&mut self, first: usize) {
+        let mut hosts = self.members();
+        hosts.sort_by_key(|host| *host < first);
+        for host in hosts {
+            let node = self.hosts[host].id;
+            self.wait_while(|world| {
+                let needing = world
+                    .health()
+                    .into_iter()
+                    .find(|own| !own.can_spare(node))?;
+                Some(format!("{node} may not stop: {needing:?}"))
+            });
+            self.stop(host, false);
+            self.must_take_writes(&format!("after {node} was allowed to stop"));
+            if self.below(2) == 0 {
+                self.replace(host, 0);
+            } else {
+                self.start(host);
+            }
+        }
+    }
+
+    pub(super) fn put_back_old_copy(&mut self, host: usize) {
+        self.replace_by_copy(host, |world| world.stop(host, false));
+    }
+
+    /// The transport admits a clone only once the original is silent, and then refuses the original.
+    pub(super) fn start_clone(&mut self, host: usize) {
+        self.replace_by_copy(host, |world| {
+            world.cut_off(&[host]);
+            world.hosts[host].renamed += 1;
+        });
+    }
+
+    /// Copies a running machine, lets it run on, `silence`s it, and starts the copy.
+    fn replace_by_copy(&mut self, host: usize, silence: impl FnOnce(&mut Self)) {
+        let machine = &self.hosts[host];
+        let (node, map) = (machine.id, machine.map.clone());
+        let disks = (machine.log_disk.fork(), machine.data_disk.fork());
+        let replicas = self.invariants.copy(node);
+        let age_ms = 100 + self.below(3_000);
+        self.run_for_ms(age_ms);
+        silence(self);
+        // A copy can vote before anybody can know. So it starts only beside a leader, while the
+        // other voters hold every committed entry.
+        self.nemesis.left_broken.insert(node);
+        self.stop_random_operations();
+        self.wait_for_convergence();
+        self.nemesis.left_broken.clear();
+        self.stop(host, false);
+        let machine = &mut self.hosts[host];
+        (machine.log_disk, machine.data_disk) = disks;
+        machine.map = map;
+        self.stop(host, true);
+        self.invariants.put_back(node, replicas);
+        self.heal();
+        self.start(host);
+        if self.below(2) == 0 {
+            self.start_random_operations();
+        }
+        self.run_for_ms(1_000);
+    }
+
+    pub(super) fn change_all_addresses(&mut self, _: usize) {
+        for host in self.members() {
+            self.stop(host, true);
+            self.hosts[host].renamed += 1;
+        }
+        for host in self.members() {
+            let delay_ms = self.below(500);
+            self.run_for_ms(delay_ms);
+            self.start(host);
+        }
+    }
+
+    /// The check of the groups' times allows nothing for this jump.
+    pub(super) fn set_clock_wrong(&mut self, host: usize) {
+        if !self.config.has_accurate_wall_clocks() {
+            // The wrong clocks might be a majority.
+            self.nemesis.held_back += 1;
+            return;
+        }
+        let by_ms = if self.below(4) == 0 {
+            -YEAR_MS
+        } else {
+            YEAR_MS
+        };
+        self.hosts[host].jump_wall(by_ms);
+        self.run_for_ms(4_000);
+        self.hosts[host].jump_wall(-by_ms);
+    }
+}
+
+const YEAR_MS: i64 = 365 * 86_400_000;

@@ -1,0 +1,75 @@
+//! Each incident in a cluster without other faults. Such runs are short, so they try many details.
+
+use norikv_sim::{Action, Entry, Incident, Scenario, SimConfig, World, run, run_seed};
+
+fn passes(incident: Incident, seeds: u32) {
+    for seed in 1..=seeds {
+        let mut config = SimConfig::calm(seed.into(), 3 + seed % 5 / 3);
+        config.watched = false;
+        config.clients.count = 1;
+        config.clients.judged = true;
+        let action = Action::Incident {
+            incident,
+            node: 1 + seed % 3,
+        };
+        config.plan.push(Entry {
+            at_ms: 1_500,
+            action,
+        });
+        let report = run(config);
+        assert!(report.violation.is_none(), "{incident:?}: {report}");
+        assert_eq!(report.held_back, 0, "{incident:?} was skipped: {report}");
+    }
+}
+
+#[test]
+fn no_command_costs_a_group_its_majority() {
+    passes(Incident::Commands, 100);
+}
+
+#[test]
+fn a_recovery_mends_every_group_and_shuts_the_lost_nodes_out() {
+    passes(Incident::Recovery, 80);
+}
+
+#[test]
+fn a_delayed_write_is_applied_once() {
+    passes(Incident::DelayedWrite, 16);
+}
+
+#[test]
+fn the_cluster_survives_the_accidents_of_its_machines() {
+    use Incident::{Clone, CutOffWatch, NewAddresses, OldCopy, RollingStop, WrongClock};
+    for incident in [
+        Clone,
+        CutOffWatch,
+        NewAddresses,
+        OldCopy,
+        RollingStop,
+        WrongClock,
+    ] {
+        passes(incident, 5);
+    }
+}
+
+#[test]
+fn seed_391_converges() {
+    assert_eq!(run_seed(391).violation, None);
+}
+
+#[test]
+fn a_scenario_file_names_an_incident() {
+    let text = r#"
+        norikv_scenario = 1
+        [cluster]
+        plan = [{ at_ms = 0, do = "incident", incident = "old_copy", node = 2 }]
+    "#;
+    let World::Cluster(config) = Scenario::parse(text).expect("a scenario").world else {
+        panic!("no cluster");
+    };
+    let incident = Incident::OldCopy;
+    assert_eq!(
+        config.plan[0].action,
+        Action::Incident { incident, node: 2 }
+    );
+}
