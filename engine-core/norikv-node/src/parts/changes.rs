@@ -6,6 +6,7 @@
 //! everything after that. A voter is removed only while a majority of the remaining ones is live.
 
 mod placing;
+mod roll_call;
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
@@ -36,6 +37,8 @@ pub(crate) struct Changes {
     groups: BTreeSet<GroupId>,
     /// Groups whose leadership this node has transferred, and when a transfer may be tried again.
     transferred: BTreeMap<GroupId, Mono>,
+    /// The groups that are about to remove a voter, and when their roll calls began.
+    roll_calls: BTreeMap<GroupId, Mono>,
     /// This node is about to stop, and hands over every group that another node can lead.
     is_leaving: bool,
 }
@@ -123,6 +126,9 @@ impl Changes {
             }
             Step::Propose(change) => {
                 requests.wait_for_change(id, Some(poll_at), None);
+                if self.awaits_roll_call(cx, replicas, group, &change) {
+                    return None;
+                }
                 replicas.input(
                     cx,
                     group,

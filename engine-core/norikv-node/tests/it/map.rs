@@ -419,6 +419,23 @@ fn fewer_replicas_while_a_node_is_down_leave_every_group_serving() {
 }
 
 #[test]
+fn a_live_voter_stays_if_another_has_only_just_hung() {
+    let mut cluster = cluster(3, 1);
+    until_placed(&mut cluster);
+    let [leader, hung, live] = map(&cluster, NodeId(1)).replicas(HELLO)[..] else {
+        panic!("three replicas");
+    };
+    cluster.put(leader, "hello", "before");
+    cluster.run_for(Duration::from_millis(20));
+    cluster.pause_during(hung, |cluster| {
+        let (group, add, remove) = (HELLO, Vec::new(), vec![live]);
+        let admin = Admin::ChangeReplicas { group, add, remove };
+        cluster.call(leader, Call::Admin(admin)).unwrap_err();
+        cluster.put(leader, "hello", "still served");
+    });
+}
+
+#[test]
 fn a_live_voter_stays_while_the_others_have_no_majority_without_it() {
     let mut cluster = cluster(3, 1);
     until_placed(&mut cluster);
