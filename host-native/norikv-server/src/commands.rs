@@ -78,11 +78,14 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
         Command::Import(args) => import::run(|| long_timeout_client(&target), args, output).await,
         Command::Export(args) => export::run(&long_timeout_client(&target)?, args).await,
         Command::Backup(args) => backup::run(|| long_timeout_client(&target), args, output).await,
+        Command::Cluster(args @ crate::cli::Cluster::Recover(_)) => {
+            let client = long_timeout_client(&target)?;
+            let code = cluster::run(&client, args, &target, output).await?;
+            members::remember(&client, &target.data_dir).await;
+            Ok(code)
+        }
         Command::Cluster(args) => {
-            let client = match args {
-                crate::cli::Cluster::Recover(_) => long_timeout_client(&target)?,
-                _ => client(&target)?,
-            };
+            let client = client(&target)?;
             let command = cluster::run(&client, args, &target, output);
             tokio::join!(command, members::remember(&client, &target.data_dir)).0
         }

@@ -80,10 +80,10 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
     if target.endpoints.is_empty() {
         // Contact the nodes whose files are valid. They may know the addresses of the others.
         let sound = files.iter().filter_map(|path| NodeFile::load(path).ok());
-        target.endpoints = sound.map(|file| file.endpoint()).collect();
-        target
-            .endpoints
-            .extend(super::members::remembered_in(&target.data_dir));
+        let members = super::members::Members::read(&target.data_dir);
+        target.endpoints = members.endpoints(sound.map(|file| file.endpoint()).collect());
+        // Removed nodes may serve apart from the cluster.
+        target.endpoints.extend(members.removed);
     }
     // If there are neither folders nor endpoints, `client` fails with an error that names the
     // options to use.

@@ -1,51 +1,113 @@
-//! The operator's folder remembers the addresses of nodes that joined or moved, so that commands
-//! still find the cluster when its founders are gone.
+//! The operator's folder remembers the cluster's members, so that commands find the cluster when its
+//! founders are gone.
+//!
+//! **Invariant: the folder follows the newest map that it has seen.** Founders that a recovery gave up
+//! may run again and take writes. They must not get the commands back.
 
 use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
-use norikv_api::HostPort;
+use norikv_api::ClusterBody;
 use norikv_client::Client;
+use serde::{Deserialize, Serialize};
 
 use crate::config::{self, NodeFile};
 use crate::folders::AUTHORITY;
 use crate::health::first_answer;
 use crate::token;
 
-/// The client addresses in the configuration files under `folder`, then the remembered ones.
+/// The file `members`.
+#[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Members {
+    /// The revision of the map that had these members.
+    revision: u64,
+    /// The client addresses of members that no configuration file names.
+    joined: Vec<String>,
+    /// The addresses in configuration files whose nodes were removed.
+    pub(super) removed: Vec<String>,
+}
+
+impl Members {
+    /// The file is only a hint, so a missing or damaged one counts as empty.
+    pub(super) fn read(folder: &Path) -> Self {
+        let text = fs::read_to_string(folder.join(FILE_NAME)).unwrap_or_default();
+        toml::from_str(&text).unwrap_or_default()
+    }
+
+    /// The members' addresses, given those in the configuration files.
+    pub(super) fn endpoints(&self, configured: Vec<String>) -> Vec<String> {
+        let kept = configured
+            .iter()
+            .filter(|address| !self.removed.contains(address));
+        let members = Vec::from_iter(kept.chain(&self.joined).cloned());
+        if members.is_empty() {
+            configured
+        } else {
+            members
+        }
+    }
+
+    /// The members by a node's view, unless its map is older. `configured` has each file's node and
+    /// address.
+    fn updated(&self, seen: &ClusterBody, configured: &[(u64, String)]) -> Option<Self> {
+        let revision = seen.map.as_ref()?.revision;
+        let is_member = |node: u64| seen.members.iter().any(|member| member.node == node);
+        let (kept, removed): (Vec<_>, Vec<_>) =
+            configured.iter().partition(|(node, _)| is_member(*node));
+        let addresses = seen.members.iter().filter_map(|member| member.http.clone());
+        let joined = addresses.filter(|address| kept.iter().all(|(_, own)| own != address));
+        (revision >= self.revision).then(|| Self {
+            revision,
+            joined: joined.collect(),
+            removed: removed.iter().map(|(_, address)| address.clone()).collect(),
+        })
+    }
+}
+
+/// The client addresses of the members that `folder` knows.
 pub(super) fn endpoints_in(folder: &Path) -> Result<Vec<String>> {
-    let mut endpoints = config::endpoints_in(folder)?;
-    endpoints.extend(remembered_in(folder));
-    Ok(endpoints)
+    Ok(Members::read(folder).endpoints(config::endpoints_in(folder)?))
 }
 
-pub(super) fn remembered_in(folder: &Path) -> Vec<String> {
-    let text = fs::read_to_string(folder.join(FILE_NAME)).unwrap_or_default();
-    let valid = text.lines().filter(|line| line.parse::<HostPort>().is_ok());
-    valid.map(str::to_owned).collect()
-}
-
-/// Notes the cluster's members in `folder`. The file is only a hint, so a failure is no error.
+/// Notes the cluster's members in `folder`. A failure is no error.
 pub(super) async fn remember(client: &Client, folder: &Path) -> Option<()> {
     // Without TLS, an outdated address could lead a command to another cluster.
     if !folder.join(AUTHORITY).exists() || !folder.join(token::FILE_NAME).exists() {
         return None;
     }
-    let own = NodeFile::load(config::files_in(folder).ok()?.first()?).ok()?;
+    let paths = config::files_in(folder).ok()?;
+    let files = Vec::from_iter(paths.iter().filter_map(|path| NodeFile::load(path).ok()));
     let (_, seen) = first_answer(client).await.ok()?;
-    if seen.cluster != own.cluster || !seen.ready {
+    if seen.cluster != files.first()?.cluster || !seen.ready {
         return None;
     }
-    let configured = config::endpoints_in(folder).ok()?;
-    let addresses = seen.members.into_iter().filter_map(|member| member.http);
-    let others = addresses.filter(|address| !configured.contains(address));
-    let text: String = others.map(|address| address + "\n").collect();
-    let path = folder.join(FILE_NAME);
-    if fs::read_to_string(&path).unwrap_or_default() != text {
-        fs::write(path, text).ok()?;
-    }
-    Some(())
+    let configured = Vec::from_iter(files.iter().map(|file| (file.node, file.endpoint())));
+    let before = Members::read(folder);
+    let members = before
+        .updated(&seen, &configured)
+        .filter(|own| *own != before)?;
+    fs::write(folder.join(FILE_NAME), toml::to_string(&members).ok()?).ok()
 }
 
 const FILE_NAME: &str = "members";
+
+#[test]
+fn founders_that_were_given_up_get_no_commands_even_if_they_return() {
+    use serde_json::json;
+    let view = |revision: u64, nodes: [u64; 2]| -> ClusterBody {
+        let member = |node| json!({"node": node, "state": "alive", "incarnation": 0, "http": format!("db{node}:1")});
+        let view = json!({
+            "node": nodes[0], "cluster": "", "ready": true, "halted": false, "groups": [],
+            "members": nodes.map(member),
+            "map": {"revision": revision, "version": 2, "awaited": [], "replicas": []},
+        });
+        serde_json::from_value(view).expect("a view")
+    };
+    let configured = [1, 2, 3].map(|node| (node, format!("db{node}:1")));
+    let recovered = Members::default().updated(&view(2 << 32, [3, 4]), &configured);
+    let recovered = recovered.expect("a newer map");
+    assert_eq!(recovered.updated(&view(900, [1, 2]), &configured), None);
+    let addresses = configured.map(|(_, address)| address);
+    assert_eq!(recovered.endpoints(addresses.into()), ["db3:1", "db4:1"]);
+}
