@@ -27,7 +27,7 @@ pub enum Error {
     /// A node may have received the request but did not answer in time. A write may have been
     /// applied.
     #[error(
-        "no answer within {}: {last}; read the key to see whether the write was applied",
+        "no answer within {}: {last}; read the key or the cluster's status to see whether the request was applied",
         format_seconds(*seconds)
     )]
     Unanswered {

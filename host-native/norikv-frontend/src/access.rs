@@ -63,7 +63,7 @@ impl Caller {
         now: WallMs,
     ) -> Result<Option<&'a Token>, Failure> {
         let early = || {
-            let why = "this node has not received the access rules yet; ask again in a moment";
+            let why = "this node has not received the access rules yet; its /readyz says what it waits for";
             Failure::refused(ErrorKind::NoLeader, why)
         };
         match known {

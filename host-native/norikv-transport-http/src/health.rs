@@ -66,7 +66,7 @@ pub(crate) async fn may_stop<S: Service>(
         return reply::json(StatusCode::OK, &verdict);
     }
     let (status, kind, next) = if verdict.lasting {
-        let next = "add replicas, or accept the outage";
+        let next = "follow the message, or accept the outage";
         (
             StatusCode::PRECONDITION_FAILED,
             ErrorKind::PreconditionFailed,

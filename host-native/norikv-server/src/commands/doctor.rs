@@ -104,7 +104,7 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
                 "nodes",
                 client.endpoints().join(", "),
                 format!("no node answers: {why}"),
-                "start the nodes; each one's log/norikv.log says why it ended",
+                "start the nodes that are down, or name a member with --endpoint; see each one's log/norikv.log",
             )),
         }
     }

@@ -24,16 +24,16 @@ impl fmt::Display for Problem {
 impl Survey {
     /// The problems of the groups, the worst last.
     pub(crate) fn problems(&self) -> Vec<Problem> {
-        let wanted = self.map.as_ref().map_or(0, |map| map.replication as usize);
         let mut few = self.groups_in(Condition::Serves);
         few.extend(self.groups_in(Condition::NoLeader));
-        few.retain(|own| !own.missing().is_empty() || own.voters().len() < wanted);
+        few.retain(|own| self.lacks_voters(own));
         few.sort_by_key(|own| own.group);
+        let rivals = Vec::from_iter(self.rivals.iter().map(u64::to_string));
         let problems = [
             problem(
                 &few,
                 "fewer replicas answer than there should be",
-                "bring back the nodes that are away, or add one with `norikv cluster invite`",
+                "bring back the nodes that are away, or add one with `norikv cluster invite`; `norikv cluster rebalance` undoes moves by hand",
             ),
             problem(
                 &self.groups_in(Condition::NoLeader),
@@ -50,9 +50,9 @@ impl Survey {
                 "there is no majority, so nothing can be read or written",
                 "start the nodes that are away; if they or their disks are lost, see `norikv cluster recover --help`",
             ),
-            self.rivals.first().map(|node| Problem {
+            (!rivals.is_empty()).then(|| Problem {
                 groups: "the cluster".to_owned(),
-                found: format!("it is split: node {node} was recovered apart, and takes writes too"),
+                found: format!("it is split: another side takes writes too (node {})", rivals.join(", ")),
                 remedy: "stop the nodes of one side for good; `norikv export --endpoint` saves their keys first",
             }),
         ];

@@ -1,7 +1,7 @@
 //! Decides whether a node may stop.
 
 use norikv_api::MayStopBody;
-use norikv_node::health::GroupHealth;
+use norikv_node::health::{Condition, GroupHealth};
 use norikv_types::{GroupId, NodeId};
 
 use super::{Survey, name_groups};
@@ -19,8 +19,15 @@ impl Survey {
             .copied()
             .filter(|own| is_too_small(self, own))
             .collect();
+        let dead = needing.iter().filter(|own| has_lost_its_data(self, own));
+        let dead = Vec::from_iter(dead.map(|own| own.group));
         let reason = if needing.is_empty() {
             format!("node {node} may stop now: it costs no group its majority")
+        } else if !dead.is_empty() {
+            format!(
+                "waiting cannot help: most voters of {} have lost their data; see `norikv cluster recover --help`",
+                name_groups(dead.iter().copied())
+            )
         } else if lasting.is_empty() {
             format!(
                 "node {node} must not stop now: {} would have no majority that has caught up; `norikv cluster status` shows who is missing",
@@ -34,7 +41,8 @@ impl Survey {
         };
         let mut verdict = MayStopBody::default();
         (verdict.node, verdict.reason) = (node, reason);
-        (verdict.may_stop, verdict.lasting) = (needing.is_empty(), !lasting.is_empty());
+        (verdict.may_stop, verdict.lasting) =
+            (needing.is_empty(), !lasting.is_empty() || !dead.is_empty());
         verdict
     }
 }
@@ -48,4 +56,10 @@ fn is_too_small(survey: &Survey, health: &GroupHealth) -> bool {
     let voters = health.voters();
     let moves = plan.is_some_and(|plan| voters != plan.iter().copied().map(NodeId).collect());
     voters.len() < 3 && health.members.learners.is_empty() && !moves
+}
+
+/// Whether a group has no majority although all its voters run.
+fn has_lost_its_data(survey: &Survey, health: &GroupHealth) -> bool {
+    let runs = |node: &NodeId| survey.view_of(node.0).is_some_and(|view| !view.halted);
+    health.condition() == Condition::NoMajority && health.missing().iter().all(runs)
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use futures::future::{join_all, select_ok};
+use futures::future::{join_all, select_all};
 use norikv_api::{ClusterBody, DiskBody, HealthBody, MapBody, ReportBody};
 use norikv_client::{Client, Error};
 use norikv_node::health::{Condition, GroupHealth};
@@ -23,7 +23,7 @@ pub(crate) struct Survey {
     pub(crate) disks: Vec<(u64, DiskBody)>,
     pub(crate) groups: Vec<GroupHealth>,
     /// Nodes that serve apart from this cluster: each side has given the other up.
-    pub(crate) rivals: Vec<u64>,
+    pub(crate) rivals: BTreeSet<u64>,
 }
 
 /// A node's clock, as read from this machine.
@@ -56,10 +56,11 @@ impl Survey {
         Ok(Self::new(seen, map, reports))
     }
 
-    /// The answer of `GET /admin/health` at the node that `client` is for.
-    pub(crate) async fn gather(client: &Client) -> Result<HealthBody, Error> {
+    /// The answer of `GET /admin/health` at the node that `client` is for. `map` is that node's,
+    /// since the client may have no right to read it.
+    pub(crate) async fn gather(client: &Client, map: Option<MapBody>) -> Result<HealthBody, Error> {
         let (_, seen) = first_answer(client).await?;
-        let (map, reports) = tokio::join!(map_at(client, &seen), ask_members(client, &seen));
+        let reports = ask_members(client, &seen).await;
         let mut body = HealthBody::default();
         body.reports = reports.values().map(|(report, _)| report.clone()).collect();
         let survey = Self::new(seen, map, reports);
@@ -76,10 +77,11 @@ impl Survey {
 
     fn new(seen: ClusterBody, map: Option<MapBody>, reports: Reports) -> Self {
         let (mut views, mut clocks, mut disks) = (Vec::new(), Vec::new(), Vec::new());
-        let mut rivals = Vec::new();
+        let mut rivals = BTreeSet::new();
         for (node, (report, clock)) in reports {
             if !has_member(&seen, node) {
-                rivals.extend(report.view.ready.then_some(node));
+                let theirs = report.view.members.iter().map(|own| own.node);
+                rivals.extend(theirs.filter(|node| report.view.ready && !has_member(&seen, *node)));
                 continue;
             }
             clocks.extend(clock);
@@ -121,15 +123,16 @@ impl Survey {
         groups.filter(|own| own.condition() == condition).collect()
     }
 
+    /// Whether fewer voters answer than the group should have.
+    pub(super) fn lacks_voters(&self, group: &GroupHealth) -> bool {
+        let wanted = self.map.as_ref().map_or(0, |map| map.replication as usize);
+        !group.missing().is_empty() || group.voters().len() < wanted
+    }
+
     fn count_groups(&self) -> BTreeMap<String, u64> {
         let count = |condition| self.groups_in(condition).len();
         let serving = self.groups_in(Condition::Serves);
-        let is_degraded = |own: &GroupHealth| {
-            // A voter that has lost its disk is a learner until it has caught up.
-            !own.missing().is_empty()
-                || (own.voters().len().is_multiple_of(2) && !own.members.learners.is_empty())
-        };
-        let degraded = serving.iter().filter(|own| is_degraded(own)).count();
+        let degraded = serving.iter().filter(|own| self.lacks_voters(own)).count();
         let counts = [
             ("serves", serving.len() - degraded),
             ("degraded", degraded),
@@ -158,7 +161,18 @@ pub(crate) async fn first_answer(client: &Client) -> Result<(&str, ClusterBody),
             Ok::<_, Error>((endpoint.as_str(), seen))
         }));
     }
-    Ok(select_ok(asked).await?.0)
+    // A node that refuses knows more than one that is silent.
+    let mut refusal = None;
+    loop {
+        let (answer, _, rest) = select_all(asked).await;
+        match answer {
+            Ok(answer) => return Ok(answer),
+            Err(error) if rest.is_empty() => return Err(refusal.unwrap_or(error)),
+            Err(error @ Error::Refused(_)) => refusal = refusal.or(Some(error)),
+            Err(_) => {}
+        }
+        asked = rest;
+    }
 }
 
 fn has_member(view: &ClusterBody, node: u64) -> bool {

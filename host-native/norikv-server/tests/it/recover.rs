@@ -64,6 +64,8 @@ fn single_survivor_of_three_serves_after_recovery() {
     }
     assert!(cluster.run(&["put", "hello", "after"]).status.success());
     assert_eq!(map(&cluster)["members"].as_array().unwrap().len(), 1);
+    let metrics = http::get(&left.http, "/metrics/cluster").unwrap().body;
+    assert!(String::from_utf8_lossy(&metrics).contains(r#"{condition="degraded"} 9"#));
 
     // The command can be repeated.
     let again = recover(&cluster, &["--gone", "2,3", "--yes"]);

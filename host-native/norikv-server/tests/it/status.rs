@@ -213,3 +213,25 @@ fn a_node_that_hangs_does_not_keep_status_from_answering() {
     let said = output_text(&output);
     assert!(said.contains("(missing: node 1)"), "{said}");
 }
+
+#[test]
+fn may_stop_does_not_wait_for_a_majority_whose_disks_are_lost() {
+    let cluster = Cluster::start();
+    wait_for("the map", || {
+        cluster
+            .run(&["cluster", "pause"])
+            .status
+            .success()
+            .then_some(())
+    });
+    let emptied = &cluster.nodes[1..];
+    emptied.iter().for_each(crate::cluster::Node::kill);
+    let _back = Vec::from_iter(emptied.iter().map(|node| {
+        std::fs::remove_dir_all(node.folder.join("store")).unwrap();
+        node.restart()
+    }));
+    wait_for("a refusal that lasts", || {
+        let reply = http::get(&cluster.nodes[0].http, "/admin/nodes/2/may-stop")?;
+        (reply.status == 412).then_some(())
+    });
+}

@@ -28,6 +28,14 @@ pub(in crate::commands) async fn run(
         Output::Json => plan.losses.iter().try_for_each(output::json)?,
         Output::Table => output::line(plan.to_string())?,
     }
+    for node in gone
+        .iter()
+        .filter(|node| survey.map.member(**node).is_none())
+    {
+        output::note(format!(
+            "node {node} is no member as far as the survivors know; its number is not given out again"
+        ));
+    }
     if !args.yes {
         output::note(format!(
             "nothing was changed; `norikv cluster recover --gone {} --yes` does it",

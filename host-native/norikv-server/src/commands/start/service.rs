@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use norikv_api::HealthBody;
+use norikv_api::{HealthBody, MapBody};
 use norikv_client::{Client, Config, Security};
 use norikv_frontend::{Caller, RateLimit, Service};
 use norikv_protocol::{Answer, Call, Failure, KnownAccess, NodeStatus};
@@ -109,10 +109,16 @@ impl Service for Node {
         let client = self.client_for(caller, timeout / 2);
         let client =
             client.map_err(|why| Failure::refused(ErrorKind::Internal, why.to_string()))?;
-        Survey::gather(&client).await.map_err(|error| match error {
-            norikv_client::Error::Refused(body) => Failure::refused(body.code, body.message),
-            _ => Failure::refused(ErrorKind::TimedOut, "this node gave no status in time"),
-        })
+        let map = match self.handle.execute(Call::Map, timeout / 2).await {
+            Ok(Answer::Map(map)) => Some(MapBody::of(&map, &[])),
+            _ => None,
+        };
+        Survey::gather(&client, map)
+            .await
+            .map_err(|error| match error {
+                norikv_client::Error::Refused(body) => Failure::refused(body.code, body.message),
+                _ => Failure::refused(ErrorKind::TimedOut, "this node gave no status in time"),
+            })
     }
 
     fn cluster_time(&self) -> norikv_types::WallMs {
