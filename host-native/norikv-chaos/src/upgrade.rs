@@ -3,6 +3,7 @@
 //! **Invariant: only one node at a time is down, and the next one stops only when all are ready.**
 //! So there is always a majority, and every request succeeds after some retries.
 
+mod older_client;
 mod plan;
 mod report;
 
@@ -92,6 +93,13 @@ pub async fn upgrade(
     }
     load.stop().await?;
     let seconds = started.elapsed().as_secs();
+    let endpoints = cluster.endpoints(1);
+    if !findings.any()
+        && let Err(why) = older_client::check(&options.settings.binary, &endpoints[0]).await
+    {
+        let message = format!("{why:#}");
+        findings.add(Violation::Failure { message });
+    }
     Ok(UpgradeReport {
         seed: options.seed,
         nodes,
