@@ -7,15 +7,15 @@
 //!
 //! The file `identity` is described in `docs/formats/identity.md`.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs;
+use std::io;
 use std::path::Path;
 
 use norikv_node::config::NodeConfig;
 use norikv_node::{Directory, DirectoryId, FoundingRole, InitialCluster};
 use norikv_types::NodeId;
 
-use crate::Error;
+use crate::{Error, atomic_file};
 
 /// The contents of the identity file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -157,14 +157,8 @@ impl Identity {
         Ok(())
     }
 
-    /// Replaces the file atomically: writes a new file, syncs it, then renames it.
     fn write(&self, directory: &Path) -> io::Result<()> {
-        let temp_path = directory.join("identity.new");
-        let mut file = File::create(&temp_path)?;
-        file.write_all(&self.encode())?;
-        file.sync_all()?;
-        fs::rename(&temp_path, directory.join(FILE))?;
-        File::open(directory)?.sync_all()
+        atomic_file::replace(directory, FILE, &self.encode())
     }
 
     fn encode(&self) -> Vec<u8> {

@@ -6,11 +6,13 @@
 //!
 //! The file `map` is described in `docs/formats/kept-map.md`.
 
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs;
+use std::io;
 use std::path::Path;
 
 use norikv_placement::ClusterMap;
+
+use crate::atomic_file;
 
 /// Reads the map stored in `directory`. Returns `None` if the file is missing or damaged.
 ///
@@ -36,12 +38,7 @@ pub(crate) fn read(directory: &Path) -> io::Result<Option<ClusterMap>> {
 /// # Errors
 /// When an I/O operation fails. The file then holds the old map or the new one.
 pub(crate) fn write(directory: &Path, map: &ClusterMap) -> io::Result<()> {
-    let temp_path = directory.join("map.new");
-    let mut file = File::create(&temp_path)?;
-    file.write_all(&encode(map))?;
-    file.sync_all()?;
-    fs::rename(&temp_path, directory.join(FILE))?;
-    File::open(directory)?.sync_all()
+    atomic_file::replace(directory, FILE, &encode(map))
 }
 
 fn encode(map: &ClusterMap) -> Vec<u8> {

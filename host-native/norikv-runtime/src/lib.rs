@@ -8,6 +8,7 @@
 #![doc = include_str!("../README.md")]
 
 mod applier;
+mod atomic_file;
 mod compat;
 mod config;
 mod error;
