@@ -21,7 +21,7 @@ use norikv_types::NodeId;
 use parking_lot::RwLock;
 
 pub(crate) use self::disk::Disks;
-pub(crate) use self::machines::Machines;
+pub(crate) use self::machines::{Machines, run_checked};
 pub(crate) use self::node::Node;
 use crate::mesh::{Mesh, Relays};
 

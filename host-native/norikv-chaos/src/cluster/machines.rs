@@ -121,7 +121,8 @@ impl Machines {
     pub(crate) async fn change(&self, what: &str, number: u64) -> Result<()> {
         let mut change = self.norikv();
         change.args(["cluster", what, &number.to_string()]);
-        run_checked(&mut change).await
+        run_checked(&mut change).await?;
+        Ok(())
     }
 
     /// Removes a node's machine from [`Cluster::nodes`]. Its process keeps running until it is
@@ -141,11 +142,12 @@ impl Machines {
     }
 }
 
-async fn run_checked(command: &mut Command) -> Result<()> {
+/// Runs a `norikv` command and returns its standard output.
+pub(crate) async fn run_checked(command: &mut Command) -> Result<Vec<u8>> {
     let output = command.stdin(Stdio::null()).kill_on_drop(true).output();
     let output = output.await.context("running norikv")?;
     if output.status.success() {
-        return Ok(());
+        return Ok(output.stdout);
     }
     let arguments: Vec<_> = (command.as_std().get_args())
         .map(|word| word.to_string_lossy())

@@ -1,11 +1,12 @@
 //! Checks that the command line of the older release works with the upgraded cluster.
 
 use std::path::Path;
-use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use tokio::process::Command;
+
+use crate::cluster::run_checked;
 
 /// Writes a key with `binary`. Its scan, its export and its watch must then show that key.
 pub(super) async fn check(binary: &Path, endpoint: &str) -> Result<()> {
@@ -45,14 +46,8 @@ pub(super) async fn check(binary: &Path, endpoint: &str) -> Result<()> {
 async fn run(binary: &Path, endpoint: &str, args: &[&str]) -> Result<String> {
     let mut command = Command::new(binary);
     command.args(args).args(["--endpoint", endpoint]);
-    let output = command.stdin(Stdio::null()).kill_on_drop(true).output();
-    let output = tokio::time::timeout(TIMEOUT, output).await??;
-    ensure!(
-        output.status.success(),
-        "{}",
-        String::from_utf8_lossy(&output.stderr).trim()
-    );
-    Ok(String::from_utf8(output.stdout)?)
+    let stdout = tokio::time::timeout(TIMEOUT, run_checked(&mut command)).await??;
+    Ok(String::from_utf8(stdout)?)
 }
 
 const TIMEOUT: Duration = Duration::from_secs(30);
