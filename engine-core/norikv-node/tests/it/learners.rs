@@ -126,28 +126,56 @@ fn node_drops_its_replica_after_all_voters_were_replaced() {
 }
 
 /// Frames sent before a replica began report that there is none. The network may repeat them.
+/// A cluster whose `records` hold the frames of a node that had lost its disk and votes again; also
+/// the leader and this node.
+fn with_late_reports(seed: u64) -> (Cluster, NodeId, NodeId) {
+    let mut cluster = Cluster::new(3, seed);
+    cluster.until_ready();
+    cluster.put(NodeId(1), "hello", "1");
+    let leader = cluster.leader(HELLO).unwrap();
+    let wiped = NodeId(leader.0 % 3 + 1);
+    cluster.kill(wiped);
+    cluster.lose_disk(wiped);
+    cluster.run_for(Duration::from_secs(1));
+    cluster.recorded = Some(wiped);
+    cluster.start(wiped);
+    cluster.run_until(Duration::from_secs(10), "learner", |cluster| {
+        configuration(cluster).is_some_and(|own| own.learners.contains(&wiped))
+    });
+    cluster.recorded = None;
+    cluster.run_until(Duration::from_secs(10), "third voter", |cluster| {
+        votes(cluster, wiped)
+    });
+    cluster.run_for(Duration::from_secs(2));
+    (cluster, leader, wiped)
+}
+
+#[test]
+fn late_reports_do_not_demote_a_voter_that_the_majority_needs() {
+    for seed in 0..5 {
+        let (mut cluster, leader, healthy) = with_late_reports(seed);
+        cluster.kill(NodeId(healthy.0 % 3 + 1));
+        cluster.run_for(Duration::from_secs(1));
+        cluster.put(leader, "hello", "2");
+        cluster.pause_during(healthy, |cluster| {
+            cluster.run_for(Duration::from_millis(20));
+            for _ in 0..2 {
+                for (to, frame) in cluster.records.clone() {
+                    cluster.input(to, frame);
+                }
+                cluster.run_for(cluster.servers[&leader].config.raft.heartbeat_interval);
+            }
+        });
+        cluster.run_for(Duration::from_secs(2));
+        cluster.put(leader, "hello", "still served");
+    }
+}
+
 #[test]
 fn delayed_no_replica_message_does_not_demote_a_voter() {
     for reachable in [true, false] {
         for seed in 0..5 {
-            let mut cluster = Cluster::new(3, seed);
-            cluster.until_ready();
-            cluster.put(NodeId(1), "hello", "1");
-            let leader = cluster.leader(HELLO).unwrap();
-            let wiped = NodeId(leader.0 % 3 + 1);
-            cluster.kill(wiped);
-            cluster.lose_disk(wiped);
-            cluster.run_for(Duration::from_secs(1));
-            cluster.recorded = Some(wiped);
-            cluster.start(wiped);
-            cluster.run_until(Duration::from_secs(10), "learner", |cluster| {
-                configuration(cluster).is_some_and(|own| own.learners.contains(&wiped))
-            });
-            cluster.recorded = None;
-            cluster.run_until(Duration::from_secs(10), "third voter", |cluster| {
-                votes(cluster, wiped)
-            });
-            cluster.run_for(Duration::from_secs(2));
+            let (mut cluster, leader, wiped) = with_late_reports(seed);
             if !reachable {
                 cluster.partition(&[wiped]);
                 cluster.run_for(Duration::from_millis(500));

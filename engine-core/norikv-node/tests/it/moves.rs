@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use norikv_node::Lane;
 use norikv_node::io::Input;
+use norikv_node::{Event, Lane};
 use norikv_protocol::{Admin, Answer, Call, Consistency, Expiry, Failure, Get, Put, Replicas};
 use norikv_types::{ErrorKind, GroupId, NodeId, Term, Version, WallMs};
 
@@ -555,4 +555,28 @@ fn replica_is_erased_after_a_slow_read_of_an_expired_value() {
 
     assert_eq!(cluster.finish(read), Ok(Answer::Absent));
     until_erased(&mut cluster, leaving);
+}
+
+#[test]
+fn a_replica_whose_removal_comes_in_a_snapshot_is_erased() {
+    for seed in 0..10 {
+        let mut cluster = Cluster::with(3, seed, |config| {
+            config.keep_log_bytes = 0;
+            config.keep_log_entries = 0;
+        });
+        cluster.until_ready();
+        let leader = cluster.leader(HELLO).unwrap();
+        let gone = NodeId(leader.0 % 3 + 1);
+        // It hears heartbeats all the time, so it never campaigns.
+        let data = [Lane::Append, Lane::Snapshot].map(|lane| (leader, gone, lane));
+        cluster.lossy_lanes.extend(data);
+        cluster.put(leader, "hello", "missed");
+        change(&mut cluster, leader, &[], &[gone]).unwrap();
+        cluster.flush(leader);
+        cluster.lossy_lanes.clear();
+        until_erased(&mut cluster, gone);
+        let is_snapshot = |event: &Event| matches!(event, Event::SnapshotInstalled { .. });
+        let mut events = cluster.events.iter();
+        assert!(events.any(|(node, event)| *node == gone && is_snapshot(event)));
+    }
 }

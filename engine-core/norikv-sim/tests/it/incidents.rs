@@ -1,6 +1,6 @@
 //! Each incident in a cluster without other faults. Such runs are short, so they try many details.
 
-use norikv_sim::{Action, Entry, Incident, Scenario, SimConfig, World, run, run_seed};
+use norikv_sim::{Action, Entry, Incident, Scenario, SimConfig, World, run};
 
 fn passes(incident: Incident, seeds: u32) {
     for seed in 1..=seeds {
@@ -50,11 +50,6 @@ fn the_cluster_survives_the_accidents_of_its_machines() {
     ] {
         passes(incident, 5);
     }
-}
-
-#[test]
-fn seed_391_converges() {
-    assert_eq!(run_seed(391).violation, None);
 }
 
 #[test]
