@@ -177,13 +177,8 @@ impl NodeFile {
     pub(crate) fn save(&self, path: &Path) -> Result<()> {
         let text = toml::to_string(self)?;
         // A crash must not leave half a file: a restart with `--join` may replace it.
-        let beside = path.with_extension("toml.new");
-        let replace = || {
-            fs::write(&beside, text)?;
-            fs::File::open(&beside)?.sync_all()?;
-            fs::rename(&beside, path)
-        };
-        replace().with_context(|| format!("writing {}", path.display()))
+        crate::atomic_file::replace(path, &text)
+            .with_context(|| format!("writing {}", path.display()))
     }
 
     /// Where clients reach the node.

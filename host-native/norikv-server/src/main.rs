@@ -3,6 +3,7 @@
 //! **Invariant: the exit code says whether the command succeeded.** 0: success; 1: failure; 2:
 //! invalid command line; 3: an import that left out some lines.
 
+mod atomic_file;
 mod backup;
 mod cli;
 mod commands;

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::config::{self, NodeFile};
 use crate::folders::AUTHORITY;
 use crate::health::first_answer;
-use crate::token;
+use crate::{atomic_file, token};
 
 /// The file `members`.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,7 +87,7 @@ pub(super) async fn remember(client: &Client, folder: &Path) -> Option<()> {
     let members = before
         .updated(&seen, &configured)
         .filter(|own| *own != before)?;
-    fs::write(folder.join(FILE_NAME), toml::to_string(&members).ok()?).ok()
+    atomic_file::replace(&folder.join(FILE_NAME), &toml::to_string(&members).ok()?).ok()
 }
 
 const FILE_NAME: &str = "members";
