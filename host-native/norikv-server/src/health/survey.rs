@@ -124,7 +124,7 @@ impl Survey {
     }
 
     /// Whether fewer voters answer than the group should have.
-    pub(super) fn lacks_voters(&self, group: &GroupHealth) -> bool {
+    pub(crate) fn lacks_voters(&self, group: &GroupHealth) -> bool {
         let wanted = self.map.as_ref().map_or(0, |map| map.replication as usize);
         !group.missing().is_empty() || group.voters().len() < wanted
     }

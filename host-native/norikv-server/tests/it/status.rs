@@ -142,6 +142,7 @@ fn status_and_may_stop_follow_the_nodes_that_answer() {
     });
     assert!(output_text(&refused).contains("must not stop now"));
     assert!(status().contains("(missing: node 3)"), "{}", status());
+    assert!(!status().contains("where it belongs"), "{}", status());
     assert_eq!(get("/admin/nodes/1/may-stop").status, 503);
     let has_metric = |line| String::from_utf8_lossy(&get("/metrics/cluster").body).contains(line);
     wait_for("the metrics to show the missing voter", || {

@@ -43,6 +43,10 @@ pub(super) fn outstanding(map: &MapBody, groups: &[GroupHealth]) -> BTreeMap<u64
 pub(in crate::commands) fn progress(survey: &Survey) -> Option<String> {
     let map = survey.map.as_ref().filter(|_| survey.serves())?;
     let moves = outstanding(map, &survey.groups);
+    let is_degraded = survey.groups.iter().any(|group| survey.lacks_voters(group));
+    if moves.is_empty() && is_degraded && stall_reason(map).is_none() {
+        return Some("no replica has to move, but some are missing".to_owned());
+    }
     let summary = summary(map, &moves, &survey.views);
     let active = map.members.iter().filter(|member| member.role == "active");
     let hosts = active
