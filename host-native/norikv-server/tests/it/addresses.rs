@@ -40,10 +40,15 @@ fn nodes_find_each_other_by_name_and_advertise_theirs() {
         });
     }
     // The command connects to each node by its name.
-    let status = cluster.run(&["cluster", "status"]);
-    let status = String::from_utf8_lossy(&status.stdout).into_owned();
-    for name in &names {
-        let row = status.lines().find(|line| line.contains(name));
-        assert!(row.is_some_and(|row| row.contains("yes")), "{status}");
-    }
+    // A node is not ready for a moment while a leader hands over.
+    wait_for("the status to show every node as ready", || {
+        let status = cluster.run(&["cluster", "status"]).stdout;
+        let status = String::from_utf8_lossy(&status);
+        let is_ready = |name: &String| {
+            status
+                .lines()
+                .any(|row| row.contains(name) && row.contains("yes"))
+        };
+        names.iter().all(is_ready).then_some(())
+    });
 }

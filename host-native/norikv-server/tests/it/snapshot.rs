@@ -47,16 +47,18 @@ fn node_behind_the_compacted_log_catches_up_by_snapshot() {
             .collect()
     };
     let before = last_applied(&witness.http, "last_index").unwrap();
-    let text = import(2);
-    wait_for(
+    // Only writes cause a flush, and a group's share of one import may all be in the memtable.
+    let mut generations = 2..;
+    let text = wait_for(
         "the log of every group to be released beyond where the node stopped",
         || {
+            let text = import(generations.next()?);
             let released = last_applied(&witness.http, "released_index")?;
             released
                 .iter()
                 .zip(&before)
                 .all(|(released, before)| released > before)
-                .then_some(())
+                .then_some(text)
         },
     );
     let back = victim.restart();
