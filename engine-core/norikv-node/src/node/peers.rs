@@ -97,7 +97,8 @@ impl Node {
     fn handle_item(&mut self, from: NodeId, item: Item) {
         let (cx, replicas) = (&mut self.cx, &mut self.replicas);
         let version = self.map.version();
-        if cx.is_undecided() {
+        // A founder may lead before the next report of a clock comes.
+        if cx.is_undecided() && !matches!(item, Item::Clock { .. }) {
             return self
                 .founding
                 .handle_item_while_undecided(cx, version, from, item);

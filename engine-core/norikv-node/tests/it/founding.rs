@@ -7,7 +7,7 @@ use norikv_node::io::Input;
 use norikv_node::{Directory, DirectoryId, Event, FoundingRole, InitialCluster, Setting};
 use norikv_placement::MapChange;
 use norikv_protocol::{Call, Consistency, Get};
-use norikv_types::{ErrorKind, NodeId};
+use norikv_types::{ErrorKind, NodeId, WallMs};
 
 use crate::cluster::{Cluster, HELLO, put};
 use crate::map;
@@ -320,5 +320,20 @@ fn an_initial_node_that_never_came_is_replaced_or_joins_late() {
         assert_eq!(voters(&cluster), [NodeId(1), NodeId(2), third]);
         cluster.kill(NodeId(1));
         map::change(&mut cluster, third, MapChange::Pause(true)).unwrap();
+    }
+}
+
+#[test]
+fn a_wrong_clock_is_outvoted_from_the_first_election_on() {
+    for seed in 0..5 {
+        let mut cluster = Cluster::with_map(3, seed, |config| {
+            config.directory = Directory::new(DirectoryId(config.id.0));
+        });
+        for (node, wall) in [(1, 1_000), (2, 1_000), (3, 9_000_000)] {
+            cluster.input(NodeId(node), Input::Wall(WallMs(wall)));
+        }
+        cluster.until_ready();
+        let wall = cluster.node(NodeId(3)).wall();
+        assert!(wall < WallMs(60_000), "{wall:?}");
     }
 }
