@@ -191,6 +191,11 @@ impl Command {
         (stamp & UNTIL != 0).then_some(WallMs(stamp & !UNTIL))
     }
 
+    /// The same encoded command with another [`end`](Self::end).
+    pub(crate) fn with_end(encoded: Bytes, end: WallMs) -> Bytes {
+        with_number(encoded, STAMP_AT, end.0.min(!UNTIL) | UNTIL)
+    }
+
     /// The stamp of an encoded command; 0 for bytes that are not a command.
     pub(crate) fn stamp_of(encoded: &[u8]) -> WallMs {
         match encoded.split_first() {

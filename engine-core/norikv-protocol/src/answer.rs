@@ -24,7 +24,7 @@ pub enum Answer {
         value: Bytes,
         /// The version of the write that stored it.
         version: Version,
-        /// When it expires, by the replicated time.
+        /// The time of day at which it expires.
         expires_at: Option<WallMs>,
     },
     /// There is no such key.

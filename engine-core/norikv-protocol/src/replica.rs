@@ -1,6 +1,7 @@
 //! The status of a replica.
 
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use norikv_types::{LogIndex, Mono, NodeId, Term};
 
@@ -38,6 +39,8 @@ pub struct ReplicaStatus {
     pub configuration: Option<Configuration>,
     /// When a leader's lease ends, by its own clock, if it has one.
     pub lease_until: Option<Mono>,
+    /// How far the group's replicated time is ahead of the time of day. Only wrong clocks cause that.
+    pub time_ahead: Duration,
     /// A leader's view of its peers, by id.
     pub peers: Vec<PeerStatus>,
 }

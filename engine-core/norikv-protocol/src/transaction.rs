@@ -79,7 +79,7 @@ pub enum StepAnswer {
         value: Bytes,
         /// The version of the write that stored it.
         version: Version,
-        /// When it expires, by the replicated time.
+        /// The time of day at which it expires.
         expires_at: Option<WallMs>,
     },
     /// The step found no such key.

@@ -57,7 +57,7 @@ pub struct Item {
     pub value: Bytes,
     /// The version of the write that stored it.
     pub version: Version,
-    /// When it expires, by the replicated time.
+    /// The time of day at which it expires.
     pub expires_at: Option<WallMs>,
 }
 
@@ -82,7 +82,7 @@ pub enum Change {
     Put {
         /// The value.
         value: Bytes,
-        /// When it expires, by the replicated time.
+        /// The time of day at which it expires.
         expires_at: Option<WallMs>,
     },
     /// The key was removed; it may have been absent before.

@@ -1,5 +1,7 @@
 //! `/meta/cluster`: one node's view of itself and its cluster.
 
+use std::collections::BTreeMap;
+
 use norikv_protocol::{GroupStatus, Member, NodeStatus, PeerStatus, ReplicaStatus};
 use norikv_types::NodeId;
 use serde::{Deserialize, Serialize};
@@ -75,11 +77,18 @@ pub struct ReportBody {
     /// Its disk; absent in answers of older releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<DiskBody>,
+    /// The groups whose time is ahead of the time of day, and by how many seconds.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub seconds_ahead: BTreeMap<u32, u64>,
 }
 
 impl From<ClusterBody> for ReportBody {
     fn from(view: ClusterBody) -> Self {
-        Self { view, disk: None }
+        Self {
+            view,
+            disk: None,
+            seconds_ahead: BTreeMap::new(),
+        }
     }
 }
 

@@ -16,6 +16,7 @@ mod create;
 mod errors;
 mod gather;
 mod http;
+mod lead;
 mod location;
 mod manifest;
 mod merge;

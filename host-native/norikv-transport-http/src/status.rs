@@ -27,6 +27,11 @@ pub(crate) async fn cluster<S: Service>(State(service): State<Arc<S>>) -> Respon
                 ..ClusterBody::new(&status, service.founders())
             });
             body.disk = service.disk().await;
+            let ahead = status
+                .groups
+                .iter()
+                .filter_map(|own| Some((own.group.0, own.replica.as_ref()?.time_ahead.as_secs())));
+            body.seconds_ahead = ahead.filter(|(_, seconds)| *seconds > 0).collect();
             reply::json(StatusCode::OK, &body)
         }
         None => reply::refused(ErrorKind::Internal, "the node has stopped"),

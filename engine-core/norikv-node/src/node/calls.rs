@@ -150,7 +150,8 @@ impl Node {
 
     /// Removes a request and passes its result to its client.
     pub(super) fn finish(&mut self, id: PendingId, result: Result<Answer, Failure>) {
-        let Some((pending, result)) = self.requests.finish(&mut self.replicas, id, result) else {
+        let (cx, replicas) = (&self.cx, &mut self.replicas);
+        let Some((pending, result)) = self.requests.finish(cx, replicas, id, result) else {
             return;
         };
         let group = pending.group;

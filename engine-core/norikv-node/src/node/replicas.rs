@@ -10,7 +10,7 @@ use crate::parts::ids::PendingId;
 use crate::parts::lifecycle::Completed;
 #[cfg(feature = "mutants")]
 use crate::parts::mutants;
-use crate::parts::requests::Action;
+use crate::parts::requests::{Action, NewRequest};
 use crate::parts::{changes, lifecycle};
 use crate::wire::Item;
 use crate::{Event, Lane, PortError, SessionId};
@@ -119,7 +119,10 @@ impl Node {
             raft::Event::PeerStateChanged {
                 peer,
                 state: raft::PeerState::Replicate,
-            } => self.snapshots.caught_up(&self.replicas, group, peer),
+            } => {
+                self.snapshots.caught_up(&self.replicas, group, peer);
+                self.start(NewRequest::tick_if_ahead(&self.cx, &self.replicas, group));
+            }
             raft::Event::PeerLostEntries { peer, acknowledged }
                 if self.founding.is_extended(peer) =>
             {

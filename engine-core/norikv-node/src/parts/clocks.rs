@@ -20,9 +20,9 @@ pub(crate) fn handle_wall(cx: &mut Context, wall: WallMs) {
     }
     cx.clocks.report_at = cx.now + REPORT_INTERVAL;
     for peer in &cx.clocks.listeners {
-        cx.frames.push(*peer, Lane::Control, &Item::Clock { wall });
-        cx.frames
-            .push(*peer, Lane::Control, &Item::Sent { at: cx.now });
+        for item in &report(cx.now, wall) {
+            cx.frames.push(*peer, Lane::Control, item);
+        }
     }
     cx.clocks.outvoted_for = match ahead_ms {
         0 => 0,
@@ -42,9 +42,9 @@ pub(crate) fn peer_up(cx: &mut Context, peer: NodeId, reads_clocks: bool) {
     }
     cx.clocks.listeners.insert(peer);
     if let Some(wall) = cx.clocks.own(cx.now) {
-        cx.frames.push(peer, Lane::Control, &Item::Clock { wall });
-        cx.frames
-            .push(peer, Lane::Control, &Item::Sent { at: cx.now });
+        for item in &report(cx.now, wall) {
+            cx.frames.push(peer, Lane::Control, item);
+        }
     }
 }
 
@@ -52,6 +52,10 @@ pub(crate) fn peer_up(cx: &mut Context, peer: NodeId, reads_clocks: bool) {
 pub(crate) fn handle_sent(cx: &mut Context, peer: NodeId, at: Mono) {
     cx.transit
         .note(peer, at, cx.now, cx.config.raft.clock_drift_ppm);
+}
+
+const fn report(at: Mono, wall: WallMs) -> [Item; 2] {
+    [Item::Clock { wall }, Item::Sent { at }]
 }
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);

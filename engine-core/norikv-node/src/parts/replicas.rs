@@ -27,6 +27,7 @@ use super::ids::PendingId;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::time::newest_stamp;
+use super::time::offset::Offset;
 use crate::command::Decided;
 use crate::config::NodeConfig;
 use crate::host::{Stored, mark_missing_up_to};
@@ -161,7 +162,7 @@ impl LocalReplicas {
         if replica.leads() {
             cx.metrics.groups_led.add(-1);
         }
-        if let Some(leader) = replica.leader.filter(|leader| *leader != cx.config.id) {
+        if let Some(leader) = replica.leader().filter(|leader| *leader != cx.config.id) {
             self.leader_hints.insert(group, leader);
         }
         Some(replica)
@@ -412,7 +413,7 @@ impl LocalReplicas {
     /// The group's leader, if this node knows it.
     pub(crate) fn leader_of(&self, group: GroupId) -> Option<NodeId> {
         match self.get(group) {
-            Some(replica) => replica.leader,
+            Some(replica) => replica.leader(),
             None => self.leader_hints.get(&group).copied(),
         }
     }
@@ -451,6 +452,12 @@ impl LocalReplicas {
             return cx.wall();
         }
         cx.wall().max(replicated)
+    }
+
+    /// How far the group's time is ahead of the time of day, if it has a replica here.
+    pub(crate) fn offset_of(&self, cx: &Context, group: GroupId) -> Offset {
+        let offset = |replica: &LocalReplica| Offset::of(replica.time, &cx.clocks, cx.now);
+        self.get(group).map(offset).unwrap_or_default()
     }
 
     /// Refuses a write if the leader's storage has fallen behind.

@@ -22,6 +22,9 @@ pub(crate) fn group_status(
     let members = members_of(cx, replicas, map, group);
     let mut status = GroupStatus::new(group, members, replicas.leader_of(group));
     status.replica = replicas.get(group).map(replica_status);
+    if let Some(replica) = &mut status.replica {
+        replica.time_ahead = replicas.offset_of(cx, group).duration();
+    }
     status
 }
 

@@ -42,6 +42,7 @@ use super::ids::PendingId;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::replicas::LocalReplicas;
+use super::time::offset::Offset;
 use crate::wire::Work;
 
 /// The requests in progress on this node.
@@ -253,12 +254,23 @@ impl Requests {
     /// Removes a request. Returns it, and the result that its client gets.
     pub(crate) fn finish(
         &mut self,
+        cx: &Context,
         replicas: &mut LocalReplicas,
         id: PendingId,
-        result: Result<Answer, Failure>,
+        mut result: Result<Answer, Failure>,
     ) -> Option<(PendingRequest, Result<Answer, Failure>)> {
         let pending = self.table.get(id)?;
         if let Some(replica) = replicas.get_mut(pending.group) {
+            if matches!(pending.stage, Stage::Appended(_) | Stage::Reading) {
+                let offset = Offset::of(replica.time, &cx.clocks, cx.now);
+                match (&mut result, &pending.work) {
+                    (Ok(answer), _) => offset.remove_from(answer),
+                    (Err(failure), Work::Write { command, .. }) => {
+                        offset.qualify_mismatch(command, failure);
+                    }
+                    (Err(_), _) => {}
+                }
+            }
             match pending.stage {
                 Stage::Appended(version) => {
                     replica.proposals.remove(&(version.index, version.term));

@@ -7,6 +7,7 @@
 
 pub(crate) mod history;
 pub(crate) mod majority;
+pub(crate) mod offset;
 
 use nori_raft::{Entry, Payload};
 use norikv_types::{Mono, WallMs};
@@ -20,19 +21,31 @@ pub(crate) struct GroupTime {
     /// The estimate when the monotonic clock was 0, in milliseconds; [`UNKNOWN`]: nothing is
     /// stamped.
     at_zero: i64,
+    /// The highest stamp so far.
+    newest: WallMs,
 }
 
 impl GroupTime {
     /// The time of a log without stamps.
     pub(crate) const fn unknown() -> Self {
-        Self { at_zero: UNKNOWN }
+        Self {
+            at_zero: UNKNOWN,
+            newest: WallMs(0),
+        }
     }
 
     /// Notes a stamp that was appended to the log. Ignores 0.
     pub(crate) fn note(&mut self, stamp: WallMs, now: Mono) {
         if stamp > WallMs(0) {
             let at_zero = signed(stamp.0).saturating_sub(signed(millis(now)));
-            self.at_zero = self.at_zero.max(at_zero);
+            // A leader that has restarted does not know how long its group was idle. Its values would
+            // expire early if this replica kept its own estimate, and became the leader.
+            let has_stalled =
+                stamp > self.newest && self.at_zero.saturating_sub(at_zero) > STALL_MS;
+            if has_stalled || at_zero > self.at_zero {
+                self.at_zero = at_zero;
+            }
+            self.newest = self.newest.max(stamp);
         }
     }
 
@@ -72,6 +85,8 @@ fn signed(millis: u64) -> i64 {
     i64::try_from(millis).unwrap_or(i64::MAX)
 }
 
+/// A stamp that is less behind the estimate was only delayed on its way.
+const STALL_MS: i64 = 400;
 /// A sentinel that is lower than any real stamp.
 const UNKNOWN: i64 = i64::MIN;
 

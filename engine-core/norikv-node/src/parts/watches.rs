@@ -253,8 +253,13 @@ impl Watches {
         cx: &mut Context,
         replicas: &LocalReplicas,
         id: WatchId,
-        result: Result<Answer, Failure>,
+        mut result: Result<Answer, Failure>,
     ) -> Option<WatchEffect> {
+        if let Ok(Answer::Watched(page)) = &mut result {
+            for event in &mut page.events {
+                replicas.offset_of(cx, event.group).remove_from_event(event);
+            }
+        }
         let watch = self.by_id.get_mut(&id)?;
         watch.catch_up(replicas);
         watch.reading.clear();

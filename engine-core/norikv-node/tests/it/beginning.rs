@@ -54,10 +54,14 @@ fn values_expired_before_a_restore_stay_expired() {
     for id in (1..=3).map(NodeId) {
         cluster.input(id, Input::Wall(WallMs(1_000)));
     }
+    cluster.run_for(Duration::from_millis(20));
+    // The clocks are behind the backup. A restore subtracts the lead that the node reports.
+    let group = cluster.status(NodeId(1)).groups.remove(HELLO.0 as usize);
+    let lead_ms = group.replica.unwrap().time_ahead.as_millis() as u64;
     for (end, there) in [(BEGINNING.time.0, false), (BEGINNING.time.0 + 60_000, true)] {
         let write = Call::Put(
             Put::new(Bytes::from_static(b"hello"), Bytes::from_static(b"world"))
-                .with_expiry(Expiry::At(WallMs(end))),
+                .with_expiry(Expiry::At(WallMs(end - lead_ms))),
         );
         written(cluster.call(NodeId(1), write));
         let found = cluster.get(NodeId(2), "hello", Consistency::Linearizable);

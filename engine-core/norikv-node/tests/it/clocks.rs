@@ -5,8 +5,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use norikv_node::Event;
 use norikv_node::io::Input;
-use norikv_protocol::{Answer, Call, Consistency, Delete, Expect, Expiry, Get, Put};
-use norikv_types::{Mutant, NodeId, WallMs};
+use norikv_protocol::{
+    Answer, Call, Change, Consistency, Delete, Expect, Expiry, Get, Put, Scan, Watch,
+};
+use norikv_types::{Applied, Mutant, NodeId, WallMs};
 
 use crate::cluster::{Cluster, HELLO, put, written};
 
@@ -50,6 +52,19 @@ fn with_clocks_set_back(seed: u64) -> Cluster {
     set_wall_clocks(&mut cluster, HOUR_MS);
     let delete = Call::Delete(Delete::new(Bytes::from_static(b"hello")));
     written(cluster.call(NodeId(1), delete));
+    cluster.run_for(Duration::from_secs(1));
+    cluster
+}
+
+/// The same on nodes that exchange their clocks, which now read [`HOUR_MS`] and a second.
+fn with_a_group_ahead(seed: u64) -> Cluster {
+    let mut cluster = Cluster::with_map(3, seed, |_| {});
+    cluster.until_ready();
+    set_wall_clocks(&mut cluster, 2 * HOUR_MS);
+    cluster.run_for(Duration::from_millis(20));
+    let delete = Call::Delete(Delete::new(Bytes::from_static(b"hello")));
+    written(cluster.call(NodeId(1), delete));
+    set_wall_clocks(&mut cluster, HOUR_MS);
     cluster.run_for(Duration::from_secs(1));
     cluster
 }
@@ -121,20 +136,89 @@ fn snapshot_carries_the_group_time() {
 }
 
 #[test]
-fn absolute_expiry_is_kept_after_the_leaders_clock_is_set_back() {
-    let mut cluster = with_clocks_set_back(5);
-    let end = WallMs(2 * HOUR_MS + 10_000);
-    let until = Call::Put(
-        Put::new(Bytes::from_static(b"hello"), Bytes::from_static(b"v"))
-            .with_expiry(Expiry::At(end)),
-    );
-    written(cluster.call(NodeId(1), until));
-    let key = Bytes::from_static(b"hello");
-    let consistency = Consistency::Linearizable;
-    let read = cluster.call(NodeId(1), Call::Get(Get::new(key, consistency)));
-    assert!(
-        matches!(read, Ok(Answer::Value { expires_at: Some(at), .. }) if at == end),
-        "{read:?}"
+fn a_group_that_is_ahead_takes_and_gives_times_of_day() {
+    let mut cluster = with_a_group_ahead(5);
+    // One clock is still wrong.
+    cluster.input(NodeId(3), Input::Wall(WallMs(2 * HOUR_MS + 1_000)));
+    cluster.run_for(Duration::from_millis(100));
+    let (key, end) = (Bytes::from_static(b"hello"), WallMs(HOUR_MS + 10_123));
+    let scan = || Call::Scan(Scan::new(key.clone(), 10, Consistency::Linearizable));
+    let Ok(Answer::Page(before)) = cluster.call(NodeId(1), scan()) else {
+        panic!("no page");
+    };
+    let until = Put::new(key.clone(), Bytes::new()).with_expiry(Expiry::At(end));
+    written(cluster.call(NodeId(1), Call::Put(until)));
+    for node in (1..=3).map(NodeId) {
+        let get = |consistency| Call::Get(Get::new(key.clone(), consistency));
+        let watch = Call::Watch(Watch::new(key.clone(), before.cursor.clone(), 10));
+        for call in [
+            get(Consistency::Linearizable),
+            get(Consistency::Follower),
+            scan(),
+            watch,
+        ] {
+            let expires_at = match cluster.call(node, call).unwrap() {
+                Answer::Value { expires_at, .. } => expires_at,
+                Answer::Page(page) => page.items[0].expires_at,
+                Answer::Watched(page) => match page.events[0].change {
+                    Change::Put { expires_at, .. } => expires_at,
+                    Change::Delete => None,
+                },
+                _ => None,
+            };
+            assert_eq!(expires_at, Some(end));
+        }
+        let group = cluster.node(node).status().groups.remove(HELLO.0 as usize);
+        assert_eq!(
+            group.replica.unwrap().time_ahead,
+            Duration::from_millis(HOUR_MS)
+        );
+    }
+    for (secs, lives) in [(7, true), (3, false)] {
+        cluster.run_for(Duration::from_secs(secs));
+        let read = cluster.get(NodeId(1), "hello", Consistency::Linearizable);
+        assert_eq!(read.is_some(), lives);
+    }
+}
+
+#[test]
+fn a_retry_with_an_expiry_time_is_never_told_that_nothing_was_applied() {
+    let mut cluster = with_a_group_ahead(7);
+    let write = || {
+        let put = Put::new(Bytes::from_static(b"hello"), Bytes::new());
+        let put = put.with_expiry(Expiry::At(WallMs(HOUR_MS + 60_000)));
+        Call::Put(put.with_idempotency(Bytes::from_static(b"once")))
+    };
+    let leader = cluster.leader(HELLO).unwrap();
+    let first = written(cluster.call(leader, write()));
+    cluster.kill(leader);
+    cluster.run_for(Duration::from_secs(2));
+    let other = NodeId(leader.0 % 3 + 1);
+    assert_eq!(written(cluster.call(other, write())), first);
+
+    set_wall_clocks(&mut cluster, HOUR_MS / 2);
+    cluster.run_for(Duration::from_millis(20));
+    let refused = cluster.call(other, write()).unwrap_err();
+    assert_eq!(refused.applied, Applied::Unknown, "{refused}");
+}
+
+#[test]
+fn a_rolling_restart_keeps_the_time_of_an_idle_group_that_is_ahead() {
+    let mut cluster = with_a_group_ahead(6);
+    let began = cluster.now;
+    written(cluster.call(NodeId(1), lock(25_000)));
+    cluster.run_for(Duration::from_secs(20));
+    for node in (1..=3).map(NodeId) {
+        cluster.kill(node);
+        cluster.run_for(Duration::from_secs(1));
+        cluster.start(node);
+        let wall = HOUR_MS + cluster.now.since(began).as_millis() as u64;
+        set_wall_clocks(&mut cluster, wall);
+        cluster.run_for(Duration::from_secs(1));
+    }
+    assert_eq!(
+        cluster.get(NodeId(1), "hello", Consistency::Linearizable),
+        None
     );
 }
 

@@ -146,7 +146,7 @@ async fn publish(
         cluster: status.cluster,
         cursor,
         highest: seen.highest.into(),
-        time_ms: time_ms.max(base.map_or(0, |base| base.time_ms)),
+        time_ms,
         runs,
     };
     let manifest = store.publish(manifest).await?;

@@ -2,11 +2,13 @@
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::iter::repeat_n;
 
 use anyhow::Result;
 use bytes::Bytes;
 
 use super::Store;
+use super::lead::Lead;
 use super::manifest::Manifest;
 use super::run::RunReader;
 use crate::records::Record;
@@ -17,17 +19,23 @@ use crate::records::Record;
 pub(super) struct Merged<'a> {
     /// In order of precedence, the lowest first.
     runs: Vec<RunReader<'a>>,
+    /// What to subtract from the expiry times of each run, in milliseconds.
+    leads_ms: Vec<u64>,
     /// The next key of each unfinished run. If keys are equal, the latest run is popped first.
     next: BinaryHeap<Reverse<(Bytes, Reverse<usize>)>>,
 }
 
 impl<'a> Merged<'a> {
     /// Opens `chain`, whose first backup must be a full one.
-    pub(super) async fn open(store: &'a Store, chain: &[&'a Manifest]) -> Result<Self> {
+    pub(super) async fn open(store: &'a Store, chain: &[&'a Manifest], lead: Lead) -> Result<Self> {
         let runs = chain.iter().flat_map(|manifest| &manifest.runs);
         let runs = runs.map(|run| RunReader::new(store, run)).collect();
+        let leads_ms = chain
+            .iter()
+            .flat_map(|own| repeat_n(lead.of_backup(own), own.runs.len()));
         let mut merged = Self {
             runs,
+            leads_ms: leads_ms.collect(),
             next: BinaryHeap::new(),
         };
         for nth in 0..merged.runs.len() {
@@ -55,7 +63,9 @@ impl<'a> Merged<'a> {
                 return Ok(Some(Record {
                     key,
                     value,
-                    expires_at_ms: change.expires_at_ms,
+                    expires_at_ms: change
+                        .expires_at_ms
+                        .map(|end| end.saturating_sub(self.leads_ms[newest])),
                 }));
             }
         }

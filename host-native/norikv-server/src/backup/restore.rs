@@ -9,6 +9,7 @@ use norikv_api::VersionBody;
 use norikv_client::{Client, Consistency, Item, Scan};
 use serde::Serialize;
 
+use super::lead::Lead;
 use super::manifest::Manifest;
 use super::merge::Merged;
 use super::seen::placement;
@@ -61,7 +62,7 @@ pub(crate) async fn restore(
     }
     let mut writers = Writers::new(client, placement(page.cursor.len())?, highest.into());
     let mut existing = ExistingKeys::of(client, found > 0).await?;
-    let mut records = Merged::open(store, &chain).await?;
+    let mut records = Merged::open(store, &chain, Lead::of_cluster(client, &chain).await?).await?;
     let mut written = 0;
     while let Some(record) = records.next().await? {
         progress.keys(1);
@@ -81,7 +82,7 @@ pub(crate) async fn restore(
 /// Counts the keys of the cluster. Fails if any record differs from the backup or is not in it.
 async fn compare(client: &Client, store: &Store, chain: &[&Manifest]) -> Result<u64> {
     let mut existing = ExistingKeys::of(client, true).await?;
-    let mut records = Merged::open(store, chain).await?;
+    let mut records = Merged::open(store, chain, Lead::default()).await?;
     let mut found = 0;
     while let Some(record) = records.next().await? {
         found += u64::from(existing.has(&record).await?);

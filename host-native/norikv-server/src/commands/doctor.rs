@@ -97,6 +97,7 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
                     disks.map(|(node, disk)| disk::check_space(format!("node {node}"), *disk)),
                 );
                 findings.push(clocks::check(&survey));
+                findings.extend(clocks::check_groups(&survey.seconds_ahead));
                 findings.push(versions::check(&survey));
                 findings.extend(groups::check(&survey));
             }

@@ -19,6 +19,8 @@ pub(crate) struct Survey {
     pub(crate) views: Vec<ClusterBody>,
     /// The clock of each node, compared with this machine's.
     pub(crate) clocks: Vec<Clock>,
+    /// The groups whose time is ahead of the clocks, and by how many seconds.
+    pub(crate) seconds_ahead: BTreeMap<u32, u64>,
     /// The disk of each node that reports it.
     pub(crate) disks: Vec<(u64, DiskBody)>,
     pub(crate) groups: Vec<GroupHealth>,
@@ -77,7 +79,7 @@ impl Survey {
 
     fn new(seen: ClusterBody, map: Option<MapBody>, reports: Reports) -> Self {
         let (mut views, mut clocks, mut disks) = (Vec::new(), Vec::new(), Vec::new());
-        let mut rivals = BTreeSet::new();
+        let (mut rivals, mut seconds_ahead) = (BTreeSet::new(), BTreeMap::new());
         for (node, (report, clock)) in reports {
             if !has_member(&seen, node) {
                 let theirs = report.view.members.iter().map(|own| own.node);
@@ -85,6 +87,7 @@ impl Survey {
                 continue;
             }
             clocks.extend(clock);
+            seconds_ahead.extend(report.seconds_ahead);
             disks.extend(report.disk.map(|disk| (node, disk)));
             views.push(report.view);
         }
@@ -95,6 +98,7 @@ impl Survey {
         Self {
             groups: GroupHealth::of_all(&Vec::from_iter(views.iter().map(status_of))),
             rivals,
+            seconds_ahead,
             disks,
             seen,
             map,

@@ -1,5 +1,6 @@
 //! Backups of running clusters, and new clusters from them.
 
+mod clocks;
 mod late_writes;
 mod manual;
 mod refusals;

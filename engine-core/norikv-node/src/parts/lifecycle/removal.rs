@@ -50,7 +50,7 @@ impl Lifecycle {
         self.query_at = None;
         let own = cx.config.id;
         let unsure =
-            replicas.groups_where(|replica| replica.leader.is_none() || !replica.has_member(own));
+            replicas.groups_where(|replica| replica.leader().is_none() || !replica.has_member(own));
         if !unsure.is_empty() {
             self.schedule_member_queries(cx);
         }

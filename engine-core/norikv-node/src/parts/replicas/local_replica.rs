@@ -28,7 +28,8 @@ pub(crate) struct LocalReplica {
     /// From Raft's last event. It may lag within one drain; a refusal by Raft then corrects it.
     pub(crate) role: Role,
     pub(crate) term: Term,
-    pub(crate) leader: Option<NodeId>,
+    /// Node 0: none. An `Option` would cost every sleeping replica 8 bytes.
+    leader: NodeId,
     /// The last entry applied.
     pub(crate) applied: Version,
     /// `None` for most sleeping replicas: it is then derived from `applied`.
@@ -99,7 +100,7 @@ impl LocalReplica {
             id,
             role: Role::Follower,
             term: applied.term,
-            leader: None,
+            leader: NodeId(0),
             raft,
             applied,
             bookkeeping: Some(bookkeeping.into()),
@@ -122,7 +123,11 @@ impl LocalReplica {
         let status = self.raft.status();
         self.role = status.role;
         self.term = status.term;
-        self.leader = status.leader;
+        self.leader = status.leader.unwrap_or(NodeId(0));
+    }
+
+    pub(crate) fn leader(&self) -> Option<NodeId> {
+        Some(self.leader).filter(|leader| *leader != NodeId(0))
     }
 
     pub(crate) fn leads(&self) -> bool {
@@ -138,7 +143,7 @@ impl LocalReplica {
     /// Whether it can serve: its vote is not in doubt, and it has applied an entry of the present
     /// leader's term.
     pub(crate) fn ready(&self) -> bool {
-        !self.is_in_doubt() && self.leader.is_some() && self.applied.term == self.term
+        !self.is_in_doubt() && self.leader().is_some() && self.applied.term == self.term
     }
 
     /// Whether it is ready, and a voter by a committed configuration. `own` is this node.
@@ -240,7 +245,7 @@ impl LocalReplica {
             }
             raft::Event::TermChanged { term } => self.term = term,
             raft::Event::LeaderChanged { leader, term } => {
-                (self.leader, self.term) = (leader, term);
+                (self.leader, self.term) = (leader.unwrap_or(NodeId(0)), term);
             }
             raft::Event::ConfigurationChanged { index } => {
                 self.bookkeeping_mut().in_force_index = index;

@@ -14,6 +14,7 @@ use crate::parts::ids::PendingId;
 use crate::parts::liveness::Liveness;
 use crate::parts::map::MapCopy;
 use crate::parts::replicas::{LocalReplica, LocalReplicas};
+use crate::parts::time::offset::Offset;
 use crate::wire::Work;
 
 impl Requests {
@@ -36,7 +37,7 @@ impl Requests {
         let Some(replica) = replica else {
             return Some(Action::FindReplica);
         };
-        match (pending.work.consistency(), replica.leader) {
+        match (pending.work.consistency(), replica.leader()) {
             _ if replicas.awaits_skip(cx, replica.id) => Some(Action::RetryLater),
             (Some(Consistency::StaleOk), _) => Some(Action::Read),
             _ if leads => self.submit(cx, replicas, id),
@@ -175,7 +176,7 @@ impl Requests {
         };
         let command = if Command::end(command).is_some() {
             // Another attempt needs the unstamped command, which holds the expiry time.
-            stamped(command.clone())
+            stamped(Offset::of(replica.time, &cx.clocks, cx.now).add_to(command.clone()))
         } else {
             // Move the command out, so that an unshared buffer is stamped in place.
             *command = stamped(core::mem::take(command));

@@ -48,14 +48,7 @@ impl Requests {
         self.table.set_stage(id, Stage::AwaitsTick);
         let waiting = self.ticks.entry(group).or_default();
         waiting.push(id);
-        (waiting.len() == 1).then(|| {
-            let command = Command::new(Operation::Tick, None).encode();
-            let work = Work::Write {
-                command,
-                repeatable: true,
-            };
-            NewRequest::new(group, work, Client::Tick, deadline)
-        })
+        (waiting.len() == 1).then(|| NewRequest::new(group, tick(), Client::Tick, deadline))
     }
 
     /// Returns the reads that still wait for the group's tick, which has ended.
@@ -67,6 +60,27 @@ impl Requests {
                 .is_some_and(|pending| pending.stage == Stage::AwaitsTick)
         });
         waiting
+    }
+}
+
+impl NewRequest {
+    /// A tick for a follower that has just caught up, if the group's time is ahead. The follower may
+    /// have restarted, and no clock tells it how long the group has been idle.
+    pub(crate) fn tick_if_ahead(
+        cx: &Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+    ) -> Option<Self> {
+        let is_ahead = !replicas.offset_of(cx, group).duration().is_zero();
+        let deadline = cx.now + cx.config.raft.election_timeout_max;
+        is_ahead.then(|| Self::new(group, tick(), Client::Internal, deadline))
+    }
+}
+
+fn tick() -> Work {
+    Work::Write {
+        command: Command::new(Operation::Tick, None).encode(),
+        repeatable: true,
     }
 }
 

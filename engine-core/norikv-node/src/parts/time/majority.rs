@@ -23,6 +23,8 @@ pub(crate) struct Clocks {
     members: usize,
     /// The clock that counts; `None` until the host reports the time.
     agreed: Option<i64>,
+    /// The earliest clock that a majority has not passed; `None` while too few clocks are known.
+    upper_bound: Option<i64>,
     /// The connected peers that exchange clocks.
     pub(crate) listeners: BTreeSet<NodeId>,
     /// When to send this node's clock again.
@@ -38,6 +40,7 @@ impl Clocks {
             peers: BTreeMap::new(),
             members,
             agreed: None,
+            upper_bound: None,
             listeners: BTreeSet::new(),
             report_at: Mono::ZERO,
             outvoted_for: 0,
@@ -45,7 +48,12 @@ impl Clocks {
     }
 
     pub(crate) fn set_own(&mut self, now: Mono, wall: WallMs) {
-        self.own = Some(at_zero(now, wall));
+        let own = at_zero(now, wall);
+        let before = self.own.replace(own);
+        if before.is_some_and(|before| before.abs_diff(own) > TOLERANCE_MS) {
+            // The clock was set, so the peers hold a wrong reading.
+            self.report_at = now;
+        }
         self.agree();
     }
 
@@ -75,6 +83,11 @@ impl Clocks {
         self.agreed.map_or(WallMs(0), |clock| reading(clock, now))
     }
 
+    /// A time that the majority has not passed. A minority of clocks cannot move it back.
+    pub(crate) fn upper_bound(&self, now: Mono) -> Option<WallMs> {
+        self.upper_bound.map(|clock| reading(clock, now))
+    }
+
     /// How far this node's clock is ahead of the majority's time, in milliseconds; 0 if it agrees.
     pub(crate) fn ahead_ms(&self) -> i64 {
         let both = self.own.zip(self.agreed);
@@ -82,23 +95,24 @@ impl Clocks {
     }
 
     fn agree(&mut self) {
-        self.agreed = self.own.map(|own| {
-            #[cfg(feature = "mutants")]
-            if mutants::trusts_own_clock() {
-                return own;
-            }
-            let mut clocks: Vec<i64> = self.peers.values().copied().chain([own]).collect();
-            clocks.sort_unstable();
-            // The latest time that a majority has reached.
-            let majority = self.members.max(clocks.len()) / 2 + 1;
-            let reached = clocks[clocks.len().saturating_sub(majority)];
-            // Reports arrive late, so the own clock is the more exact one if it agrees.
-            if own.abs_diff(reached) <= TOLERANCE_MS {
-                own
-            } else {
-                reached
-            }
-        });
+        let Some(own) = self.own else {
+            return;
+        };
+        let mut clocks: Vec<i64> = self.peers.values().copied().chain([own]).collect();
+        clocks.sort_unstable();
+        let majority = self.members.max(clocks.len()) / 2 + 1;
+        // Reports arrive late, so the own clock is the more exact one if it agrees.
+        let nth = |nth: usize| {
+            let clock = *clocks.get(nth)?;
+            let agrees = own.abs_diff(clock) <= TOLERANCE_MS;
+            Some(if agrees { own } else { clock })
+        };
+        self.agreed = nth(clocks.len().saturating_sub(majority));
+        self.upper_bound = nth(majority - 1);
+        #[cfg(feature = "mutants")]
+        if mutants::trusts_own_clock() {
+            self.agreed = Some(own);
+        }
     }
 }
 
@@ -130,4 +144,15 @@ fn the_time_is_the_latest_that_a_majority_has_reached() {
     assert_eq!(agreed(3, 900, &[100]), 100);
     assert_eq!(agreed(4, 900, &[900, 100, 100]), 100);
     assert_eq!(agreed(5, 900, &[900, 100]), 100);
+}
+
+#[test]
+fn a_minority_of_clocks_cannot_lower_the_upper_bound() {
+    let mut clocks = Clocks::new(3);
+    clocks.set_own(Mono::ZERO, WallMs(5_000));
+    assert_eq!(clocks.upper_bound(Mono::ZERO), None);
+    for (peer, wall) in [(2, 100_000), (3, 900_000)] {
+        clocks.note_report(Mono::ZERO, NodeId(peer), WallMs(wall));
+        assert_eq!(clocks.upper_bound(Mono::ZERO), Some(WallMs(100_000)));
+    }
 }

@@ -45,3 +45,12 @@ fn group_time_does_not_overflow_on_extreme_stamps_or_clocks() {
         "the top bit means something else"
     );
 }
+
+#[test]
+fn estimate_follows_a_leader_whose_time_has_stalled() {
+    let mut time = GroupTime::unknown();
+    time.note(WallMs(5_000), Mono::ZERO);
+    let later = Mono::from_nanos(30_000_000_000);
+    time.note(WallMs(6_000), later);
+    assert_eq!(time.at(later), WallMs(6_000));
+}

@@ -60,7 +60,7 @@ impl Freshness {
             .retain(|_, (_, last)| is_recent(cx.now, *last));
         let grace = GRACE_MIN.max(cx.config.raft.election_timeout_max * 3);
         let is_stale = |group: &GroupId| match replicas.get(*group) {
-            Some(replica) if replica.leader.is_some() => false,
+            Some(replica) if replica.leader().is_some() => false,
             // A replica that has just started has reported no change yet.
             Some(_) => {
                 cx.now

@@ -2,11 +2,28 @@
 //!
 //! The majority outvotes a wrong clock. If most clocks are wrong, values expire early or late.
 
+use std::collections::BTreeMap;
+
+use norikv_types::GroupId;
+
 use super::Finding;
-use crate::health::{Clock, Survey};
+use crate::health::{Clock, Survey, name_groups};
 
 pub(super) fn check(survey: &Survey) -> Finding {
     evaluate(&survey.clocks)
+}
+
+/// Reports the groups that wrong clocks have moved ahead.
+pub(super) fn check_groups(seconds_ahead: &BTreeMap<u32, u64>) -> Option<Finding> {
+    let seconds = seconds_ahead.values().max()?;
+    Some(Finding::problem(
+        "clocks",
+        name_groups(seconds_ahead.keys().copied().map(GroupId)),
+        format!(
+            "the replicated time is up to {seconds} s ahead of the clocks; values may have expired early when it jumped"
+        ),
+        "upgrade every node, then new values expire on time; to reset the time, make a backup with --full and restore it into a new cluster",
+    ))
 }
 
 fn evaluate(clocks: &[Clock]) -> Finding {

@@ -22,3 +22,11 @@ fn skew_within_measurement_error_is_not_flagged() {
     assert_eq!(found.remedy, None, "{}", found.found);
     assert_eq!(evaluate(&[]).remedy, None);
 }
+
+#[test]
+fn groups_whose_time_is_ahead_are_a_finding() {
+    assert_eq!(check_groups(&BTreeMap::new()), None);
+    let finding = check_groups(&[(2, 60), (5, 3_600)].into()).expect("a finding");
+    assert_eq!(finding.place, "groups 2 5");
+    assert!(finding.found.contains("3600 s ahead"), "{finding:?}");
+}

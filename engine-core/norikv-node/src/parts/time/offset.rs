@@ -1,0 +1,87 @@
+//! Translates the times of a group whose replicated time is ahead of the time of day.
+//!
+//! Wrong clocks can move a group's time ahead, and it never goes back. **Invariant: clients send and
+//! see times of day all the same.** The replica that stamps a write or reads a value translates.
+
+use core::time::Duration;
+
+use bytes::Bytes;
+use norikv_protocol::{Answer, Change, Failure, StepAnswer, WatchEvent};
+use norikv_types::{Applied, ErrorKind, Mono, WallMs};
+
+use super::GroupTime;
+use super::majority::Clocks;
+use crate::command::Command;
+
+/// How far a group's time is ahead, in milliseconds. It is whole seconds, so that the estimates of
+/// different replicas agree.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct Offset(u64);
+
+impl Offset {
+    /// A group counts as ahead only if it is ahead of a majority of clocks. Fewer may be behind.
+    pub(crate) fn of(time: GroupTime, clocks: &Clocks, now: Mono) -> Self {
+        let bound = clocks.upper_bound(now);
+        let ahead_ms = bound.map_or(0, |bound| time.at(now).0.saturating_sub(bound.0));
+        if ahead_ms < AHEAD_MS_MIN {
+            return Self(0);
+        }
+        Self((ahead_ms + 500) / 1_000 * 1_000)
+    }
+
+    pub(crate) const fn duration(self) -> Duration {
+        Duration::from_millis(self.0)
+    }
+
+    /// Moves the expiry time of an unstamped command into the group's time.
+    pub(crate) fn add_to(self, command: Bytes) -> Bytes {
+        match Command::end(&command).filter(|_| self.0 > 0) {
+            Some(end) => Command::with_end(command, WallMs(end.0.saturating_add(self.0))),
+            None => command,
+        }
+    }
+
+    /// Corrects the refusal of a write with an expiry time. An earlier attempt may have got another
+    /// offset, and then looks like another request.
+    pub(crate) fn qualify_mismatch(self, command: &[u8], failure: &mut Failure) {
+        let is_translated = self.0 > 0 && Command::end(command).is_some();
+        if is_translated && failure.kind == ErrorKind::IdempotencyMismatch {
+            failure.applied = Applied::Unknown;
+            failure.message += ", or with this one before the clocks were set back";
+        }
+    }
+
+    /// Turns the expiry times in the answer to a read or a transaction into times of day.
+    pub(crate) fn remove_from(self, answer: &mut Answer) {
+        match answer {
+            _ if self.0 == 0 => {}
+            Answer::Value { expires_at, .. } => self.remove(expires_at),
+            Answer::Page(page) => {
+                for item in &mut page.items {
+                    self.remove(&mut item.expires_at);
+                }
+            }
+            Answer::Transacted { answers, .. } => {
+                for answer in answers {
+                    if let StepAnswer::Value { expires_at, .. } = answer {
+                        self.remove(expires_at);
+                    }
+                }
+            }
+            _ => {}
+        }
+    }
+
+    pub(crate) fn remove_from_event(self, event: &mut WatchEvent) {
+        if let Change::Put { expires_at, .. } = &mut event.change {
+            self.remove(expires_at);
+        }
+    }
+
+    fn remove(self, expires_at: &mut Option<WallMs>) {
+        *expires_at = expires_at.map(|at| WallMs(at.0.saturating_sub(self.0)));
+    }
+}
+
+/// A smaller lead comes from the tolerance of clocks, and from their drift.
+const AHEAD_MS_MIN: u64 = 2_000;
