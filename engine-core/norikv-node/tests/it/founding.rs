@@ -329,6 +329,8 @@ fn a_wrong_clock_is_outvoted_from_the_first_election_on() {
         let mut cluster = Cluster::with_map(3, seed, |config| {
             config.directory = Directory::new(DirectoryId(config.id.0));
         });
+        // The reports arrive before a node has stored that it is a founder.
+        cluster.delay_max = Duration::from_micros(300);
         for (node, wall) in [(1, 1_000), (2, 1_000), (3, 9_000_000)] {
             cluster.input(NodeId(node), Input::Wall(WallMs(wall)));
         }

@@ -563,11 +563,12 @@ fn a_replica_whose_removal_comes_in_a_snapshot_is_erased() {
         let mut cluster = Cluster::with(3, seed, |config| {
             config.keep_log_bytes = 0;
             config.keep_log_entries = 0;
+            config.raft.quiesce_after = Some(Duration::from_millis(300));
         });
         cluster.until_ready();
         let leader = cluster.leader(HELLO).unwrap();
         let gone = NodeId(leader.0 % 3 + 1);
-        // It hears heartbeats all the time, so it never campaigns.
+        // It hears heartbeats until it falls asleep, so it never campaigns.
         let data = [Lane::Append, Lane::Snapshot].map(|lane| (leader, gone, lane));
         cluster.lossy_lanes.extend(data);
         cluster.put(leader, "hello", "missed");
