@@ -233,7 +233,7 @@ impl Node {
         self.liveness.unwatch_leader(&replica);
         let reads = self.requests.table().reading(group);
         self.lifecycle
-            .start_draining(&replica, is_installing, reads);
+            .start_draining(&self.cx, &replica, is_installing, reads);
         self.wake_watches(self.watches.ids(), group);
         let waiting = self.requests.table().of_group_here(group);
         self.retry_if_safe(waiting, "the replica that had it was removed");
@@ -252,7 +252,7 @@ impl Node {
         if replicas.contains(group) {
             self.readiness.note_lost_vote(group);
             self.remove_replica(group);
-        } else {
+        } else if !self.lifecycle.is_late_invitation(cx, group, since.index) {
             self.lifecycle.create_empty(cx, group, since);
         }
     }

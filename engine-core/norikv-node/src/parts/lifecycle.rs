@@ -35,7 +35,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec;
 
 use nori_raft as raft;
-use norikv_types::{GroupId, Mono, Term, Version};
+use norikv_types::{GroupId, LogIndex, Mono, Term, Version};
 
 use self::invitations::Invitations;
 use self::removal::Draining;
@@ -58,6 +58,8 @@ pub(crate) struct Lifecycle {
     query_at: Option<Mono>,
     /// The last terms of replicas that were removed since this node started.
     removed_terms: BTreeMap<GroupId, Term>,
+    /// When each of them was removed, and what it had applied.
+    removals: BTreeMap<GroupId, (Mono, LogIndex)>,
 }
 
 #[derive(Debug)]

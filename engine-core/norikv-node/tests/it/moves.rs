@@ -581,3 +581,19 @@ fn a_replica_whose_removal_comes_in_a_snapshot_is_erased() {
         assert!(events.any(|(node, event)| *node == gone && is_snapshot(event)));
     }
 }
+
+#[test]
+fn a_late_invitation_does_not_bring_a_removed_replica_back() {
+    let mut cluster = four_node_cluster(1);
+    let (leader, new) = (cluster.leader(HELLO).unwrap(), non_voter(&cluster));
+    cluster.recorded = Some(leader);
+    change(&mut cluster, leader, &[new], &[]).unwrap();
+    cluster.recorded = None;
+    change(&mut cluster, leader, &[], &[new]).unwrap();
+    until_erased(&mut cluster, new);
+    for (to, frame) in cluster.records.clone() {
+        cluster.input(to, frame);
+    }
+    cluster.run_for(Duration::from_millis(50));
+    assert!(!holds(&cluster, new));
+}

@@ -84,9 +84,19 @@ impl Lifecycle {
         }
     }
 
+    /// Whether an invitation at `index` was meant for a replica that was just removed. The leader
+    /// still holds that replica's acknowledgements, and would take a new one for an old copy.
+    pub(crate) fn is_late_invitation(&self, cx: &Context, group: GroupId, index: LogIndex) -> bool {
+        // The rule ends, because a recovery can shorten a log.
+        let lasts = cx.config.raft.election_timeout_max * 10;
+        let removal = self.removals.get(&group);
+        removal.is_some_and(|(at, applied)| index < *applied && cx.now.since(*at) < lasts)
+    }
+
     /// Waits for the outputs of a removed replica that are in flight, and for its `reads`.
     pub(crate) fn start_draining(
         &mut self,
+        cx: &Context,
         replica: &LocalReplica,
         installing: bool,
         reads: BTreeSet<ReadToken>,
@@ -98,6 +108,8 @@ impl Lifecycle {
             installing,
             reading: reads,
         };
+        self.removals
+            .insert(replica.id, (cx.now, replica.applied.index));
         self.removed_terms
             .insert(replica.id, replica.raft.status().term);
         self.transitions
