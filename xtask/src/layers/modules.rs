@@ -67,15 +67,16 @@ const PARTS: [&str; 25] = [
 ];
 
 /// The modules of `norikv-server`, from the bottom up.
-const SERVER: [&str; 16] = [
+const SERVER: [&str; 17] = [
+    "atomic_file",
     "output",
     "shell",
     "records",
     "config",
+    "health",
     "import",
     "export",
     "backup",
-    "health",
     "recovery",
     "cli",
     "folders",
