@@ -118,12 +118,12 @@ impl World {
         });
     }
 
-    fn wait_until_settled(&self) {
-        wait_for("every replica to be where it belongs", || {
+    fn wait_until_settled(&self, summary: &str) {
+        wait_for(summary, || {
             let status = self.shell(&self.machine("operator"), "norikv cluster status");
             let status = { status }.output().unwrap();
             let status = output_text(&status);
-            let settled = status.contains("every replica is where it belongs");
+            let settled = status.contains(summary);
             let all_came_or_left = !status.contains("invited") && !status.contains("leaving");
             (settled && all_came_or_left).then_some(())
         });
@@ -138,6 +138,7 @@ fn every_command_of_the_manual_works() {
     let page = CLUSTER.replace("10.0.0.", &format!("{network}."));
     let mut world = World::new();
     let (mut in_block, mut has_majority, mut commands) = (false, true, 0);
+    let mut summary = "every replica is where it belongs";
     for line in page.lines() {
         if line.starts_with("## A machine that is lost") {
             world.running.remove(&format!("{network}.2")).unwrap();
@@ -148,10 +149,11 @@ fn every_command_of_the_manual_works() {
             }
             world.wait_until_missed("3,4");
             has_majority = false;
+            summary = "no replica has to move, but some are missing";
         }
         if line.starts_with("```") {
             if in_block && has_majority && world.exports.contains("NORIKV_DATA_DIR") {
-                world.wait_until_settled();
+                world.wait_until_settled(summary);
             }
             in_block = line == "```console";
         } else if in_block {
