@@ -7,7 +7,7 @@ export default defineConfig(
   { ignores: ["dist", "pkg", "test-output"] },
   js.configs.recommended,
   {
-    files: ["src/**/*.ts", "vite.config.ts", "tests/**/*.js"],
+    files: ["src/**/*.ts", "*.ts", "tests/**/*.{js,ts}", "tools/*.ts"],
     extends: [typescript.configs.strictTypeChecked, typescript.configs.stylisticTypeChecked],
     languageOptions: { parserOptions: { projectService: true } },
     rules: {
@@ -25,5 +25,6 @@ export default defineConfig(
       "@typescript-eslint/no-unsafe-assignment": "off",
     },
   },
-  { files: ["src/components/**/*.ts"], ...lit["flat/recommended"] },
+  { files: ["tests/**/*.ts"], rules: { "@typescript-eslint/no-floating-promises": "off" } },
+  { files: ["src/**/*.ts"], ...lit["flat/recommended"] },
 );
