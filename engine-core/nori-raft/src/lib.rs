@@ -61,10 +61,10 @@ mod replication;
 pub use compat::Stretch;
 pub use protocol::{
     Append, AppendOutcome, AppendReply, Body, Change, Config, ConfigFault, Configuration,
-    ConfigurationFault, Entries, Entry, Error, Event, HardState, IndexRange, Input, JointQuorum,
-    LogPiece, MajorityQuorum, MembershipChange, Message, Misuse, Output, PRIORITY_MAX, Payload,
-    PeerState, PeerStatus, Persist, ProposalId, Quiesce, ReadId, ReadIndex, ReadMode, Reader,
-    Recovery, RecoveryFault, Refusal, Restored, RestoredFault, Role, SnapshotMeta, Status,
+    ConfigurationFault, ElectionStatus, Entries, Entry, Error, Event, HardState, IndexRange, Input,
+    JointQuorum, LogPiece, MajorityQuorum, MembershipChange, Message, Misuse, Output, PRIORITY_MAX,
+    Payload, PeerState, PeerStatus, Persist, ProposalId, Quiesce, ReadId, ReadIndex, ReadMode,
+    Reader, Recovery, RecoveryFault, Refusal, Restored, RestoredFault, Role, SnapshotMeta, Status,
     VoteResult, WriteId,
 };
 pub use raft::{Common, Raft};

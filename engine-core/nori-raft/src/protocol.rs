@@ -35,4 +35,4 @@ pub(crate) use self::message::{INDEX_MAX, TERM_MAX};
 pub(crate) use self::outbox::Outbox;
 pub use self::quorum::{JointQuorum, MajorityQuorum, VoteResult};
 pub use self::recovery::{Recovery, RecoveryFault};
-pub use self::status::{PeerState, PeerStatus, Role, Status};
+pub use self::status::{ElectionStatus, PeerState, PeerStatus, Role, Status};

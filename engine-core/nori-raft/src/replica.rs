@@ -8,7 +8,9 @@ use alloc::sync::Arc;
 
 use norikv_types::{LogIndex, Mono, NodeId, Term, Version};
 
-use crate::protocol::{Config, Configuration, Error, Input, Output, Restored, Role, Status};
+use crate::protocol::{
+    Config, Configuration, ElectionStatus, Error, Input, Output, Restored, Role, Status,
+};
 use crate::raft::{Common, Dormant, Raft};
 
 /// A [`Raft`] that takes a compact form while it sleeps. Its contract is that of [`Raft`].
@@ -108,6 +110,15 @@ impl Replica {
         match &self.state {
             State::Active(raft) => raft.status(),
             State::Dormant(dormant) => dormant.unpack(&self.common).status(),
+        }
+    }
+
+    /// See [`Raft::election_status`].
+    #[must_use]
+    pub fn election_status(&self) -> ElectionStatus {
+        match &self.state {
+            State::Active(raft) => raft.election_status(),
+            State::Dormant(_) => ElectionStatus::default(),
         }
     }
 

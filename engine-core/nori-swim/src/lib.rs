@@ -19,6 +19,7 @@ mod error;
 mod event;
 mod gossip;
 mod health;
+pub mod inspect;
 mod member;
 #[cfg(feature = "mutants")]
 mod mutants;

@@ -20,6 +20,7 @@ mod error;
 mod event;
 pub mod health;
 pub mod host;
+pub mod inspect;
 pub mod io;
 mod mismatch;
 pub mod node;

@@ -43,7 +43,9 @@ pub use format::{
 #[cfg(any(unix, windows))]
 pub use fuzzing::fuzz;
 pub use history::{History, Moment, Operation, OperationId, Outcome};
-pub use linearizability::{Limit, Verdict, Violation, linearizable, linearizable_within};
+pub use linearizability::{
+    Limit, Verdict, Violation, linearizable, linearizable_within, linearize,
+};
 pub use model::{
     Action, AppendList, CasInput, CasOutput, CasRegister, Comparison, Counter, CounterInput,
     CounterOutput, Expect, ListInput, ListOutput, Lock, LockInput, LockOutput, Model, MortalInput,

@@ -113,6 +113,30 @@ where
     }
 }
 
+/// Checks one key of a history. With [`Verdict::Yes`], also returns an order that explains it.
+pub fn linearize<K, M>(
+    history: &History<K, M::Input, M::Output>,
+    key: K,
+    model: &M,
+    limit: Limit,
+) -> (Verdict<K, M::State>, Vec<OperationId>)
+where
+    K: Ord,
+    M: Model,
+{
+    let keys = partition(history);
+    let calls = keys.get(&key).map_or(&[][..], Vec::as_slice);
+    let (answer, order) = search::order(model, calls, limit.steps_max);
+    let verdict = match answer {
+        Answer::Yes => Verdict::Yes,
+        Answer::Unknown => Verdict::Unknown { key },
+        Answer::No { unexplained } => {
+            Verdict::No(Box::new(explain::explain(model, key, calls, unexplained)))
+        }
+    };
+    (verdict, order)
+}
+
 /// The operations of each key in the order of invocation, without those that took no effect.
 fn partition<K: Ord, I, O>(history: &History<K, I, O>) -> BTreeMap<&K, Vec<Call<'_, I, O>>> {
     let mut keys = BTreeMap::<&K, Vec<Call<'_, I, O>>>::new();

@@ -184,10 +184,10 @@ impl<T: Payload> Network<T> {
         if !channel.strict && chance(faults.duplicate_ppm, &mut self.prng) {
             self.counters.duplicated += 1;
             let again = self.arrival(arrives, link, &faults);
-            self.put(again, message.clone());
+            self.insert(again, message.clone());
         }
         self.harm(&mut message, &faults);
-        self.put(arrives, message);
+        self.insert(arrives, message);
     }
 
     /// Removes and returns the next message to arrive. Messages that are lost on cut links are
@@ -215,7 +215,7 @@ impl<T: Payload> Network<T> {
         if let Some(message) = self.memory.draw(link, &mut self.prng) {
             self.counters.replayed += 1;
             let arrives = self.arrival(now, link, faults);
-            self.put(arrives, message);
+            self.insert(arrives, message);
         }
     }
 
@@ -326,16 +326,22 @@ impl<T> Network<T> {
         self.counters
     }
 
+    /// Takes a message in flight out of the network.
+    pub fn remove(&mut self, slot: Slot) -> Option<Message<T>> {
+        self.in_flight.remove(slot).map(|own| own.message)
+    }
+
+    /// Puts a message into the network that arrives at `at`, whatever the order of its channel.
+    pub fn insert(&mut self, at: Mono, message: Message<T>) -> Slot {
+        let arrived = false;
+        self.in_flight.push(at, InFlight { message, arrived })
+    }
+
     fn faults_of(&self, link: (NodeId, NodeId)) -> LinkFaults {
         if self.links.is_empty() {
             return self.faults;
         }
         self.links.get(&link).copied().unwrap_or(self.faults)
-    }
-
-    fn put(&mut self, at: Mono, message: Message<T>) {
-        let arrived = false;
-        self.in_flight.push(at, InFlight { message, arrived });
     }
 
     /// Draws the arrival time of a message sent at `now`.

@@ -13,6 +13,8 @@ use crate::protocol::{Config, PRIORITY_MAX};
 pub(crate) struct ElectionTimer {
     /// When to campaign unless a leader is heard first.
     deadline: Mono,
+    /// When the wait for `deadline` began.
+    started_at: Mono,
     /// After a restart: no vote before this time.
     guard_until: Mono,
     /// When a leader was last heard.
@@ -44,6 +46,7 @@ impl ElectionTimer {
         };
         let mut timer = Self {
             deadline: now,
+            started_at: now,
             guard_until: guard,
             heard_at: None,
             campaigns: 0,
@@ -66,6 +69,7 @@ impl ElectionTimer {
     pub(crate) fn resumed(guard: &VoteGuard) -> Self {
         Self {
             deadline: Mono::MAX,
+            started_at: Mono::MAX,
             guard_until: guard.until,
             heard_at: Some(guard.heard_at).filter(|at| *at != Mono::MAX),
             campaigns: 0,
@@ -77,6 +81,7 @@ impl ElectionTimer {
     pub(crate) fn restart(&mut self, config: &Config, now: Mono) {
         let (min, max) = (config.election_timeout_min, config.election_timeout_max);
         let step_back = (max - min) * u32::from(PRIORITY_MAX - config.priority);
+        self.started_at = now;
         self.deadline = now + self.prng.duration(min, max) + step_back;
     }
 
@@ -145,6 +150,10 @@ impl ElectionTimer {
         }
         let supports = |heard: Mono| now < heard + config.election_timeout_min;
         self.restarted_recently(now) || self.heard_at.is_some_and(supports)
+    }
+
+    pub(crate) const fn started_at(&self) -> Mono {
+        self.started_at
     }
 
     pub(crate) const fn deadline(&self) -> Mono {

@@ -70,6 +70,14 @@ impl Tally {
         }
     }
 
+    pub(crate) fn granted(&self) -> &[NodeId] {
+        &self.granted
+    }
+
+    pub(crate) fn refused(&self) -> &[NodeId] {
+        &self.refused
+    }
+
     /// How `voter` voted, if it did.
     pub(super) fn vote(&self, voter: NodeId) -> Option<bool> {
         let granted = self.granted.contains(&voter);

@@ -82,3 +82,15 @@ pub struct PeerStatus {
     /// When it last answered, or when the leader was elected or woke.
     pub last_contact: Mono,
 }
+
+/// A replica's election timer, and the votes of its campaign.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ElectionStatus {
+    /// When the timer started, and when it expires. A leader and a sleeping replica have none.
+    pub timer: Option<(Mono, Mono)>,
+    /// The voters that have granted their vote or pre-vote.
+    pub granted: Vec<NodeId>,
+    /// The voters that have refused it.
+    pub refused: Vec<NodeId>,
+}

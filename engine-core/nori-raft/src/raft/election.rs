@@ -9,9 +9,23 @@ use super::Raft;
 use super::mutants;
 use super::role::RoleState;
 use crate::election::{Ballot, Tally, is_up_to_date};
-use crate::protocol::{Body, Configuration, Event, TERM_MAX, VoteResult};
+use crate::protocol::{Body, Configuration, ElectionStatus, Event, TERM_MAX, VoteResult};
 
 impl Raft {
+    /// The election timer and the votes received, for observers.
+    #[must_use]
+    pub fn election_status(&self) -> ElectionStatus {
+        let mut status = ElectionStatus::default();
+        if let RoleState::PreCandidate(tally) | RoleState::Candidate(tally) = &self.role {
+            status.granted = tally.granted().to_vec();
+            status.refused = tally.refused().to_vec();
+        }
+        if !matches!(self.role, RoleState::Leader(_)) && self.poll_timeout().is_some() {
+            status.timer = Some((self.timer.started_at(), self.timer.deadline()));
+        }
+        status
+    }
+
     /// Whether this replica may campaign. "A server that is not part of its own latest
     /// configuration should still start new elections, as it might still be needed until the C-new
     /// entry is committed" (dissertation §4.2.2): it may be the only one that has that entry. It

@@ -55,6 +55,11 @@ impl Node {
         self.replicas.contains(group)
     }
 
+    /// Its replica of a group, for observers.
+    pub fn replica(&self, group: GroupId) -> Option<&nori_raft::Replica> {
+        self.replicas.get(group).map(|replica| &replica.raft)
+    }
+
     /// The node's view of itself and its cluster.
     #[must_use]
     pub fn status(&self) -> NodeStatus {

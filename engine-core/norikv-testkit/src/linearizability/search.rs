@@ -57,6 +57,19 @@ pub(super) fn search<M: Model>(
     (answer, steps_max - search.steps_left)
 }
 
+/// Like [`search`], and returns the valid order if there is one.
+pub(super) fn order<M: Model>(
+    model: &M,
+    calls: &[Call<'_, M::Input, M::Output>],
+    steps_max: u64,
+) -> (Answer, Vec<OperationId>) {
+    let mut search = Search::new(model, calls, steps_max, None);
+    let answer = search.run(model.initial());
+    let path = search.path.iter().filter(|_| answer == Answer::Yes);
+    let order = path.filter_map(|frame| Some(calls[frame.by? as usize].id));
+    (answer, order.collect())
+}
+
 /// Every state in which an order of `calls` can end; `None` if the search gave up.
 pub(super) fn ends<M: Model>(
     model: &M,

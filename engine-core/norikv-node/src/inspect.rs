@@ -1,0 +1,62 @@
+//! Describes the frames between nodes to observers.
+
+use alloc::vec::Vec;
+
+use norikv_types::GroupId;
+
+use crate::wire::{Envelope, Item};
+
+/// One item of a frame.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum FrameItem {
+    /// A message between two replicas of a group.
+    Raft(GroupId, nori_raft::Message),
+    /// A client's call that a node forwards to a group.
+    Call(GroupId),
+    /// The answer to a forwarded call.
+    Answer,
+    /// A step of a snapshot transfer, by name.
+    Snapshot(&'static str),
+    /// A notice from one node to another, by name.
+    Notice(&'static str),
+}
+
+/// Returns the items of a frame, up to the first that does not decode.
+#[must_use]
+pub fn frame(bytes: &[u8]) -> Vec<FrameItem> {
+    let mut items = Vec::new();
+    let Ok((_, mut rest)) = postcard::take_from_bytes::<Envelope>(bytes) else {
+        return items;
+    };
+    while let Ok((item, after)) = postcard::take_from_bytes(rest) {
+        items.push(describe(item));
+        rest = after;
+    }
+    items
+}
+
+fn describe(item: Item) -> FrameItem {
+    use FrameItem::{Notice, Snapshot};
+    match item {
+        Item::Raft { group, message } => FrameItem::Raft(group, message),
+        Item::Request(request) => FrameItem::Call(request.group),
+        Item::Reply(_) => FrameItem::Answer,
+        Item::Offer(_) => Snapshot("snapshot offer"),
+        Item::Fetch(_) => Snapshot("snapshot fetch"),
+        Item::Chunk(_) => Snapshot("snapshot"),
+        Item::Progress(_) => Snapshot("snapshot progress"),
+        Item::NoExport(_) => Snapshot("no such snapshot"),
+        Item::Alive { .. } => Notice("alive"),
+        Item::NoReplica { .. } => Notice("no replica"),
+        Item::Join { .. } | Item::Invite { .. } => Notice("invitation"),
+        Item::MemberQuery { .. } => Notice("member query"),
+        Item::NotMember { .. } => Notice("not a member"),
+        Item::Introduction { .. } => Notice("introduction"),
+        Item::MapRevision { .. } => Notice("map revision"),
+        Item::Map { .. } => Notice("map"),
+        Item::Clock { .. } => Notice("wall clock"),
+        Item::Sent { .. } => Notice("timestamp"),
+        Item::LostEntries(_) => Notice("lost entries"),
+    }
+}
