@@ -6,6 +6,7 @@
 
 mod hearing;
 mod probe;
+mod visitor;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::format;
@@ -25,6 +26,7 @@ use crate::cluster::host::{WALL_AT_START, forgets_idempotency_keys_early};
 use crate::cluster::operator;
 use crate::cluster::plan::{Action, Wanted};
 use crate::cluster::simulation::SimEvent;
+use crate::cluster::view::Happened;
 use crate::cluster::watcher::Watcher;
 use crate::cluster::workload::{Freshness, Histories, Op, TAGS};
 use crate::cluster::{SimConfig, Simulation};
@@ -39,10 +41,12 @@ pub(crate) struct ClientSide {
     /// Whether the watchers keep polling.
     pub(crate) watching: bool,
     free: bool,
+    /// Draws the next random operation of a client, given the number of keys.
+    pub(crate) draw: fn(&mut Prng, u32, u32) -> Action,
     /// Whether leases are safe. If they are not, lease reads are sent as linearizable reads.
     pub(crate) leases: bool,
     /// Whether wall clocks are roughly correct, so that a client may send an absolute expiry time.
-    accurate_wall_clocks: bool,
+    pub(crate) accurate_wall_clocks: bool,
     pending: BTreeMap<RequestId, PendingCall>,
     next_request: u64,
     next_value: u64,
@@ -115,6 +119,8 @@ struct Client {
     active: Option<Active>,
     /// The queue of operations that the client has not started yet.
     script: VecDeque<Action>,
+    /// Set for a visitor of the page, who sends one operation once, to this host.
+    visits: Option<usize>,
 }
 
 /// An operation in progress.
@@ -158,6 +164,8 @@ struct PendingCall {
     host: usize,
     /// The group that the call writes to, if it is a write.
     writes: Option<GroupId>,
+    sent: Mono,
+    arrives: Mono,
 }
 
 /// A scheduled client event.
@@ -203,6 +211,7 @@ impl ClientSide {
                 .map(|_| Client::default())
                 .collect(),
             free: config.clients.free,
+            draw: draw_operation,
             leases: config.has_leases(),
             accurate_wall_clocks: config.has_accurate_wall_clocks(),
             pending: BTreeMap::new(),
@@ -487,6 +496,8 @@ impl Simulation {
         {
             let checked = self.invariants.acknowledged(group, *version);
             self.check(checked);
+            self.events
+                .push_for_playback(self.now, || Happened::Acknowledged(group));
         }
         let lost = self.config.clients.answer_loss_ppm;
         if self.now < self.faults_end && self.clients.prng.chance_ppm(lost) {
@@ -507,9 +518,9 @@ impl Simulation {
             let side = &mut self.clients;
             let action = match side.clients[client].script.pop_front() {
                 Some(action) => action,
-                None if side.free => {
+                None if side.free && side.clients[client].visits.is_none() => {
                     let own = u32::try_from(client).unwrap_or(0);
-                    draw_operation(&mut side.prng, own, self.config.clients.keys)
+                    (side.draw)(&mut side.prng, own, self.config.clients.keys)
                 }
                 None => return,
             };
@@ -542,7 +553,9 @@ impl Simulation {
         if let Some(idempotency) = call.idempotency_mut().filter(|_| has_idempotency_key) {
             idempotency.age_ms = Some(u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
         }
-        let host = self.pick_host();
+        let host = self.clients.clients[client]
+            .visits
+            .unwrap_or_else(|| self.pick_host());
         let request = self.send_call(Caller::Client(client), host, call, writes);
         if let Some(active) = &mut self.clients.clients[client].active {
             active.in_flight = Some(request);
@@ -558,7 +571,9 @@ impl Simulation {
         } else {
             Vec::new()
         };
-        let may_retry = !op.is_once() && (side.prng.below(10) != 0 || !op.is_write());
+        let may_retry = side.clients[client].visits.is_none()
+            && !op.is_once()
+            && (side.prng.below(10) != 0 || !op.is_write());
         let mut floor = BTreeMap::new();
         match op.freshness() {
             Freshness::Key(key) => floor.extend(side.acknowledged.get_key_value(&key)),
@@ -590,12 +605,14 @@ impl Simulation {
             _ if call.is_write() => self.config.clients.patience_ms,
             _ => self.config.clients.read_patience_ms,
         });
+        let arrives = self.now + self.config.links.delay.draw(&mut self.clients.prng);
         let request = self.clients.request(PendingCall {
             caller,
             host,
             writes,
+            sent: self.now,
+            arrives,
         });
-        let arrives = self.now + self.config.links.delay.draw(&mut self.clients.prng);
         let arrive = ClientEvent::Arrive {
             host,
             request,

@@ -418,6 +418,15 @@ impl Invariants {
                 (replica.issued.tail(count), replica.durable.last().index)
             })
     }
+
+    /// Whether the disk of `node` holds the committed entry `version`.
+    pub(crate) fn is_durable(&self, node: NodeId, group: GroupId, version: Version) -> bool {
+        let replica = self.replicas.get(&(node, group));
+        replica.is_some_and(|replica| {
+            version.index <= replica.durable.base().index
+                || replica.durable.term_at(version.index) == Some(version.term)
+        })
+    }
 }
 
 #[cfg(test)]

@@ -183,6 +183,8 @@ impl Simulation {
         if self.apply_fault(host, action) {
             self.nemesis.coverage.record_fault(kind, phases);
             self.events.push(self.now, || Happened::Fault { kind });
+            self.events
+                .push_for_playback(self.now, || Happened::Injected(action.clone()));
         }
     }
 

@@ -30,6 +30,8 @@ pub(crate) struct Operator {
     /// Whether the operator is active, which requires an operator action in the plan.
     pub(crate) enabled: bool,
     pub(crate) prng: Prng,
+    /// How many nodes the visitor of the page has invited.
+    pub(crate) invitations: u32,
     /// The results of the calls that an incident waits for.
     pub(crate) results: BTreeMap<RequestId, CallResult>,
     /// Groups in which a change may be in progress, and the time by which it must have finished.
@@ -80,6 +82,7 @@ impl Operator {
         Self {
             enabled: faults.any(FaultKind::is_operators) || config.absent_founder().is_some(),
             prng: Prng::new(config.seed ^ OPERATOR),
+            invitations: 0,
             results: BTreeMap::new(),
             busy: BTreeMap::new(),
             incomplete: BTreeSet::new(),

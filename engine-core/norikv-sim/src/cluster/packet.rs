@@ -23,6 +23,8 @@ pub(crate) struct Packet {
     pub(crate) to_generation: u64,
     /// The sender's process (its start count).
     pub(crate) from_generation: u64,
+    /// A visitor of the page holds it back until then.
+    pub(crate) held_until: Mono,
 }
 
 impl Payload for Packet {
@@ -61,6 +63,7 @@ impl Simulation {
             mut bytes,
             to_generation,
             from_generation,
+            ..
         } = message.payload;
         // A frame is never delivered to a restarted receiver, but a datagram may be.
         let machine = &self.hosts[host];
@@ -117,6 +120,7 @@ impl Simulation {
             bytes,
             to_generation: connection.unwrap_or_default(),
             from_generation: machine.generation,
+            held_until: Mono::ZERO,
         };
         // Raft tolerates faults that real streams do not have, so the Raft lanes are less reliable
         // here than in production.

@@ -21,6 +21,7 @@ use crate::cluster::invariant::{Convergence, Invariants, content};
 use crate::cluster::nemesis::{Nemesis, NemesisEvent};
 use crate::cluster::operator::Operator;
 use crate::cluster::packet::Packet;
+use crate::cluster::playback::Camera;
 use crate::cluster::view::EventLog;
 use crate::cluster::workload::Tags;
 use crate::cluster::{SimConfig, Violation};
@@ -62,6 +63,7 @@ pub struct Simulation {
     pub(crate) nemesis: Nemesis,
     pub(crate) operator: Operator,
     pub(crate) events: EventLog,
+    pub(crate) camera: Option<Camera>,
     pub(crate) violation: Option<Violation>,
     /// A key for which the linearizability checker hit its search limit.
     pub(crate) undecided_key: Option<u32>,
@@ -169,6 +171,7 @@ impl Simulation {
             nemesis: Nemesis::new(prng.fork()),
             operator: Operator::new(&config),
             events: EventLog::new(config.watched),
+            camera: None,
             violation: None,
             undecided_key: None,
             faults_end: Mono::ZERO + Duration::from_millis(config.faults_end_ms()),
@@ -201,6 +204,7 @@ impl Simulation {
         if at == Mono::MAX {
             return None;
         }
+        self.capture_before(at);
         self.now = self.now.max(at);
         self.steps += 1;
         let (node, kind) = if scheduled == at {
@@ -232,6 +236,7 @@ impl Simulation {
             self.step();
         }
         if self.violation.is_none() {
+            self.capture_before(until);
             self.now = self.now.max(until);
         }
     }
@@ -364,6 +369,7 @@ impl Simulation {
     /// Stops the run with `violation`, unless an earlier violation was recorded.
     pub(crate) fn record_violation(&mut self, violation: Violation) {
         self.violation.get_or_insert(violation);
+        self.capture(self.now);
     }
 
     pub(crate) fn check(&mut self, checked: Result<(), Violation>) {

@@ -19,7 +19,8 @@ use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term};
 use serde::Serialize;
 
 use crate::cluster::client::ClientCounters;
-use crate::cluster::plan::FaultKind;
+use crate::cluster::plan::{Action, FaultKind};
+use crate::cluster::playback::Visit;
 use crate::cluster::{Simulation, frame};
 
 /// The state of the simulation at one moment.
@@ -180,12 +181,27 @@ pub enum Happened {
         /// The result.
         result: Result<Answer, Failure>,
     },
+    /// An action of the plan had an effect. Only a playback reports this and the events below.
+    Injected(Action),
+    /// The visitor acted.
+    Acted {
+        /// The act, as an address spells it.
+        act: String,
+        /// Why it had no effect, if it had none.
+        refusal: Option<&'static str>,
+    },
+    /// A write to this group was acknowledged to its client.
+    Acknowledged(GroupId),
+    /// An operation of the visitor ended.
+    Visited(Visit),
 }
 
 /// Events that wait for the next view.
 #[derive(Debug)]
 pub(crate) struct EventLog {
     kept: bool,
+    /// A playback keeps more kinds of events, and drops none.
+    pub(crate) is_playback: bool,
     events: VecDeque<EventView>,
     dropped: u64,
 }
@@ -194,8 +210,19 @@ impl EventLog {
     pub(crate) const fn new(kept: bool) -> Self {
         Self {
             kept,
+            is_playback: false,
             events: VecDeque::new(),
             dropped: 0,
+        }
+    }
+
+    pub(crate) fn take(&mut self) -> Vec<EventView> {
+        core::mem::take(&mut self.events).into()
+    }
+
+    pub(crate) fn push_for_playback(&mut self, at: Mono, what: impl FnOnce() -> Happened) {
+        if self.is_playback {
+            self.push(at, what);
         }
     }
 
@@ -203,7 +230,7 @@ impl EventLog {
         if !self.kept {
             return;
         }
-        if self.events.len() == EVENTS_MAX {
+        if self.events.len() == EVENTS_MAX && !self.is_playback {
             self.events.pop_front();
             self.dropped += 1;
         }
@@ -214,7 +241,7 @@ impl EventLog {
 impl Simulation {
     /// Returns the state of the simulation and the events since the last view.
     pub fn view(&mut self) -> View {
-        let events = core::mem::take(&mut self.events.events).into();
+        let events = self.events.take();
         let events_dropped = core::mem::take(&mut self.events.dropped);
         View {
             at: self.now,

@@ -82,6 +82,7 @@ impl Simulation {
         let Some(active) = self.clients.clients[client].active.take() else {
             return;
         };
+        self.end_visit(client, &active, Some(answer));
         let value_bytes_max = self.config.clients.value_bytes_max;
         let seen: Vec<(Option<u32>, Version)> = match (answer, active.op) {
             (Answer::Transacted { .. }, _) => Vec::new(),
@@ -211,6 +212,7 @@ impl Simulation {
         let Some(active) = self.clients.clients[client].active.take() else {
             return;
         };
+        self.end_visit(client, &active, None);
         if active.maybe_applied {
             self.clients.counters.unknown += 1;
         } else {

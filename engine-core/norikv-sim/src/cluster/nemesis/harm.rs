@@ -19,7 +19,7 @@ use crate::cluster::{Simulation, Violation};
 
 impl Simulation {
     /// Whether enough good copies of everything are left if `node` loses its own.
-    pub(super) fn may_damage(&mut self, node: NodeId) -> bool {
+    pub(crate) fn may_damage(&mut self, node: NodeId) -> bool {
         self.forget_repaired_logs();
         self.count_rejoined();
         let mut degraded_nodes = self.degraded_nodes();

@@ -21,6 +21,15 @@ impl Simulation {
         self.links_expire();
     }
 
+    /// Restores both directions of one link.
+    pub(crate) fn heal_link(&mut self, one: NodeId, other: NodeId) {
+        let link = [(one, other), (other, one)];
+        self.nemesis
+            .cuts
+            .retain(|(_, from, to)| !link.contains(&(*from, *to)));
+        self.links_expire();
+    }
+
     /// Cuts the given link directions until `until`.
     pub(crate) fn cut_until(
         &mut self,

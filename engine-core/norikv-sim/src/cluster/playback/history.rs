@@ -1,0 +1,71 @@
+//! What the clients saw of one key, and what the linearizability checker says of it.
+
+use alloc::vec::Vec;
+
+use norikv_testkit::{
+    Limit, Model, Operation, OperationId, ValueId, Verdict, VersionedInput, VersionedKey,
+    VersionedOutput, linearize,
+};
+use norikv_types::{GroupId, NodeId, Version};
+use serde::Serialize;
+
+use crate::cluster::Simulation;
+
+/// An operation on a plain key.
+pub type KeyOperation =
+    Operation<u32, VersionedInput<ValueId, Version>, VersionedOutput<ValueId, Version>>;
+
+/// The history of one key.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct KeyHistory {
+    /// The operations, by ascending id.
+    pub operations: Vec<(OperationId, KeyOperation)>,
+    /// The number of clients. Processes from this number on are the visitor.
+    pub clients: u32,
+    /// The checker's verdict.
+    pub verdict: Verdict<u32, <VersionedKey<ValueId, Version> as Model>::State>,
+    /// An order that explains the history, if the checker found one.
+    pub order: Vec<OperationId>,
+}
+
+/// How an operation of the visitor ended.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub enum Visit {
+    /// The write was acknowledged.
+    Written {
+        /// The number of its value.
+        value: u64,
+        /// Its group.
+        group: GroupId,
+        /// Its log entry.
+        version: Version,
+        /// The nodes whose disks hold that entry.
+        holders: Vec<NodeId>,
+    },
+    /// The read returned the value of this number, or none.
+    Read(Option<u64>),
+    /// The operation had no effect.
+    Refused,
+    /// The write may or may not take effect.
+    Unknown,
+}
+
+impl Simulation {
+    pub(super) fn key_history(&self, key: u32) -> KeyHistory {
+        let history = &self.clients.histories.keys;
+        let (verdict, order) = linearize(history, key, &VersionedKey::new(), LIMIT);
+        let all = (0..).map(OperationId).zip(history.operations());
+        let own = all.filter(|(_, operation)| operation.key == key);
+        KeyHistory {
+            operations: own.map(|(id, operation)| (id, operation.clone())).collect(),
+            clients: self.config.clients.count,
+            verdict,
+            order,
+        }
+    }
+}
+
+/// Low enough to check between two frames of the page.
+const LIMIT: Limit = Limit { steps_max: 200_000 };

@@ -1,0 +1,162 @@
+//! Carries out a visitor's acts.
+//!
+//! **Invariant: an act stays within the faults that the cluster promises to survive.** Any other is
+//! refused with the reason, so a broken promise is always the engine's.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use norikv_placement::MapChange;
+use norikv_protocol::Call;
+use norikv_types::{GroupId, NodeId, WallMs};
+
+use super::NODES_MAX;
+use super::act::{Act, MessageAct, NodeAct};
+use crate::cluster::client::Caller;
+use crate::cluster::invariant::Convergence;
+use crate::cluster::nemesis::NemesisEvent;
+use crate::cluster::{Action, Simulation, Wanted};
+
+type Refusable<T = ()> = Result<T, &'static str>;
+
+impl Simulation {
+    pub(super) fn perform(&mut self, act: &Act) -> Refusable {
+        // The deadline for new leaders assumes that nobody interferes.
+        self.convergence = Convergence::default();
+        match *act {
+            Act::Node(node, act) => self.act_on_node(node, act)?,
+            Act::Message(id, act) => self.act_on_message(id.into(), act)?,
+            Act::Cut { from, to } => self.cut(self.existing(from)?, self.existing(to)?),
+            Act::Mend(one, other) => self.heal_link(self.existing(one)?, self.existing(other)?),
+            Act::Split(ref nodes) => {
+                let side = nodes.iter().map(|node| self.existing(*node));
+                let side = side.collect::<Refusable<Vec<_>>>()?;
+                let all = self.hosts.iter().map(|host| host.id);
+                let rest: Vec<_> = all.filter(|node| !side.contains(node)).collect();
+                self.heal();
+                self.partition(&[&side, &rest]);
+            }
+            Act::Heal => self.heal(),
+            Act::Add if self.config.nodes + self.operator.invitations >= NODES_MAX => {
+                return Err("The page has room for nine nodes.");
+            }
+            Act::Add => {
+                let until = WallMs(u64::MAX);
+                self.ask_map_leader(MapChange::Invite { until })?;
+                self.operator.invitations += 1;
+            }
+        }
+        Ok(())
+    }
+
+    fn existing(&self, node: u32) -> Refusable<NodeId> {
+        let id = NodeId(node.into());
+        self.host_of(id).map(|_| id).ok_or(NO_NODE)
+    }
+
+    fn act_on_node(&mut self, node: u32, act: NodeAct) -> Refusable {
+        let id = NodeId(node.into());
+        let host = self.host_of(id).ok_or(NO_NODE)?;
+        let (client, expect) = (self.config.clients.count, Wanted::Any);
+        match act {
+            _ if self.hosts[host].retired => return Err("That machine is lost for good."),
+            NodeAct::Unplug => self.cut_power(id),
+            NodeAct::Restart => self.restart(id),
+            NodeAct::Drain => self.ask_map_leader(MapChange::Drain(id))?,
+            NodeAct::Restore => self.ask_map_leader(MapChange::Restore(id))?,
+            NodeAct::Replace => {
+                if !self.may_damage(id) {
+                    return Err(
+                        "No cluster survives the loss of a majority of its disks. Wait until the empty nodes are filled.",
+                    );
+                }
+                self.replace(host, REPLACE_MS);
+            }
+            _ if self.hosts[host].process.is_none() => return Err("That node is down."),
+            NodeAct::Kill => self.kill(id),
+            NodeAct::Pause => self.inject(&Action::Pause {
+                node,
+                for_ms: PAUSE_MS,
+            }),
+            NodeAct::Skew => {
+                self.clients.accurate_wall_clocks = false;
+                self.inject(&Action::JumpWall {
+                    node,
+                    by_ms: SKEW_MS,
+                });
+            }
+            NodeAct::Put(key) | NodeAct::Get(key, _) if key >= self.config.clients.keys => {
+                return Err("This run has no such key.");
+            }
+            NodeAct::Put(key) => self.begin_visit(
+                host,
+                Action::Put {
+                    client,
+                    key,
+                    once: true,
+                    expect,
+                },
+            ),
+            NodeAct::Get(key, consistency) => self.begin_visit(
+                host,
+                Action::Get {
+                    client,
+                    key,
+                    consistency,
+                },
+            ),
+        }
+        Ok(())
+    }
+
+    fn act_on_message(&mut self, id: u64, act: MessageAct) -> Refusable {
+        let found = self
+            .network
+            .in_flight()
+            .find(|(slot, _)| slot.sequence == id);
+        let (slot, message) = found.ok_or("That message is no longer on its way.")?;
+        let mut message = message.clone();
+        match act {
+            MessageAct::Drop => drop(self.network.remove(slot)),
+            _ if message.channel.strict => {
+                return Err("It travels in a stream, which neither reorders nor repeats.");
+            }
+            MessageAct::Hold => {
+                self.network.remove(slot);
+                message.sent = message.sent + HOLD;
+                message.payload.held_until = message.payload.held_until.max(self.now) + HOLD;
+                self.network.insert(slot.at + HOLD, message);
+            }
+            MessageAct::Double => {
+                let arrives = self.now + slot.at.since(message.sent);
+                message.sent = self.now;
+                message.payload.held_until = self.now;
+                self.network.insert(arrives, message);
+            }
+        }
+        Ok(())
+    }
+
+    fn ask_map_leader(&mut self, change: MapChange) -> Refusable {
+        let leaders = self.hosts.iter().enumerate().filter_map(|(nth, host)| {
+            let replica = host.process.as_ref()?.node.replica(GroupId::MAP)?;
+            (replica.leader() == Some(host.id)).then_some((replica.term(), nth))
+        });
+        let (_, host) = leaders
+            .max()
+            .ok_or("The group that stores the members has no leader now.")?;
+        let caller = Caller::Operator(GroupId::MAP, false);
+        self.send_call(caller, host, Call::ChangeMap(change), None);
+        // The operator starts the machines that were invited.
+        if !core::mem::replace(&mut self.operator.enabled, true) {
+            self.nemesis_after(0, NemesisEvent::Operator);
+        }
+        Ok(())
+    }
+}
+
+const NO_NODE: &str = "There is no such node.";
+const HOLD: Duration = Duration::from_secs(1);
+const PAUSE_MS: u64 = 2_000;
+const REPLACE_MS: u64 = 500;
+const SKEW_MS: i64 = 60_000;

@@ -1,0 +1,185 @@
+//! The state of one group at one moment, in the engine's own types.
+//!
+//! **Invariant: taking a scene changes nothing.** All its times are the world's, not a node's.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use nori_raft::{ElectionStatus, Status};
+use norikv_placement::NodeRole;
+use norikv_protocol::Member;
+use norikv_types::{GroupId, LogIndex, Mono, NodeId, Term};
+
+use super::KeyHistory;
+use crate::cluster::host::Host;
+use crate::cluster::workload::key_bytes;
+use crate::cluster::{Simulation, Violation};
+
+/// What a scene shows.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Focus {
+    /// The number of the group.
+    pub group: u32,
+    /// The key whose history is checked.
+    pub key: Option<u32>,
+}
+
+/// One moment of a run.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Scene {
+    /// The virtual time.
+    pub at: Mono,
+    /// The steps so far.
+    pub steps: u64,
+    /// The trace hash so far.
+    pub hash: u64,
+    /// The seed of the run.
+    pub seed: u64,
+    /// The number of data groups.
+    pub groups: u32,
+    /// The group of each of the clients' first keys.
+    pub keys: Vec<GroupId>,
+    /// Every machine, by id.
+    pub machines: Vec<Machine>,
+    /// The messages that arrive next.
+    pub flights: Vec<Flight>,
+    /// The clients' calls on their way to a node.
+    pub calls: Vec<ClientCall>,
+    /// The directions of links that are cut.
+    pub cuts: Vec<(NodeId, NodeId)>,
+    /// The history of the focused key, if the run records one.
+    pub history: Option<KeyHistory>,
+    /// Whether the final check of linearizability gave up on a key.
+    pub is_undecided: bool,
+    /// The violation that ended the run.
+    pub violation: Option<Violation>,
+}
+
+/// One machine, and its replica of the group.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Machine {
+    /// Its id.
+    pub id: NodeId,
+    /// Whether it has a process.
+    pub is_running: bool,
+    /// The process is paused until then.
+    pub paused_until: Mono,
+    /// Whether the newest map moves its replicas away.
+    pub is_draining: bool,
+    /// Its replica, if one runs.
+    pub replica: Option<Status>,
+    /// The timer and the votes of that replica.
+    pub election: ElectionStatus,
+    /// The last entries of its log.
+    pub log: Vec<(LogIndex, Term)>,
+    /// The log is on disk up to this index.
+    pub durable_index: LogIndex,
+    /// What its gossip believes.
+    pub members: Vec<Member>,
+}
+
+/// A frame or a gossip packet in flight.
+#[derive(Debug, Clone)]
+#[non_exhaustive]
+pub struct Flight {
+    /// The number by which an act names it.
+    pub id: u64,
+    /// The sender.
+    pub from: NodeId,
+    /// The receiver.
+    pub to: NodeId,
+    /// When it was sent, plus the time for which it is held.
+    pub sent: Mono,
+    /// When it arrives.
+    pub arrives: Mono,
+    /// It does not move before this time.
+    pub held_until: Mono,
+    /// Whether it is a gossip packet.
+    pub is_gossip: bool,
+    /// Its content.
+    pub bytes: Bytes,
+}
+
+/// A client's call in flight.
+#[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
+pub struct ClientCall {
+    /// The node that it goes to.
+    pub to: NodeId,
+    /// When it was sent.
+    pub sent: Mono,
+    /// When it arrives.
+    pub arrives: Mono,
+    /// Whether the visitor sent it.
+    pub is_visitor: bool,
+}
+
+impl Simulation {
+    pub(super) fn scene(&self, focus: Focus) -> Scene {
+        let group = GroupId(focus.group);
+        let flights = self.network.in_flight().map(|(slot, message)| Flight {
+            id: slot.sequence,
+            from: message.from,
+            to: message.to,
+            sent: message.sent,
+            arrives: slot.at,
+            held_until: message.payload.held_until,
+            is_gossip: message.payload.lane.is_none(),
+            bytes: message.payload.bytes.clone(),
+        });
+        let keys = 0..self.config.clients.keys.min(KEYS_MAX);
+        let judged = focus.key.filter(|_| self.config.clients.judged);
+        Scene {
+            at: self.now,
+            steps: self.steps,
+            hash: self.trace_hash(),
+            seed: self.config.seed,
+            groups: self.config.groups,
+            keys: keys.map(|key| self.group_of(&key_bytes(key))).collect(),
+            machines: self
+                .hosts
+                .iter()
+                .map(|host| self.machine(host, group))
+                .collect(),
+            flights: flights.take(FLIGHTS_MAX).collect(),
+            calls: self.calls_in_flight(group),
+            cuts: self.network.cuts().collect(),
+            history: judged.map(|key| self.key_history(key)),
+            is_undecided: self.undecided_key.is_some(),
+            violation: self.violation.clone(),
+        }
+    }
+
+    fn machine(&self, host: &Host, group: GroupId) -> Machine {
+        let node = host.process.as_ref().map(|process| &process.node);
+        let replica = node.and_then(|node| node.replica(group));
+        let mut election = replica.map(|own| own.election_status()).unwrap_or_default();
+        election.timer = election
+            .timer
+            .map(|(from, to)| (host.world(from), host.world(to)));
+        let replica = replica.map(|own| own.status()).map(|status| Status {
+            lease_until: status.lease_until.map(|until| host.world(until)),
+            ..status
+        });
+        let member = self.newest_map().and_then(|map| map.member(host.id));
+        let (log, durable_index) = self.invariants.log_tail(host.id, group, LOG_ENTRIES);
+        Machine {
+            id: host.id,
+            is_running: node.is_some(),
+            paused_until: host.paused_until,
+            is_draining: member.is_some_and(|member| member.role == NodeRole::Draining),
+            replica,
+            election,
+            log,
+            durable_index,
+            members: node.map(|node| node.status().members).unwrap_or_default(),
+        }
+    }
+}
+
+const FLIGHTS_MAX: usize = 300;
+const KEYS_MAX: u32 = 256;
+const LOG_ENTRIES: usize = 32;
