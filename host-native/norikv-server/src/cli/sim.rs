@@ -59,6 +59,16 @@ pub(crate) struct Sim {
         conflicts_with_all = ["seed", "seeds", "scenario", "nodes", "steps", "until", "minimise", "trace", "svg", "summary"]
     )]
     pub(crate) replay: Option<PathBuf>,
+    /// Repeat the cluster run in an address of the page, up to its playhead, and compare the hash.
+    #[arg(
+        long,
+        value_name = "URL",
+        conflicts_with_all = ["seed", "seeds", "world", "nodes", "steps", "until", "minimise", "trace", "svg", "summary", "replay"]
+    )]
+    pub(crate) address: Option<String>,
+    /// Where the page is served. A cluster run that violates an invariant prints its address there.
+    #[arg(long, value_name = "URL", default_value = "http://127.0.0.1:4173/")]
+    pub(crate) page: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]

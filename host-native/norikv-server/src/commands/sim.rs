@@ -3,6 +3,7 @@
 //! **Invariant: runs share no state**, so any number of them can run in parallel with the same
 //! results.
 
+mod address;
 mod case;
 mod clock;
 mod first;
@@ -25,6 +26,9 @@ use swarm::Swarm;
 pub(super) fn run(args: &Sim, output: Output) -> Result<ExitCode> {
     if let Some(path) = &args.replay {
         return replay::run(path, output);
+    }
+    if let Some(url) = &args.address {
+        return address::replay(url, args.scenario.as_deref(), output);
     }
     let case = Case::new(args)?;
     let swarm = Swarm::run(&case, args, output)?;

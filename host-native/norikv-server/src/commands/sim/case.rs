@@ -19,6 +19,8 @@ pub(super) struct Case {
     steps: Option<u64>,
     /// The command that repeats a run, without the seed.
     command: String,
+    /// The address that opens the end of a run in the page, without the seed.
+    address: String,
 }
 
 #[derive(Debug)]
@@ -54,11 +56,13 @@ pub(super) struct Outcome {
 impl Case {
     pub(super) fn new(args: &Sim) -> Result<Self> {
         let mut command = String::from("norikv sim");
+        let mut toml = None;
         let base = if let Some(path) = &args.scenario {
             let shown = path.display();
             command += &format!(" --scenario {shown}");
             let text = fs::read_to_string(path).with_context(|| format!("{shown} was not read"))?;
             let scenario = Scenario::parse(&text).with_context(|| format!("{shown}"))?;
+            toml = Some(text);
             Base::Scenario(Box::new(scenario.world))
         } else if args.world != SimWorld::Cluster {
             Base::Other(args.world)
@@ -82,6 +86,7 @@ impl Case {
             base,
             steps: args.steps,
             command,
+            address: super::address::of_end(args, toml.as_deref()),
         };
         let of_clusters = [
             args.steps.is_some(),
@@ -169,6 +174,12 @@ impl Case {
             Some(steps) => while world.steps() < steps && world.step().is_some() {},
         }
         world
+    }
+
+    /// The address that opens the end of a seed's run. The page replays only clusters.
+    pub(super) fn address(&self, seed: u64) -> Option<String> {
+        self.config(seed)
+            .map(|_| format!("{}&seed={seed}", self.address))
     }
 
     /// The command that repeats the run of a seed.

@@ -46,6 +46,9 @@ pub(super) struct Run {
     processor_seconds: f64,
     /// A description of the violation, if any.
     violation: Option<String>,
+    /// Opens the violation in the page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    address: Option<String>,
     /// The name of the violated invariant.
     invariant: Option<&'static str>,
     #[serde(skip)]
@@ -190,6 +193,7 @@ impl Run {
             events: outcome.events,
             virtual_seconds: outcome.nanos as f64 / 1e9,
             processor_seconds: processor.as_secs_f64(),
+            address: outcome.violation.as_ref().and_then(|_| case.address(seed)),
             violation: outcome.violation,
             invariant: outcome.invariant,
             report: outcome.report,
@@ -213,10 +217,16 @@ impl Run {
         match (output, &self.violation) {
             (Output::Json, _) => output::json(self),
             (Output::Table, None) => output::line(format!("{seed} {trace_hash} {steps} steps")),
-            (Output::Table, Some(violation)) => output::line(format!(
-                "{seed} {trace_hash} VIOLATION {violation}\n  again: {}",
-                case.command(*seed)
-            )),
+            (Output::Table, Some(violation)) => {
+                output::line(format!(
+                    "{seed} {trace_hash} VIOLATION {violation}\n  again: {}",
+                    case.command(*seed)
+                ))?;
+                match &self.address {
+                    Some(address) => output::line(format!("  watch: {address}")),
+                    None => Ok(()),
+                }
+            }
         }
     }
 }
