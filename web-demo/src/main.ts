@@ -1,1 +1,3 @@
-import "./components/nori-app.js";
+import { App } from "./shell/app";
+
+customElements.define("nori-app", App);

@@ -118,11 +118,11 @@ fn main() -> anyhow::Result<ExitCode> {
         Command::Test(options) => return prove::run(&shell, &options),
         Command::Web {
             build_only: true, ..
-        } => page::build(&shell),
+        } => page::set_up(&shell).and_then(|()| page::build(&shell)),
         Command::Web {
             build_only: false,
             port,
-        } => page::serve(&shell, port),
+        } => page::set_up(&shell).and_then(|()| page::serve(&shell, port)),
         Command::Docs {
             build_only,
             port,

@@ -1,10 +1,19 @@
 //! The page: the engine as a WebAssembly module, its bindings, and Vite around them.
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use wasm_bindgen_cli_support::Bindgen;
 use xshell::{Shell, cmd};
 
-use crate::tools;
+use crate::{setup, tools};
+
+/// Installs Node if it is missing, as the test command does.
+pub(crate) fn set_up(shell: &Shell) -> Result<()> {
+    let missing = setup::install(shell, [setup::NODE]);
+    if let Some(reason) = missing.reason(setup::NODE.name) {
+        bail!("{reason}");
+    }
+    Ok(())
+}
 
 /// Builds the module, its JavaScript bindings and the page into `web-demo/dist`.
 pub(crate) fn build(shell: &Shell) -> Result<()> {
@@ -29,27 +38,38 @@ pub(crate) fn serve(shell: &Shell, port: u16) -> Result<()> {
     Ok(())
 }
 
-/// Builds `norikv-web` and writes its bindings to `web-demo/pkg`.
-pub(crate) fn bindings(shell: &Shell) -> Result<()> {
+/// Builds both modules of `norikv-web`: the slim one that the page loads first, and the full one
+/// with scenarios, traces, the swarm and the mutants.
+fn bindings(shell: &Shell) -> Result<()> {
     tools::ensure_targets(shell, &[tools::WASM_TARGET])?;
+    module(shell, "wasm", &["--", "--cfg=slim"], "web-demo/pkg/slim")?;
+    module(
+        shell,
+        "wasm-checked",
+        &["--features=mutants"],
+        "web-demo/pkg",
+    )
+}
+
+fn module(shell: &Shell, profile: &str, flags: &[&str], folder: &str) -> Result<()> {
     let wasm = tools::WASM_TARGET;
+    // Cargo does not optimise at link time while the crate is also built as an rlib.
     cmd!(
         shell,
-        "cargo build -p norikv-web --target {wasm} --profile wasm"
+        "cargo rustc -p norikv-web --lib --crate-type cdylib --target {wasm} --profile {profile} {flags...}"
     )
     .run()?;
-    let module = tools::target_dir(shell)
-        .join(wasm)
-        .join("wasm/norikv_web.wasm");
+    let built = tools::target_dir(shell).join(wasm).join(profile);
     Bindgen::new()
-        .input_path(module)
+        .input_path(built.join("norikv_web.wasm"))
         .web(true)
         .context("wasm-bindgen's web target")?
         .typescript(true)
+        // A rewind restores its keyframe into a new instance.
+        .reset_state_function(true)
         .omit_default_module_path(false)
         .remove_name_section(true)
         .remove_producers_section(true)
-        .generate(shell.current_dir().join("web-demo/pkg"))
-        .context("the JavaScript bindings of norikv-web")?;
-    Ok(())
+        .generate(shell.current_dir().join(folder))
+        .context("the JavaScript bindings of norikv-web")
 }

@@ -250,6 +250,7 @@ impl Run<'_> {
         let tests = cmd!(shell, "npm run --silent test")
             .env("CHROMIUM", cmd!(shell, "sh -c {find}").read()?)
             .env("NORIKV_COMPONENTS", components)
+            .env("EXAMPLES", programs.join("examples"))
             .env("NORIKV_BIN", programs.join("norikv"))
             .env("NORIKV_EDGE_BIN", programs.join("norikv-edge"));
         Ok(tests.run()?)

@@ -3,7 +3,6 @@
 //! **Invariant: a finite run is checked once, at the same step as on every other host.** The number
 //! of steps that the page takes at a time does not matter.
 
-mod broken;
 mod open;
 mod recorded;
 
@@ -11,7 +10,7 @@ use norikv_sim::{SimConfig, Simulation};
 use norikv_types::Mono;
 use serde::Serialize;
 
-use broken::Broken;
+use crate::broken::Broken;
 use recorded::Recorded;
 
 /// The configuration and state of the run that a [`World`](crate::World) executes.

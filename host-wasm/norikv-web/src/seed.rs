@@ -21,7 +21,7 @@ struct SeedReport {
 #[must_use]
 pub fn run_seed(seed: u64) -> String {
     let report = norikv_sim::run_seed(seed);
-    crate::world::json(&SeedReport {
+    crate::json(&SeedReport {
         seed: report.seed.to_string(),
         trace_hash: format!("{:016x}", report.hash),
         steps: report.steps,

@@ -7,6 +7,7 @@ use norikv_types::NodeId;
 use serde::Serialize;
 use wasm_bindgen::prelude::wasm_bindgen;
 
+use crate::json;
 use crate::run::{Run, RunView};
 
 /// A cluster that a page displays and injects faults into. Its behaviour depends only on the run,
@@ -189,14 +190,6 @@ impl World {
 
 fn id(node: u32) -> NodeId {
     NodeId(node.into())
-}
-
-/// Serialises plain data, for which serialisation cannot fail, as JSON.
-pub(crate) fn json(value: &impl Serialize) -> String {
-    match serde_json::to_string(value) {
-        Ok(text) => text,
-        Err(error) => unreachable!("plain data has a JSON form: {error}"),
-    }
 }
 
 /// Maximum number of nodes that a page can show.

@@ -28,7 +28,7 @@ export const logo = html`<div class="logo">
   ><span>NoriKV</span>
 </div>`;
 
-function outline(shape: Shape, radius: number): string {
+export function outline(shape: Shape, radius: number): string {
   switch (shape) {
     case "leader":
       return polygon(6, radius * 1.1);

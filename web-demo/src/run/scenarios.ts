@@ -1,6 +1,6 @@
 /** The scenarios that the project keeps as files, by name; each is fetched when it is chosen. */
 
-const files = import.meta.glob<string>("../../engine-core/norikv-sim/scenarios/*.toml", {
+const files = import.meta.glob<string>("../../../engine-core/norikv-sim/scenarios/*.toml", {
   query: "?url",
   import: "default",
   eager: true,

@@ -72,7 +72,8 @@ fn exists(ids: &BTreeMap<&str, BTreeSet<&str>>, from: &str, target: &str) -> boo
     let Some((file, ids)) = file.and_then(|file| ids.get_key_value(file.as_str())) else {
         return false;
     };
-    if fragment.is_empty() || ids.contains(fragment) {
+    // The demo reads its fragment as the address of a run.
+    if fragment.is_empty() || *file == "demo/index.html" || ids.contains(fragment) {
         return true;
     }
     // A script of rustdoc's source pages reads `#12-34` as a range of lines.

@@ -35,17 +35,18 @@ pub(super) fn title(text: &str) -> Option<&str> {
     text.lines().find_map(|line| line.strip_prefix("# "))
 }
 
-/// Replaces each line `<!-- demo QUERY: CAPTION -->` with a frame that shows the demo, paused. A git
-/// host hides such a line. `root` leads from the page to the site's root.
+/// Replaces each line `<!-- demo VIEW?QUERY: CAPTION -->` with a frame that shows the demo. It loads
+/// when it becomes visible. A git host hides such a line. `root` leads from the page to
+/// the site's root.
 pub(super) fn embed_demo(text: &str, root: &str, has_demo: bool) -> String {
     let replace = |line: &str| {
         let marker = line.strip_prefix("<!-- demo ")?.strip_suffix(" -->")?;
         let (query, caption) = marker.split_once(": ")?;
-        let address = format!("{root}demo/index.html?{query}");
+        let address = format!("{root}demo/index.html#{query}");
         Some(if has_demo {
             format!(
-                "{caption} Press *Play*, or [open the demo in the whole window]({address}).\n\n\
-                 <iframe class=\"demo\" title=\"Demo\" loading=\"lazy\" src=\"{address}&amp;paused\"></iframe>"
+                "{caption} You can also [open the demo in the whole window]({address}).\n\n\
+                 <iframe class=\"demo\" title=\"Demo\" loading=\"lazy\" src=\"{address}\"></iframe>"
             )
         } else {
             "*To see the demo here, run `cargo xtask web --build-only` and build this site again.*"

@@ -76,8 +76,8 @@ fn only_rust_paths_lose_their_link() {
 
 #[test]
 fn a_marker_becomes_a_frame_only_if_the_demo_is_built() {
-    let page = "text\n\n<!-- demo seed=7: A run. -->\n";
-    let frame = r#"src="../demo/index.html?seed=7&amp;paused""#;
+    let page = "text\n\n<!-- demo cluster?seed=7: A run. -->\n";
+    let frame = r#"src="../demo/index.html#cluster?seed=7""#;
     assert!(markdown::embed_demo(page, "../", true).contains(frame));
     assert!(!markdown::embed_demo(page, "../", false).contains("demo/"));
 }

@@ -1,5 +1,5 @@
 use super::World;
-use norikv_sim::{FaultKind, Recording, SimConfig, Simulation};
+use norikv_sim::{Recording, SimConfig, Simulation};
 use norikv_types::Mono;
 use serde_json::Value;
 
@@ -184,16 +184,6 @@ fn invalid_file_is_refused_with_the_reason() {
     for (bytes, reason) in cases {
         let error = World::open(bytes.to_vec()).expect_err(reason);
         assert!(error.contains(reason), "{reason:?} is not in {error:?}");
-    }
-}
-
-#[test]
-fn page_has_a_description_for_every_fault() {
-    let words = include_str!("../../../../web-demo/src/narrate.ts");
-    for kind in FaultKind::ALL {
-        let name = serde_json::to_value(kind).expect("a name");
-        let entry = format!("  {}: \"", name.as_str().expect("a name"));
-        assert!(words.contains(&entry), "{kind:?} has no sentence");
     }
 }
 

@@ -3,27 +3,38 @@
 use norikv_sim::Violation;
 use norikv_types::{GroupId, Mono, NodeId};
 use serde::Serialize;
+use tsify::Tsify;
 
 /// A violated invariant, with the time of the violation and the group and nodes involved.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Tsify)]
 pub(crate) struct Broken {
     /// The invariant's name, as accepted by `norikv sim --until`.
     invariant: &'static str,
     text: String,
+    #[tsify(type = "number | null")]
     group: Option<GroupId>,
+    #[tsify(type = "number[]")]
     nodes: Vec<NodeId>,
+    key: Option<u32>,
+    #[tsify(type = "number")]
     at: Mono,
     steps: u64,
 }
 
 impl Broken {
-    pub(super) fn new(violation: &Violation, at: Mono, steps: u64) -> Self {
+    pub(crate) fn new(violation: &Violation, at: Mono, steps: u64) -> Self {
         let (group, nodes) = group_and_nodes(violation);
         Self {
             invariant: violation.name(),
             text: violation.to_string(),
             group,
             nodes,
+            key: match *violation {
+                Violation::StaleRead { key, .. } | Violation::NotLinearizable { key, .. } => {
+                    Some(key)
+                }
+                _ => None,
+            },
             at,
             steps,
         }
@@ -58,9 +69,12 @@ fn group_and_nodes(violation: &Violation) -> (Option<GroupId>, Vec<NodeId>) {
         | Violation::SaidTooEarly { node, group, .. }
         | Violation::VotedTwice { node, group, .. }
         | Violation::CommittedOldTerm { node, group, .. }
+        | Violation::UnsafeStop { node, group }
+        | Violation::CommittedByFew { node, group, .. }
         | Violation::LeaderOverwrote { node, group, .. } => (Some(group), vec![node]),
         Violation::AcknowledgedTooEarly { group, .. }
         | Violation::AppliedTwice { group, .. }
+        | Violation::HealthTooGood { group }
         | Violation::NoLeader { group, .. } => (Some(group), Vec::new()),
         Violation::Unbounded { node, .. }
         | Violation::CannotOpen { node, .. }

@@ -1,0 +1,53 @@
+//! Turns a scenario or a trace into the query of an address.
+
+use norikv_sim::Recording;
+use norikv_sim::playback::Playback;
+use serde::Serialize;
+use tsify::Tsify;
+use wasm_bindgen::prelude::wasm_bindgen;
+
+#[derive(Serialize, Tsify)]
+struct OpenedFile {
+    query: Vec<(&'static str, String)>,
+    /// For a trace: whether this build repeats it.
+    comparison: Option<String>,
+}
+
+/// Returns an `OpenedFile` as JSON.
+///
+/// # Errors
+/// When `bytes` is neither a trace nor a scenario that the page can show.
+#[wasm_bindgen]
+pub fn cluster_read_file(bytes: Vec<u8>) -> Result<String, String> {
+    let (mut query, mut comparison) = (Vec::new(), None);
+    let toml = if bytes.starts_with(b"NTRC") {
+        let recording = Recording::parse(bytes).map_err(|error| error.to_string())?;
+        if recording.is_to_the_end() {
+            query.push(("at", "end".into()));
+        } else {
+            query.push(("checks", "off".into()));
+            query.push(("step", recording.steps().to_string()));
+        }
+        comparison = Some(compare(&recording));
+        recording.scenario().into()
+    } else {
+        String::from_utf8(bytes)
+            .map_err(|error| format!("neither a trace nor a scenario in UTF-8: {error}"))?
+    };
+    Playback::open(&[("toml", &toml)])?;
+    query.push(("toml", toml));
+    Ok(crate::json(&OpenedFile { query, comparison }))
+}
+
+fn compare(recording: &Recording) -> String {
+    let (recorded, here) = (recording.hash(), recording.run_again().trace_hash());
+    if recorded == here {
+        return "The replay matches the trace.".into();
+    }
+    let records = recording.record_count();
+    let first = recording.first_difference().unwrap_or(records);
+    format!(
+        "The replay does not match: the trace ends with hash {recorded:016x}, and this build with \
+         {here:016x}. They differ from record {first} of {records} on."
+    )
+}

@@ -1,0 +1,122 @@
+/** The clients' view: the history of one key, and the checker's verdict on it. */
+
+import { html, nothing } from "lit";
+
+import { Narrator } from "../cluster/narrator";
+import { entrance, suggestion } from "../cluster/situation";
+import { ending, latest, ofVisitor, recent, type Sentence } from "../cluster/story";
+import found from "../found.json";
+import { count } from "../kit/format";
+import type { Verdict } from "../kit/view";
+import { natural } from "../run/address";
+import { actsUntil } from "../run/goal";
+import type { ClusterFrame, RunEvent } from "../run/types";
+import { RunView } from "../run/view";
+import { chart } from "./chart";
+import { RULES, type Mutant } from "./rules";
+import "./style.css";
+
+const value = (event: Event) => (event.target as HTMLSelectElement).value;
+
+export default class extends RunView {
+  readonly #narrator = new Narrator();
+  /** The node that the visitor calls; 0 lets the page choose. */
+  #node = 0;
+  #read = "get";
+
+  protected override async opened({ broken, keys }: ClusterFrame) {
+    const suspect = broken?.key != null && broken.key < keys.length ? broken.key : undefined;
+    const key = natural(this.params, "key") ?? suspect ?? Math.max(0, keys.indexOf(this.player.group));
+    if (key >= keys.length) throw new Error(`this run has no key ${key}`);
+    await this.#show(key);
+  }
+
+  override address() {
+    const query = super.address();
+    if (this.player.key) query.set("key", String(this.player.key));
+    return query;
+  }
+
+  protected override automaticSpeed() {
+    return this.params.has("mutant") || this.params.has("rule") ? 1 : 0.2;
+  }
+
+  protected override verdict(frame: ClusterFrame): Verdict {
+    const answer = frame.history?.linearizable;
+    if (answer === false && !frame.broken) return { kind: "broken", title: "A promise was broken:", detail: "not linearizable" };
+    return super.verdict({ ...frame, undecided: frame.undecided || answer === null });
+  }
+
+  protected override main(frame: ClusterFrame) {
+    const { branch, group, key } = this.player;
+    const past = branch.of(group).events.filter(({ at }) => at <= frame.at);
+    const node = this.#node || entrance(frame)?.id;
+    const call = (name: string) => () => this.act(`${name}.${node ?? 0}.${key ?? 0}`);
+    const [label, act] = suggestion(frame, actsUntil(branch.acts, frame.at)) ?? ["Kill the leader", ""];
+    const chooseNode = (event: Event) => {
+      this.#node = Number(value(event));
+      this.requestUpdate();
+    };
+    return html`<main>
+      ${this.#narrator.tell(sentence(frame, past), frame, this.isPlaying)}
+      <div class="do">
+        <button class="main" ?disabled=${!node} @click=${call("put")}>Put</button>
+        <button ?disabled=${!node} @click=${() => call(this.#read)()}>Get</button>
+        <button ?disabled=${!act} @click=${() => this.act(act)}>${label}</button>
+      </div>
+      <div class="stage" tabindex="0">${frame.history ? chart(frame.history, past, this.axis, frame.at) : nothing}</div>
+      <aside>
+        <section class="card">
+          <h2>Your calls</h2>
+          <p>A bar lasts from a call to its answer. Each put writes a new number.</p>
+          <div class="row">
+            <select aria-label="Node" @change=${chooseNode}><option value="0">To the leader</option>${frame.nodes.map(({ id }) => html`<option value=${id}>To node ${id}</option>`)}</select>
+            <select aria-label="Kind of read" @change=${(event: Event) => (this.#read = value(event))}><option value="get">Linearizable read</option><option value="lease">Lease read</option><option value="follow">Follower read</option></select>
+            <select aria-label="Key" ?hidden=${frame.keys.length < 2} @change=${(event: Event) => this.#show(Number(value(event)))}>${frame.keys.map((_, nth) => html`<option value=${nth} .selected=${nth === key}>Key ${nth}</option>`)}</select>
+          </div>
+        </section>
+        ${this.#rules()}
+      </aside>
+    </main>`;
+  }
+
+  #rules() {
+    const off = this.params.get("mutant");
+    const names = Object.keys(RULES) as Mutant[];
+    const chosen = names.find((name) => name === (off ?? this.params.get("rule")));
+    const replay = (name: Mutant | "", as: "mutant" | "rule") => {
+      location.hash = name ? `clients?${found.mutants[name]}&${as}=${name}&play` : "clients";
+    };
+    return html`<section class="card">
+      <h2>${off ? "This rule is off" : chosen ? "The same run with the rule on" : "Break the code"}</h2>
+      <p>${chosen ? RULES[chosen].rule : (off ?? "Switch one rule of the engine off, and see a check catch it.")}</p>
+      <div class="row">
+        <select aria-label="Rule to switch off" @change=${(event: Event) => replay(value(event) as Mutant, "mutant")}>
+          <option value="">All rules are on</option>
+          ${names.map((name) => html`<option value=${name} .selected=${name === off}>${RULES[name].name}</option>`)}
+        </select>
+        ${chosen ? html`<button @click=${() => replay(chosen, off ? "rule" : "mutant")}>Switch it ${off ? "on" : "off"}</button>` : nothing}
+      </div>
+    </section>`;
+  }
+
+  #show(key: number) {
+    this.player.key = key;
+    this.player.group = this.player.frame?.keys[key] ?? 0;
+    return this.player.refresh();
+  }
+}
+
+function sentence(frame: ClusterFrame, past: readonly RunEvent[]): Sentence {
+  const { history } = frame;
+  const wrong = history?.operations.find(({ unexplained }) => unexplained);
+  if (history && wrong) {
+    const others = history.operations.filter((it) => it.conflicts && it !== wrong).map(({ words }) => `“${words}”`);
+    return [`No order explains “${wrong.words}”.`, `It contradicts ${others.join(" and ") || "what was acknowledged before it began"}. A single copy of the key could not have answered so.`];
+  }
+  const news = ending(frame) ?? latest(recent(frame, past), ofVisitor);
+  if (news) return news;
+  if (!history) return ["This run records no history.", "Set `judged = true` for the clients of its scenario."];
+  if (history.linearizable === null) return ["The checker is undecided.", "It reached its limit before it found an order. That is not a pass."];
+  return ["One order explains every answer.", `The checker has put ${count(history.checked, "operation")} in line, as if the key had one copy. The dots show that order.`];
+}

@@ -1,0 +1,65 @@
+/** The card of what is selected, with its actions. */
+
+import { html, nothing } from "lit";
+
+import { duration } from "../kit/format";
+import { hue } from "../kit/shapes";
+import type { ClusterFrame, ClusterNode, NodeRole, PeerMessage } from "../run/types";
+import { glyph } from "./messages";
+import { ROLES } from "./ring";
+import { crossOver, cutOff, isCut } from "./situation";
+import { chief, wording } from "./wording";
+
+export type Button = (label: string, act: string, style?: string) => unknown;
+
+const DUTIES: Record<NodeRole, string> = {
+  down: "Only its disk is left.",
+  spare: "It holds no replica of this group, and forwards calls.",
+  learner: "It copies the log, and does not vote yet.",
+  follower: "It campaigns if its timer runs out before it hears a leader.",
+  pre_candidate: "Its timer ran out. It asks whether it could win.",
+  candidate: "It leads once a majority has voted for it.",
+  leader: "It orders the writes, and commits what a majority has on disk.",
+};
+
+/** Returns nothing if `selected` names nothing in this frame. */
+export function card(frame: ClusterFrame, selected: string, key: number, button: Button) {
+  const [kind, ...numbers] = selected.split(".");
+  const [one, two] = numbers.map((text) => frame.nodes.find(({ id }) => id === Number(text)));
+  const message = frame.messages.find(({ id }) => `message.${id}` === selected);
+  if (message) return messageCard(message, frame.at, button);
+  if (kind === "node" && one) return nodeCard(frame, one, key, button);
+  if (kind === "link" && one && two) return linkCard(frame, one.id, two.id, button);
+  return undefined;
+}
+
+function nodeCard(frame: ClusterFrame, { id, role, draining, voted_for, term }: ClusterNode, key: number, button: Button) {
+  const isDown = role === "down";
+  return html`<h2>Node ${id}: ${ROLES[role]}<small>${voted_for === null ? "" : `voted for ${voted_for} in term ${term}`}</small></h2>
+    <p>${DUTIES[role]}</p>
+    <div class="row">
+      ${isDown ? button("Restart", `restart.${id}`) : button("Kill", `kill.${id}`, "harm")}
+      ${isDown ? nothing : [button("Pull its plug", `unplug.${id}`, "harm"), button("Pause it", `pause.${id}`), button("Skew its clock", `skew.${id}`)]}
+      ${button(cutOff(frame).includes(id) ? "Reconnect" : "Cut it off", crossOver(frame, id))}
+      ${draining ? button("Restore", `restore.${id}`) : button("Drain", `drain.${id}`)} ${button("Replace", `replace.${id}`)}
+      ${isDown || key < 0 ? nothing : button("Write here", `put.${id}.${key}`)}
+    </div>`;
+}
+
+function linkCard(frame: ClusterFrame, one: number, two: number, button: Button) {
+  const cut = (from: number, to: number) => isCut(frame, from, to) ? button("Mend", `mend.${from}.${to}`) : button(`Cut ${from} → ${to}`, `cut.${from}.${to}`, "harm");
+  return html`<h2>The link between nodes ${one} and ${two}</h2>
+    <p>A cut loses every message in its direction.</p>
+    <div class="row">${cut(one, two)} ${cut(two, one)}</div>`;
+}
+
+function messageCard({ id, from, to, arrives, term, items, bytes, length }: PeerMessage, now: number, button: Button) {
+  const colour = term === null ? "" : hue(term);
+  return html`<h2><svg width="18" height="18" viewBox="-10 -10 20 20" class=${colour} aria-hidden="true">${glyph(wording(chief(items)))}</svg>
+      Node ${from} to node ${to}${term === null ? "" : `, term ${term}`}<small>arrives in ${duration(arrives - now)}</small></h2>
+    ${items.map(wording).map(({ tag, why }) => html`<p><b class=${colour}>“${tag}”</b> ${why}</p>`)}
+    <div class="row">
+      ${button("Hold", `hold.${id}`)} ${button("Drop", `drop.${id}`, "harm")} ${button("Send twice", `double.${id}`)}
+      <details><summary>Its ${length} bytes</summary><code>${bytes.map((byte) => byte.toString(16).padStart(2, "0")).join(" ")}${length > bytes.length ? " …" : ""}</code></details>
+    </div>`;
+}

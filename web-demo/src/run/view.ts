@@ -1,0 +1,205 @@
+/** What the cluster view and the clients' view share: a run, its playback, and the footer. */
+
+import { html, nothing, type TemplateResult } from "lit";
+import { live } from "lit/directives/live.js";
+
+import { count, number, reason } from "../kit/format";
+import { caption, iconButton } from "../kit/parts";
+import { View, type Verdict } from "../kit/view";
+import * as address from "./address";
+import { Axis } from "./axis";
+import { AWAITED, isGossip, isTurningPoint } from "./events";
+import { NEVER, OPENS_AT_MS } from "./goal";
+import "./menu";
+import { Player } from "./player";
+import { timeline } from "./timeline";
+import type { ClusterFrame, RunEvent } from "./types";
+
+const SPEEDS = new Map([[0.05, "Twenty times slower"], [0.2, "Five times slower"], [1, "As fast as life"], [10, "Ten times faster"]]);
+/** A tab that was hidden or busy does not make up for the lost time. */
+const FRAME_MS_MAX = 100;
+
+export abstract class RunView extends View {
+  protected readonly player = new Player(() => this.requestUpdate());
+  protected readonly axis = new Axis();
+  /** The query that the engine reads. */
+  protected query = new URLSearchParams();
+  protected isPlaying = false;
+
+  /** 0 is automatic. */
+  #speed = 0;
+  #isOpen = false;
+  #refusal: string | undefined;
+  #awaited: (() => RunEvent | undefined) | undefined;
+  #loop: Promise<void> | undefined;
+  readonly #resizes = new ResizeObserver(() => {
+    this.axis.width = this.clientWidth - (innerWidth > 900 ? 64 : 32);
+    this.requestUpdate();
+  });
+
+  protected abstract main(frame: ClusterFrame): TemplateResult;
+
+  protected abstract automaticSpeed(frame: ClusterFrame): number;
+
+  /** Reads the view's own parameters, once the engine stands at the playhead. */
+  protected abstract opened(frame: ClusterFrame): Promise<void>;
+
+  override connectedCallback() {
+    super.connectedCallback();
+    this.classList.add("run");
+    this.#resizes.observe(this);
+    this.#open().catch((error: unknown) => {
+      this.#refusal = reason(error);
+      this.requestUpdate();
+    });
+  }
+
+  override disconnectedCallback() {
+    super.disconnectedCallback();
+    this.isPlaying = false;
+    this.#resizes.disconnect();
+    this.player.engine.close();
+  }
+
+  override address() {
+    return this.#isOpen ? address.write(this.player, this.params) : new URLSearchParams(this.params);
+  }
+
+  override press({ key, shiftKey }: KeyboardEvent) {
+    const { frame, at } = this.player;
+    const action = new Map<string, () => unknown>([
+      [" ", () => this.#toggle()],
+      ["ArrowLeft", () => this.#skip(-1, shiftKey)],
+      ["ArrowRight", () => this.#skip(1, shiftKey)],
+      [".", () => this.seek(at, (this.player.step ?? frame?.steps ?? 0) + 1)],
+      ["f", () => this.act()],
+      ["+", () => this.axis.zoom(0.5, at)],
+      ["-", () => this.axis.zoom(2, at)],
+    ]).get(key.length === 1 ? key.toLowerCase() : key);
+    if (this.#isOpen) action?.();
+    this.requestUpdate();
+    return action !== undefined;
+  }
+
+  /** Acts at the playhead. Without an act, it only forks. */
+  protected act(...acts: string[]) {
+    const { frame, at, isAtEnd } = this.player;
+    const checksAt = frame?.checks_at ?? Infinity;
+    if (at >= checksAt + 1) this.warn(`The final checks take no actions. Go back before ${checksAt / 1000} s.`);
+    else if (isAtEnd) this.warn("The run has stopped. Go back in time to act.");
+    else void this.player.act(...acts);
+    this.requestUpdate();
+  }
+
+  protected seek(at: number, step: number | null = null) {
+    this.pause();
+    void this.player.seek(at, step);
+  }
+
+  protected pause() {
+    this.isPlaying = false;
+    this.requestUpdate();
+  }
+
+  /** Whether the arrow keys stop at `event`. */
+  protected matters(event: RunEvent) {
+    return !isGossip(event);
+  }
+
+  protected verdict({ broken, undecided, at }: ClusterFrame): Verdict {
+    if (broken) return { kind: "broken", title: "A promise was broken:", detail: broken.invariant };
+    if (undecided) return { kind: "undecided", title: "Undecided:", detail: "the checker gave up" };
+    const writes = this.player.branch.events.filter((event) => event.at <= at && event.what.kind === "acknowledged");
+    return { kind: "kept", title: "No promise broken", detail: `in ${count(writes.length, "acknowledged write")}` };
+  }
+
+  override render() {
+    const { frame, branch, at, failure, isBusy } = this.player;
+    this.ariaBusy = String(this.#refusal === undefined && (!this.#isOpen || (isBusy && !this.isPlaying)));
+    if (this.#refusal !== undefined) {
+      return html`<main>${caption("This address does not open.", html`${this.#refusal}. <a href="#cluster">Start a new cluster.</a>`)}</main>`;
+    }
+    if (!frame || !this.#isOpen) {
+      return branch.reached > OPENS_AT_MS ? html`<main>${caption("The engine replays the run.", `It is at ${Math.round(branch.reached / 1000)} s.`)}</main>` : nothing;
+    }
+    if (failure !== null) this.warn(`The engine stopped: ${reason(failure)}`);
+    this.judge(failure === null ? this.verdict(frame) : { kind: "broken", title: "The engine stopped", detail: "" });
+    this.axis.follow(at === NEVER ? branch.reached : at, this.isPlaying);
+    return html`${this.main(frame)}${this.#footer(frame)}`;
+  }
+
+  #footer(frame: ClusterFrame) {
+    const { player } = this;
+    const value = (event: Event) => Number((event.target as HTMLInputElement).value);
+    const last = player.branch.end === null ? Math.max(player.branch.reached, frame.checks_at ?? 0) : player.branch.end + 1;
+    return html`<footer>
+      <div class="bar">
+        ${iconButton("Previous event", () => this.#skip(-1))} ${iconButton(this.isPlaying ? "Pause" : "Play", () => this.#toggle())} ${iconButton("Next event", () => this.#skip(1))}
+        <select class="quiet" aria-label="Speed" @change=${(event: Event) => (this.#speed = value(event))}>
+          <option value="0">Automatic: ${SPEEDS.get(this.automaticSpeed(frame))?.toLowerCase()}</option>
+          ${[...SPEEDS].map(([speed, name]) => html`<option value=${speed}>${name}</option>`)}
+        </select>
+        <input type="range" aria-label="Playhead" max=${Math.floor(last)} .value=${live(String(Math.floor(player.at)))} @input=${(event: Event) => this.seek(value(event))} />
+        <span class="gap"><span class="roomy">The real engine, in this tab · </span><button class="link" popovertarget="menu">seed ${frame.seed}</button>
+          <span class="roomy"> · step <span id="steps">${number(frame.steps)}</span> · <code id="hash">${frame.hash}</code></span></span>
+        ${frame.checks_at === null ? nothing : html`<button @click=${() => this.seek(NEVER)}>To the end</button>`}
+        ${player.other ? html`<button @click=${() => player.switchBranch()}>Other future</button>` : nothing}
+        <button class="wide" @click=${() => this.act()}>Fork from here</button>
+      </div>
+      ${timeline(player, this.axis, (at) => this.seek(at), () => this.requestUpdate())}
+      <nori-menu id="menu" class="card" popover></nori-menu>
+    </footer>`;
+  }
+
+  async #open() {
+    const { player } = this;
+    const { query, comparison } = await address.resolve(this.params);
+    this.query = query;
+    const warning = (await address.open(player, query)) ?? comparison;
+    if (warning) this.warn(warning);
+    if (player.frame) await this.opened(player.frame);
+    const until = query.get("until");
+    if (until !== null) {
+      const [fits, from] = [AWAITED.get(until), player.at];
+      if (!fits) throw new Error(`\`until\` is one of ${[...AWAITED.keys()].join(", ")}`);
+      this.#awaited = () => player.branch.of(player.group).events.find((event, _, all) => event.at > from && fits(event, all));
+    }
+    this.#isOpen = true;
+    const isPlaced = ["at", "step", "paused"].some((name) => query.has(name));
+    if (!isPlaced || until !== null || query.has("play")) this.#toggle();
+    this.requestUpdate();
+  }
+
+  #skip(direction: 1 | -1, isFar = false) {
+    this.pause();
+    this.player.skip(direction, isFar ? isTurningPoint : (event) => this.matters(event)).catch((error: unknown) => this.warn(error));
+  }
+
+  #toggle() {
+    this.isPlaying = !this.isPlaying;
+    this.#loop ??= this.#play();
+    this.requestUpdate();
+  }
+
+  async #play() {
+    const { player } = this;
+    for (let last = performance.now(); ; ) {
+      const now = await new Promise<number>(requestAnimationFrame);
+      if (!this.isPlaying || !player.frame) break;
+      const speed = this.#speed || this.automaticSpeed(player.frame);
+      const at = player.at + Math.max(0, Math.min(FRAME_MS_MAX, now - last)) * speed;
+      last = now;
+      // The final checks run as a whole, so playing them frame by frame would repeat them for each.
+      await player.seek(at > (player.frame.checks_at ?? NEVER) ? NEVER : at);
+      if (player.isAtEnd || player.failure !== null) this.pause();
+      const event = this.#awaited?.();
+      if (event && event.at <= player.at) {
+        this.#awaited = undefined;
+        this.pause();
+        await player.seek(Math.ceil(event.at));
+        this.reach();
+      }
+    }
+    this.#loop = undefined;
+  }
+}
