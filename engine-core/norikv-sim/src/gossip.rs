@@ -4,7 +4,8 @@
 //! each other as alive, and see no dead member as alive.**
 //!
 //! A run executes a [`GossipConfig`]. A member is stepped only when a packet arrives for it or its
-//! timer fires. The simulation never polls all members.
+//! timer fires. The simulation never polls all members. [`run`] executes a whole run, and
+//! [`GossipSimulation`] lets the caller advance it and inject faults on the way.
 //!
 //! ```
 //! use norikv_sim::gossip::{self, GossipConfig};
@@ -19,6 +20,7 @@ mod eyes;
 mod fault;
 mod figures;
 mod invariant;
+mod journal;
 mod report;
 mod violation;
 mod world;
@@ -26,5 +28,8 @@ mod world;
 pub use config::{GossipConfig, GossipNetwork, GossipTimings};
 pub use fault::{GossipFault, GossipFaultKind, GossipKind};
 pub use figures::{Figures, Spread};
+pub use journal::{BeliefChange, Journal, SentPacket};
+pub use nori_swim::MemberState;
 pub use report::{GossipCounters, GossipReport, run};
 pub use violation::GossipViolation;
+pub use world::stepped::GossipSimulation;

@@ -5,6 +5,7 @@
 
 mod disaster;
 mod news;
+pub(super) mod stepped;
 
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -21,12 +22,13 @@ use self::news::{Broadcast, Death, StateChange};
 use super::eyes::{Truth, Views};
 use super::figures::Figures;
 use super::invariant::{bounds, convergence, incarnations};
+use super::journal::Journal;
 use super::report::{GossipCounters, GossipReport};
 use super::{GossipConfig, GossipViolation};
 
 /// A run in progress.
-pub(super) struct World<'a> {
-    config: &'a GossipConfig,
+pub(super) struct World {
+    config: GossipConfig,
     now: Mono,
     network: Network<Bytes>,
     members: Vec<Member>,
@@ -47,6 +49,8 @@ pub(super) struct World<'a> {
     counters: GossipCounters,
     figures: Figures,
     trace: Xxh3,
+    /// Only a run that is stepped keeps a journal.
+    journal: Option<Journal>,
 }
 
 /// One member.
@@ -70,8 +74,8 @@ struct Member {
 
 type Checked = Result<(), GossipViolation>;
 
-impl<'a> World<'a> {
-    pub(super) fn new(config: &'a GossipConfig) -> Self {
+impl World {
+    pub(super) fn new(config: &GossipConfig) -> Self {
         let mut prng = Prng::new(config.seed);
         let network = Network::new(config.network.faults(true), prng.fork());
         let mut trace = Xxh3::new();
@@ -89,7 +93,7 @@ impl<'a> World<'a> {
             incarnation: Incarnation(0),
         });
         let mut world = Self {
-            config,
+            config: config.clone(),
             now: Mono::ZERO,
             network,
             members: members.collect(),
@@ -106,6 +110,7 @@ impl<'a> World<'a> {
             counters: GossipCounters::default(),
             figures: Figures::default(),
             trace,
+            journal: None,
         };
         world.plan();
         world
@@ -125,9 +130,9 @@ impl<'a> World<'a> {
             self.eyes.set_truth(index.saturating_sub(1), Truth::Down);
         }
         let bound = if self.config.lossy_to_the_end {
-            convergence::detection(self.config)
+            convergence::detection(&self.config)
         } else {
-            convergence::settling(self.config)
+            convergence::settling(&self.config)
         };
         let judged = |world: &Self| {
             if world.config.lossy_to_the_end {
@@ -254,7 +259,14 @@ impl<'a> World<'a> {
                     if member.stalled {
                         member.outbox.push_back((to, packet));
                     } else {
-                        self.network.send(now, id, to, CHANNEL, packet);
+                        send(
+                            &mut self.network,
+                            self.journal.as_mut(),
+                            now,
+                            id,
+                            to,
+                            packet,
+                        );
                     }
                 }
                 Output::Event(Event::MemberChanged {
@@ -303,6 +315,10 @@ impl<'a> World<'a> {
         self.trace.update(&current.0.0.to_le_bytes());
         self.trace.update(current.1.as_str().as_bytes());
         self.eyes.record_report(observer, subject, current);
+        if let Some(journal) = &mut self.journal {
+            let before = before.map(|(_, state)| state);
+            journal.believed(observer_id, subject_id, before, Some(current.1));
+        }
         match current.1 {
             MemberState::Suspect => self.counters.suspicions += 1,
             MemberState::Faulty if self.eyes.truth(subject) == Truth::Up => {
@@ -361,7 +377,7 @@ impl<'a> World<'a> {
         for death in &self.deaths {
             let left = self.eyes.live_view_count(death.subject);
             let after = self.now.since(death.at.max(faults_until));
-            if left > 0 && after >= convergence::detection(self.config) {
+            if left > 0 && after >= convergence::detection(&self.config) {
                 return Err(GossipViolation::NotNoticed {
                     subject: self.members[death.subject].id,
                     left,
@@ -373,7 +389,7 @@ impl<'a> World<'a> {
     }
 }
 
-impl core::fmt::Debug for World<'_> {
+impl core::fmt::Debug for World {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         f.debug_struct("World")
             .field("now", &self.now)
@@ -382,13 +398,33 @@ impl core::fmt::Debug for World<'_> {
     }
 }
 
+fn send(
+    network: &mut Network<Bytes>,
+    journal: Option<&mut Journal>,
+    now: Mono,
+    from: NodeId,
+    to: NodeId,
+    packet: Bytes,
+) {
+    let (kind, lost) = (kind(&packet), network.counters().lost);
+    network.send(now, from, to, CHANNEL, packet);
+    if let Some(journal) = journal {
+        journal.sent(from, to, kind, network.counters().lost > lost);
+    }
+}
+
 fn index(node: NodeId) -> usize {
     usize::try_from(node.0.saturating_sub(1)).unwrap_or(usize::MAX)
 }
 
-/// Whether a packet is part of a full table sync. nori-swim's README describes the layout.
+/// The kind of a packet. nori-swim's README describes the layout.
+fn kind(packet: &Bytes) -> u8 {
+    packet.get(3).copied().unwrap_or(0)
+}
+
+/// Whether a packet is part of a full table sync.
 fn is_sync(packet: &Bytes) -> bool {
-    packet.get(3) == Some(&8)
+    kind(packet) == 8
 }
 
 const CHANNEL: Channel = Channel::loose(0);

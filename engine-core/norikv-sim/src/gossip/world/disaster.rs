@@ -7,7 +7,7 @@ use bytes::Bytes;
 use nori_swim::{Incarnation, Input, Member, MemberState, Swim};
 use norikv_types::{Mono, NodeId};
 
-use super::{CHANNEL, Checked, World, index};
+use super::{Checked, World, index, send};
 use crate::gossip::GossipViolation;
 use crate::gossip::eyes::Truth;
 use crate::gossip::fault::{GossipFaultKind, GossipKind};
@@ -29,7 +29,7 @@ pub(super) enum Due {
     CutEnds(u64),
 }
 
-impl World<'_> {
+impl World {
     /// Schedules the member starts and the faults.
     pub(super) fn plan(&mut self) {
         let all = 0..self.members.len();
@@ -174,7 +174,7 @@ impl World<'_> {
     }
 
     /// Stops the process. Packets in flight to and from it are lost.
-    fn stop(&mut self, nth: usize) {
+    pub(super) fn stop(&mut self, nth: usize) {
         let member = &mut self.members[nth];
         member.swim = None;
         member.paused_until = None;
@@ -184,6 +184,12 @@ impl World<'_> {
         self.network.drop_node(member.id);
         self.set_deadline(nth);
         self.eyes.set_truth(nth, Truth::Down);
+        if let Some(journal) = &mut self.journal {
+            for subject in (0..self.members.len()).filter(|subject| *subject != nth) {
+                let before = self.eyes.reported(nth, subject).map(|(_, state)| state);
+                journal.believed(self.members[nth].id, self.members[subject].id, before, None);
+            }
+        }
     }
 
     /// Ends a pause. The member's timers are overdue, and it receives all queued packets at once.
@@ -218,7 +224,8 @@ impl World<'_> {
         }
         let id = member.id;
         for (to, packet) in member.outbox.drain(..) {
-            self.network.send(self.now, id, to, CHANNEL, packet);
+            let journal = self.journal.as_mut();
+            send(&mut self.network, journal, self.now, id, to, packet);
         }
         if member.paused_until.is_some() {
             return Ok(());

@@ -44,7 +44,7 @@ pub(super) struct StateChange {
     pub(super) by_sync: bool,
 }
 
-impl World<'_> {
+impl World {
     pub(super) fn died(&mut self, subject: usize) {
         self.deaths.push(Death {
             subject,
