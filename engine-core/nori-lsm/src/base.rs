@@ -11,6 +11,7 @@ pub(crate) mod event;
 pub(crate) mod expiry;
 pub(crate) mod finding;
 pub(crate) mod keys;
+pub(crate) mod layout;
 pub(crate) mod merge_operator;
 pub(crate) mod options;
 pub(crate) mod rules;

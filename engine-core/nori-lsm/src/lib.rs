@@ -49,6 +49,9 @@ pub use base::error::{Damage, Error};
 pub use base::event::{Event, JobKind};
 pub use base::expiry::Expiry;
 pub use base::finding::Finding;
+pub use base::layout::{
+    JobProgress, Layout, MemtableLayout, Probe, SlotLayout, TableLayout, TreeKey,
+};
 pub use base::merge_operator::{MergeOperator, MergeRefused};
 pub use base::options::{Compaction, Log, OpenMode, Options};
 pub use base::rules::KeyspaceOptions;

@@ -9,6 +9,7 @@ pub(crate) mod backup;
 mod catalog;
 mod checkpoint;
 pub(crate) mod ingest;
+mod inspect;
 pub(crate) mod keyspace;
 mod keyspace_methods;
 mod keyspace_ref;

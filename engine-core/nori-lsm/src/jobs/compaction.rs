@@ -15,6 +15,7 @@ use nori_env::ObjectId;
 use nori_sstable::{IterOptions, RangeTombstones, SeqNo};
 
 use crate::base::event::Event;
+use crate::base::layout::{JobProgress, TreeKey};
 use crate::base::options::{Compaction as Style, Options};
 use crate::jobs::Scheduler;
 #[cfg(feature = "mutants")]
@@ -208,6 +209,18 @@ impl Compaction {
         }
         scheduler.rate.charge(scheduler.context.clock.now(), spent);
         out.finish(&scheduler.tree).map(Some)
+    }
+
+    pub(crate) fn progress(&self) -> JobProgress {
+        let cursor = match &self.work {
+            Work::Rewrite(rewrite) if rewrite.started => rewrite.merge.current(),
+            _ => None,
+        };
+        JobProgress {
+            inputs: self.inputs.iter().copied().collect(),
+            level: self.plan.output,
+            next: cursor.map(|cursor| TreeKey::of(cursor.key().user)),
+        }
     }
 
     /// The id of its key range reservation.

@@ -12,6 +12,7 @@ use nori_sstable::{RangeTombstones, SeqNo};
 
 use crate::Error;
 use crate::base::event::Event;
+use crate::base::layout::{JobProgress, TreeKey};
 use crate::base::options::Options;
 use crate::base::stats::count;
 use crate::jobs::Scheduler;
@@ -95,6 +96,14 @@ impl Flush {
         });
         scheduler.writer.release_log(&self.memtable);
         Ok(true)
+    }
+
+    pub(crate) fn progress(&self) -> JobProgress {
+        JobProgress {
+            inputs: Vec::new(),
+            level: 0,
+            next: self.next.map(|at| TreeKey::of(self.memtable.key(at).user)),
+        }
     }
 
     pub(crate) fn outputs(&self) -> Vec<ObjectId> {

@@ -15,6 +15,7 @@ use norikv_types::Mono;
 
 use crate::Error;
 use crate::base::event::{Event, JobKind};
+use crate::base::layout::JobProgress;
 use crate::jobs::Scheduler;
 use crate::jobs::collect::Collect;
 use crate::jobs::compaction::Compaction;
@@ -111,6 +112,20 @@ impl Job {
     #[must_use]
     pub fn kind(&self) -> JobKind {
         self.task.kind
+    }
+
+    /// How far a flush to level 0 or a compaction has come. `None` for other jobs, and once the job
+    /// has ended. Waits if another thread is stepping it.
+    #[must_use]
+    pub fn progress(&self) -> Option<JobProgress> {
+        let TaskState::Working(work) = &*self.task.state.lock() else {
+            return None;
+        };
+        match &**work {
+            Work::Flush(flush) => Some(flush.progress()),
+            Work::Compaction(compaction) => Some(compaction.progress()),
+            Work::Spill(_) | Work::Collect(_) | Work::Sync | Work::Scrub => None,
+        }
     }
 
     /// When the next step is due, if

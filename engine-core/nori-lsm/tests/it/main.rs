@@ -22,6 +22,7 @@ mod fuzz;
 mod gaps;
 mod ingest;
 mod keyspaces;
+mod layout;
 mod limits;
 mod merging;
 mod model;
