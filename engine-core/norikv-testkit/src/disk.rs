@@ -179,6 +179,17 @@ impl SimDisk {
         report
     }
 
+    /// Cuts the power while the disk is writing byte `offset` of `id`. The object's unsynced bytes
+    /// before it are kept, and the others are lost. Call [`crash`](Self::crash) next, which decides
+    /// about names and other objects.
+    pub fn power_off_at(&self, id: ObjectId, offset: u64) {
+        let mut state = self.state.lock();
+        state.faults.power_off();
+        if let Some(inode) = state.names.live(id) {
+            inode.lock().keep_before(offset);
+        }
+    }
+
     /// Simulates the exit of the process that held the disk, while the power stays on. Nothing is
     /// lost, but unsynced writes are still not durable. Handles are fenced and the owner's lock is
     /// released. As with a real file, a poisoned object can be opened again, and a reader then sees

@@ -143,6 +143,20 @@ impl Inode {
         self.durable_extent = self.extent;
     }
 
+    /// Undoes the unsynced bytes from `offset` on, and makes the result durable.
+    pub(super) fn keep_before(&mut self, offset: u64) {
+        for Unsynced { range, old } in self.unsynced.iter_mut().rev() {
+            let from = offset.max(range.start);
+            let to = range.end.min(self.content.len() as u64);
+            if from < to {
+                let old = &old.bytes(range.end - range.start)[index(from - range.start)..];
+                self.content[index(from)..index(to)].copy_from_slice(&old[..index(to - from)]);
+            }
+        }
+        self.digest = xxh3_64_with_seed(&self.content, 0);
+        self.sync();
+    }
+
     pub(super) fn read(&self, offset: u64, dst: &mut [u8]) {
         let from = index(offset).min(self.content.len());
         let have = (self.content.len() - from).min(dst.len());
