@@ -1,0 +1,163 @@
+/** Moves through a run: plays, seeks and acts, one request at a time. */
+
+import { wrap } from "comlink";
+
+import type { StoreEvent, StoreFrame } from "../../pkg/norikv_web.js";
+import type { Engine } from "./engine.worker";
+import { isNotable } from "./moment";
+
+export const TICK_MS = 50;
+/** An address with `until` and no time opens this long before its event. */
+const LEAD_MS = 3500;
+
+interface Listener {
+  changed(): void;
+  reached(): void;
+  failed(error: unknown): void;
+}
+
+export class Player {
+  seed = "1";
+  acts = "";
+  keys: string[] = [];
+  frame: StoreFrame | undefined;
+  /** All that are known; after a rewind some lie in the future. */
+  events: StoreEvent[] = [];
+  playing = false;
+  /** Where the playhead was dragged, until the engine has caught up. */
+  wanted: number | undefined;
+
+  readonly #worker = new Worker(new URL("./engine.worker.ts", import.meta.url), { type: "module" });
+  readonly #engine = wrap<Engine>(this.#worker);
+  readonly #timer = setInterval(() => this.#tick(), TICK_MS);
+  #queue = Promise.resolve();
+  #waiting = 0;
+  #tickedAt = 0;
+  /** The event at which playing stops, and the one that the address waits for. */
+  #until = "";
+  #awaited = "";
+
+  constructor(private readonly listener: Listener) {
+    this.#worker.onerror = () => listener.failed("The engine could not be loaded.");
+  }
+
+  get now() {
+    return this.frame?.now ?? 0;
+  }
+
+  open(params: URLSearchParams) {
+    this.#enqueue(async () => {
+      const [at, hash] = [params.get("at"), params.get("hash")];
+      if (at !== null && !/^\d{1,9}$/.test(at))
+        throw new Error(`The time must be in whole milliseconds, not "${at}".`);
+      this.seed = params.get("seed") ?? "1";
+      this.keys = await this.#engine.open(this.seed, params.get("acts") ?? "");
+      const until = params.get("until") ?? "";
+      const event = until && at === null ? await this.#engine.find(until) : 0;
+      await this.#seek(at === null ? Math.max(0, (event ?? 0) - LEAD_MS) : Number(at));
+      if (at !== null && hash !== null && hash !== this.frame?.hash) {
+        this.listener.failed(
+          "This build computes another hash than the address has, so you may see another run.",
+        );
+      }
+      this.#until = this.#awaited = until;
+      this.play(at === null || until !== "");
+    });
+  }
+
+  close() {
+    clearInterval(this.#timer);
+    this.#worker.terminate();
+  }
+
+  play(playing: boolean) {
+    this.playing = playing && this.frame !== undefined;
+    this.#tickedAt = performance.now();
+    this.listener.changed();
+  }
+
+  drag(at: number) {
+    this.wanted = at;
+    this.#move(async () => {
+      // Of the places that a drag passes, only the last is worth a replay.
+      if (this.wanted === at) await this.#seek(at);
+      if (this.wanted === at) this.wanted = undefined;
+    });
+  }
+
+  previous() {
+    this.#move(() =>
+      this.#seek(this.events.findLast((event) => isNotable(event) && event.at < this.now)?.at ?? 0),
+    );
+  }
+
+  next() {
+    this.#move(async () => this.#seek((await this.#engine.find("any")) ?? this.now));
+  }
+
+  /** Acts and pauses, or plays on to the event `until`. */
+  act(action: string, until = "") {
+    this.#move(async () => {
+      await this.#engine.act(action);
+      await this.#seek(this.now, "", 0);
+      this.#until = until || this.#awaited;
+      this.play(until !== "");
+    });
+  }
+
+  /** Goes back to the last flipped bit or lying sync, and leaves it out. */
+  undo() {
+    this.#move(async () => {
+      const acts = this.acts.split("_");
+      const nth = acts.findLastIndex(
+        (act) => /^\d+\.(flip|lie)/.test(act) && parseInt(act) <= this.now,
+      );
+      await this.#engine.open(this.seed, acts.slice(0, Math.max(0, nth)).join("_"));
+      await this.#seek(parseInt(acts[nth] ?? "0"), "", 0);
+    });
+  }
+
+  #tick() {
+    if (!this.playing || this.#waiting > 0 || document.hidden) return;
+    // A slow machine skips some frames, but never so many that a job goes unseen.
+    const due = Math.round((performance.now() - this.#tickedAt) / TICK_MS);
+    const ticks = Math.min(5, Math.max(1, due));
+    this.#tickedAt = performance.now();
+    this.#enqueue(() => this.#seek(this.now + ticks * TICK_MS, this.#until));
+  }
+
+  async #seek(at: number, until = "", known = this.events.length) {
+    const { frame, events, acts, reached } = await this.#engine.seek(at, until, known);
+    if (frame.skipped && frame.skipped !== this.frame?.skipped) this.listener.failed(frame.skipped);
+    this.frame = frame;
+    this.acts = acts;
+    this.events = [...this.events.slice(0, known), ...events];
+    if (reached || frame.now === frame.end) this.playing = false;
+    if (reached && until === this.#awaited) {
+      this.#awaited = "";
+      this.listener.reached();
+    }
+    if (reached) this.#until = this.#awaited;
+  }
+
+  #move(task: () => Promise<void>) {
+    if (!this.frame) return;
+    this.play(false);
+    this.#enqueue(task);
+  }
+
+  #enqueue(task: () => Promise<void>) {
+    this.#waiting++;
+    this.#queue = this.#queue
+      .then(task)
+      .catch((error: unknown) => {
+        this.playing = false;
+        this.#until = this.#awaited = "";
+        this.listener.failed(error);
+      })
+      .finally(() => {
+        this.#waiting--;
+        this.listener.changed();
+      });
+  }
+}
