@@ -1,0 +1,67 @@
+/** The card of the selected member: its table beside the truth. */
+
+import { html, svg } from "lit";
+import { guard } from "lit/directives/guard.js";
+
+import { count, number } from "../kit/format";
+import type { Controls } from "./controls";
+import { Layout } from "./layout";
+import type { Look, Scene } from "./scene";
+
+export function memberCard(scene: Scene, controls: Controls) {
+  const { member, about } = controls;
+  const choose = (event: Event) => {
+    const field = event.target as HTMLInputElement;
+    if (field.reportValidity()) controls.select(field.valueAsNumber);
+  };
+  return html`<section class="card" id="member">
+    ${guard([scene, scene.beliefs.version, scene.now.truth, member], () => table(scene, member))}
+    <div class="row">
+      <input
+        type="number"
+        aria-label="Selected member"
+        required
+        min="1"
+        max=${scene.beliefs.members}
+        .value=${String(member)}
+        @change=${choose}
+      />
+      <button class=${scene.isDead(member) ? "" : "harm"} @click=${() => controls.toggle(member)}>
+        ${scene.isDead(member) ? "Restart it" : "Kill it"}
+      </button>
+      <button @click=${() => controls.ask(about === member ? 0 : member)}>
+        ${about === member ? "Show all members" : "Who knows about it?"}
+      </button>
+    </div>
+  </section>`;
+}
+
+function table(scene: Scene, member: number) {
+  const { ids } = scene.beliefs;
+  const truth = ids.map((id) => (scene.isDead(id) ? "faulty" : "alive"));
+  const beliefs = ids.map((id) => (scene.isDead(member) ? "unknown" : scene.belief(member, id)));
+  const wrong = beliefs.filter((belief, nth) => belief !== truth[nth]).length;
+  const words = `${count(wrong, "belief")} of ${number(ids.length - 1)} ${wrong === 1 ? "differs" : "differ"}`;
+  return html`<h2>What member ${member} believes <small>A second click kills a member.</small></h2>
+    <div class="pair">
+      ${dots(beliefs, scene.isDead(member) ? "Nothing: it is dead" : words)}
+      ${dots(truth, `The truth: ${number(scene.now.truth.dead.length)} dead`)}
+    </div>`;
+}
+
+/** One path for each belief. Its dots are the caps of lines without length. */
+function dots(looks: readonly Look[], words: string) {
+  const layout = new Layout(looks.length, 210, 96);
+  const paths = new Map<Look, string>([["alive", ""]]);
+  looks.forEach((look, nth) => {
+    const [x, y] = layout.centre(nth + 1);
+    paths.set(look, `${paths.get(look) ?? ""}M${x.toFixed(1)} ${y.toFixed(1)}h0`);
+  });
+  const width = (look: Look) => Math.max(layout.pitch * 0.76, look === "alive" ? 0 : 5);
+  return html`<figure>
+    <svg viewBox="0 0 210 96" aria-hidden="true">
+      ${[...paths].map(([look, d]) => svg`<path class=${look} d=${d} stroke-width=${width(look)} />`)}
+    </svg>
+    <figcaption>${words}</figcaption>
+  </figure>`;
+}
