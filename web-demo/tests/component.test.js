@@ -10,7 +10,7 @@ import { pathToFileURL } from "node:url";
 import { transpileBytes, writeFiles } from "@bytecodealliance/jco-transpile";
 import { chromium } from "playwright-core";
 
-import { ARGS } from "./page.js";
+import { ARGS } from "./support/browser.ts";
 import { given, serve } from "./serve.js";
 
 /**

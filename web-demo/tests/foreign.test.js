@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import test from "node:test";
 
-import { withPage } from "./page.js";
+import { withPage } from "./support/browser.ts";
 import { given } from "./serve.js";
 
 /**

@@ -1,6 +1,6 @@
 //! Runs the simulator in a web page.
 //!
-//! **Invariant: this crate makes no decisions.** It runs the engine, and describes what the engine
+//! **Invariant: this crate has no logic of the engine.** It runs the engine, and describes what it
 //! does. So the page shows the same run that every other host computes from the same seed.
 //!
 //! With `--cfg slim` the crate leaves out scenarios, traces and the swarm. The page loads that
@@ -9,14 +9,18 @@
 
 mod broken;
 pub mod cluster;
+mod gossip;
 mod panic;
 #[cfg(not(slim))]
 mod run;
 #[cfg(not(slim))]
 mod seed;
+mod storage;
 #[cfg(not(slim))]
 mod world;
 
+pub use gossip::{Gossip, replay_gossip};
+pub use storage::StorageWorld;
 #[cfg(not(slim))]
 pub use {seed::run_seed, world::World};
 

@@ -35,14 +35,14 @@ export function messages(frame: ClusterFrame, places: (id: number) => Point, sel
     const share = progress(message, Math.max(frame.at, held_until));
     const point = along(places(from), places(to), share, 7);
     const [isSelected, isHeld] = [selected === `message.${id}`, held_until > frame.at];
-    const hasRoom = !tagged.has(words.tag) && [...tagged.values()].every(({ x, y }) => Math.abs(x - point.x) > 110 || Math.abs(y - point.y) > 22);
+    const hasRoom = share > 0.1 && share < 0.9 && !tagged.has(words.tag) && [...tagged.values()].every(({ x, y }) => Math.abs(x - point.x) > 110 || Math.abs(y - point.y) > 22);
     const hasTag = isSelected || isHeld || (hasRoom && (["diamond", "spark"].includes(words.glyph) || isNew(item.kind, id)));
     if (hasTag) tagged.set(words.tag, point);
     return svg`<g class="message ${term === null ? "" : hue(term)}" transform=${at(point)} data-pick="message.${id}"
         role="button" tabindex="0" aria-label="${words.tag}, from node ${from} to node ${to}">
       <path class="tail" d="M0-2.5V2.5L${-8 - 44 * Math.min(1, share * 3)} 0z" transform="rotate(${heading(places(from), places(to))})" />
       <circle r="16" class=${isSelected ? "chosen" : "target"} />${glyph(words)}
-      <text y="-22" class="tag">${hasTag ? `${isHeld ? "held: " : ""}${words.tag}` : ""}</text>
+      <text y=${point.y < -70 ? 30 : -20} class="tag">${hasTag ? `${isHeld ? "held: " : ""}${words.tag}` : ""}</text>
     </g>`;
   };
   const calls = frame.calls.map((call) => svg`<g transform=${at(along({ x: 0, y: 10 }, places(call.to), progress(call, frame.at)))}>

@@ -1,6 +1,6 @@
 /** A moment of a run as a query. The engine checks the ranges of the run's own numbers. */
 
-import type { GossipAct, GossipActKind, GossipRun } from "../../pkg/norikv_web.js";
+import type { GossipAct, GossipActKind, GossipRun } from "../../pkg/slim/norikv_web.js";
 import { EVENT_NAMES, type EventName } from "./story";
 
 const ACT_KINDS: readonly GossipActKind[] = ["kill", "restart", "loss", "stall"];

@@ -3,7 +3,7 @@
 import { html } from "lit";
 import { live } from "lit/directives/live.js";
 
-import type { GossipActKind, GossipRun } from "../../pkg/norikv_web.js";
+import type { GossipActKind, GossipRun } from "../../pkg/slim/norikv_web.js";
 import { number } from "../kit/format";
 import { membersMax } from "./address";
 import type { Scene } from "./scene";

@@ -2,7 +2,7 @@
 
 import { svg } from "lit";
 
-import type { GossipPacketKind } from "../../pkg/norikv_web.js";
+import type { GossipPacketKind } from "../../pkg/slim/norikv_web.js";
 import { cross } from "../kit/shapes";
 import { unpack } from "./beliefs";
 import type { Layout } from "./layout";

@@ -7,7 +7,7 @@
 
 import { wrap } from "comlink";
 
-import type { GossipActKind, GossipRun } from "../../pkg/norikv_web.js";
+import type { GossipActKind, GossipRun } from "../../pkg/slim/norikv_web.js";
 import { Recording } from "./recording";
 import { Scene } from "./scene";
 import type { EventName } from "./story";

@@ -1,6 +1,6 @@
 /** Every tick of a run so far. The past is drawn from here, without the engine. */
 
-import type { GossipRun, GossipSetup, GossipTruth } from "../../pkg/norikv_web.js";
+import type { GossipRun, GossipSetup, GossipTruth } from "../../pkg/slim/norikv_web.js";
 import { Beliefs } from "./beliefs";
 import { Story } from "./story";
 import type { Tick } from "./worker";

@@ -4,7 +4,7 @@ import "./style.css";
 
 import { html, nothing } from "lit";
 
-import type { GossipActKind } from "../../pkg/norikv_web.js";
+import type { GossipActKind } from "../../pkg/slim/norikv_web.js";
 import { count, reason } from "../kit/format";
 import { caption } from "../kit/parts";
 import { View } from "../kit/view";

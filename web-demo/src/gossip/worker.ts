@@ -8,7 +8,7 @@ import init, {
   type GossipRun,
   type GossipSetup,
   type GossipTick,
-} from "../../pkg/norikv_web.js";
+} from "../../pkg/slim/norikv_web.js";
 
 /** A call returns after this long, so that the page can draw and the visitor can interrupt. */
 const PORTION_MS = 12;

@@ -14,7 +14,8 @@ import { STEPS, tourBar } from "./tour";
 
 const VIEWS = new Map<string, { title: string; load: () => Promise<{ default: new () => View }> }>([
   ["cluster", { title: "Cluster", load: () => Promise.resolve({ default: Cluster }) }],
-  //VIEWS
+  ["storage", { title: "Storage", load: () => import("../storage/view") }],
+["gossip", { title: "Gossip", load: () => import("../gossip/view") }],
   ["clients", { title: "Clients", load: () => import("../clients/view") }],
 ]);
 /** These views show one run, which goes along from one to the other. */
@@ -47,10 +48,10 @@ export class App extends LitElement {
     on("warning", (text: string) => (this.#notice = text));
     on("reached", () => this.#tour && (this.#tour.isReached = true));
     on("file", (file?: File) => this.#openFile(file));
-    addEventListener("hashchange", () => void this.#open());
-    addEventListener("keydown", (event) => this.#press(event));
-    addEventListener("dragover", (event) => event.preventDefault());
-    addEventListener("drop", (event) => {
+    window.addEventListener("hashchange", () => void this.#open());
+    window.addEventListener("keydown", (event) => this.#press(event));
+    window.addEventListener("dragover", (event) => event.preventDefault());
+    window.addEventListener("drop", (event) => {
       event.preventDefault();
       void this.#openFile(event.dataTransfer?.files[0]);
     });

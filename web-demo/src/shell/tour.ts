@@ -10,9 +10,9 @@ export const STEPS = [
   { name: "A killed leader", address: found.tour.election, text: "Without a leader the timers run out. The first node to notice asks for votes." },
   { name: "A split vote", address: found.tour.split, text: "Two timers run out together, and the votes split. Press play to see a later term settle it." },
   { name: "A partition", address: found.tour.partition, text: "A leader that is cut off cannot commit. When it returns, its unpromised entries go." },
-  { name: "A torn log", address: "storage?until=recovered", text: "The power fails in the middle of a write. Recovery keeps all that was promised." },
+  { name: "A torn log", address: "storage?acts=1500.tear&until=recovered", text: "The power fails in the middle of a write. Recovery keeps all that was promised." },
   { name: "A compaction", address: "storage?until=compacted", text: "Tables pile up, and a compaction merges them so that reads stay short." },
-  { name: "Gossip", address: "gossip?until=spread", text: "A member dies. Nobody is in charge, yet soon everybody knows." },
+  { name: "Gossip", address: "gossip?seed=1&members=200&acts=500.kill.90&until=spread", text: "A member dies. Nobody is in charge, yet soon everybody knows." },
 ] as const;
 
 /** `step` counts from 1. */

@@ -2,7 +2,7 @@
 
 import { expose } from "comlink";
 
-import init, { StorageWorld, type StoreEvent, type StoreFrame } from "../../pkg/norikv_web.js";
+import init, { StorageWorld, type StoreEvent, type StoreFrame } from "../../pkg/slim/norikv_web.js";
 
 /** How far ahead an event is looked for. */
 const SEARCH_MS = 120_000;

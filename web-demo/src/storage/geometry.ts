@@ -2,7 +2,7 @@
 
 import { svg } from "lit";
 
-import type { StoreTable } from "../../pkg/norikv_web.js";
+import type { StoreTable } from "../../pkg/slim/norikv_web.js";
 import type { Moment } from "./moment";
 
 export interface Band {

@@ -3,7 +3,7 @@
 import { nothing, svg } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 
-import type { StoreRecord } from "../../pkg/norikv_web.js";
+import type { StoreRecord } from "../../pkg/slim/norikv_web.js";
 import { cross } from "../kit/shapes";
 import { grown, rect, type Box, type Geometry } from "./geometry";
 import type { Moment } from "./moment";

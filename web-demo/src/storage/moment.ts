@@ -1,6 +1,6 @@
 /** What the parts of the view draw from, and what they can ask for. */
 
-import type { StoreChange, StoreEvent, StoreFrame } from "../../pkg/norikv_web.js";
+import type { StoreChange, StoreEvent, StoreFrame } from "../../pkg/slim/norikv_web.js";
 
 export interface Moment {
   readonly frame: StoreFrame;

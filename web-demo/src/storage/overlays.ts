@@ -2,7 +2,7 @@
 
 import { nothing, svg } from "lit";
 
-import type { StoreAnswer } from "../../pkg/norikv_web.js";
+import type { StoreAnswer } from "../../pkg/slim/norikv_web.js";
 import { cross } from "../kit/shapes";
 import { rect, type Geometry } from "./geometry";
 import { currentRead, type Moment } from "./moment";

@@ -2,7 +2,7 @@
 
 import { wrap } from "comlink";
 
-import type { StoreEvent, StoreFrame } from "../../pkg/norikv_web.js";
+import type { StoreEvent, StoreFrame } from "../../pkg/slim/norikv_web.js";
 import type { Engine } from "./engine.worker";
 import { isNotable } from "./moment";
 

@@ -2,7 +2,7 @@
 
 import { html } from "lit";
 
-import type { StoreDecision, StoreProbe } from "../../pkg/norikv_web.js";
+import type { StoreDecision, StoreProbe } from "../../pkg/slim/norikv_web.js";
 import { capital, count, number } from "../kit/format";
 import { currentRead, latest, size, type Moment } from "./moment";
 

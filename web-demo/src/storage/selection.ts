@@ -3,7 +3,7 @@
 import { html, nothing } from "lit";
 import { live } from "lit/directives/live.js";
 
-import type { StoreHarm, StoreRecord, StoreStage, StoreTable } from "../../pkg/norikv_web.js";
+import type { StoreHarm, StoreRecord, StoreStage, StoreTable } from "../../pkg/slim/norikv_web.js";
 import { count } from "../kit/format";
 import { isOpen, size, type Moment } from "./moment";
 

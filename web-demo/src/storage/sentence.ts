@@ -1,6 +1,6 @@
 /** The sentence and the verdict. */
 
-import type { StoreCut, StoreRead } from "../../pkg/norikv_web.js";
+import type { StoreCut, StoreRead } from "../../pkg/slim/norikv_web.js";
 import { capital, count } from "../kit/format";
 import type { Verdict } from "../kit/view";
 import { currentRead, isNotable, latest, size, type Change, type Moment } from "./moment";

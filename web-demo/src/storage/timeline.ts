@@ -4,7 +4,7 @@ import { html, svg } from "lit";
 import { guard } from "lit/directives/guard.js";
 import { live } from "lit/directives/live.js";
 
-import type { StoreEvent, StoreFrame } from "../../pkg/norikv_web.js";
+import type { StoreEvent, StoreFrame } from "../../pkg/slim/norikv_web.js";
 import { iconButton } from "../kit/parts";
 import { cross } from "../kit/shapes";
 import { TICK_MS, type Player } from "./player";

@@ -3,7 +3,7 @@
 import { nothing, svg } from "lit";
 import { repeat } from "lit/directives/repeat.js";
 
-import type { StoreTable } from "../../pkg/norikv_web.js";
+import type { StoreTable } from "../../pkg/slim/norikv_web.js";
 import { cross } from "../kit/shapes";
 import { grown, rect, type Geometry } from "./geometry";
 import { size, type Moment } from "./moment";
