@@ -1,6 +1,8 @@
 //! Gathers the nodes' reports, judges them by the [health model](norikv_node::health), and puts the
 //! result into words.
 
+mod findings;
+pub(crate) mod moves;
 mod problems;
 mod stops;
 mod survey;
@@ -11,6 +13,8 @@ use std::path::Path;
 use norikv_api::DiskBody;
 use norikv_types::GroupId;
 
+pub(crate) use self::findings::Finding;
+pub(crate) use self::findings::space::check_space;
 pub(crate) use self::survey::{Clock, Survey, first_answer};
 pub(crate) use self::views::status_of;
 

@@ -5,7 +5,6 @@
 mod change;
 pub(super) mod invite;
 mod may_stop;
-pub(super) mod moves;
 mod recover;
 
 use std::process::ExitCode;
@@ -17,9 +16,9 @@ use norikv_types::{GroupId, NodeId};
 use serde::Serialize;
 
 use crate::cli::{Cluster, Setting, Target};
+use crate::health::moves::{self, Moves};
 use crate::health::{Survey, first_answer, format_groups};
 use crate::output::{self, Output};
-use moves::Moves;
 
 #[derive(Serialize)]
 struct Row {

@@ -4,60 +4,19 @@
 //! deletes the temporary file with which it measures a disk.
 
 mod certificates;
-mod clocks;
 mod configuration;
 mod disk;
-mod groups;
-mod nodes;
 mod open_files;
 mod sync;
-mod versions;
 
 use std::process::ExitCode;
 
 use anyhow::Result;
-use serde::Serialize;
 
 use crate::cli::Target;
 use crate::config::{self, NodeFile};
-use crate::health::Survey;
+use crate::health::{Finding, Survey};
 use crate::output::{self, Output};
-
-/// The result of a check.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-struct Finding {
-    check: &'static str,
-    /// The file, the node or the groups that it is about.
-    place: String,
-    found: String,
-    /// The suggested fix. `None` if the check found no problem.
-    remedy: Option<String>,
-}
-
-impl Finding {
-    /// A result without a problem.
-    fn healthy(check: &'static str, place: impl ToString, found: impl Into<String>) -> Self {
-        Self {
-            check,
-            place: place.to_string(),
-            found: found.into(),
-            remedy: None,
-        }
-    }
-
-    /// A problem with its remedy.
-    fn problem(
-        check: &'static str,
-        place: impl ToString,
-        found: impl Into<String>,
-        remedy: impl Into<String>,
-    ) -> Self {
-        Self {
-            remedy: Some(remedy.into()),
-            ..Self::healthy(check, place, found)
-        }
-    }
-}
 
 /// Checks the node folders in `--data-dir`, then the cluster. The cluster is reached through
 /// `--endpoint` or, by default, through the addresses in those folders.
@@ -90,17 +49,7 @@ pub(super) async fn run(mut target: Target, output: Output) -> Result<ExitCode> 
     if files.is_empty() || !target.endpoints.is_empty() {
         let client = super::client(&target)?;
         match Survey::take(&client).await {
-            Ok(survey) => {
-                findings.extend(nodes::check(&survey));
-                let disks = survey.disks.iter();
-                findings.extend(
-                    disks.map(|(node, disk)| disk::check_space(format!("node {node}"), *disk)),
-                );
-                findings.push(clocks::check(&survey));
-                findings.extend(clocks::check_groups(&survey.seconds_ahead));
-                findings.push(versions::check(&survey));
-                findings.extend(groups::check(&survey));
-            }
+            Ok(survey) => findings.extend(survey.findings()),
             Err(why) => findings.push(Finding::problem(
                 "nodes",
                 client.endpoints().join(", "),

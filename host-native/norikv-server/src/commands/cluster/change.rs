@@ -8,7 +8,7 @@ use norikv_api::{MapBody, MapChangeBody};
 use norikv_client::Client;
 use norikv_placement::AccessMode;
 
-use super::moves::stall_reason;
+use crate::health::moves::stall_reason;
 use crate::output::{self, Output};
 
 /// Changes the map and prints the consequences.

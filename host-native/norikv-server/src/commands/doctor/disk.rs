@@ -2,11 +2,10 @@
 
 use std::path::Path;
 
-use norikv_api::DiskBody;
 use rustix::fs::statfs;
 
 use super::Finding;
-use crate::health::disk_of;
+use crate::health::{check_space, disk_of};
 
 pub(super) fn check(folder: &Path) -> Vec<Finding> {
     let place = folder.display();
@@ -36,21 +35,3 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
         file_system.map(|(found, remedy)| Finding::problem("file system", &place, found, remedy));
     [space].into_iter().chain(file_system).collect()
 }
-
-pub(super) fn check_space(place: impl ToString, disk: DiskBody) -> Finding {
-    let (free, all) = (disk.free_bytes, disk.total_bytes);
-    let found = format!("{:.1} of {:.1} GiB are free", gib(free), gib(all));
-    if free < FREE_BYTES_MIN || free < all / 10 {
-        let remedy = "make room: a node stops when its disk is full";
-        Finding::problem("disk", place, found, remedy)
-    } else {
-        Finding::healthy("disk", place, found)
-    }
-}
-
-fn gib(bytes: u64) -> f64 {
-    bytes as f64 / f64::from(1 << 30)
-}
-
-/// Room for flushes and compactions.
-const FREE_BYTES_MIN: u64 = 2 << 30;

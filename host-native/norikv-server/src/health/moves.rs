@@ -11,16 +11,16 @@ use crate::health::Survey;
 
 /// The replicas that a node still has to receive or remove.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
-pub(in crate::commands) struct Moves {
+pub(crate) struct Moves {
     /// Groups that it should hold but does not vote in yet.
-    pub(super) gets: Vec<u32>,
+    pub(crate) gets: Vec<u32>,
     /// Groups that it holds but should not.
-    pub(super) gives: Vec<u32>,
+    pub(crate) gives: Vec<u32>,
 }
 
 /// The nodes with outstanding moves. A drained node has to give up its replicas, even while the plan
 /// has no other place for them.
-pub(super) fn outstanding(map: &MapBody, groups: &[GroupHealth]) -> BTreeMap<u64, Moves> {
+pub(crate) fn outstanding(map: &MapBody, groups: &[GroupHealth]) -> BTreeMap<u64, Moves> {
     let mut moves = BTreeMap::<u64, Moves>::new();
     let is_active = |node: &u64| map.member(*node).is_none_or(|own| own.role == "active");
     let plans = map.groups.iter().map(|plan| &plan.replicas);
@@ -40,7 +40,7 @@ pub(super) fn outstanding(map: &MapBody, groups: &[GroupHealth]) -> BTreeMap<u64
 }
 
 /// What is still to move. `None` while a group does not serve: its members may be out of date.
-pub(in crate::commands) fn progress(survey: &Survey) -> Option<String> {
+pub(crate) fn progress(survey: &Survey) -> Option<String> {
     let map = survey.map.as_ref().filter(|_| survey.serves())?;
     let moves = outstanding(map, &survey.groups);
     let is_degraded = survey.groups.iter().any(|group| survey.lacks_voters(group));
@@ -98,7 +98,7 @@ fn seconds_left(moves: &BTreeMap<u64, Moves>, views: &[ClusterBody]) -> Option<u
 }
 
 /// Why automatic moves are stopped, and how to resume them.
-pub(super) fn stall_reason(map: &MapBody) -> Option<String> {
+pub(crate) fn stall_reason(map: &MapBody) -> Option<String> {
     let awaited: Vec<String> = map.awaited.iter().map(u64::to_string).collect();
     match (map.paused, awaited.first()) {
         (true, _) => {

@@ -1,8 +1,7 @@
 //! Checks for groups with too few live replicas, and for replica moves that are blocked.
 
 use super::Finding;
-use crate::commands::cluster::moves;
-use crate::health::Survey;
+use crate::health::{Survey, moves};
 
 pub(super) fn check(survey: &Survey) -> Vec<Finding> {
     let problems = survey.problems().into_iter();
