@@ -28,6 +28,13 @@ pub trait Api: Send + Sync + fmt::Debug + 'static {
     /// Whether `path` is one of its health checks. These need no token and no TLS.
     fn is_health_check(&self, path: &str) -> bool;
 
+    /// Whether `path` is a fixed file that a browser loads before it has a token. TLS is needed as
+    /// for any request, so that nobody types a token into a page that came without it.
+    fn is_public_file(&self, path: &str) -> bool {
+        let _ = path;
+        false
+    }
+
     /// Whether `request` is one of its requests for operators: metrics, or a change to the cluster.
     fn is_for_operators(&self, request: &Request) -> bool;
 
@@ -131,8 +138,11 @@ async fn check_request<S: Service>(
     let format = error_format(apis, request.headers());
     let caller = Caller::of(request.headers());
     let path = request.uri().path();
-    let is_open = apis.iter().any(|api| api.is_health_check(path));
-    let known = if is_open {
+    let is_file = apis.iter().any(|api| api.is_public_file(path));
+    let is_open = is_file || apis.iter().any(|api| api.is_health_check(path));
+    let known = if is_file {
+        access::check_tls(&service.access(), request.extensions().get())
+    } else if is_open {
         Ok(())
     } else {
         let (access, plaintext) = (service.access(), request.extensions().get::<Plaintext>());
