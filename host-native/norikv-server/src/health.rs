@@ -3,6 +3,7 @@
 
 mod findings;
 pub(crate) mod moves;
+mod overview;
 mod problems;
 mod stops;
 mod survey;
@@ -15,6 +16,7 @@ use norikv_types::GroupId;
 
 pub(crate) use self::findings::Finding;
 pub(crate) use self::findings::space::check_space;
+pub(crate) use self::overview::Overview;
 pub(crate) use self::survey::{Clock, Survey, first_answer};
 pub(crate) use self::views::status_of;
 

@@ -87,12 +87,15 @@ async fn supervise(
         died = nodes.next_death() => return Err(died.into_error()),
         () = stop.received() => return Ok(()),
     }
+    let address = layout.nodes.first().map(|node| node.file.http);
+    let page = address.map(|address| format!("\nIn a browser:\n  http://{address}/ui"));
     match output {
         Output::Json => output::json(&serde_json::json!({ "ready": true }))?,
         Output::Table => output::line(format!(
-            "ready; Ctrl-C stops {what}. In another terminal:\n  {} --data-dir {} put hello world",
+            "ready; Ctrl-C stops {what}. In another terminal:\n  {} --data-dir {} put hello world{}",
             shell::norikv(),
-            shell::path(&layout.data_dir)
+            shell::path(&layout.data_dir),
+            page.unwrap_or_default()
         ))?,
     }
     loop {

@@ -8,6 +8,7 @@ mod open_files;
 mod service;
 mod service_manager;
 mod tuning;
+mod ui;
 mod wildcard;
 
 use std::net::SocketAddr;
@@ -36,6 +37,7 @@ use tokio::sync::watch;
 
 use self::client_threads::ClientThreads;
 use self::service::Node;
+use self::ui::Ui;
 use crate::cli::Start;
 use crate::commands::listen::Listen;
 use crate::commands::signals::StopSignals;
@@ -151,7 +153,8 @@ async fn run_node(file: NodeFile, path: &Path, folder: &Path, args: &Start) -> R
         let served = connections.clone();
         threads.spawn(served.serve_protocol(listener, redis, stopped()))
     });
-    let port = Port::new(Arc::clone(&service)).with(&Http).with(&Grpc);
+    let port = Port::new(Arc::clone(&service));
+    let port = port.with(&Http).with(&Grpc).with(&Ui);
     let mut routes = port.router();
     let pushes = telemetry.zip(exporter).map(|(telemetry, exporter)| {
         routes = Telemetry::layer(core::mem::take(&mut routes));

@@ -77,6 +77,13 @@ impl Survey {
         Ok(body)
     }
 
+    /// The survey behind [`gather`](Self::gather).
+    pub(crate) async fn at_node(client: &Client, map: Option<MapBody>) -> Result<Self, Error> {
+        let (_, seen) = first_answer(client).await?;
+        let reports = ask_members(client, &seen).await;
+        Ok(Self::new(seen, map, reports))
+    }
+
     fn new(seen: ClusterBody, map: Option<MapBody>, reports: Reports) -> Self {
         let (mut views, mut clocks, mut disks) = (Vec::new(), Vec::new(), Vec::new());
         let (mut rivals, mut seconds_ahead) = (BTreeSet::new(), BTreeMap::new());
@@ -133,19 +140,22 @@ impl Survey {
         !group.missing().is_empty() || group.voters().len() < wanted
     }
 
+    /// The group's condition, with `degraded` for one that serves but lacks voters.
+    pub(crate) fn condition_word(&self, group: &GroupHealth) -> &'static str {
+        match group.condition() {
+            Condition::Serves if self.lacks_voters(group) => "degraded",
+            Condition::Serves => "serves",
+            Condition::NoLeader => "no_leader",
+            Condition::NoMajority => "no_majority",
+            _ => "unknown",
+        }
+    }
+
     fn count_groups(&self) -> BTreeMap<String, u64> {
-        let count = |condition| self.groups_in(condition).len();
-        let serving = self.groups_in(Condition::Serves);
-        let degraded = serving.iter().filter(|own| self.lacks_voters(own)).count();
-        let counts = [
-            ("serves", serving.len() - degraded),
-            ("degraded", degraded),
-            ("no_leader", count(Condition::NoLeader)),
-            ("unknown", count(Condition::Unknown)),
-            ("no_majority", count(Condition::NoMajority)),
-        ];
-        counts
-            .map(|(word, count)| (word.to_owned(), count as u64))
+        let words = Vec::from_iter(self.groups.iter().map(|own| self.condition_word(own)));
+        let count = |word| words.iter().filter(|own| **own == word).count() as u64;
+        ["serves", "degraded", "no_leader", "unknown", "no_majority"]
+            .map(|word| (word.to_owned(), count(word)))
             .into()
     }
 

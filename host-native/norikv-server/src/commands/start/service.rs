@@ -16,7 +16,7 @@ use norikv_types::{ErrorKind, NodeId};
 
 use super::wildcard;
 use crate::config::NodeFile;
-use crate::health::Survey;
+use crate::health::{Overview, Survey};
 use crate::telemetry::Telemetry;
 
 pub(super) struct Node {
@@ -64,6 +64,35 @@ impl Node {
         Ok(Client::secured(config, security.with_token(token.clone())))
     }
 
+    /// The client and the map for a survey that ends within `timeout`.
+    async fn prepare_survey(
+        &self,
+        caller: &Caller,
+        timeout: Duration,
+    ) -> Result<(Client, Option<MapBody>), Failure> {
+        // There are two rounds: this node's view, then those of its members.
+        let client = self.client_for(caller, timeout / 2);
+        let client =
+            client.map_err(|why| Failure::refused(ErrorKind::Internal, why.to_string()))?;
+        let map = match self.handle.execute(Call::Map, timeout / 2).await {
+            Ok(Answer::Map(map)) => Some(MapBody::of(&map, &[])),
+            _ => None,
+        };
+        Ok((client, map))
+    }
+
+    /// The data of the live page, for a client that may read the map.
+    pub(super) async fn overview(
+        &self,
+        caller: &Caller,
+        timeout: Duration,
+    ) -> Result<Overview, Failure> {
+        caller.authorize(&self.access(), &Call::Map, self.cluster_time())?;
+        let (client, map) = self.prepare_survey(caller, timeout).await?;
+        let survey = Survey::at_node(&client, map).await;
+        Ok(Overview::of(&survey.map_err(survey_failure)?))
+    }
+
     /// From now on the node reports that it is not ready.
     pub(super) fn begin_stop(&self) {
         self.is_stopping.store(true, Ordering::Relaxed);
@@ -105,20 +134,8 @@ impl Service for Node {
         caller: &Caller,
         timeout: Duration,
     ) -> Result<HealthBody, Failure> {
-        // There are two rounds: this node's view, then those of its members.
-        let client = self.client_for(caller, timeout / 2);
-        let client =
-            client.map_err(|why| Failure::refused(ErrorKind::Internal, why.to_string()))?;
-        let map = match self.handle.execute(Call::Map, timeout / 2).await {
-            Ok(Answer::Map(map)) => Some(MapBody::of(&map, &[])),
-            _ => None,
-        };
-        Survey::gather(&client, map)
-            .await
-            .map_err(|error| match error {
-                norikv_client::Error::Refused(body) => Failure::refused(body.code, body.message),
-                _ => Failure::refused(ErrorKind::TimedOut, "this node gave no status in time"),
-            })
+        let (client, map) = self.prepare_survey(caller, timeout).await?;
+        Survey::gather(&client, map).await.map_err(survey_failure)
     }
 
     fn cluster_time(&self) -> norikv_types::WallMs {
@@ -139,5 +156,12 @@ impl Service for Node {
 
     fn metrics(&self) -> String {
         nori_observe_prom::encode(self.handle.metrics())
+    }
+}
+
+fn survey_failure(error: norikv_client::Error) -> Failure {
+    match error {
+        norikv_client::Error::Refused(body) => Failure::refused(body.code, body.message),
+        _ => Failure::refused(ErrorKind::TimedOut, "this node gave no status in time"),
     }
 }

@@ -1,0 +1,81 @@
+//! The live page at `/ui`.
+//!
+//! **Invariant: the files say nothing about the cluster, and the data needs the rights of
+//! `/admin/health`.** The files in `ui/` are built from `web-demo/src/live`. They are checked in, so
+//! that the server builds without Node.
+
+use std::any::Any;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Request, State};
+use axum::http::StatusCode;
+use axum::http::header::{
+    CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS,
+};
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::get;
+use axum::{Extension, Router};
+use norikv_api::ErrorBody;
+use norikv_frontend::{Api, Caller, Service, reply};
+
+use super::service::Node;
+
+/// The page's routes, for the port of a [`Node`].
+#[derive(Debug)]
+pub(super) struct Ui;
+
+impl Api for Ui {
+    fn routes<S: Service>(&self, service: &Arc<S>) -> Router<Arc<S>> {
+        let mut routes = Router::new().route("/ui/", get(Redirect::temporary("../ui")));
+        // The overview is no part of `Service`, whose types must stay compatible.
+        let service: Arc<dyn Any + Send + Sync> = Arc::<S>::clone(service);
+        if let Ok(node) = service.downcast::<Node>() {
+            routes = routes.route("/ui/overview", get(overview).with_state(node));
+        }
+        for (path, kind, text) in FILES {
+            let headers = [
+                (CONTENT_TYPE, kind),
+                (CONTENT_SECURITY_POLICY, POLICY),
+                (X_CONTENT_TYPE_OPTIONS, "nosniff"),
+            ];
+            routes = routes.route(path, get((headers, text)));
+        }
+        routes
+    }
+
+    fn is_health_check(&self, _path: &str) -> bool {
+        false
+    }
+
+    fn is_public_file(&self, path: &str) -> bool {
+        path == "/ui/" || FILES.iter().any(|(own, ..)| *own == path)
+    }
+
+    fn is_for_operators(&self, _request: &Request) -> bool {
+        false
+    }
+}
+
+async fn overview(State(node): State<Arc<Node>>, Extension(caller): Extension<Caller>) -> Response {
+    let response = match node.overview(&caller, TIMEOUT).await {
+        Ok(overview) => reply::json(StatusCode::OK, &overview),
+        Err(failure) => reply::of_error(&ErrorBody::from(&failure)),
+    };
+    ([(CACHE_CONTROL, "no-store")], response).into_response()
+}
+
+/// The path, the media type and the text of each file.
+const FILES: [(&str, &str, &str); 4] = [
+    ("/ui", "text/html", include_str!("ui/index.html")),
+    ("/ui/page.js", "text/javascript", include_str!("ui/page.js")),
+    ("/ui/page.css", "text/css", include_str!("ui/page.css")),
+    ("/ui/icon.svg", "image/svg+xml", include_str!("ui/icon.svg")),
+];
+
+/// The last three directives do not fall back to `default-src`.
+const POLICY: &str =
+    "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+/// A member has half of this to answer.
+const TIMEOUT: Duration = Duration::from_secs(4);

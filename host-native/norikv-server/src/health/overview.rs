@@ -1,0 +1,65 @@
+//! What the page at `/ui` draws. `web-demo/src/live/overview.ts` has the same types.
+//!
+//! **Invariant: every verdict is that of the command line.** The page only arranges them. It is
+//! served by the same binary, so this format may change with any release.
+
+mod group;
+mod node;
+
+use norikv_node::health::Condition;
+use serde::Serialize;
+
+use self::group::Group;
+use self::node::Node;
+use super::{Finding, Survey, moves, name_groups};
+
+#[derive(Serialize)]
+pub(crate) struct Overview {
+    /// The node that has gathered it.
+    node: u64,
+    cluster: String,
+    nodes: Vec<Node>,
+    groups: Vec<Group>,
+    /// The groups that are not known to serve, the worst first.
+    outages: Vec<Outage>,
+    findings: Vec<Finding>,
+}
+
+#[derive(Serialize)]
+struct Outage {
+    condition: &'static str,
+    /// As in `groups 0-7 and the map`.
+    groups: String,
+}
+
+impl Overview {
+    pub(crate) fn of(survey: &Survey) -> Self {
+        // The members of a group that does not serve may be out of date.
+        let map = survey.map.as_ref().filter(|_| survey.serves());
+        let moves = map.map(|map| moves::outstanding(map, &survey.groups));
+        let moves = moves.unwrap_or_default();
+        let outage = |condition| {
+            let groups = survey.groups_in(condition);
+            Some(Outage {
+                condition: survey.condition_word(groups.first()?),
+                groups: name_groups(groups.iter().map(|own| own.group)),
+            })
+        };
+        let conditions = [
+            Condition::NoMajority,
+            Condition::Unknown,
+            Condition::NoLeader,
+        ];
+        let (members, groups) = (survey.seen.members.iter(), survey.groups.iter());
+        Self {
+            node: survey.seen.node,
+            cluster: survey.seen.cluster.clone(),
+            nodes: members
+                .filter_map(|own| Node::of(survey, own.node))
+                .collect(),
+            groups: groups.map(|own| Group::of(survey, own, &moves)).collect(),
+            outages: conditions.into_iter().filter_map(outage).collect(),
+            findings: survey.findings(),
+        }
+    }
+}

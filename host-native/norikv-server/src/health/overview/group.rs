@@ -1,0 +1,109 @@
+//! A group and its replicas.
+
+use std::collections::BTreeMap;
+
+use norikv_api::ReplicaBody;
+use norikv_node::health::GroupHealth;
+use norikv_types::{GroupId, NodeId};
+use serde::Serialize;
+
+use crate::health::Survey;
+use crate::health::moves::Moves;
+
+#[derive(Serialize)]
+pub(super) struct Group {
+    /// Its number, or `map`.
+    id: String,
+    condition: &'static str,
+    leader: Option<u64>,
+    replicas: Vec<Replica>,
+    /// The nodes that should hold it, but do not vote yet.
+    arriving: Vec<u64>,
+    /// The nodes that hold it, but should not.
+    leaving: Vec<u64>,
+}
+
+#[derive(Serialize)]
+struct Replica {
+    node: u64,
+    /// A role of Raft, `learner`, or `down` if it does not answer or does not count.
+    role: String,
+    log: Option<Log>,
+    /// The committed entries that it lacks. Both indexes are the leader's, since the reports of two
+    /// nodes are not from the same moment.
+    lag: Option<u64>,
+    /// How the leader sends to it: `probe`, `replicate` or `snapshot`.
+    flow: Option<String>,
+}
+
+#[derive(Serialize)]
+struct Log {
+    term: u64,
+    last: u64,
+    commit: u64,
+    applied: u64,
+}
+
+impl Group {
+    pub(super) fn of(survey: &Survey, health: &GroupHealth, moves: &BTreeMap<u64, Moves>) -> Self {
+        let mut holders = health.voters();
+        holders.extend(&health.members.learners);
+        let nodes_that = |list: fn(&Moves) -> &Vec<u32>| {
+            let moving = moves
+                .iter()
+                .filter(|(_, own)| list(own).contains(&health.group.0));
+            moving.map(|(node, _)| *node).collect()
+        };
+        Self {
+            id: match health.group {
+                GroupId::MAP => "map".to_owned(),
+                group => group.0.to_string(),
+            },
+            condition: survey.condition_word(health),
+            leader: health.leader.map(|node| node.0),
+            replicas: holders
+                .into_iter()
+                .map(|node| Replica::of(survey, health, node))
+                .collect(),
+            arriving: nodes_that(|own| &own.gets),
+            leaving: nodes_that(|own| &own.gives),
+        }
+    }
+}
+
+impl Replica {
+    fn of(survey: &Survey, health: &GroupHealth, node: NodeId) -> Self {
+        let report = |node| report_of(survey, health.group, node);
+        let own = report(node).filter(|_| !health.missing().contains(&node));
+        let leader = health.leader.and_then(report);
+        let peer = leader.and_then(|leader| leader.peers.iter().find(|peer| peer.node == node.0));
+        // A new leader starts from 0 for each peer, whatever that peer holds.
+        let matched = peer.map(|peer| peer.match_index).filter(|index| *index > 0);
+        Self {
+            node: node.0,
+            role: match own {
+                None => "down".to_owned(),
+                Some(_) if !health.members.is_voter(node) => "learner".to_owned(),
+                Some(own) => own.role.clone(),
+            },
+            log: own.map(|own| Log {
+                term: own.term,
+                last: own.last_index,
+                commit: own.commit_index,
+                applied: own.applied_index,
+            }),
+            lag: leader
+                .zip(matched)
+                .map(|(leader, index)| leader.commit_index.saturating_sub(index)),
+            flow: peer.map(|peer| peer.state.clone()),
+        }
+    }
+}
+
+fn report_of(survey: &Survey, group: GroupId, node: NodeId) -> Option<&ReplicaBody> {
+    let view = survey.view_of(node.0)?;
+    match group {
+        GroupId::MAP => view.map.as_ref()?.replica.as_ref(),
+        _ => view.groups.get(group.0 as usize)?.replica.as_ref(),
+    }
+}
