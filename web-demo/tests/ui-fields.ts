@@ -1,0 +1,66 @@
+/** Ties the page's types to the server's: the compiler compares `FIELDS` with the one, and a test with the other. */
+
+import assert from "node:assert/strict";
+
+import type { Overview } from "../src/live/overview";
+
+type Fields<T> = T extends string
+  ? "string"
+  : T extends number
+    ? "number"
+    : T extends (infer Item)[]
+      ? [Fields<Item>]
+      : string extends keyof T
+        ? "object"
+        : { [Key in keyof T]: Fields<NonNullable<T[Key]>> };
+
+const FIELDS: Fields<Overview> = {
+  node: "number",
+  cluster: "string",
+  nodes: [
+    {
+      id: "number",
+      state: "string",
+      address: "string",
+      role: "string",
+      zone: "string",
+      disk: { free_bytes: "number", total_bytes: "number" },
+      stored_bytes: "number",
+      beliefs: "object",
+    },
+  ],
+  groups: [
+    {
+      id: "string",
+      condition: "string",
+      leader: "number",
+      replicas: [
+        {
+          node: "number",
+          role: "string",
+          log: { term: "number", last: "number", commit: "number", applied: "number" },
+          lag: "number",
+          flow: "string",
+        },
+      ],
+      arriving: ["number"],
+      leaving: ["number"],
+    },
+  ],
+  outages: [{ condition: "string", groups: "string" }],
+  findings: [{ check: "string", place: "string", found: "string", remedy: "string" }],
+};
+
+export function assertFields(value: unknown, fields: unknown = FIELDS, path = "overview") {
+  if (value === null) return;
+  if (typeof fields === "string") {
+    assert.equal(typeof value, fields, path);
+  } else if (Array.isArray(fields)) {
+    for (const item of value as unknown[]) assertFields(item, fields[0], path);
+  } else {
+    const object = value as Record<string, unknown>;
+    assert.deepEqual(Object.keys(object), Object.keys(fields as object), path);
+    for (const [key, own] of Object.entries(fields as object))
+      assertFields(object[key], own, `${path}.${key}`);
+  }
+}

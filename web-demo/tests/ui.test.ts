@@ -1,0 +1,214 @@
+/** The live page, as real nodes serve it. */
+
+import assert from "node:assert/strict";
+import { readdir, readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { gzipSync } from "node:zlib";
+
+import type { Page } from "playwright-core";
+import { build } from "vite";
+
+import type { Finding, Overview } from "../src/live/overview";
+import { CHECKED_IN } from "../vite.ui.config";
+import { given, root } from "./serve.js";
+import { inspect, newTab } from "./support/browser";
+import { Cluster, ZONE } from "./ui-cluster";
+import { assertFields } from "./ui-fields";
+
+const GZIP_BYTES_MAX = 18_200;
+
+const shows = (page: Page, selector: string, hasText: string | RegExp, timeout = 60_000) =>
+  page.locator(selector, { hasText }).first().waitFor({ timeout });
+
+const nextOverview = async (page: Page) =>
+  (await (await page.waitForResponse("**/ui/overview")).json()) as Overview;
+
+async function enter(page: Page, token: string) {
+  await page.getByLabel("Token").fill(token.trim());
+  await page.keyboard.press("Enter");
+}
+
+function withNodes(
+  name: string,
+  use: (page: Page, cluster: Cluster, t: TestContext) => Promise<void>,
+) {
+  test(name, async (t) => {
+    const binary = given(t, "NORIKV");
+    if (binary === null) return;
+    const page = await newTab({ ignoreHTTPSErrors: true });
+    const cluster = await Cluster.create(binary);
+    const errors: string[] = [];
+    page.on("pageerror", (error) => errors.push(error.message));
+    page.on("console", (message) => {
+      // The browser logs each refused poll. A breach of the content security policy comes here too.
+      if (message.type() === "error" && !message.location().url.endsWith("/ui/overview"))
+        errors.push(message.text());
+    });
+    page.on("request", (request) => {
+      if (request.method() !== "GET") errors.push(`${request.method()} ${request.url()}`);
+    });
+    try {
+      await use(page, cluster, t);
+    } finally {
+      await page.close();
+      await cluster.close();
+    }
+    assert.deepEqual(errors, []);
+  });
+}
+
+test("the bundle in the server is current and small", async (t) => {
+  const outDir = join(root, "test-output", "ui");
+  await build({ configFile: join(root, "vite.ui.config.ts"), logLevel: "warn", build: { outDir } });
+  const files = await readdir(outDir);
+  assert.deepEqual(await readdir(CHECKED_IN), files);
+  let bytes = 0;
+  for (const file of files) {
+    const built = await readFile(join(outDir, file));
+    assert.ok(
+      built.equals(await readFile(join(CHECKED_IN, file))),
+      `${file} is stale; run \`npx vite build -c vite.ui.config.ts\` in web-demo`,
+    );
+    bytes += gzipSync(built).length;
+  }
+  t.diagnostic(`${bytes} bytes with gzip`);
+  assert.ok(bytes <= GZIP_BYTES_MAX);
+});
+
+withNodes("a cluster that requires tokens", async (page, cluster, t) => {
+  const token = await cluster.init(3, 8);
+  const create = async (name: string, ...args: string[]) => {
+    const file = join(cluster.folder, name);
+    await cluster.run("token", "create", name, "--out", file, ...args);
+    return readFile(file, "utf8");
+  };
+
+  await t.test("the files need TLS, but no token", async () => {
+    assert.equal((await fetch(`http://${cluster.address(1)}/ui`)).status, 403);
+    const response = await page.goto(`https://${cluster.address(1)}/ui/`);
+    assert.match(response?.headers()["content-security-policy"] ?? "", /^default-src 'self';/);
+    await shows(page, "h1", "This cluster needs a token.");
+  });
+
+  await t.test("only an admin's token opens the page, and it is stored nowhere", async () => {
+    const shop = await create("shop", "--scope", "write", "--prefix", "cart:");
+    await enter(page, "norikv_…");
+    await shows(page, "[role=alert]", "That is no token");
+    await enter(page, "norikv_short");
+    await shows(page, "[role=alert]", "a complete token");
+    await enter(page, shop);
+    await shows(page, "[role=alert]", "has scope write, but this request needs admin");
+    await enter(page, token);
+    await shows(page, "h1", "All 8 groups serve");
+    assert.deepEqual(await page.context().storageState(), { cookies: [], origins: [] });
+    await page.reload();
+    await enter(page, token);
+  });
+
+  await t.test("nodes show disks and beliefs, and names are text", async () => {
+    await shows(page, "#nodes li", `zone ${ZONE}`);
+    await shows(page, "#nodes li", "gossip: alive to nodes 1 and 2");
+    await shows(page, "#nodes li", /iB\s+free/);
+    assertFields(await nextOverview(page));
+  });
+
+  await t.test("a group opens its ring, its logs and its lanes", async () => {
+    const located = await cluster.run("shard", "locate", "hello", "--output", "json");
+    const { group } = JSON.parse(located) as { group: number };
+    await page.getByRole("button", { name: "The map:" }).press("Enter");
+    await shows(page, "#logs h2", "The map");
+    await page.getByRole("button", { name: `Group ${group}:` }).click();
+    await shows(page, "#logs h2", `Group ${group}`);
+    await shows(page, "#logs li", /committed \d+/);
+    await shows(page, "#ring", /leader · term \d/);
+    await shows(page, "#lanes", /leads term \d/);
+    await cluster.run("put", "hello", "world");
+    await page.locator("#lanes .commits").first().waitFor({ state: "attached" });
+  });
+
+  await t.test("a drained node shows what it has to give up", async () => {
+    const change = (line: string) => cluster.run("cluster", ...line.split(" "));
+    // While the moves are paused, they stay outstanding.
+    for (const line of ["pause", "set replication 1", "drain 3"]) await change(line);
+    await shows(page, "#nodes li", /draining.*gives up 8/s);
+    await shows(page, "#ring", "leaves the group");
+    await shows(page, "#findings code", "norikv cluster resume");
+    for (const line of ["restore 3", "set replication 3", "resume"]) await change(line);
+  });
+
+  await t.test("a killed node is named within 5 s, and its lag grows", async () => {
+    cluster.signal(3, "SIGKILL");
+    const start = Date.now();
+    await shows(page, ".caption", "Node 3 does not answer.", 5000);
+    t.diagnostic(`named after ${Date.now() - start} ms`);
+    await shows(page, "h1", "Node 3 does not answer. All 8 groups serve.");
+    await shows(page, "#findings code", "norikv cluster remove 3");
+    await shows(page, "#nodes li", /gossip: (suspect|faulty)/);
+    // Only a leader that has reached node 3 before knows its lag, so write to many groups.
+    const lagging = page.locator(".matrix button", { hasText: "−" });
+    for (let key = 0; key < 64 && (await lagging.count()) === 0; key++) {
+      await cluster.run("put", `${key}`, "v");
+    }
+    await lagging.first().click();
+    await shows(page, "#logs li", "behind");
+    await inspect(page, "ui");
+  });
+
+  await t.test("without a majority it names the groups, in doctor's words", async () => {
+    cluster.signal(2, "SIGKILL");
+    await shows(page, "h1", "Groups 0-7 and the map cannot serve.");
+    await shows(page, ".caption", "Nodes 2 and 3 do not answer.");
+    const { output } = await cluster.attempt("doctor", "--output", "json");
+    const findings = output
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line) as Finding);
+    const finding = findings.find(({ check }) => check === "groups");
+    assert.ok(finding?.remedy);
+    await shows(page, "#findings li", `${finding.place}: ${finding.found}`);
+    await shows(page, "#findings li", finding.remedy.replaceAll("`", ""));
+    assertFields(await nextOverview(page));
+  });
+
+  await t.test("it says when its own node is gone, and goes on when that is back", async () => {
+    cluster.signal(1, "SIGKILL");
+    await shows(page, "h1", "Node 1, which serves this page, does not answer.");
+    for (const node of [1, 2, 3]) cluster.start(node);
+    await shows(page, "h1", "All 8 groups serve");
+  });
+});
+
+withNodes("the address that `norikv dev` prints", async (page, cluster, t) => {
+  await page.goto(`${await cluster.dev()}#group=%zz`);
+
+  await t.test("it needs no token, and says that a group is unknown", async () => {
+    await shows(page, "h1", "groups serve");
+    await shows(page, "[role=alert]", "This cluster has no group “%zz”.");
+  });
+
+  await t.test("of 1,024 groups, those in trouble come first", async () => {
+    // A real group is repeated, since so many take long to start.
+    const json = await nextOverview(page);
+    const [group] = json.groups;
+    assert.ok(group);
+    json.groups = Array.from({ length: 1024 }, (_, id) => ({
+      ...group,
+      id: `${id}`,
+      condition: "serves",
+    }));
+    json.groups[500] = { ...group, id: "500", condition: "degraded" };
+    json.groups[900] = { ...group, id: "900", condition: "no_majority" };
+    await page.route("**/ui/overview", (route) => route.fulfill({ json }));
+    await shows(page, "#tally", "1 group short of a voter · 1,022 groups serving");
+    const heads = await page.locator(".matrix button > svg > text").allTextContents();
+    assert.deepEqual(heads.slice(0, 3), ["900", "500", "0"]);
+    await page.getByLabel("Previous groups").click();
+    await shows(page, ".matrix button", "1023");
+    await page.getByLabel("Next groups").click();
+    await shows(page, ".matrix button", "900");
+    await page.getByLabel("Go to group").fill("777");
+    await page.keyboard.press("Enter");
+    await shows(page, ".matrix [aria-pressed=true]", "777");
+  });
+});
