@@ -189,7 +189,7 @@ impl Simulation {
     }
 
     /// Applies a fault. Returns `false` if it had no effect.
-    fn apply_fault(&mut self, host: usize, action: &Action) -> bool {
+    pub(super) fn apply_fault(&mut self, host: usize, action: &Action) -> bool {
         let runs = self.hosts[host].process.is_some();
         match action {
             Action::Kill { for_ms, .. } => {

@@ -4,6 +4,7 @@ mod control;
 mod gossip;
 mod incidents;
 mod minimise;
+mod playback;
 mod scenarios;
 mod storage;
 mod swarm;

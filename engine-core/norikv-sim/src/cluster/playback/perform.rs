@@ -74,16 +74,24 @@ impl Simulation {
             }
             _ if self.hosts[host].process.is_none() => return Err("That node is down."),
             NodeAct::Kill => self.kill(id),
-            NodeAct::Pause => self.inject(&Action::Pause {
-                node,
-                for_ms: PAUSE_MS,
-            }),
+            NodeAct::Pause => {
+                self.apply_fault(
+                    host,
+                    &Action::Pause {
+                        node,
+                        for_ms: PAUSE_MS,
+                    },
+                );
+            }
             NodeAct::Skew => {
                 self.clients.accurate_wall_clocks = false;
-                self.inject(&Action::JumpWall {
-                    node,
-                    by_ms: SKEW_MS,
-                });
+                self.apply_fault(
+                    host,
+                    &Action::JumpWall {
+                        node,
+                        by_ms: SKEW_MS,
+                    },
+                );
             }
             NodeAct::Put(key) | NodeAct::Get(key, _) if key >= self.config.clients.keys => {
                 return Err("This run has no such key.");
@@ -123,7 +131,7 @@ impl Simulation {
             }
             MessageAct::Hold => {
                 self.network.remove(slot);
-                message.sent = message.sent + HOLD;
+                message.sent += HOLD;
                 message.payload.held_until = message.payload.held_until.max(self.now) + HOLD;
                 self.network.insert(slot.at + HOLD, message);
             }
