@@ -10,7 +10,7 @@ import { pathToFileURL } from "node:url";
 import { transpileBytes, writeFiles } from "@bytecodealliance/jco-transpile";
 import { chromium } from "playwright-core";
 
-import { ARGS } from "./support/browser.ts";
+import { ARGS } from "../tools/chromium.ts";
 import { given, serve } from "./serve.js";
 
 /**
@@ -99,6 +99,6 @@ test("jco runs the component in Chromium", async (context) => {
     context.after(() => browser.close());
     const page = await browser.newPage();
     await page.goto(server.url);
-    assert.deepEqual(await page.evaluate(useStore, "/norikv_store.js"), EXPECTED);
+    assert.deepEqual(await page.evaluate(useStore, `${server.url}norikv_store.js`), EXPECTED);
   });
 });

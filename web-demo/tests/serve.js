@@ -5,8 +5,12 @@ import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { extname, join, normalize } from "node:path";
 import { fileURLToPath } from "node:url";
+import { gzipSync } from "node:zlib";
 
 export const root = fileURLToPath(new URL("..", import.meta.url));
+
+/** The page must work under any path. */
+const BASE = "/some/path/";
 
 /** @type {Record<string, string>} */
 const TYPES = {
@@ -22,14 +26,19 @@ const TYPES = {
  * @param {string} folder
  * @returns {Promise<{ url: string, close: () => Promise<void> }>}
  */
-export async function serve(folder = join(root, "dist")) {
+export async function serve(folder = join(root, "dist"), compresses = false) {
+  /** @type {Record<string, Buffer>} */
+  const compressed = {};
   const server = createServer((request, response) => {
     const { pathname } = new URL(request.url ?? "/", "http://localhost");
     const path = normalize(pathname.endsWith("/") ? `${pathname}index.html` : pathname);
-    readFile(join(folder, path)).then(
+    readFile(join(folder, path.startsWith(BASE) ? path.slice(BASE.length) : "outside")).then(
       (body) => {
         const type = TYPES[extname(path)] ?? "application/octet-stream";
-        response.writeHead(200, { "content-type": type }).end(body);
+        if (compresses) response.setHeader("content-encoding", "gzip");
+        response
+          .writeHead(200, { "content-type": type })
+          .end(compresses ? (compressed[path] ??= gzipSync(body)) : body);
       },
       () => response.writeHead(404).end(),
     );
@@ -44,7 +53,7 @@ export async function serve(folder = join(root, "dist")) {
     throw new Error("a server on a port has a port");
   }
   return {
-    url: `http://127.0.0.1:${address.port}/`,
+    url: `http://127.0.0.1:${address.port}${BASE}`,
     close: () =>
       new Promise((resolve) => {
         server.closeAllConnections();

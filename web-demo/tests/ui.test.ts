@@ -34,7 +34,7 @@ function withNodes(
   use: (page: Page, cluster: Cluster, t: TestContext) => Promise<void>,
 ) {
   test(name, async (t) => {
-    const binary = given(t, "NORIKV");
+    const binary = given(t, "NORIKV_BIN");
     if (binary === null) return;
     const page = await newTab({ ignoreHTTPSErrors: true });
     const cluster = await Cluster.create(binary);

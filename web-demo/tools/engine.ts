@@ -13,12 +13,17 @@ const modules = new Map<string, WebAssembly.Module>();
 export function open(query: string) {
   const isFull = /mutant|swarm|toml/.test(query);
   const path = `../pkg/${isFull ? "" : "slim/"}norikv_web_bg.wasm`;
-  const module = modules.get(path) ?? new WebAssembly.Module(readFileSync(new URL(path, import.meta.url)));
+  const module =
+    modules.get(path) ?? new WebAssembly.Module(readFileSync(new URL(path, import.meta.url)));
   modules.set(path, module);
   const params = new URLSearchParams(query);
   const machine = new Machine(isFull ? full : slim, module, [...params]);
   /** The frame at `at`, with all events up to it. */
-  const frameAt = (at: number, acts = params.get("acts")?.split("_") ?? [], key: number | null = null) => {
+  const frameAt = (
+    at: number,
+    acts = params.get("acts")?.split("_") ?? [],
+    key: number | null = null,
+  ) => {
     const goal = { at, steps: NEVER, acts, group: 0, key: null, known: NEVER };
     while (!machine.seek(goal).arrived);
     return machine.seek({ ...goal, key, known: 0 }).frame;

@@ -14,7 +14,12 @@ type Script = (leader: number, follower: number) => string[];
 const SEEDS_MAX = 500;
 
 /** Returns the first result of `attempt` for a seed whose cluster has a leader at the start. */
-function search(name: string, extra: string, script: Script, attempt: (seed: number, acts: string[], run: ReturnType<typeof open>) => string | undefined) {
+function search(
+  name: string,
+  extra: string,
+  script: Script,
+  attempt: (seed: number, acts: string[], run: ReturnType<typeof open>) => string | undefined,
+) {
   for (let seed = 1; seed <= SEEDS_MAX; seed++) {
     const run = open(`seed=${seed}${extra}`);
     const frame = run.frameAt(START);
@@ -28,15 +33,26 @@ function search(name: string, extra: string, script: Script, attempt: (seed: num
   throw new Error(`no seed up to ${SEEDS_MAX} shows ${name}; change its script`);
 }
 
-const query = (seed: number, acts: string[], at: number) => `seed=${seed}${acts.length > 0 ? `&acts=${acts.join("_")}` : ""}&at=${at}`;
-const turns = (events: RunEvent[], role: string) => events.filter(({ what }) => what.kind === "role" && what.role === role);
+const query = (seed: number, acts: string[], at: number) =>
+  `seed=${seed}${acts.length > 0 ? `&acts=${acts.join("_")}` : ""}&at=${at}`;
+const turns = (events: RunEvent[], role: string) =>
+  events.filter(({ what }) => what.kind === "role" && what.role === role);
 
 /** A step whose event comes within `span` ms, and whose events pass `isClear`. */
-function step(until: string, span: number, script: Script, isClear: (event: RunEvent, events: RunEvent[]) => boolean) {
+function step(
+  until: string,
+  span: number,
+  script: Script,
+  isClear: (event: RunEvent, events: RunEvent[]) => boolean,
+) {
   return search(until, "", script, (seed, acts, run) => {
-    const events = run.frameAt(START + span, acts).events.filter(({ at }) => at > START);
+    const events = run
+      .frameAt(START + span, acts)
+      .events.filter(({ at, group }) => at > START && !group);
     const event = events.find((event) => AWAITED.get(until)?.(event, events));
-    return event && isClear(event, events) ? `cluster?${query(seed, acts, START)}&until=${until}` : undefined;
+    return event && isClear(event, events)
+      ? `cluster?${query(seed, acts, START)}&until=${until}`
+      : undefined;
   });
 }
 
@@ -56,25 +72,69 @@ function mutant(name: Mutant, script: Script) {
 }
 
 const isCalm = (events: RunEvent[]) => turns(events, "candidate").length === 0;
-const staleLeader = (read: string): Script => (leader) => [`2100.split.${leader}`, `2100.pause.${leader}`, `3900.${read}.${leader}.0`];
 
 const found = {
   tour: {
-    calm: step("acknowledged", 900, () => [], (event, events) => event.at > START + 350 && isCalm(events)),
-    write: step("written", 600, (_, follower) => [`2100.put.${follower}.0`], (_, events) => isCalm(events)),
-    election: step("leader", 900, (leader) => [`2200.kill.${leader}`], (_, events) => turns(events, "pre_candidate").length === 1),
-    split: step("rival", 1_500, (leader) => [`2100.kill.${leader}`], (event, events) => {
-      const won = turns(events, "leader")[0]?.what;
-      return won?.kind === "role" && won.term > campaign(event);
-    }),
-    partition: step("truncated", 1_600, (leader, follower) => [`2100.split.${leader}.${follower}`, `2110.put.${leader}.0`, "3000.heal"], (event, events) => event.at > 3_000 && turns(events, "leader").some(({ at }) => at < 2_850)),
+    calm: step(
+      "acknowledged",
+      900,
+      () => [],
+      (event, events) => event.at > START + 350 && isCalm(events),
+    ),
+    write: step(
+      "written",
+      600,
+      (_, follower) => [`2100.put.${follower}.0`],
+      (_, events) => isCalm(events),
+    ),
+    election: step(
+      "leader",
+      1_000,
+      (leader) => [`2200.kill.${leader}`],
+      (_, events) =>
+        turns(events, "candidate").length === 1 && turns(events, "pre_candidate").length === 1,
+    ),
+    split: step(
+      "rival",
+      1_500,
+      (leader) => [`2100.kill.${leader}`],
+      (event, events) => {
+        const won = turns(events, "leader")[0]?.what;
+        return won?.kind === "role" && won.term > campaign(event);
+      },
+    ),
+    partition: step(
+      "truncated",
+      1_600,
+      (leader, follower) => [
+        `2100.split.${leader}.${follower}`,
+        `2110.put.${leader}.0`,
+        "3000.heal",
+      ],
+      (event, events) => event.at > 3_000 && turns(events, "leader").some(({ at }) => at < 2_850),
+    ),
   },
   mutants: {
-    FollowerDoesNotAsk: mutant("FollowerDoesNotAsk", (_, follower) => [`2100.split.${follower}`, `2300.follow.${follower}.0`, `2400.follow.${follower}.0`]),
-    ReadWithoutARound: mutant("ReadWithoutARound", staleLeader("get")),
-    LeaseNeverEnds: mutant("LeaseNeverEnds", staleLeader("lease")),
-    NoLogCheck: mutant("NoLogCheck", (leader, follower) => [`2100.kill.${follower}`, `2900.restart.${follower}`, `2900.kill.${leader}`]),
-    LeaderCountsTwice: mutant("LeaderCountsTwice", (leader, follower) => [`2100.split.${leader}.${follower}`, `2110.put.${leader}.0`]),
+    FollowerDoesNotAsk: mutant("FollowerDoesNotAsk", (_, follower) => [
+      `2100.split.${follower}`,
+      `2300.follow.${follower}.0`,
+      `2400.follow.${follower}.0`,
+    ]),
+    ReadWithoutARound: mutant("ReadWithoutARound", (leader) => [
+      `2100.split.${leader}`,
+      `2100.pause.${leader}`,
+      `3900.get.${leader}.0`,
+    ]),
+    VotesTwice: mutant("VotesTwice", (leader) => [`2100.kill.${leader}`]),
+    NoLogCheck: mutant("NoLogCheck", (leader, follower) => [
+      `2100.kill.${follower}`,
+      `2900.restart.${follower}`,
+      `2900.kill.${leader}`,
+    ]),
+    LeaderCountsTwice: mutant("LeaderCountsTwice", (leader, follower) => [
+      `2100.split.${leader}.${follower}`,
+      `2110.put.${leader}.0`,
+    ]),
     SessionsIgnored: mutant("SessionsIgnored", (leader) => [`2200.kill.${leader}`]),
   } satisfies Record<Mutant, string>,
 };

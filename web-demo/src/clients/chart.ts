@@ -7,8 +7,9 @@ import { deed, isFault, isHarm } from "../run/events";
 import type { ClientHistory, ClientOperation, RunEvent } from "../run/types";
 
 export function chart(history: ClientHistory, past: readonly RunEvent[], axis: Axis, now: number) {
-  const lane = history.clients > 3 ? 36 : 56;
-  const end = ({ returned, refused, invoked }: ClientOperation) => returned ?? (refused ? invoked : now);
+  const lane = history.clients > 3 ? 36 : 68;
+  const end = ({ returned, refused, invoked }: ClientOperation) =>
+    returned ?? (refused ? invoked : now);
   const visible = history.operations.filter((it) => axis.has(it.invoked, end(it)));
   // Operations of one client overlap if it gave up on the earlier one, or if it is the visitor.
   const rows = Array.from({ length: history.clients + 1 }, (_, client) => {
@@ -18,13 +19,22 @@ export function chart(history: ClientHistory, past: readonly RunEvent[], axis: A
       if (free) free.push(it);
       else own.push([it]);
     }
-    return own.map((operations, nth) => ({ name: nth > 0 ? "" : client === 0 ? "You" : `Client ${client}`, operations }));
+    return own.map((operations, nth) => ({
+      name: nth > 0 ? "" : client === 0 ? "You" : `Client ${client}`,
+      operations,
+    }));
   }).flat();
   const bottom = 56 + rows.length * lane;
   const faults = past.filter((event) => isFault(event) && isHarm(event) && axis.has(event.at));
   const draw = (it: ClientOperation) => {
     const [from, to] = [axis.x(it.invoked), axis.x(end(it))];
-    const style = it.unexplained ? "harm" : it.conflicts ? "conflicts" : history.linearizable === false ? "muted aside" : "";
+    const style = it.unexplained
+      ? "harm"
+      : it.conflicts
+        ? "conflicts"
+        : history.linearizable === false
+          ? "muted aside"
+          : "";
     const words = `${it.words}${it.refused ? ": refused" : it.returned === null ? " …" : ""}${it.unexplained ? " ✕" : ""}`;
     const fits = it.conflicts || it.client === 0 || to - from > words.length * 5;
     return svg`<g class="operation ${style} ${it.returned === null ? "open" : ""}"><title>${words}</title>
@@ -33,16 +43,35 @@ export function chart(history: ClientHistory, past: readonly RunEvent[], axis: A
       ${it.effect !== null && axis.has(it.effect) ? svg`<circle cx=${axis.x(it.effect)} r="4" class="good solid" />` : nothing}
     </g>`;
   };
-  const order = rows.flatMap(({ operations }, nth) => operations.flatMap(({ effect }) => effect !== null && axis.has(effect) ? [[axis.x(effect), 56 + nth * lane] as const] : []));
-  return html`<svg class="chart" height=${bottom + 36} role="group" aria-label="The operations of the clients">
+  const order = rows.flatMap(({ operations }, nth) =>
+    operations.flatMap(({ effect }) =>
+      effect !== null && axis.has(effect) ? [[axis.x(effect), 56 + nth * lane] as const] : [],
+    ),
+  );
+  return html`<svg
+    class="chart"
+    height=${bottom + 36}
+    role="group"
+    aria-label="The operations of the clients"
+  >
     ${axis.grid(bottom + 8)}
     <polyline class="order" points=${order.sort((a, b) => a[0] - b[0]).join(" ")} />
-    ${rows.map(({ name, operations }, nth) => svg`<g transform="translate(0 ${56 + nth * lane})" data-client=${name}>
+    ${rows.map(
+      (
+        { name, operations },
+        nth,
+      ) => svg`<g transform="translate(0 ${56 + nth * lane})" data-client=${name}>
       <text y="4" class="start ${name === "You" ? "strong" : "axis"}">${name}</text>${operations.map(draw)}
-    </g>`)}
+    </g>`,
+    )}
     <text y=${bottom} class="axis start">Faults</text>
-    ${faults.map((event, nth) => svg`<path d="M${axis.x(event.at)} 24V${bottom + 4}" class="harm" stroke="currentColor" />
-      <text x=${axis.x(event.at) + 6} y=${bottom + (nth % 3) * 15} class="start bad">${deed(event)[0]}</text>`)}
+    ${faults.map(
+      (
+        event,
+        nth,
+      ) => svg`<path d="M${axis.x(event.at)} 24V${bottom + 4}" class="harm" stroke="currentColor" />
+      <text x=${axis.x(event.at) + 6} y=${bottom + (nth % 3) * 15} class="start bad">${deed(event)[0]}</text>`,
+    )}
     <path d="M${axis.x(now)} 24V${bottom + 8}" class="rule" />
   </svg>`;
 }

@@ -26,7 +26,8 @@ export default class extends RunView {
 
   protected override async opened({ broken, keys }: ClusterFrame) {
     const suspect = broken?.key != null && broken.key < keys.length ? broken.key : undefined;
-    const key = natural(this.params, "key") ?? suspect ?? Math.max(0, keys.indexOf(this.player.group));
+    const key =
+      natural(this.params, "key") ?? suspect ?? Math.max(0, keys.indexOf(this.player.group));
     if (key >= keys.length) throw new Error(`this run has no key ${key}`);
     await this.#show(key);
   }
@@ -43,7 +44,8 @@ export default class extends RunView {
 
   protected override verdict(frame: ClusterFrame): Verdict {
     const answer = frame.history?.linearizable;
-    if (answer === false && !frame.broken) return { kind: "broken", title: "A promise was broken:", detail: "not linearizable" };
+    if (answer === false && !frame.broken)
+      return { kind: "broken", title: "A promise was broken:", detail: "not linearizable" };
     return super.verdict({ ...frame, undecided: frame.undecided || answer === null });
   }
 
@@ -52,7 +54,10 @@ export default class extends RunView {
     const past = branch.of(group).events.filter(({ at }) => at <= frame.at);
     const node = this.#node || entrance(frame)?.id;
     const call = (name: string) => () => this.act(`${name}.${node ?? 0}.${key ?? 0}`);
-    const [label, act] = suggestion(frame, actsUntil(branch.acts, frame.at)) ?? ["Kill the leader", ""];
+    const [label, act] = suggestion(frame, actsUntil(branch.acts, frame.at)) ?? [
+      "Kill the leader",
+      "",
+    ];
     const chooseNode = (event: Event) => {
       this.#node = Number(value(event));
       this.requestUpdate();
@@ -64,15 +69,33 @@ export default class extends RunView {
         <button ?disabled=${!node} @click=${() => call(this.#read)()}>Get</button>
         <button ?disabled=${!act} @click=${() => this.act(act)}>${label}</button>
       </div>
-      <div class="stage" tabindex="0">${frame.history ? chart(frame.history, past, this.axis, frame.at) : nothing}</div>
+      <div class="stage" tabindex="0">
+        ${frame.history ? chart(frame.history, past, this.axis, frame.at) : nothing}
+      </div>
       <aside>
         <section class="card">
           <h2>Your calls</h2>
           <p>A bar lasts from a call to its answer. Each put writes a new number.</p>
           <div class="row">
-            <select aria-label="Node" @change=${chooseNode}><option value="0">To the leader</option>${frame.nodes.map(({ id }) => html`<option value=${id}>To node ${id}</option>`)}</select>
-            <select aria-label="Kind of read" @change=${(event: Event) => (this.#read = value(event))}><option value="get">Linearizable read</option><option value="lease">Lease read</option><option value="follow">Follower read</option></select>
-            <select aria-label="Key" ?hidden=${frame.keys.length < 2} @change=${(event: Event) => this.#show(Number(value(event)))}>${frame.keys.map((_, nth) => html`<option value=${nth} .selected=${nth === key}>Key ${nth}</option>`)}</select>
+            <select aria-label="Node" @change=${chooseNode}>
+              <option value="0">To the leader</option>
+              ${frame.nodes.map(({ id }) => html`<option value=${id}>To node ${id}</option>`)}
+            </select>
+            <select
+              aria-label="Kind of read"
+              @change=${(event: Event) => (this.#read = value(event))}
+            >
+              <option value="get">Linearizable read</option>
+              <option value="lease">Lease read</option>
+              <option value="follow">Follower read</option>
+            </select>
+            <select
+              aria-label="Key"
+              ?hidden=${frame.keys.length < 2}
+              @change=${(event: Event) => this.#show(Number(value(event)))}
+            >
+              ${frame.keys.map((_, nth) => html`<option value=${nth} .selected=${nth === key}>Key ${nth}</option>`)}
+            </select>
           </div>
         </section>
         ${this.#rules()}
@@ -88,10 +111,17 @@ export default class extends RunView {
       location.hash = name ? `clients?${found.mutants[name]}&${as}=${name}&play` : "clients";
     };
     return html`<section class="card">
-      <h2>${off ? "This rule is off" : chosen ? "The same run with the rule on" : "Break the code"}</h2>
-      <p>${chosen ? RULES[chosen].rule : (off ?? "Switch one rule of the engine off, and see a check catch it.")}</p>
+      <h2>
+        ${off ? "This rule is off" : chosen ? "The same run with the rule on" : "Break the code"}
+      </h2>
+      <p>
+        ${chosen ? RULES[chosen].rule : (off ?? "Switch one rule of the engine off, and see a check catch it.")}
+      </p>
       <div class="row">
-        <select aria-label="Rule to switch off" @change=${(event: Event) => replay(value(event) as Mutant, "mutant")}>
+        <select
+          aria-label="Rule to switch off"
+          @change=${(event: Event) => replay(value(event) as Mutant, "mutant")}
+        >
           <option value="">All rules are on</option>
           ${names.map((name) => html`<option value=${name} .selected=${name === off}>${RULES[name].name}</option>`)}
         </select>
@@ -111,12 +141,25 @@ function sentence(frame: ClusterFrame, past: readonly RunEvent[]): Sentence {
   const { history } = frame;
   const wrong = history?.operations.find(({ unexplained }) => unexplained);
   if (history && wrong) {
-    const others = history.operations.filter((it) => it.conflicts && it !== wrong).map(({ words }) => `“${words}”`);
-    return [`No order explains “${wrong.words}”.`, `It contradicts ${others.join(" and ") || "what was acknowledged before it began"}. A single copy of the key could not have answered so.`];
+    const others = history.operations
+      .filter((it) => it.conflicts && it !== wrong)
+      .map(({ words }) => `“${words}”`);
+    return [
+      `No order explains “${wrong.words}”.`,
+      `It contradicts ${others.join(" and ") || "what was acknowledged before it began"}. A single copy of the key could not have answered so.`,
+    ];
   }
   const news = ending(frame) ?? latest(recent(frame, past), ofVisitor);
   if (news) return news;
-  if (!history) return ["This run records no history.", "Set `judged = true` for the clients of its scenario."];
-  if (history.linearizable === null) return ["The checker is undecided.", "It reached its limit before it found an order. That is not a pass."];
-  return ["One order explains every answer.", `The checker has put ${count(history.checked, "operation")} in line, as if the key had one copy. The dots show that order.`];
+  if (!history)
+    return ["This run records no history.", "Set `judged = true` for the clients of its scenario."];
+  if (history.linearizable === null)
+    return [
+      "The checker is undecided.",
+      "It reached its limit before it found an order. That is not a pass.",
+    ];
+  return [
+    "One order explains every answer.",
+    `The checker has put ${count(history.checked, "operation")} in line, as if the key had one copy. The dots show that order.`,
+  ];
 }

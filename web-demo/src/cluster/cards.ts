@@ -33,33 +33,62 @@ export function card(frame: ClusterFrame, selected: string, key: number, button:
   return undefined;
 }
 
-function nodeCard(frame: ClusterFrame, { id, role, draining, voted_for, term }: ClusterNode, key: number, button: Button) {
+function nodeCard(
+  frame: ClusterFrame,
+  { id, role, draining, voted_for, term }: ClusterNode,
+  key: number,
+  button: Button,
+) {
   const isDown = role === "down";
-  return html`<h2>Node ${id}: ${ROLES[role]}<small>${voted_for === null ? "" : `voted for ${voted_for} in term ${term}`}</small></h2>
+  return html`<h2>
+      Node ${id}: ${ROLES[role]}<small
+        >${voted_for === null ? "" : `voted for ${voted_for} in term ${term}`}</small
+      >
+    </h2>
     <p>${DUTIES[role]}</p>
     <div class="row">
       ${isDown ? button("Restart", `restart.${id}`) : button("Kill", `kill.${id}`, "harm")}
       ${isDown ? nothing : [button("Pull its plug", `unplug.${id}`, "harm"), button("Pause it", `pause.${id}`), button("Skew its clock", `skew.${id}`)]}
       ${button(cutOff(frame).includes(id) ? "Reconnect" : "Cut it off", crossOver(frame, id))}
-      ${draining ? button("Restore", `restore.${id}`) : button("Drain", `drain.${id}`)} ${button("Replace", `replace.${id}`)}
+      ${draining ? button("Restore", `restore.${id}`) : button("Drain", `drain.${id}`)}
+      ${button("Replace", `replace.${id}`)}
       ${isDown || key < 0 ? nothing : button("Write here", `put.${id}.${key}`)}
     </div>`;
 }
 
 function linkCard(frame: ClusterFrame, one: number, two: number, button: Button) {
-  const cut = (from: number, to: number) => isCut(frame, from, to) ? button("Mend", `mend.${from}.${to}`) : button(`Cut ${from} → ${to}`, `cut.${from}.${to}`, "harm");
+  const cut = (from: number, to: number) =>
+    isCut(frame, from, to)
+      ? button("Mend", `mend.${from}.${to}`)
+      : button(`Cut ${from} → ${to}`, `cut.${from}.${to}`, "harm");
   return html`<h2>The link between nodes ${one} and ${two}</h2>
     <p>A cut loses every message in its direction.</p>
     <div class="row">${cut(one, two)} ${cut(two, one)}</div>`;
 }
 
-function messageCard({ id, from, to, arrives, term, items, bytes, length }: PeerMessage, now: number, button: Button) {
+function messageCard(
+  { id, from, to, arrives, term, items, bytes, length }: PeerMessage,
+  now: number,
+  button: Button,
+) {
   const colour = term === null ? "" : hue(term);
-  return html`<h2><svg width="18" height="18" viewBox="-10 -10 20 20" class=${colour} aria-hidden="true">${glyph(wording(chief(items)))}</svg>
-      Node ${from} to node ${to}${term === null ? "" : `, term ${term}`}<small>arrives in ${duration(arrives - now)}</small></h2>
+  return html`<h2>
+      <svg width="18" height="18" viewBox="-10 -10 20 20" class=${colour} aria-hidden="true">
+        ${glyph(wording(chief(items)))}
+      </svg>
+      Node ${from} to node ${to}${term === null ? "" : `, term ${term}`}<small
+        >arrives in ${duration(arrives - now)}</small
+      >
+    </h2>
     ${items.map(wording).map(({ tag, why }) => html`<p><b class=${colour}>“${tag}”</b> ${why}</p>`)}
     <div class="row">
-      ${button("Hold", `hold.${id}`)} ${button("Drop", `drop.${id}`, "harm")} ${button("Send twice", `double.${id}`)}
-      <details><summary>Its ${length} bytes</summary><code>${bytes.map((byte) => byte.toString(16).padStart(2, "0")).join(" ")}${length > bytes.length ? " …" : ""}</code></details>
+      ${button("Hold", `hold.${id}`)} ${button("Drop", `drop.${id}`, "harm")}
+      ${button("Send twice", `double.${id}`)}
+      <details>
+        <summary>Its ${length} bytes</summary>
+        <code
+          >${bytes.map((byte) => byte.toString(16).padStart(2, "0")).join(" ")}${length > bytes.length ? " …" : ""}</code
+        >
+      </details>
     </div>`;
 }

@@ -25,7 +25,12 @@ const introduced = new Map<string, Set<number>>();
 export const glyph = ({ glyph, mood }: Pick<Wording, "glyph" | "mood">) =>
   svg`<path class="glyph ${mood}" d="${GLYPHS[glyph]}${mood === "refusal" ? "M-9 9 9-9" : ""}" />`;
 
-export function messages(frame: ClusterFrame, places: (id: number) => Point, selected: string, showsGossip: boolean) {
+export function messages(
+  frame: ClusterFrame,
+  places: (id: number) => Point,
+  selected: string,
+  showsGossip: boolean,
+) {
   const tagged = new Map<string, Point>();
   const draw = (message: PeerMessage) => {
     const { id, from, to, term, held_until } = message;
@@ -35,8 +40,17 @@ export function messages(frame: ClusterFrame, places: (id: number) => Point, sel
     const share = progress(message, Math.max(frame.at, held_until));
     const point = along(places(from), places(to), share, 7);
     const [isSelected, isHeld] = [selected === `message.${id}`, held_until > frame.at];
-    const hasRoom = share > 0.1 && share < 0.9 && !tagged.has(words.tag) && [...tagged.values()].every(({ x, y }) => Math.abs(x - point.x) > 110 || Math.abs(y - point.y) > 22);
-    const hasTag = isSelected || isHeld || (hasRoom && (["diamond", "spark"].includes(words.glyph) || isNew(item.kind, id)));
+    const hasRoom =
+      share > 0.1 &&
+      share < 0.9 &&
+      !tagged.has(words.tag) &&
+      [...tagged.values()].every(
+        ({ x, y }) => Math.abs(x - point.x) > 110 || Math.abs(y - point.y) > 22,
+      );
+    const hasTag =
+      isSelected ||
+      isHeld ||
+      (hasRoom && (["diamond", "spark"].includes(words.glyph) || isNew(item.kind, id)));
     if (hasTag) tagged.set(words.tag, point);
     return svg`<g class="message ${term === null ? "" : hue(term)}" transform=${at(point)} data-pick="message.${id}"
         role="button" tabindex="0" aria-label="${words.tag}, from node ${from} to node ${to}">
@@ -45,14 +59,23 @@ export function messages(frame: ClusterFrame, places: (id: number) => Point, sel
       <text y=${point.y < -70 ? 30 : -20} class="tag">${hasTag ? `${isHeld ? "held: " : ""}${words.tag}` : ""}</text>
     </g>`;
   };
-  const calls = frame.calls.map((call) => svg`<g transform=${at(along({ x: 0, y: 10 }, places(call.to), progress(call, frame.at)))}>
+  const calls = frame.calls.map(
+    (
+      call,
+    ) => svg`<g transform=${at(along({ x: 0, y: 10 }, places(call.to), progress(call, frame.at)))}>
     ${call.visitor ? svg`<circle r="14" class="chosen" /><text y="-22" class="tag">yours</text>` : nothing}
     ${glyph({ glyph: "triangle", mood: "request" })}
-  </g>`);
-  return svg`${calls}${repeat(frame.messages.toSorted((a, b) => a.id - b.id), ({ id }) => id, draw)}`;
+  </g>`,
+  );
+  return svg`${calls}${repeat(
+    frame.messages.toSorted((a, b) => a.id - b.id),
+    ({ id }) => id,
+    draw,
+  )}`;
 }
 
-const progress = ({ sent, arrives }: { sent: number; arrives: number }, now: number) => stillness.matches ? 0.4 : (now - sent) / (arrives - sent || 1);
+const progress = ({ sent, arrives }: { sent: number; arrives: number }, now: number) =>
+  stillness.matches ? 0.4 : (now - sent) / (arrives - sent || 1);
 
 function isNew(kind: string, id: number) {
   const ids = introduced.get(kind) ?? new Set();

@@ -17,10 +17,15 @@ export class Narrator {
   tell(sentence: Sentence, frame: ClusterFrame, isPlaying: boolean) {
     const now = performance.now();
     if (sentence[0] === this.#sentence[0]) this.#sentence = sentence;
-    else if (!isPlaying || sentence[0].startsWith("You ") || now - this.#since >= READING_MS) [this.#sentence, this.#since] = [sentence, now];
+    else if (!isPlaying || sentence[0].startsWith("You ") || now - this.#since >= READING_MS)
+      [this.#sentence, this.#since] = [sentence, now];
     const [title, why] = this.#sentence;
     const node = frame.nodes.find(({ id }) => title.startsWith(`Node ${id} `));
     const subject = frame.broken ? title : node ? `Node ${node.id}` : "";
-    return caption(html`<span class=${node ? colour(node) : "harm"}>${subject}</span>${title.slice(subject.length)}`, why);
+    return caption(
+      html`<span class=${node ? colour(node) : "harm"}>${subject}</span
+        >${title.slice(subject.length)}`,
+      why,
+    );
   }
 }

@@ -2,20 +2,32 @@
 
 import type { ClusterFrame, ClusterNode } from "../run/types";
 
-export const isCut = ({ cuts }: ClusterFrame, from: number, to: number) => cuts.some((cut) => cut[0] === from && cut[1] === to);
+export const isCut = ({ cuts }: ClusterFrame, from: number, to: number) =>
+  cuts.some((cut) => cut[0] === from && cut[1] === to);
 
 export const isAwake = (node: ClusterNode) => node.role !== "down" && !node.paused;
 
-export const isCampaigning = ({ role }: ClusterNode) => role === "candidate" || role === "pre_candidate";
+export const isCampaigning = ({ role }: ClusterNode) =>
+  role === "candidate" || role === "pre_candidate";
 
 export const majority = (voters: readonly number[]) => Math.floor(voters.length / 2) + 1;
 
 export function situation(frame: ClusterFrame) {
-  const byTerm = frame.nodes.toSorted((a, b) => b.term - a.term || b.granted.length - a.granted.length || b.commit - a.commit);
-  const voters = byTerm.find((node) => node.voters.length > 0)?.voters ?? frame.nodes.map(({ id }) => id);
+  const byTerm = frame.nodes.toSorted(
+    (a, b) => b.term - a.term || b.granted.length - a.granted.length || b.commit - a.commit,
+  );
+  const voters =
+    byTerm.find((node) => node.voters.length > 0)?.voters ?? frame.nodes.map(({ id }) => id);
   const reaches = (one: ClusterNode, other: ClusterNode) =>
-    isAwake(one) && isAwake(other) && other.role !== "spare" && voters.includes(other.id) && !isCut(frame, one.id, other.id) && !isCut(frame, other.id, one.id);
-  const connected = byTerm.filter((one) => byTerm.filter((other) => reaches(one, other)).length >= majority(voters));
+    isAwake(one) &&
+    isAwake(other) &&
+    other.role !== "spare" &&
+    voters.includes(other.id) &&
+    !isCut(frame, one.id, other.id) &&
+    !isCut(frame, other.id, one.id);
+  const connected = byTerm.filter(
+    (one) => byTerm.filter((other) => reaches(one, other)).length >= majority(voters),
+  );
   return {
     voters,
     /** The nodes that reach a majority of the voters. */
@@ -30,7 +42,9 @@ export function cutOff(frame: ClusterFrame): number[] {
   const all = frame.nodes.map(({ id }) => id);
   const parts = all.map((first) => {
     const part = new Set([first]);
-    for (const one of part) for (const other of all) if (!isCut(frame, one, other) || !isCut(frame, other, one)) part.add(other);
+    for (const one of part)
+      for (const other of all)
+        if (!isCut(frame, one, other) || !isCut(frame, other, one)) part.add(other);
     return part;
   });
   const largest = parts.reduce((a, b) => (b.size > a.size ? b : a));
@@ -51,12 +65,21 @@ export const entrance = (frame: ClusterFrame) => {
 };
 
 /** The most interesting next act, and its label. */
-export function suggestion(frame: ClusterFrame, acts: readonly string[]): readonly [string, string] | undefined {
+export function suggestion(
+  frame: ClusterFrame,
+  acts: readonly string[],
+): readonly [string, string] | undefined {
   const down = frame.nodes.find(({ role }) => role === "down");
   const { leader } = situation(frame);
   if (down) return [`Restart node ${down.id}`, `restart.${down.id}`];
   if (frame.cuts.length > 0) return ["Heal", "heal"];
   if (!leader) return undefined;
   const turn = acts.filter((act) => /kill|split|unplug/.test(act)).length % 3;
-  return ([["Kill the leader", `kill.${leader.id}`], ["Cut the leader off", `split.${leader.id}`], ["Pull the plug", `unplug.${leader.id}`]] as const)[turn];
+  return (
+    [
+      ["Kill the leader", `kill.${leader.id}`],
+      ["Cut the leader off", `split.${leader.id}`],
+      ["Pull the plug", `unplug.${leader.id}`],
+    ] as const
+  )[turn];
 }

@@ -25,7 +25,9 @@ export default class extends RunView {
   #showsGossip = false;
   #grabbed: { id: number; x: number; y: number } | undefined;
   /** A second engine, while the other future is shown beside this one. */
-  #twin: { engine: Engine; work: Promise<unknown> | null; beside?: ClusterFrame; frame?: ClusterFrame } | undefined;
+  #twin:
+    | { engine: Engine; work: Promise<unknown> | null; beside?: ClusterFrame; frame?: ClusterFrame }
+    | undefined;
   #lastBroken: number | undefined;
 
   protected override async opened({ broken }: ClusterFrame) {
@@ -52,10 +54,13 @@ export default class extends RunView {
     if (!frame) return false;
     const key = event.key.toLowerCase();
     const chosen = frame.nodes.find(({ id }) => this.#selected === `node.${id}`);
-    const target = chosen ?? (key === "k" ? situation(frame).leader : frame.nodes.find(({ role }) => role === "down"));
+    const target =
+      chosen ??
+      (key === "k" ? situation(frame).leader : frame.nodes.find(({ role }) => role === "down"));
     if (/^[1-9]$/.test(key)) this.#select(`node.${key}`);
     else if (key === "escape" && this.#selected) this.#select("");
-    else if (target && (key === "k" || key === "r")) this.act(`${key === "k" ? "kill" : "restart"}.${target.id}`);
+    else if (target && (key === "k" || key === "r"))
+      this.act(`${key === "k" ? "kill" : "restart"}.${target.id}`);
     else return super.press(event);
     return true;
   }
@@ -71,17 +76,24 @@ export default class extends RunView {
 
   protected override updated() {
     const broken = this.player.frame?.broken;
-    if (broken?.group != null && broken.steps !== this.#lastBroken && !this.params.has("group")) void this.#show(broken.group);
+    if (broken?.group != null && broken.steps !== this.#lastBroken && !this.params.has("group"))
+      void this.#show(broken.group);
     this.#lastBroken = broken?.steps ?? this.#lastBroken;
     this.#followTwin();
   }
 
   protected override main(engineFrame: ClusterFrame) {
     const { branch, group, at, isBusy } = this.player;
-    const frame = isBusy && !this.isPlaying && Math.abs(engineFrame.at - at) > LAG_MS_MAX ? this.#sketch(engineFrame) : engineFrame;
+    const frame =
+      isBusy && !this.isPlaying && Math.abs(engineFrame.at - at) > LAG_MS_MAX
+        ? this.#sketch(engineFrame)
+        : engineFrame;
     const past = branch.of(group).events.filter((event) => event.at <= frame.at);
     const [key, node] = [frame.keys.indexOf(group), entrance(frame)];
-    const [label, act] = suggestion(frame, actsUntil(branch.acts, frame.at)) ?? ["Kill the leader", ""];
+    const [label, act] = suggestion(frame, actsUntil(branch.acts, frame.at)) ?? [
+      "Kill the leader",
+      "",
+    ];
     const selection = card(frame, this.#selected, key, this.#button);
     return html`<main class=${this.#twin ? "twins" : ""}>
       ${this.#narrator.tell(story(frame, past, this.#showsGossip), frame, this.isPlaying)}
@@ -90,13 +102,32 @@ export default class extends RunView {
         ${this.#button("Write", node && key >= 0 ? `put.${node.id}.${key}` : "")}
         ${this.#twin ? html`<button @click=${this.#compare}>Show one future</button>` : html`<button @click=${() => (location.hash = "tour?step=1")}>Show me</button>`}
       </div>
-      <div class="stage" @pointerdown=${this.#grab} @pointerup=${this.#release} @keydown=${this.#enter}>${ring(frame, this.#selected, this.#showsGossip)}</div>
-      ${this.#twin ? html`<div class="stage" inert><h2>The other future</h2>${this.#twin.frame && ring(this.#twin.frame, "", this.#showsGossip)}</div>`
-        : html`<aside>${logs(frame, past)}<section class="card ${selection ? "selection" : ""}">${selection ?? this.#overview(frame)}</section></aside>`}
+      <div
+        class="stage"
+        @pointerdown=${this.#grab}
+        @pointerup=${this.#release}
+        @keydown=${this.#enter}
+      >
+        ${ring(frame, this.#selected, this.#showsGossip)}
+      </div>
+      ${
+        this.#twin
+          ? html`<div class="stage" inert>
+              <h2>The other future</h2>
+              ${this.#twin.frame && ring(this.#twin.frame, "", this.#showsGossip)}
+            </div>`
+          : html`<aside>
+              ${logs(frame, past)}
+              <section class="card ${selection ? "selection" : ""}">
+                ${selection ?? this.#overview(frame)}
+              </section>
+            </aside>`
+      }
     </main>`;
   }
 
-  readonly #button: Button = (label, act, style = "") => html`<button class=${style} ?disabled=${!act} @click=${() => this.act(act)}>${label}</button>`;
+  readonly #button: Button = (label, act, style = "") =>
+    html`<button class=${style} ?disabled=${!act} @click=${() => this.act(act)}>${label}</button>`;
 
   #overview({ groups }: ClusterFrame) {
     const toggleGossip = () => {
@@ -108,7 +139,10 @@ export default class extends RunView {
       <div class="row">
         ${this.#button("Add a node", "add")}
         <button @click=${toggleGossip}>${this.#showsGossip ? "Hide" : "Show"} gossip</button>
-        <select aria-label="Group" @change=${(event: Event) => this.#show(Number((event.target as HTMLSelectElement).value))}>
+        <select
+          aria-label="Group"
+          @change=${(event: Event) => this.#show(Number((event.target as HTMLSelectElement).value))}
+        >
           ${[...Array(groups).keys(), MAP_GROUP].map((group) => html`<option value=${group} .selected=${group === this.player.group}>${group === MAP_GROUP ? "The map’s group" : `Group ${group}`}</option>`)}
         </select>
         ${this.player.other && innerWidth >= 1200 ? html`<button @click=${this.#compare}>Compare the futures</button>` : nothing}
@@ -121,11 +155,31 @@ export default class extends RunView {
     const at = Math.min(this.player.at, branch.reached);
     const { lanes, events } = branch.of(group);
     const nodes = frame.nodes.map((node) => {
-      const { role = "spare", term = 0 } = lanes.get(node.id)?.findLast(({ from }) => from <= at) ?? {};
-      return { ...node, role, term, paused: false, timer: null, lease_until: null, voted_for: null, granted: [], refused: [] };
+      const { role = "spare", term = 0 } =
+        lanes.get(node.id)?.findLast(({ from }) => from <= at) ?? {};
+      return {
+        ...node,
+        role,
+        term,
+        paused: false,
+        timer: null,
+        lease_until: null,
+        voted_for: null,
+        granted: [],
+        refused: [],
+      };
     });
     const links = events.findLast((event) => event.at <= at && event.what.kind === "links")?.what;
-    return { ...frame, at, nodes, cuts: links?.kind === "links" ? links.cuts : [], messages: [], calls: [], broken: null, end: null };
+    return {
+      ...frame,
+      at,
+      nodes,
+      cuts: links?.kind === "links" ? links.cuts : [],
+      messages: [],
+      calls: [],
+      broken: null,
+      end: null,
+    };
   }
 
   async #show(group: number) {
@@ -144,14 +198,17 @@ export default class extends RunView {
   #grab(event: PointerEvent) {
     const pick = picked(event);
     this.#select(pick);
-    this.#grabbed = pick.startsWith("node") ? { id: Number(pick.slice(5)), x: event.x, y: event.y } : undefined;
+    this.#grabbed = pick.startsWith("node")
+      ? { id: Number(pick.slice(5)), x: event.x, y: event.y }
+      : undefined;
     (event.currentTarget as Element).setPointerCapture(event.pointerId);
   }
 
   #release({ x, y }: PointerEvent) {
     const [from, { frame }] = [this.#grabbed, this.player];
     this.#grabbed = undefined;
-    if (from && frame && Math.hypot(x - from.x, y - from.y) > DRAG_MIN) this.act(crossOver(frame, from.id));
+    if (from && frame && Math.hypot(x - from.x, y - from.y) > DRAG_MIN)
+      this.act(crossOver(frame, from.id));
   }
 
   async #enter(event: KeyboardEvent) {
@@ -177,11 +234,15 @@ export default class extends RunView {
     const [twin, { other, frame }] = [this.#twin, this.player];
     if (!twin || !other || !frame || twin.work || twin.beside === frame) return;
     twin.beside = frame;
-    twin.work = this.player.explore(other, frame.at, twin.engine).then((theirs) => {
-      [twin.frame, twin.work] = [theirs, null];
-      this.requestUpdate();
-    }, (error: unknown) => this.warn(error));
+    twin.work = this.player.explore(other, frame.at, twin.engine).then(
+      (theirs) => {
+        [twin.frame, twin.work] = [theirs, null];
+        this.requestUpdate();
+      },
+      (error: unknown) => this.warn(error),
+    );
   }
 }
 
-const picked = ({ target }: Event) => (target as Element).closest<SVGElement>("[data-pick]")?.dataset.pick ?? "";
+const picked = ({ target }: Event) =>
+  (target as Element).closest<SVGElement>("[data-pick]")?.dataset.pick ?? "";

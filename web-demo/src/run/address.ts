@@ -43,10 +43,12 @@ export async function open(player: Player, query: URLSearchParams): Promise<stri
   await player.seek(at, natural(query, "step"));
   const { frame } = player;
   if (!frame) throw player.failure;
-  if (player.group >= frame.groups && player.group !== MAP_GROUP) throw new Error(`this run has no group ${player.group}`);
+  if (player.group >= frame.groups && player.group !== MAP_GROUP)
+    throw new Error(`this run has no group ${player.group}`);
   const [hash, build] = [query.get("hash") ?? frame.hash, query.get("build") ?? BUILD];
   if (hash === frame.hash) return undefined;
-  const cause = build === BUILD ? "The address was changed" : "The address comes from another build";
+  const cause =
+    build === BUILD ? "The address was changed" : "The address comes from another build";
   return `This is not the run that was shared: its hash here is ${frame.hash}, not ${hash}. ${cause}.`;
 }
 
@@ -65,6 +67,7 @@ export function write(player: Player, opened: URLSearchParams): URLSearchParams 
     hash: frame.hash,
     build: BUILD,
   };
-  for (const [name, value] of Object.entries(values)) if (value != null) query.set(name, String(value));
+  for (const [name, value] of Object.entries(values))
+    if (value != null) query.set(name, String(value));
   return query;
 }

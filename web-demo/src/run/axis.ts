@@ -30,7 +30,8 @@ export class Axis {
   }
 
   follow(at: number, isPlaying: boolean) {
-    if (!this.has(at) || (isPlaying && at > this.from + this.span * LEAD)) this.from = Math.max(0, at - this.span * LEAD);
+    if (!this.has(at) || (isPlaying && at > this.from + this.span * LEAD))
+      this.from = Math.max(0, at - this.span * LEAD);
   }
 
   zoom(factor: number, around: number) {
@@ -43,11 +44,16 @@ export class Axis {
   grid(bottom: number, isFree: (x: number) => boolean = () => true) {
     const least = (this.span * 100) / this.width;
     const step = [100, 500, 1_000, 5_000, 20_000].find((ms) => ms >= least) ?? 60_000;
-    const times = Array.from({ length: this.span / step + 2 }, (_, nth) => (Math.ceil(this.from / step) + nth) * step);
-    return times.filter((at) => this.has(at)).map((at) => {
-      const x = this.x(at);
-      return svg`<path d="M${x} 24V${bottom}" class="grid" />
+    const times = Array.from(
+      { length: this.span / step + 2 },
+      (_, nth) => (Math.ceil(this.from / step) + nth) * step,
+    );
+    return times
+      .filter((at) => this.has(at))
+      .map((at) => {
+        const x = this.x(at);
+        return svg`<path d="M${x} 24V${bottom}" class="grid" />
         <text x=${x} y="15" class="axis">${isFree(x) && x < this.width - 20 ? `${(at / 1000).toFixed(1)} s` : ""}</text>`;
-    });
+      });
   }
 }

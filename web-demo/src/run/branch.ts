@@ -15,9 +15,13 @@ export class Branch {
   /** How far the engine has run it. */
   reached = 0;
   end: number | null = null;
-  #cache: { count: number; group: number; events: RunEvent[]; lanes: Map<number, Span[]> } | undefined;
+  #cache:
+    { count: number; group: number; events: RunEvent[]; lanes: Map<number, Span[]> } | undefined;
 
-  constructor(readonly acts: readonly string[], readonly events: RunEvent[] = []) {}
+  constructor(
+    readonly acts: readonly string[],
+    readonly events: RunEvent[] = [],
+  ) {}
 
   /** Records a frame that was asked for when `known` events were here. */
   record(frame: ClusterFrame, known: number) {
@@ -46,7 +50,11 @@ export class Branch {
   differsFrom(other: Branch): number | undefined {
     for (const [nth, own] of this.events.entries()) {
       const theirs = other.events[nth];
-      if (theirs && (own.at !== theirs.at || own.node !== theirs.node || own.what.kind !== theirs.what.kind)) return Math.min(own.at, theirs.at);
+      if (
+        theirs &&
+        (own.at !== theirs.at || own.node !== theirs.node || own.what.kind !== theirs.what.kind)
+      )
+        return Math.min(own.at, theirs.at);
     }
     return undefined;
   }
@@ -69,7 +77,8 @@ function lanes(events: readonly RunEvent[]) {
 
 function change({ what }: RunEvent, last: Span | undefined): Partial<Span> | undefined {
   if (what.kind === "role") return { role: what.role, term: what.term };
-  if (what.kind === "term") return last?.role === "spare" ? { role: "follower", term: what.term } : { term: what.term };
+  if (what.kind === "term")
+    return last?.role === "spare" ? { role: "follower", term: what.term } : { term: what.term };
   if (what.kind === "started") return { role: last?.term ? "follower" : "spare" };
   if (what.kind === "stopped") return { role: "down" };
   if (what.kind === "begun") return { role: "follower" };

@@ -34,7 +34,10 @@ export class Engine {
     if (file.size > FILE_BYTES_MAX) throw new Error("it is larger than 64 MiB");
     const engine = new Engine();
     try {
-      return await engine.#api.readFile(await load("full"), new Uint8Array(await file.arrayBuffer()));
+      return await engine.#api.readFile(
+        await load("full"),
+        new Uint8Array(await file.arrayBuffer()),
+      );
     } finally {
       engine.close();
     }

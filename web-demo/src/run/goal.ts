@@ -25,10 +25,16 @@ export interface Goal extends Position {
 
 export const timeOf = (act: string) => parseInt(act);
 
-export const actsUntil = (acts: readonly string[], at: number) => acts.filter((act) => timeOf(act) <= at);
+export const actsUntil = (acts: readonly string[], at: number) =>
+  acts.filter((act) => timeOf(act) <= at);
 
 /** Whether running forward from `from` arrives at `goal`. */
 export function leadsTo(from: Position, goal: Position): boolean {
   const later = goal.acts.slice(from.acts.length);
-  return from.at <= goal.at && from.steps < goal.steps && from.acts.every((act, nth) => act === goal.acts[nth]) && later.every((act) => timeOf(act) >= from.at);
+  return (
+    from.at <= goal.at &&
+    from.steps < goal.steps &&
+    from.acts.every((act, nth) => act === goal.acts[nth]) &&
+    later.every((act) => timeOf(act) >= from.at)
+  );
 }

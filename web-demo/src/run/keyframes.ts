@@ -35,7 +35,9 @@ export class Keyframes {
     const own = all.filter((it) => near.includes(it) || isOwn(it)).sort((a, b) => a.at - b.at);
     for (let interval = SPARSE_INTERVAL_MS; ; interval *= 2) {
       const bucket = (it?: Keyframe) => it && Math.floor(it.at / interval);
-      this.#kept = own.filter((it, nth) => near.includes(it) || bucket(it) !== bucket(own[nth - 1]));
+      this.#kept = own.filter(
+        (it, nth) => near.includes(it) || bucket(it) !== bucket(own[nth - 1]),
+      );
       if (this.bytes <= BYTES_MAX) return;
       if (this.#kept.length <= NEAR + 1 && !near.pop()) return;
     }

@@ -5,7 +5,10 @@ import { actsUntil, leadsTo, type Goal, type Position } from "./goal";
 import { Keyframes, type Keyframe } from "./keyframes";
 import type { ClusterFrame } from "./types";
 
-type Bindings = Pick<typeof Slim, "cluster_open" | "cluster_run" | "cluster_frame" | "__wbg_reset_state"> & {
+type Bindings = Pick<
+  typeof Slim,
+  "cluster_open" | "cluster_run" | "cluster_frame" | "__wbg_reset_state"
+> & {
   initSync(options: { module: WebAssembly.Module }): { memory: WebAssembly.Memory };
 };
 
@@ -32,10 +35,17 @@ export class Machine {
   /** Runs one slice towards `goal`. */
   seek(goal: Goal): { frame: ClusterFrame; arrived: boolean } {
     const [here, keyframe] = [this.#position, this.#keyframes.before(goal)];
-    if (!here || !leadsTo(here, goal) || (keyframe && keyframe.at > here.at)) this.#restore(keyframe);
+    if (!here || !leadsTo(here, goal) || (keyframe && keyframe.at > here.at))
+      this.#restore(keyframe);
     // A failed assertion leaves the memory in no defined state.
     this.#position = null;
-    const arrived = this.engine.cluster_run(goal.acts.join("_"), goal.at, goal.steps, goal.group, goal.key);
+    const arrived = this.engine.cluster_run(
+      goal.acts.join("_"),
+      goal.at,
+      goal.steps,
+      goal.group,
+      goal.key,
+    );
     const frame = JSON.parse(this.engine.cluster_frame(goal.known)) as ClusterFrame;
     if (!frame.finished) {
       this.#position = { at: frame.at, steps: frame.steps, acts: actsUntil(goal.acts, frame.at) };

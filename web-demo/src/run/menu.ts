@@ -26,17 +26,47 @@ class Menu extends LitElement {
   override render() {
     return html`<h2>Another run</h2>
       <form class="row" @submit=${this.#start}>
-        <select name="run" aria-label="Kind of run"><option value="">One group</option><option value="groups">Eight groups</option><option value="swarm">Random faults</option></select>
-        <input name="seed" aria-label="Seed" value="7" size="6" required pattern="[0-9]{1,20}" inputmode="numeric" />
+        <select name="run" aria-label="Kind of run">
+          <option value="">One group</option>
+          <option value="groups">Eight groups</option>
+          <option value="swarm">Random faults</option>
+        </select>
+        <input
+          name="seed"
+          aria-label="Seed"
+          value="7"
+          size="6"
+          required
+          pattern="[0-9]{1,20}"
+          inputmode="numeric"
+        />
         <button>Start</button>
       </form>
       <h2>Scenarios</h2>
-      <ul class="scenarios">${scenarioNames.map((name) => html`<li><a href="#cluster?scenario=${name}">${name}</a></li>`)}</ul>
-      <label class="row">Open a scenario or a trace, or drop it on the page <input type="file" @change=${this.#open} /></label>
+      <ul class="scenarios">
+        ${scenarioNames.map((name) => html`<li><a href="#cluster?scenario=${name}">${name}</a></li>`)}
+      </ul>
+      <label class="row"
+        >Open a scenario or a trace, or drop it on the page
+        <input type="file" @change=${this.#open}
+      /></label>
       <h2>The same run everywhere</h2>
       <p><code>norikv sim --seeds 1..${SEEDS}</code> prints the same hashes.</p>
-      <div class="row"><button ?disabled=${!!this.#engine} @click=${this.#runSeeds}>Run ${SEEDS} seeds here</button><span class="harm">${this.#failure}</span></div>
-      <ol>${this.#reports.map(({ seed, trace_hash, violation }) => html`<li><a href="#cluster?run=swarm&seed=${seed}&at=end"><code>${trace_hash}</code></a> <span class="harm">${violation}</span></li>`)}</ol>`;
+      <div class="row">
+        <button ?disabled=${!!this.#engine} @click=${this.#runSeeds}>Run ${SEEDS} seeds here</button
+        ><span class="harm">${this.#failure}</span>
+      </div>
+      <ol>
+        ${this.#reports.map(
+          ({ seed, trace_hash, violation }) =>
+            html`<li>
+              <a href="#cluster?run=swarm&amp;seed=${seed}&amp;at=end"
+                ><code>${trace_hash}</code></a
+              >
+              <span class="harm">${violation}</span>
+            </li>`,
+        )}
+      </ol>`;
   }
 
   #start(event: SubmitEvent) {

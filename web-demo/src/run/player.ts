@@ -51,7 +51,12 @@ export class Player {
   act(...acts: string[]) {
     const at = this.step === null ? Math.floor(this.at) : Math.ceil(this.at);
     const fork = this.branch.fork(at, acts);
-    if (this.branch.reached > at + LOOKAHEAD_SLICE_MS || acts.length === 0 || fork.acts.length < this.branch.acts.length + acts.length) this.other = this.branch;
+    if (
+      this.branch.reached > at + LOOKAHEAD_SLICE_MS ||
+      acts.length === 0 ||
+      fork.acts.length < this.branch.acts.length + acts.length
+    )
+      this.other = this.branch;
     this.branch = fork;
     return this.seek(at);
   }
@@ -64,9 +69,15 @@ export class Player {
   /** Goes to the neighbouring event that `matters`. The engine looks ahead for one if need be. */
   async skip(direction: 1 | -1, matters: (event: RunEvent) => boolean) {
     const [branch, from] = [this.branch, Math.floor(this.at)];
-    const fits = (event: RunEvent) => Math.sign(Math.ceil(event.at) - from) === direction && matters(event);
+    const fits = (event: RunEvent) =>
+      Math.sign(Math.ceil(event.at) - from) === direction && matters(event);
     const find = () => branch.of(this.group).events[direction > 0 ? "find" : "findLast"](fits);
-    while (direction > 0 && !find() && branch.end === null && branch.reached < from + LOOKAHEAD_MS) {
+    while (
+      direction > 0 &&
+      !find() &&
+      branch.end === null &&
+      branch.reached < from + LOOKAHEAD_MS
+    ) {
       await this.explore(branch, branch.reached + LOOKAHEAD_SLICE_MS);
     }
     await this.seek(Math.ceil(find()?.at ?? (direction > 0 ? branch.reached : 0)));
@@ -111,7 +122,14 @@ export class Player {
   async #slice(engine: Engine, branch: Branch, at: number, step: number | null) {
     const { group, key } = this;
     const known = branch.events.length;
-    const answer = await engine.seek({ at: step === null ? Math.floor(at) : NEVER, steps: step ?? NEVER, acts: branch.acts, group, key, known });
+    const answer = await engine.seek({
+      at: step === null ? Math.floor(at) : NEVER,
+      steps: step ?? NEVER,
+      acts: branch.acts,
+      group,
+      key,
+      known,
+    });
     branch.record(answer.frame, known);
     return answer;
   }

@@ -16,7 +16,12 @@ const LETTER = 6.6;
 /** A longer time without an acknowledged write gets a label. */
 const WAIT_MS = 550;
 
-export function timeline(player: Player, axis: Axis, seek: (at: number) => void, redraw: () => void) {
+export function timeline(
+  player: Player,
+  axis: Axis,
+  seek: (at: number) => void,
+  redraw: () => void,
+) {
   const { branch, other, group } = player;
   const { lanes, events } = branch.of(group);
   const at = Math.min(player.at, branch.end ?? Math.max(branch.reached, axis.to));
@@ -24,7 +29,8 @@ export function timeline(player: Player, axis: Axis, seek: (at: number) => void,
   const bottom = writesY + 10 + (other ? lanes.size * THIN_LANE + 12 : 0);
   const visible = events.filter((event) => axis.has(event.at));
   const flags = faultFlags(visible.filter(isFault), axis, head);
-  const isFree = (x: number) => Math.abs(x - head) > 56 && flags.every((flag) => x < flag.x - 28 || x > flag.end + 20);
+  const isFree = (x: number) =>
+    Math.abs(x - head) > 56 && flags.every((flag) => x < flag.x - 28 || x > flag.end + 20);
   const concerned = visible.filter(({ node }) => player.frame?.broken?.nodes.includes(node));
   const drag = (event: PointerEvent) => {
     const target = event.currentTarget as SVGSVGElement;
@@ -37,23 +43,42 @@ export function timeline(player: Player, axis: Axis, seek: (at: number) => void,
     axis.zoom(Math.exp(event.deltaY / 500), at);
     redraw();
   };
-  return html`<svg class="timeline" height=${bottom + 2} role="img" aria-label="The roles of the nodes over time" @pointerdown=${drag} @pointermove=${drag} @wheel=${zoom}>
+  return html`<svg
+    class="timeline"
+    height=${bottom + 2}
+    role="img"
+    aria-label="The roles of the nodes over time"
+    @pointerdown=${drag}
+    @pointermove=${drag}
+    @wheel=${zoom}
+  >
     ${axis.grid(bottom, isFree)}
-    ${[...lanes].map(([node, spans], nth) => svg`<g transform="translate(0 ${TOP + nth * LANE})" data-lane=${node}>
+    ${[...lanes].map(
+      ([node, spans], nth) => svg`<g transform="translate(0 ${TOP + nth * LANE})" data-lane=${node}>
       <text y="4" class="axis start">Node ${node}</text>
       ${spans.filter((span) => axis.has(span.from, span.to)).map((span) => band(span, axis, branch.reached, at))}
       ${concerned.filter((event) => event.node === node).map((event) => svg`<circle cx=${axis.x(event.at)} r="3" class="badge" />`)}
-    </g>`)}
+    </g>`,
+    )}
     <g transform="translate(0 ${writesY})">${writes(events, axis, branch.reached)}</g>
     <rect x=${head} y="23" width=${axis.width - head} height=${writesY - 14} class="future" />
     ${other ? otherLanes(player, other, axis, writesY + 16) : nothing}
-    ${flags.map(({ x, label, event }) => svg`<g transform="translate(${x} 11)" class=${isHarm(event) ? "harm" : "muted"}>
+    ${flags.map(
+      ({
+        x,
+        label,
+        event,
+      }) => svg`<g transform="translate(${x} 11)" class=${isHarm(event) ? "harm" : "muted"}>
       <title>${deed(event)[0]}</title><path d="M0 0V${writesY - 3}" stroke="currentColor" />
       ${isHarm(event) ? cross(8) : svg`<circle r="4" class="solid" />`}
       <text x="14" y="4" class="start strong hue">${label}</text>
-    </g>`)}
+    </g>`,
+    )}
     <path d="M${head} 20V${bottom}" class="rule" />
-    <g transform="translate(${Math.min(head, axis.width - 36)} 0)"><rect x="-36" width="72" height="22" rx="11" class="solid" /><text id="time" y="15.5" class="inverse">${(Math.floor(at) / 1000).toFixed(3)} s</text></g>
+    <g transform="translate(${Math.min(head, axis.width - 36)} 0)">
+      <rect x="-36" width="72" height="22" rx="11" class="solid" />
+      <text id="time" y="15.5" class="inverse">${(Math.floor(at) / 1000).toFixed(3)} s</text>
+    </g>
   </svg>`;
 }
 
@@ -61,7 +86,8 @@ export function timeline(player: Player, axis: Axis, seek: (at: number) => void,
 function faultFlags(faults: readonly RunEvent[], axis: Axis, head: number) {
   return faults.map((event, nth) => {
     const [x, [words]] = [axis.x(event.at), deed(event)];
-    const room = Math.min(axis.x(faults[nth + 1]?.at ?? Infinity), head > x - 24 ? head - 30 : Infinity) - x;
+    const room =
+      Math.min(axis.x(faults[nth + 1]?.at ?? Infinity), head > x - 24 ? head - 30 : Infinity) - x;
     const label = words.length * LETTER + 20 < room ? words : "";
     return { event, x, label, end: x + 14 + label.length * LETTER };
   });
@@ -70,12 +96,19 @@ function faultFlags(faults: readonly RunEvent[], axis: Axis, head: number) {
 function band({ from, to, role, term }: Span, axis: Axis, reached: number, at: number) {
   const x = axis.x(from);
   const width = Math.max(1, axis.x(Math.min(to, reached)) - x - 1);
-  const bar = (height: number, style: string) => svg`<rect x=${x} y=${-height / 2} width=${width} height=${height} rx=${Math.min(4, height / 2)} class="${hue(term)} ${style}" />`;
+  const bar = (height: number, style: string) =>
+    svg`<rect x=${x} y=${-height / 2} width=${width} height=${height} rx=${Math.min(4, height / 2)} class="${hue(term)} ${style}" />`;
   switch (role) {
-    case "spare": return nothing;
-    case "down": return svg`<path d="M${x} 0h${width}" class="downline" />`;
-    case "follower": case "learner": return bar(3, "solid faint");
-    case "candidate": case "pre_candidate": return bar(10, `body ${role}`);
+    case "spare":
+      return nothing;
+    case "down":
+      return svg`<path d="M${x} 0h${width}" class="downline" />`;
+    case "follower":
+    case "learner":
+      return bar(3, "solid faint");
+    case "candidate":
+    case "pre_candidate":
+      return bar(10, `body ${role}`);
     case "leader":
       return svg`${bar(14, "solid")}<text x=${x + 8} y="4" class="start inverse">${width > 110 ? `${from > at ? "will lead" : "leads"} term ${term}` : ""}</text>`;
   }
@@ -87,8 +120,12 @@ function writes(events: readonly RunEvent[], axis: Axis, reached: number) {
   const waits = times.flatMap((from, nth) => {
     const to = times[nth + 1] ?? reached;
     if (to - from < WAIT_MS || axis.x(to) - axis.x(from) < 80) return [];
-    const hasElection = events.some(({ at, what }) => at > from && at < to && what.kind === "role");
-    return hasElection ? [svg`<text x=${(axis.x(from) + axis.x(to)) / 2} y="4" class="bad">writes wait</text>`] : [];
+    const hasElection = events.some(
+      ({ at, what }) => at > from && at < to && what.kind === "role" && what.role !== "follower",
+    );
+    return hasElection
+      ? [svg`<text x=${(axis.x(from) + axis.x(to)) / 2} y="4" class="bad">writes wait</text>`]
+      : [];
   });
   return svg`<text y="4" class="axis start">Writes</text><path d=${ticks.join("")} class="acks" />${waits}`;
 }
@@ -103,10 +140,20 @@ function otherLanes(player: Player, other: Branch, axis: Axis, top: number) {
   return svg`<g class="other" transform="translate(0 ${top})" @pointerdown=${swap}>
     <rect x=${GUTTER} width=${axis.width - GUTTER} height=${height} fill="transparent" />
     <text y=${height / 2 + 4} class="axis start">Other</text>
-    ${lanes.map((spans, nth) => spans.filter((span) => axis.has(span.from, span.to) && !["down", "spare"].includes(span.role)).map(({ from, to, role, term }) =>
-      svg`<path d="M${axis.x(from)} ${nth * THIN_LANE + 2}H${axis.x(Math.min(to, other.reached))}"
-        class=${hue(term)} stroke="currentColor" stroke-width=${role === "leader" ? 4 : 0.6} />`))}
-    ${differs !== undefined && axis.has(differs) ? svg`<path d="M${axis.x(differs)} -2v${height + 2}" class="rule" />
-      <text x=${axis.x(differs) + 6} y=${height / 2 + 4} class="start strong halo">differs from here</text>` : nothing}
+    ${lanes.map((spans, nth) =>
+      spans
+        .filter((span) => axis.has(span.from, span.to) && !["down", "spare"].includes(span.role))
+        .map(
+          ({ from, to, role, term }) =>
+            svg`<path d="M${axis.x(from)} ${nth * THIN_LANE + 2}H${axis.x(Math.min(to, other.reached))}"
+        class=${hue(term)} stroke="currentColor" stroke-width=${role === "leader" ? 4 : 0.6} />`,
+        ),
+    )}
+    ${
+      differs !== undefined && axis.has(differs)
+        ? svg`<path d="M${axis.x(differs)} -2v${height + 2}" class="rule" />
+      <text x=${axis.x(differs) + 6} y=${height / 2 + 4} class="start strong halo">differs from here</text>`
+        : nothing
+    }
   </g>`;
 }

@@ -1,3 +1,14 @@
 /** The types that the build generates from `norikv-web`. */
 
-export type { ClientHistory, ClientOperation, ClusterFrame, ClusterNode, Happening, MessageItem, NodeRole, OpenedFile, PeerMessage, RunEvent } from "../../pkg/slim/norikv_web.js";
+export type {
+  ClientHistory,
+  ClientOperation,
+  ClusterFrame,
+  ClusterNode,
+  Happening,
+  MessageItem,
+  NodeRole,
+  OpenedFile,
+  PeerMessage,
+  RunEvent,
+} from "../../pkg/norikv_web.js";

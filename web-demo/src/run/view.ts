@@ -15,7 +15,12 @@ import { Player } from "./player";
 import { timeline } from "./timeline";
 import type { ClusterFrame, RunEvent } from "./types";
 
-const SPEEDS = new Map([[0.05, "Twenty times slower"], [0.2, "Five times slower"], [1, "As fast as life"], [10, "Ten times faster"]]);
+const SPEEDS = new Map([
+  [0.05, "Twenty times slower"],
+  [0.2, "Five times slower"],
+  [1, "As fast as life"],
+  [10, "Ten times faster"],
+]);
 /** A tab that was hidden or busy does not make up for the lost time. */
 const FRAME_MS_MAX = 100;
 
@@ -31,7 +36,7 @@ export abstract class RunView extends View {
   #isOpen = false;
   #refusal: string | undefined;
   #awaited: (() => RunEvent | undefined) | undefined;
-  #loop: Promise<void> | undefined;
+  #isLooping = false;
   readonly #resizes = new ResizeObserver(() => {
     this.axis.width = this.clientWidth - (innerWidth > 900 ? 64 : 32);
     this.requestUpdate();
@@ -62,7 +67,9 @@ export abstract class RunView extends View {
   }
 
   override address() {
-    return this.#isOpen ? address.write(this.player, this.params) : new URLSearchParams(this.params);
+    return this.#isOpen
+      ? address.write(this.player, this.params)
+      : new URLSearchParams(this.params);
   }
 
   override press({ key, shiftKey }: KeyboardEvent) {
@@ -85,7 +92,8 @@ export abstract class RunView extends View {
   protected act(...acts: string[]) {
     const { frame, at, isAtEnd } = this.player;
     const checksAt = frame?.checks_at ?? Infinity;
-    if (at >= checksAt + 1) this.warn(`The final checks take no actions. Go back before ${checksAt / 1000} s.`);
+    if (at >= checksAt + 1)
+      this.warn(`The final checks take no actions. Go back before ${checksAt / 1000} s.`);
     else if (isAtEnd) this.warn("The run has stopped. Go back in time to act.");
     else void this.player.act(...acts);
     this.requestUpdate();
@@ -109,21 +117,39 @@ export abstract class RunView extends View {
   protected verdict({ broken, undecided, at }: ClusterFrame): Verdict {
     if (broken) return { kind: "broken", title: "A promise was broken:", detail: broken.invariant };
     if (undecided) return { kind: "undecided", title: "Undecided:", detail: "the checker gave up" };
-    const writes = this.player.branch.events.filter((event) => event.at <= at && event.what.kind === "acknowledged");
-    return { kind: "kept", title: "No promise broken", detail: `in ${count(writes.length, "acknowledged write")}` };
+    const writes = this.player.branch.events.filter(
+      (event) => event.at <= at && event.what.kind === "acknowledged",
+    );
+    return {
+      kind: "kept",
+      title: "No promise broken",
+      detail: `in ${count(writes.length, "acknowledged write")}`,
+    };
   }
 
   override render() {
     const { frame, branch, at, failure, isBusy } = this.player;
-    this.ariaBusy = String(this.#refusal === undefined && (!this.#isOpen || (isBusy && !this.isPlaying)));
+    this.ariaBusy = String(
+      this.#refusal === undefined && (!this.#isOpen || (isBusy && !this.isPlaying)),
+    );
     if (this.#refusal !== undefined) {
-      return html`<main>${caption("This address does not open.", html`${this.#refusal}. <a href="#cluster">Start a new cluster.</a>`)}</main>`;
+      return html`<main>
+        ${caption("This address does not open.", html`${this.#refusal}. <a href="#cluster">Start a new cluster.</a>`)}
+      </main>`;
     }
     if (!frame || !this.#isOpen) {
-      return branch.reached > OPENS_AT_MS ? html`<main>${caption("The engine replays the run.", `It is at ${Math.round(branch.reached / 1000)} s.`)}</main>` : nothing;
+      return branch.reached > OPENS_AT_MS
+        ? html`<main>
+            ${caption("The engine replays the run.", `It is at ${Math.round(branch.reached / 1000)} s.`)}
+          </main>`
+        : nothing;
     }
     if (failure !== null) this.warn(`The engine stopped: ${reason(failure)}`);
-    this.judge(failure === null ? this.verdict(frame) : { kind: "broken", title: "The engine stopped", detail: "" });
+    this.judge(
+      failure === null
+        ? this.verdict(frame)
+        : { kind: "broken", title: "The engine stopped", detail: "" },
+    );
     this.axis.follow(at === NEVER ? branch.reached : at, this.isPlaying);
     return html`${this.main(frame)}${this.#footer(frame)}`;
   }
@@ -131,22 +157,48 @@ export abstract class RunView extends View {
   #footer(frame: ClusterFrame) {
     const { player } = this;
     const value = (event: Event) => Number((event.target as HTMLInputElement).value);
-    const last = player.branch.end === null ? Math.max(player.branch.reached, frame.checks_at ?? 0) : player.branch.end + 1;
+    const last =
+      player.branch.end === null
+        ? Math.max(player.branch.reached, frame.checks_at ?? 0)
+        : player.branch.end + 1;
     return html`<footer>
       <div class="bar">
-        ${iconButton("Previous event", () => this.#skip(-1))} ${iconButton(this.isPlaying ? "Pause" : "Play", () => this.#toggle())} ${iconButton("Next event", () => this.#skip(1))}
-        <select class="quiet" aria-label="Speed" @change=${(event: Event) => (this.#speed = value(event))}>
-          <option value="0">Automatic: ${SPEEDS.get(this.automaticSpeed(frame))?.toLowerCase()}</option>
+        ${iconButton("Previous event", () => this.#skip(-1))}
+        ${iconButton(this.isPlaying ? "Pause" : "Play", () => this.#toggle())}
+        ${iconButton("Next event", () => this.#skip(1))}
+        <select
+          class="quiet"
+          aria-label="Speed"
+          @change=${(event: Event) => (this.#speed = value(event))}
+        >
+          <option value="0">Auto: ${SPEEDS.get(this.automaticSpeed(frame))?.toLowerCase()}</option>
           ${[...SPEEDS].map(([speed, name]) => html`<option value=${speed}>${name}</option>`)}
         </select>
-        <input type="range" aria-label="Playhead" max=${Math.floor(last)} .value=${live(String(Math.floor(player.at)))} @input=${(event: Event) => this.seek(value(event))} />
-        <span class="gap"><span class="roomy">The real engine, in this tab · </span><button class="link" popovertarget="menu">seed ${frame.seed}</button>
-          <span class="roomy"> · step <span id="steps">${number(frame.steps)}</span> · <code id="hash">${frame.hash}</code></span></span>
+        <input
+          type="range"
+          aria-label="Playhead"
+          max=${Math.floor(last)}
+          .value=${live(String(Math.floor(player.at)))}
+          @input=${(event: Event) => this.seek(value(event))}
+        />
+        <span class="gap"
+          ><span class="roomy">The real engine, in this tab · </span
+          ><button class="link" popovertarget="menu">seed ${frame.seed}</button>
+          <span class="roomy">
+            · step <span id="steps">${number(frame.steps)}</span> ·
+            <code id="hash">${frame.hash}</code></span
+          ></span
+        >
         ${frame.checks_at === null ? nothing : html`<button @click=${() => this.seek(NEVER)}>To the end</button>`}
         ${player.other ? html`<button @click=${() => player.switchBranch()}>Other future</button>` : nothing}
         <button class="wide" @click=${() => this.act()}>Fork from here</button>
       </div>
-      ${timeline(player, this.axis, (at) => this.seek(at), () => this.requestUpdate())}
+      ${timeline(
+        player,
+        this.axis,
+        (at) => this.seek(at),
+        () => this.requestUpdate(),
+      )}
       <nori-menu id="menu" class="card" popover></nori-menu>
     </footer>`;
   }
@@ -162,7 +214,10 @@ export abstract class RunView extends View {
     if (until !== null) {
       const [fits, from] = [AWAITED.get(until), player.at];
       if (!fits) throw new Error(`\`until\` is one of ${[...AWAITED.keys()].join(", ")}`);
-      this.#awaited = () => player.branch.of(player.group).events.find((event, _, all) => event.at > from && fits(event, all));
+      this.#awaited = () =>
+        player.branch
+          .of(player.group)
+          .events.find((event, _, all) => event.at > from && fits(event, all));
     }
     this.#isOpen = true;
     const isPlaced = ["at", "step", "paused"].some((name) => query.has(name));
@@ -172,18 +227,21 @@ export abstract class RunView extends View {
 
   #skip(direction: 1 | -1, isFar = false) {
     this.pause();
-    this.player.skip(direction, isFar ? isTurningPoint : (event) => this.matters(event)).catch((error: unknown) => this.warn(error));
+    this.player
+      .skip(direction, isFar ? isTurningPoint : (event) => this.matters(event))
+      .catch((error: unknown) => this.warn(error));
   }
 
   #toggle() {
     this.isPlaying = !this.isPlaying;
-    this.#loop ??= this.#play();
+    if (!this.#isLooping) void this.#play();
     this.requestUpdate();
   }
 
   async #play() {
+    this.#isLooping = true;
     const { player } = this;
-    for (let last = performance.now(); ; ) {
+    for (let last = performance.now(); ;) {
       const now = await new Promise<number>(requestAnimationFrame);
       if (!this.isPlaying || !player.frame) break;
       const speed = this.#speed || this.automaticSpeed(player.frame);
@@ -200,6 +258,6 @@ export abstract class RunView extends View {
         this.reach();
       }
     }
-    this.#loop = undefined;
+    this.#isLooping = false;
   }
 }

@@ -15,12 +15,16 @@ import { STEPS, tourBar } from "./tour";
 const VIEWS = new Map<string, { title: string; load: () => Promise<{ default: new () => View }> }>([
   ["cluster", { title: "Cluster", load: () => Promise.resolve({ default: Cluster }) }],
   ["storage", { title: "Storage", load: () => import("../storage/view") }],
-["gossip", { title: "Gossip", load: () => import("../gossip/view") }],
+  ["gossip", { title: "Gossip", load: () => import("../gossip/view") }],
   ["clients", { title: "Clients", load: () => import("../clients/view") }],
 ]);
 /** These views show one run, which goes along from one to the other. */
 const SAME_RUN = ["cluster", "clients"];
-const MARKS: Record<Verdict["kind"], readonly [string, string]> = { kept: ["✓", "good"], broken: ["✕", "harm"], undecided: ["?", ""] };
+const MARKS: Record<Verdict["kind"], readonly [string, string]> = {
+  kept: ["✓", "good"],
+  broken: ["✕", "harm"],
+  undecided: ["?", ""],
+};
 const ADDRESS_INTERVAL_MS = 400;
 
 export class App extends LitElement {
@@ -40,10 +44,11 @@ export class App extends LitElement {
 
   override connectedCallback() {
     super.connectedCallback();
-    const on = (type: string, handle: (detail: never) => unknown) => this.addEventListener(type, (event) => {
-      handle((event as CustomEvent<never>).detail);
-      this.requestUpdate();
-    });
+    const on = (type: string, handle: (detail: never) => unknown) =>
+      this.addEventListener(type, (event) => {
+        handle((event as CustomEvent<never>).detail);
+        this.requestUpdate();
+      });
     on("verdict", (verdict: Verdict) => (this.#verdict = verdict));
     on("warning", (text: string) => (this.#notice = text));
     on("reached", () => this.#tour && (this.#tour.isReached = true));
@@ -68,12 +73,25 @@ export class App extends LitElement {
     };
     return html`<header>
         ${logo}
-        <nav>${[...VIEWS].map(([name, { title }]) => html`<a href="#${name}" aria-current=${name === this.#name ? "page" : "false"} @click=${(event: Event) => this.#switch(event, name)}>${title}</a>`)}</nav>
-        <p class="verdict wide"><b class=${style ?? ""}>${mark} ${this.#verdict?.title}</b> ${this.#verdict?.detail}</p>
-        <button @click=${this.#share}><span>${this.#isCopied ? "Copied" : "Share"}<span class="wide"> this moment</span></span></button>
+        <nav>
+          ${[...VIEWS].map(([name, { title }]) => html`<a href="#${name}" aria-current=${name === this.#name ? "page" : "false"} @click=${(event: Event) => this.#switch(event, name)}>${title}</a>`)}
+        </nav>
+        <p class="verdict wide">
+          <b class=${style ?? ""}>${mark} ${this.#verdict?.title}</b> ${this.#verdict?.detail}
+        </p>
+        <button @click=${this.#share}>
+          <span>${this.#isCopied ? "Copied" : "Share"}<span class="wide"> this moment</span></span>
+        </button>
       </header>
       ${this.#tour ? tourBar(this.#tour.step, this.#tour.isReached, leave) : nothing}
-      ${this.#notice ? html`<div class="strip" role="alert"><p>${this.#notice}</p><button @click=${() => this.#tell("")}>Close</button></div>` : nothing}
+      ${
+        this.#notice
+          ? html`<div class="strip" role="alert">
+              <p>${this.#notice}</p>
+              <button @click=${() => this.#tell("")}>Close</button>
+            </div>`
+          : nothing
+      }
       ${this.#view} ${keyList}`;
   }
 
@@ -91,7 +109,9 @@ export class App extends LitElement {
     this.#name = view;
     this.#tour = stop && { step, isReached: false };
     this.#tell(notice);
-    const loaded = await VIEWS.get(view)?.load().catch((error: unknown) => this.#tell(reason(error)));
+    const loaded = await VIEWS.get(view)
+      ?.load()
+      .catch((error: unknown) => this.#tell(reason(error)));
     if (!loaded || hash !== this.#hash) return;
     if (!customElements.get(`nori-${view}`)) customElements.define(`nori-${view}`, loaded.default);
     this.#view = Object.assign(new loaded.default(), { params: query });
@@ -110,7 +130,13 @@ export class App extends LitElement {
   }
 
   #switch(event: Event, view: string) {
-    if (!this.#view || view === this.#name || !SAME_RUN.includes(view) || !SAME_RUN.includes(this.#name)) return;
+    if (
+      !this.#view ||
+      view === this.#name ||
+      !SAME_RUN.includes(view) ||
+      !SAME_RUN.includes(this.#name)
+    )
+      return;
     event.preventDefault();
     const query = this.#view.address();
     if (this.querySelector("button[aria-label=Pause]")) query.set("play", "");
@@ -132,7 +158,8 @@ export class App extends LitElement {
     if (this.#tour || location.hash !== this.#hash) return;
     const moment = this.#moment();
     const acts = (hash: string) => parse(hash).query.get("acts");
-    if (moment !== this.#hash && (moment === this.#lastMoment || acts(moment) !== acts(this.#hash))) this.#write(moment);
+    if (moment !== this.#hash && (moment === this.#lastMoment || acts(moment) !== acts(this.#hash)))
+      this.#write(moment);
     this.#lastMoment = moment;
   }
 

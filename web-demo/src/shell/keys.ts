@@ -12,7 +12,16 @@ const KEYS = [
   ["F", "Fork from here"],
 ];
 
-export const keyList = html`<section id="keys" class="card" popover aria-label="Keys"><h2>Keys</h2><dl>${KEYS.map(([key, effect]) => html`<dt>${key}</dt><dd>${effect}</dd>`)}</dl></section>`;
+export const keyList = html`<section id="keys" class="card" popover aria-label="Keys">
+  <h2>Keys</h2>
+  <dl>
+    ${KEYS.map(
+      ([key, effect]) =>
+        html`<dt>${key}</dt>
+          <dd>${effect}</dd>`,
+    )}
+  </dl>
+</section>`;
 
 export function isForPage(event: KeyboardEvent) {
   if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey) return false;

@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { after } from "node:test";
 
 import axe from "axe-core";
-import { chromium, type Browser, type BrowserContextOptions, type Page } from "playwright-core";
+import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 
+import { launch } from "../../tools/chromium";
 import { root, serve } from "../serve.js";
 
 /** Virtual time is deterministic, but real time on a busy machine is not. */
@@ -18,12 +19,7 @@ let browser: Promise<Browser> | undefined;
 after(async () => (await browser)?.close());
 
 export async function newTab(options?: BrowserContextOptions): Promise<Page> {
-  const executablePath = process.env.CHROMIUM;
-  assert.ok(executablePath, "set CHROMIUM to the path of a Chromium");
-  browser ??= chromium.launch({
-    executablePath,
-    args: ["--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu"],
-  });
+  browser ??= launch();
   const page = await (await browser).newPage({ viewport: DESKTOP, ...options });
   page.setDefaultTimeout(TIMEOUT_MS);
   return page;
