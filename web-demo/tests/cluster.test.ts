@@ -137,7 +137,11 @@ test("a message is sent twice, dropped and held", () =>
 
 test("a node is added, drained, restored and replaced", () =>
   withRun("#cluster?at=4000", async (page) => {
+    await page.keyboard.type(String(FOLLOWER));
+    assert.ok(await button(page, "Drain").isDisabled());
+    await page.keyboard.press("Escape");
     await click(page, "Add a node");
+    await later(page, 7_000);
     await actOn(page, FOLLOWER, "Drain");
     await later(page, 25_000);
     await labelled(page, FOLLOWER, "drained");

@@ -71,12 +71,23 @@ fn group_and_nodes(violation: &Violation) -> (Option<GroupId>, Vec<NodeId>) {
         | Violation::CommittedOldTerm { node, group, .. }
         | Violation::UnsafeStop { node, group }
         | Violation::CommittedByFew { node, group, .. }
+        | Violation::UnsafeChange { node, group, .. }
+        | Violation::ElectedByFew { node, group, .. }
+        | Violation::RemovedMember { node, group }
+        | Violation::BegunOverPast { node, group }
+        | Violation::StoredByStranger { node, group }
+        | Violation::WatchIncomplete { node, group }
         | Violation::LeaderOverwrote { node, group, .. } => (Some(group), vec![node]),
         Violation::AcknowledgedTooEarly { group, .. }
         | Violation::AppliedTwice { group, .. }
         | Violation::HealthTooGood { group }
+        | Violation::WatchedWrong { group, .. }
+        | Violation::ScannedWrong { group, .. }
+        | Violation::TimeOff { group, .. }
         | Violation::NoLeader { group, .. } => (Some(group), Vec::new()),
         Violation::Unbounded { node, .. }
+        | Violation::TooManyMessages { node, .. }
+        | Violation::PassedToStranger { node, .. }
         | Violation::CannotOpen { node, .. }
         | Violation::Halted { node, .. } => (None, vec![node]),
         _ => (None, Vec::new()),

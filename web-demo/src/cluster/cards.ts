@@ -7,7 +7,7 @@ import { hue } from "../kit/shapes";
 import type { ClusterFrame, ClusterNode, NodeRole, PeerMessage } from "../run/types";
 import { glyph } from "./messages";
 import { ROLES } from "./ring";
-import { crossOver, cutOff, isCut } from "./situation";
+import { crossOver, cutOff, isCut, situation } from "./situation";
 import { chief, wording } from "./wording";
 
 export type Button = (label: string, act: string, style?: string) => unknown;
@@ -40,17 +40,20 @@ function nodeCard(
   button: Button,
 ) {
   const isDown = role === "down";
+  // The map refuses a drain that leaves fewer nodes than replicas.
+  const hasRoom =
+    frame.nodes.filter((node) => !node.draining).length > situation(frame).voters.length;
   return html`<h2>
       Node ${id}: ${ROLES[role]}<small
         >${voted_for === null ? "" : `voted for ${voted_for} in term ${term}`}</small
       >
     </h2>
-    <p>${DUTIES[role]}</p>
+    <p>${DUTIES[role]} ${hasRoom || draining ? "" : "To drain it, add a node first."}</p>
     <div class="row">
       ${isDown ? button("Restart", `restart.${id}`) : button("Kill", `kill.${id}`, "harm")}
       ${isDown ? nothing : [button("Pull its plug", `unplug.${id}`, "harm"), button("Pause it", `pause.${id}`), button("Skew its clock", `skew.${id}`)]}
       ${button(cutOff(frame).includes(id) ? "Reconnect" : "Cut it off", crossOver(frame, id))}
-      ${draining ? button("Restore", `restore.${id}`) : button("Drain", `drain.${id}`)}
+      ${draining ? button("Restore", `restore.${id}`) : button("Drain", hasRoom ? `drain.${id}` : "")}
       ${button("Replace", `replace.${id}`)}
       ${isDown || key < 0 ? nothing : button("Write here", `put.${id}.${key}`)}
     </div>`;

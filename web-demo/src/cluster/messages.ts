@@ -52,10 +52,10 @@ export function messages(
       isHeld ||
       (hasRoom && (["diamond", "spark"].includes(words.glyph) || isNew(item.kind, id)));
     if (hasTag) tagged.set(words.tag, point);
-    return svg`<g class="message ${term === null ? "" : hue(term)}" transform=${at(point)} data-pick="message.${id}"
-        role="button" tabindex="0" aria-label="${words.tag}, from node ${from} to node ${to}">
+    return svg`<g class="message ${term === null ? "" : hue(term)}" transform=${at(point)} data-pick="message.${id}">
       <path class="tail" d="M0-2.5V2.5L${-8 - 44 * Math.min(1, share * 3)} 0z" transform="rotate(${heading(places(from), places(to))})" />
-      <circle r="16" class=${isSelected ? "chosen" : "target"} />${glyph(words)}
+      <circle r="16" class=${isSelected ? "chosen" : "target"}
+        role="button" tabindex="0" aria-label="${words.tag}, from node ${from} to node ${to}" />${glyph(words)}
       <text y=${point.y < -70 ? 30 : -20} class="tag">${hasTag ? `${isHeld ? "held: " : ""}${words.tag}` : ""}</text>
     </g>`;
   };

@@ -100,9 +100,9 @@ function node(
   ];
   const isConcerned = frame.broken?.nodes.includes(id);
   const doubt = showsGossip ? doubts(frame, id) : "";
-  return svg`<g class="node ${colour(it)}" transform=${at(point)} data-pick=${pick} role="button" tabindex="0"
-      aria-label="Node ${id}: ${ROLES[role]}${hasReplica ? `, term ${term}` : ""}">
-    <circle r=${RADIUS + 17} class=${isConcerned ? "severed" : pick === selected ? "chosen" : "target"} />
+  return svg`<g class="node ${colour(it)}" transform=${at(point)} data-pick=${pick}>
+    <circle r=${RADIUS + 17} class=${isConcerned ? "severed" : pick === selected ? "chosen" : "target"} role="button" tabindex="0"
+      aria-label="Node ${id}: ${ROLES[role]}${hasReplica ? `, term ${term}` : ""}" />
     ${
       hasReplica
         ? svg`<circle r=${RADIUS + 10} class="track" />

@@ -62,7 +62,7 @@ export function deed({ what, node }: RunEvent): readonly [string, string] {
     ],
     drain: [
       `You asked to drain node ${one}`,
-      "Its replica moves as soon as another node has room. Add one if none has.",
+      "Its replicas move away, provided that enough other nodes have joined.",
     ],
     restore: [`You asked to restore node ${one}`, "It may hold replicas again."],
     replace: [

@@ -165,7 +165,11 @@ impl Simulation {
             ..status
         });
         let member = self.newest_map().and_then(|map| map.member(host.id));
-        let (log, durable_index) = self.invariants.log_tail(host.id, group, LOG_ENTRIES);
+        let (mut log, durable_index) = self.invariants.log_tail(host.id, group, LOG_ENTRIES);
+        // The checks remember the log of a disk that is lost.
+        if !self.invariants.is_present(host.id, group) {
+            log.clear();
+        }
         Machine {
             id: host.id,
             is_running: node.is_some(),
