@@ -147,6 +147,7 @@ test("a node is added, drained, restored and replaced", () =>
     await labelled(page, FOLLOWER, "drained");
     await labelled(page, 6, "term");
     await click(page, "Restore");
+    await later(page, 27_000);
     await actOn(page, LEADER, "Replace");
     await labelled(page, LEADER, "down");
     assert.equal(await page.locator(`[data-log="${LEADER}"] .cell`).count(), 0);

@@ -10,7 +10,7 @@ import found from "../src/found.json";
 import { serve } from "../tests/serve.js";
 import { launch } from "./chromium";
 
-const [WIDTH, HEIGHT, FROM_MS, TO_MS] = [1040, 720, 2_080, 3_200];
+const [WIDTH, HEIGHT, FROM_MS, TO_MS] = [1240, 812, 2_080, 3_200];
 const COLOURS = 63;
 const BYTES_MAX = 1e6;
 

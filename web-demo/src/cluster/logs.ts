@@ -31,7 +31,7 @@ export function logs({ nodes }: ClusterFrame, past: readonly RunEvent[]) {
     </g>`;
   };
   return html`<section class="card logs">
-    <h2>The logs<small>Each square is an entry; its number is the term.</small></h2>
+    <h2>The logs<small>A square is an entry, with its term.</small></h2>
     <svg
       viewBox="0 0 438 ${bottom}"
       role="img"

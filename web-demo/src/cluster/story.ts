@@ -109,7 +109,7 @@ function election(frame: ClusterFrame, past: readonly RunEvent[]): Sentence | un
   );
   const cause =
     harm && frame.at - harm.at < 3_000
-      ? `${deed(harm)[0]} ${duration(frame.at - harm.at)} ago. `
+      ? `${deed(harm)[0]}, ${duration(frame.at - harm.at)} ago. `
       : "";
   const [first] = candidates;
   const heir =
