@@ -331,7 +331,7 @@ impl<T> Network<T> {
         self.in_flight.remove(slot).map(|own| own.message)
     }
 
-    /// Puts a message into the network that arrives at `at`, whatever the order of its channel.
+    /// Schedules a message to arrive at `at`. It may overtake others on its channel.
     pub fn insert(&mut self, at: Mono, message: Message<T>) -> Slot {
         let arrived = false;
         self.in_flight.push(at, InFlight { message, arrived })

@@ -9,13 +9,13 @@ mod run;
 
 use norikv_sim::gossip::{GossipSimulation, GossipViolation, Journal};
 use norikv_types::Mono;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use self::faults::Faults;
 use self::frame::{GossipSetup, GossipTick};
 use self::run::{END_MS, GossipAct, GossipRun, TICK_MS};
+use crate::json;
 
 /// A cluster of SWIM members that all know each other at the start.
 #[wasm_bindgen]
@@ -117,10 +117,6 @@ pub fn replay_gossip(run: &str, at_ms: u32) -> Result<String, String> {
 
 fn parse<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     serde_json::from_str(text).map_err(|error| format!("The run cannot be read: {error}."))
-}
-
-fn json(value: &impl Serialize) -> String {
-    serde_json::to_string(value).expect("plain data has a JSON form")
 }
 
 #[cfg(test)]

@@ -14,12 +14,12 @@ mod machine;
 mod read;
 mod recovery;
 
-use serde::Serialize;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 use self::action::{ACTS_MAX, Act};
 use self::frame::StoreFrame;
 use self::machine::{END_MS, Machine, TICK_MS};
+use crate::json;
 
 /// A run of the storage view. It only goes forwards; to go back, make a new one.
 #[wasm_bindgen]
@@ -139,10 +139,6 @@ impl StorageWorld {
             self.done += 1;
         }
     }
-}
-
-fn json(value: &impl Serialize) -> String {
-    serde_json::to_string(value).expect("frames hold no maps")
 }
 
 #[cfg(test)]

@@ -24,7 +24,7 @@ const OUTAGE_MS: u32 = 2_000;
 /// The load runs for this long before time 0, so that the levels have their usual shape.
 const WARM_UP_MS: u32 = 49_000;
 const READS_PER_TICK: u32 = 2;
-/// A job takes about this many ticks whatever its size, so that a small one can be watched too.
+/// Every job takes about this many ticks, so that a small one can be watched too.
 const JOB_TICKS: u64 = 32;
 
 #[derive(Debug)]

@@ -77,7 +77,7 @@ impl Replica {
         let own = report(node).filter(|_| !health.missing().contains(&node));
         let leader = health.leader.and_then(report);
         let peer = leader.and_then(|leader| leader.peers.iter().find(|peer| peer.node == node.0));
-        // A new leader starts from 0 for each peer, whatever that peer holds.
+        // A new leader resets each peer's match index to 0.
         let matched = peer.map(|peer| peer.match_index).filter(|index| *index > 0);
         Self {
             node: node.0,
