@@ -72,7 +72,8 @@ fn down_node_and_its_groups_are_reported_with_remedies() {
     assert!(!exited_ok);
     // The remaining nodes may have no leader for a moment, which is another finding.
     let nodes = remedies(&found, "nodes");
-    let names_it = |remedy: &String| remedy.contains("norikv cluster remove 3");
+    let names_it =
+        |remedy: &String| remedy.contains("add a node and then run `norikv cluster remove 3");
     assert!(nodes.iter().any(names_it), "{found:?}");
     let groups = remedies(&found, "groups");
     assert!(

@@ -22,7 +22,10 @@ fn check_moves(survey: &Survey) -> Option<Finding> {
     let mut lines = summary.lines();
     let found = lines.next().unwrap_or_default();
     Some(match lines.next() {
-        Some(why) => Finding::problem("moves", "cluster", found, why),
+        Some(stall) => {
+            let (found, remedy) = stall.split_once("; ").unwrap_or((found, stall));
+            Finding::problem("moves", "cluster", found, remedy)
+        }
         None => Finding::healthy("moves", "cluster", found),
     })
 }

@@ -1,6 +1,7 @@
 //! Checks for nodes that do not answer or are not ready.
 
 use norikv_api::{ClusterBody, MemberBody};
+use norikv_node::health::Condition;
 
 use super::Finding;
 use crate::health::Survey;
@@ -16,7 +17,7 @@ pub(super) fn check(survey: &Survey) -> Vec<Finding> {
     let mut findings: Vec<Finding> = members
         .filter_map(|member| {
             let view = survey.view_of(member.node);
-            let (found, remedy) = diagnose(member, view)?;
+            let (found, remedy) = diagnose(survey, member, view)?;
             let place = format!("node {}", member.node);
             Some(Finding::problem("nodes", place, found, remedy))
         })
@@ -31,7 +32,11 @@ pub(super) fn check(survey: &Survey) -> Vec<Finding> {
 }
 
 /// Returns a node's problem and its remedy. `view` is the node's status, if it answered.
-fn diagnose(member: &MemberBody, view: Option<&ClusterBody>) -> Option<(String, String)> {
+fn diagnose(
+    survey: &Survey,
+    member: &MemberBody,
+    view: Option<&ClusterBody>,
+) -> Option<(String, String)> {
     let (found, remedy) = match view {
         None if member.state == "alive" && member.http.is_none() => (
             "it does not advertise a client address",
@@ -39,11 +44,7 @@ fn diagnose(member: &MemberBody, view: Option<&ClusterBody>) -> Option<(String, 
         ),
         None => {
             let found = format!("it does not answer; others see it as {}", member.state);
-            let remedy = format!(
-                "start it, or give it up with `norikv cluster remove {}`",
-                member.node
-            );
-            return Some((found, remedy));
+            return Some((found, remedy_for_missing(survey, member.node)));
         }
         Some(view) if view.halted => (
             "it stopped for a failure of its disk",
@@ -56,4 +57,22 @@ fn diagnose(member: &MemberBody, view: Option<&ClusterBody>) -> Option<(String, 
         Some(_) => return None,
     };
     Some((found.to_owned(), remedy.to_owned()))
+}
+
+/// `cluster remove` needs a majority, and enough nodes that take the replicas.
+fn remedy_for_missing(survey: &Survey, node: u64) -> String {
+    let lacks_room = survey.map.as_ref().is_some_and(|map| {
+        let others = map
+            .members
+            .iter()
+            .filter(|own| own.node != node && own.role == "active");
+        others.count() < map.replication as usize
+    });
+    if !survey.groups_in(Condition::NoMajority).is_empty() {
+        "start it; if it is lost, see `norikv cluster recover --help`".to_owned()
+    } else if lacks_room {
+        format!("start it, or add a node and then run `norikv cluster remove {node}`")
+    } else {
+        format!("start it, or give it up with `norikv cluster remove {node}`")
+    }
 }
