@@ -96,7 +96,7 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
     await enter(page, "norikv_…");
     await shows(page, "[role=alert]", "That is no token");
     await enter(page, "norikv_short");
-    await shows(page, "[role=alert]", "a complete token");
+    await shows(page, "[role=alert]", "a token has 59 characters");
     await enter(page, shop);
     await shows(page, "[role=alert]", "has scope write, but this request needs admin");
     await enter(page, token);
@@ -108,7 +108,7 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
 
   await t.test("nodes show disks and beliefs, and names are text", async () => {
     await shows(page, "#nodes li", `zone ${ZONE}`);
-    await shows(page, "#nodes li", "gossip: alive to nodes 1 and 2");
+    await shows(page, "#nodes li", "gossip: alive according to nodes 1 and 2");
     await shows(page, "#nodes li", /iB\s+free/);
     assertFields(await nextOverview(page));
   });
@@ -134,6 +134,7 @@ withNodes("a cluster that requires tokens", async (page, cluster, t) => {
     await shows(page, "#nodes li", /draining.*gives up 8/s);
     await shows(page, "#ring", "leaves the group");
     await shows(page, "#findings code", "norikv cluster resume");
+    await shows(page, "#findings li", "Cluster: nothing moves: paused.");
     for (const line of ["restore 3", "set replication 3", "resume"]) await change(line);
   });
 
@@ -210,5 +211,7 @@ withNodes("the address that `norikv dev` prints", async (page, cluster, t) => {
     await page.getByLabel("Go to group").fill("777");
     await page.keyboard.press("Enter");
     await shows(page, ".matrix [aria-pressed=true]", "777");
+    await page.evaluate(() => (location.hash = "group=300"));
+    await shows(page, ".matrix [aria-pressed=true]", "300");
   });
 });

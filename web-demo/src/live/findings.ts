@@ -10,7 +10,7 @@ import { prose } from "./words";
 const OPEN_MAX = 8;
 
 export function findings(all: Finding[]) {
-  const problems = all.filter(({ remedy }) => remedy !== null);
+  const problems = problemsOf(all);
   const passed = all.filter(({ remedy }) => remedy === null);
   return html`<section class="card list" id="findings">
     <h2>
@@ -22,7 +22,7 @@ export function findings(all: Finding[]) {
       <small>as <code>norikv doctor</code> says it</small>
     </h2>
     <ul>
-      ${arrange(problems).map(
+      ${problems.map(
         ({ place, found, remedy }) =>
           html`<li>
             <b>${capital(place)}:</b> ${found}.
@@ -38,7 +38,8 @@ export function findings(all: Finding[]) {
 }
 
 /** Puts the groups first, whose worst problem doctor lists last, and joins the places of equal findings. */
-function arrange(problems: Finding[]) {
+export function problemsOf(all: Finding[]) {
+  const problems = all.filter(({ remedy }) => remedy !== null);
   const groups = problems.filter(({ check }) => check === "groups").reverse();
   const joined: Finding[] = [];
   for (const own of new Set([...groups, ...problems])) {

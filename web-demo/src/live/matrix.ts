@@ -21,11 +21,12 @@ export interface Choice {
   select: (id: string) => void;
   /** The number of columns that fit. */
   columns: number;
-  page: number;
+  /** The page that the visitor has turned to. By default it is that of the selected group. */
+  page: number | undefined;
   turn: (page: number) => void;
 }
 
-const ROW = 40;
+const ROW = 44;
 const HEAD = 28;
 const ORDER = Object.keys(CONDITIONS);
 const SHORT = new Intl.NumberFormat("en", { notation: "compact" });
@@ -40,7 +41,8 @@ export const columnsIn = (width: number) =>
 
 export function matrix({ nodes, groups }: Overview, choice: Choice) {
   const pages = Math.ceil(groups.length / choice.columns);
-  const page = Math.min(choice.page, pages - 1);
+  const own = Math.floor(byTrouble(groups).indexOf(choice.selected) / choice.columns);
+  const page = Math.min(choice.page ?? own, pages - 1);
   const shown = byTrouble(groups).slice(page * choice.columns, (page + 1) * choice.columns);
   return html`<section aria-label="Groups">
     <div class="matrix">
@@ -92,7 +94,7 @@ function cell(group: Group, node: number) {
   if (group.arriving.includes(node)) note = "joins";
   if (group.leaving.includes(node)) note = "goes";
   return svg`${own ? svg`<g class=${hueOf(own)}>${replica(own.role, 10)}</g>` : svg`<circle class="none" r="1.5" />`}
-    <text class="note" y="23">${note}</text>`;
+    <text class="note" y="21">${note}</text>`;
 }
 
 function tally(groups: Group[]) {

@@ -26,7 +26,8 @@ function row(node: Member, groups: Group[]) {
   const gets = groups.filter(({ arriving }) => arriving.includes(id)).length;
   const gives = groups.filter(({ leaving }) => leaving.includes(id)).length;
   const beliefs = Object.entries(node.beliefs).map(
-    ([state, by]) => `${state} to ${by.length > 4 ? count(by.length, "node") : named("node", by)}`,
+    ([state, by]) =>
+      `${state} according to ${by.length > 4 ? count(by.length, "node") : named("node", by)}`,
   );
   return html`<li>
     <div class="split">

@@ -4,6 +4,7 @@ import { html } from "lit";
 
 import { capital, count, named } from "../kit/format";
 import { caption } from "../kit/parts";
+import { problemsOf } from "./findings";
 import type { History } from "./history";
 import { isMoving, type Outage, type Overview } from "./overview";
 import type { Answer } from "./source";
@@ -45,7 +46,7 @@ export function sentence(
     );
   }
 
-  const problems = findings.filter(({ remedy }) => remedy !== null);
+  const problems = problemsOf(findings);
   const problem = problems.at(-1);
   if (problem) {
     return caption(

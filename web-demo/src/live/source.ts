@@ -12,10 +12,10 @@ const TIMEOUT_MS = 6000;
 
 export async function ask(token: string): Promise<Answer> {
   // `fetch` throws for what cannot be in a header, which would look like a silent node.
-  if (!/^[!-~]{0,1000}$/.test(token)) {
+  if (!/^(norikv_[!-~]{52})?$/.test(token)) {
     return {
       kind: "locked",
-      message: "that is no token; a token is one word that begins with `norikv_`",
+      message: "that is no token; a token has 59 characters, and begins with `norikv_`",
     };
   }
   try {

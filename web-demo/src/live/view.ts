@@ -26,7 +26,7 @@ export class Live extends LitElement {
   #history = new History();
   /** The group that is open while the address names none. */
   #first: string | undefined;
-  #page = 0;
+  #page: number | undefined;
   #columns = 8;
   #unlocked: (() => void) | undefined;
 
@@ -37,7 +37,10 @@ export class Live extends LitElement {
   protected override firstUpdated() {
     const update = () => this.requestUpdate();
     addEventListener("resize", update);
-    addEventListener("hashchange", update);
+    addEventListener("hashchange", () => {
+      this.#page = undefined;
+      update();
+    });
     // The age in the header grows while a request hangs.
     setInterval(update, PAUSE_MS);
     void this.#poll();
@@ -135,7 +138,9 @@ export class Live extends LitElement {
       this.#page = page;
       this.requestUpdate();
     };
-    return html`${matrix(overview, { selected, select, columns: this.#columns, page: this.#page, turn })}
+    // Without a choice of the visitor, the groups in trouble show.
+    const page = this.#page ?? (location.hash === `#group=${selected.id}` ? undefined : 0);
+    return html`${matrix(overview, { selected, select, columns: this.#columns, page, turn })}
       <div class="group">${ring(selected)} ${logs(selected)}</div>`;
   }
 }

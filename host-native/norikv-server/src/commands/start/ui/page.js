@@ -32,13 +32,13 @@ super(...arguments),this.renderOptions={host:this},this._$Do=void 0}createRender
     <circle r="8.5" fill="none" stroke="currentColor" stroke-width="4" />
     <circle r="3.2" class="t3 solid" /></svg
   ><span>NoriKV</span>
-</div>`;function Ne(e,t){switch(e){case`leader`:return Fe(6,t*1.1);case`candidate`:case`pre_candidate`:return Fe(4,t*1.15);case`learner`:return Pe(t*.7);case`follower`:case`down`:return Pe(t)}}var Pe=e=>`M0 ${-e}a${e} ${e} 0 0 1 0 ${2*e}a${e} ${e} 0 0 1 0 ${-2*e}`;function Fe(e,t){return`M${Array.from({length:e},(n,r)=>{let i=2*Math.PI*r/e;return`${(t*Math.sin(i)).toFixed(1)} ${(-t*Math.cos(i)).toFixed(1)}`}).join(`L`)}Z`}var Ie=new Intl.NumberFormat(`en`),Le=new Intl.ListFormat(`en-GB`),B=e=>Ie.format(e),V=(e,t,n=`${t}s`)=>`${B(e)} ${e===1?t:n}`,Re=(e,t)=>`${e}${t.length===1?``:`s`} ${Le.format(t.map(String))}`,H=e=>e.charAt(0).toUpperCase()+e.slice(1),U={no_majority:`without a majority`,unknown:`out of reach`,no_leader:`without a leader`,degraded:`short of a voter`,serves:`serving`},ze={ready:`serves`,not_ready:`cannot serve`,halted:`has a failed disk`,silent:`does not answer`,invited:`has not joined yet`},Be={leader:`leader`,follower:`follower`,candidate:`candidate`,pre_candidate:`pre-candidate`,learner:`learner`,down:`missing`},W=({id:e})=>e===`map`?`the map`:`group ${e}`,G=({log:e})=>e?Ae(e.term):`muted`;function Ve(e){let t=Math.min(4,Math.floor(Math.log2(Math.max(1,e))/10));return`${(e/1024**t).toFixed(+!!t)} ${[`B`,`KiB`,`MiB`,`GiB`,`TiB`][t]??``}`}var He=e=>e<12e4?`${Math.round(e/1e3)} s`:`${Math.round(e/6e4)} min`,K=e=>D`${H(e).split("`").map((e,t)=>t%2?D`<code>${e}</code>`:e)}.`,Ue=8;function We(e){let t=e.filter(({remedy:e})=>e!==null),n=e.filter(({remedy:e})=>e===null);return D`<section class="card list" id="findings">
+</div>`;function Ne(e,t){switch(e){case`leader`:return Fe(6,t*1.1);case`candidate`:case`pre_candidate`:return Fe(4,t*1.15);case`learner`:return Pe(t*.7);case`follower`:case`down`:return Pe(t)}}var Pe=e=>`M0 ${-e}a${e} ${e} 0 0 1 0 ${2*e}a${e} ${e} 0 0 1 0 ${-2*e}`;function Fe(e,t){return`M${Array.from({length:e},(n,r)=>{let i=2*Math.PI*r/e;return`${(t*Math.sin(i)).toFixed(1)} ${(-t*Math.cos(i)).toFixed(1)}`}).join(`L`)}Z`}var Ie=new Intl.NumberFormat(`en`),Le=new Intl.ListFormat(`en-GB`),B=e=>Ie.format(e),V=(e,t,n=`${t}s`)=>`${B(e)} ${e===1?t:n}`,Re=(e,t)=>`${e}${t.length===1?``:`s`} ${Le.format(t.map(String))}`,H=e=>e.charAt(0).toUpperCase()+e.slice(1),U={no_majority:`without a majority`,unknown:`out of reach`,no_leader:`without a leader`,degraded:`short of a voter`,serves:`serving`},ze={ready:`serves`,not_ready:`cannot serve`,halted:`has a failed disk`,silent:`does not answer`,invited:`has not joined yet`},Be={leader:`leader`,follower:`follower`,candidate:`candidate`,pre_candidate:`pre-candidate`,learner:`learner`,down:`missing`},W=({id:e})=>e===`map`?`the map`:`group ${e}`,G=({log:e})=>e?Ae(e.term):`muted`;function Ve(e){let t=Math.min(4,Math.floor(Math.log2(Math.max(1,e))/10));return`${(e/1024**t).toFixed(+!!t)} ${[`B`,`KiB`,`MiB`,`GiB`,`TiB`][t]??``}`}var He=e=>e<12e4?`${Math.round(e/1e3)} s`:`${Math.round(e/6e4)} min`,K=e=>D`${H(e).split("`").map((e,t)=>t%2?D`<code>${e}</code>`:e)}.`,Ue=8;function We(e){let t=Ge(e),n=e.filter(({remedy:e})=>e===null);return D`<section class="card list" id="findings">
     <h2>
       ${t.length?`${V(t.length,`finding needs`,`findings need`)} attention`:D`<span class="good">✓ All is well</span>`}
       <small>as <code>norikv doctor</code> says it</small>
     </h2>
     <ul>
-      ${Ge(t).map(({place:e,found:t,remedy:n})=>D`<li>
+      ${t.map(({place:e,found:t,remedy:n})=>D`<li>
             <b>${H(e)}:</b> ${t}.
             <p>${K(n??``)}</p>
           </li>`)}
@@ -47,7 +47,7 @@ super(...arguments),this.renderOptions={host:this},this._$Do=void 0}createRender
       <summary>${V(n.length,`check`)} passed</summary>
       ${n.map(({place:e,found:t})=>D`<p class="small">${K(`${e}: ${t}`)}</p>`)}
     </details>
-  </section>`}function Ge(e){let t=e.filter(({check:e})=>e===`groups`).reverse(),n=[];for(let r of new Set([...t,...e])){let e=n.find(({found:e,remedy:t})=>e===r.found&&t===r.remedy);e?e.place+=`, ${r.place}`:n.push({...r})}return n}var q=(e,t)=>e.replicas.find(e=>e.node===t),J=({state:e})=>e===`silent`||e===`halted`,Ke=({condition:e})=>e===`serves`||e===`degraded`,qe=e=>e.arriving.length+e.leaving.length>0,Y=12e4,Je=class{#e=new Map;heard=new Map;#t;of(e){let t=this.#e.get(e.id)??{spans:[],commits:[]};return this.#e.set(e.id,t),t}add(e,t){for(let{id:n,state:r}of e.nodes)r!==`silent`&&r!==`invited`&&this.heard.set(n,t);for(let n of e.groups)Ye(this.of(n),n,this.#t??t,t);this.#t=t}interrupt(){this.#t=void 0}};function Ye(e,t,n,r){for(let{node:i,role:a,log:o}of t.replicas){let t=o?.term??0,s=e.spans.findLast(e=>e.node===i);s?.to===n&&s.role===a&&s.term===t?s.to=r:e.spans.push({node:i,role:a,term:t,from:n,to:r})}let i=q(t,t.leader)?.log?.commit;i!==void 0&&e.commit!==void 0&&i>e.commit&&r>n&&e.commits.push({from:n,to:r,entries:i-e.commit}),e.commit=i??(r>n?e.commit:void 0),e.spans=e.spans.filter(e=>e.to>r-Y),e.commits=e.commits.filter(e=>e.from>r-Y)}var Xe=18,Ze=22,Qe=[Y/6,Y/2];function $e(e,{spans:t,commits:n},r){let i=r-Math.min(...t.map(({from:e})=>e)),a=Qe.find(e=>e>=i)??12e4,o=e=>Math.max(0,100-100*(r-e)/a),s=[...new Set(t.map(({node:e})=>e))].sort((e,t)=>e-t),c=Ze+(s.length+1)*Xe,l=n.map(e=>({...e,rate:1e3*e.entries/(e.to-e.from)})),u=Math.max(...l.map(({rate:e})=>e)),d=l.find(({to:e})=>e===r)?.rate??0;return D`<footer>
+  </section>`}function Ge(e){let t=e.filter(({remedy:e})=>e!==null),n=t.filter(({check:e})=>e===`groups`).reverse(),r=[];for(let e of new Set([...n,...t])){let t=r.find(({found:t,remedy:n})=>t===e.found&&n===e.remedy);t?t.place+=`, ${e.place}`:r.push({...e})}return r}var q=(e,t)=>e.replicas.find(e=>e.node===t),J=({state:e})=>e===`silent`||e===`halted`,Ke=({condition:e})=>e===`serves`||e===`degraded`,qe=e=>e.arriving.length+e.leaving.length>0,Y=12e4,Je=class{#e=new Map;heard=new Map;#t;of(e){let t=this.#e.get(e.id)??{spans:[],commits:[]};return this.#e.set(e.id,t),t}add(e,t){for(let{id:n,state:r}of e.nodes)r!==`silent`&&r!==`invited`&&this.heard.set(n,t);for(let n of e.groups)Ye(this.of(n),n,this.#t??t,t);this.#t=t}interrupt(){this.#t=void 0}};function Ye(e,t,n,r){for(let{node:i,role:a,log:o}of t.replicas){let t=o?.term??0,s=e.spans.findLast(e=>e.node===i);s?.to===n&&s.role===a&&s.term===t?s.to=r:e.spans.push({node:i,role:a,term:t,from:n,to:r})}let i=q(t,t.leader)?.log?.commit;i!==void 0&&e.commit!==void 0&&i>e.commit&&r>n&&e.commits.push({from:n,to:r,entries:i-e.commit}),e.commit=i??(r>n?e.commit:void 0),e.spans=e.spans.filter(e=>e.to>r-Y),e.commits=e.commits.filter(e=>e.from>r-Y)}var X=18,Xe=22,Ze=[Y/6,Y/2];function Qe(e,{spans:t,commits:n},r){let i=r-Math.min(...t.map(({from:e})=>e)),a=Ze.find(e=>e>=i)??12e4,o=e=>Math.max(0,100-100*(r-e)/a),s=[...new Set(t.map(({node:e})=>e))].sort((e,t)=>e-t),c=Xe+(s.length+1)*X,l=n.map(e=>({...e,rate:1e3*e.entries/(e.to-e.from)})),u=Math.max(...l.map(({rate:e})=>e)),d=l.find(({to:e})=>e===r)?.rate??0;return D`<footer>
     <div class="bar">
       <span
         ><b>${H(W(e))}</b> <span class="wide">as this page has seen it</span></span
@@ -60,28 +60,28 @@ super(...arguments),this.renderOptions={host:this},this._$Do=void 0}createRender
       aria-label="The roles in ${W(e)} over the last ${a/1e3} s"
     >
       <svg width="68" height=${c}>
-        ${[...s.map(e=>`Node ${e}`),`Commits`].map((e,t)=>O`<text class="axis start" y=${Ze+t*Xe+12}>${e}</text>`)}
+        ${[...s.map(e=>`Node ${e}`),`Commits`].map((e,t)=>O`<text class="axis start" y=${Xe+t*X+12}>${e}</text>`)}
       </svg>
       <svg width="100%" height=${c}>
         ${[25,50,75].map(e=>O`<line class="grid" x1="${e}%" x2="${e}%" y1=${18} y2=${c} />
           <text class="axis" x="${e}%" y="12">−${a*(100-e)/1e5} s</text>`)}
         <text class="strong end" x="100%" y="12">latest</text>
         ${t.map(e=>{let t=o(e.to)-o(e.from);return O`<svg class="span ${Ae(e.term)}" x="${o(e.from)}%" width="${t}%"
-            y=${Ze+s.indexOf(e.node)*Xe} height="16">${et(e,t*innerWidth/100)}</svg>`})}
+            y=${Xe+s.indexOf(e.node)*X} height="16">${$e(e,t*innerWidth/100)}</svg>`})}
         ${l.map(({to:e,rate:t})=>O`<line class="commits" x1="${o(e)}%" x2="${o(e)}%"
           y1=${c} y2=${c-3-12*t/u} />`)}
       </svg>
     </div>
-  </footer>`}function et({role:e,term:t},n){switch(e){case`leader`:return O`<rect class="solid" width="100%" height="16" rx="4" />
-        ${n>125?O`<text class="id leader start" x="8" y="12">leads term ${t}</text>`:A}`;case`candidate`:case`pre_candidate`:return O`<rect class="body ${e}" y="3" width="100%" height="10" rx="3" />`;case`follower`:case`learner`:return O`<rect class="solid" opacity="0.45" y="6.5" width="100%" height="3" rx="1.5" />`;case`down`:return O`<line class="body down" x2="100%" y1="8" y2="8" />`}}var tt=20;function nt(e){let t=e.replicas.flatMap(({log:e})=>e??[]),n=Math.max(0,Math.min(...t.map(({commit:e})=>e))-tt),r=Math.max(n+1,...t.map(e=>e.last)),i=e=>`${100*Math.max(0,e-n)/(r-n)}%`;return D`<section class="card" id="logs">
+  </footer>`}function $e({role:e,term:t},n){switch(e){case`leader`:return O`<rect class="solid" width="100%" height="16" rx="4" />
+        ${n>125?O`<text class="id leader start" x="8" y="12">leads term ${t}</text>`:A}`;case`candidate`:case`pre_candidate`:return O`<rect class="body ${e}" y="3" width="100%" height="10" rx="3" />`;case`follower`:case`learner`:return O`<rect class="solid" opacity="0.45" y="6.5" width="100%" height="3" rx="1.5" />`;case`down`:return O`<line class="body down" x2="100%" y1="8" y2="8" />`}}var et=20;function tt(e){let t=e.replicas.flatMap(({log:e})=>e??[]),n=Math.max(0,Math.min(...t.map(({commit:e})=>e))-et),r=Math.max(n+1,...t.map(e=>e.last)),i=e=>`${100*Math.max(0,e-n)/(r-n)}%`;return D`<section class="card" id="logs">
     <h2>
       ${H(W(e))}
       <span class="state ${Ke(e)?`muted`:`harm`}">${U[e.condition]}</span>
     </h2>
     <ul>
-      ${e.replicas.map(e=>rt(e,i))}
+      ${e.replicas.map(e=>nt(e,i))}
     </ul>
-  </section>`}function rt(e,t){let{node:n,role:r,log:i,lag:a}=e;return D`<li class=${G(e)}>
+  </section>`}function nt(e,t){let{node:n,role:r,log:i,lag:a}=e;return D`<li class=${G(e)}>
     <svg width="30" height="30" viewBox="-15 -15 30 30" role="img" aria-label="Node ${n}">
       ${z(r,12,n)}
     </svg>
@@ -101,46 +101,46 @@ super(...arguments),this.renderOptions={host:this},this._$Do=void 0}createRender
 * Copyright 2017 Google LLC
 * SPDX-License-Identifier: BSD-3-Clause
 */
-var it={ATTRIBUTE:1,CHILD:2,PROPERTY:3,BOOLEAN_ATTRIBUTE:4,EVENT:5,ELEMENT:6},at=e=>(...t)=>({_$litDirective$:e,values:t}),ot=class{constructor(e){}get _$AU(){return this._$AM._$AU}_$AT(e,t,n){this._$Ct=e,this._$AM=t,this._$Ci=n}_$AS(e,t){return this.update(e,t)}update(e,t){return this.render(...t)}},{I:st}=Ee,ct=e=>e,lt=()=>document.createComment(``),X=(e,t,n)=>{
+var rt={ATTRIBUTE:1,CHILD:2,PROPERTY:3,BOOLEAN_ATTRIBUTE:4,EVENT:5,ELEMENT:6},it=e=>(...t)=>({_$litDirective$:e,values:t}),at=class{constructor(e){}get _$AU(){return this._$AM._$AU}_$AT(e,t,n){this._$Ct=e,this._$AM=t,this._$Ci=n}_$AS(e,t){return this.update(e,t)}update(e,t){return this.render(...t)}},{I:ot}=Ee,st=e=>e,ct=()=>document.createComment(``),Z=(e,t,n)=>{
 /**
 * @license
 * Copyright 2020 Google LLC
 * SPDX-License-Identifier: BSD-3-Clause
 */
-let r=e._$AA.parentNode,i=t===void 0?e._$AB:t._$AA;if(n===void 0)n=new st(r.insertBefore(lt(),i),r.insertBefore(lt(),i),e,e.options);else{let t=n._$AB.nextSibling,a=n._$AM,o=a!==e;if(o){let t;n._$AQ?.(e),n._$AM=e,n._$AP!==void 0&&(t=e._$AU)!==a._$AU&&n._$AP(t)}if(t!==i||o){let e=n._$AA;for(;e!==t;){let t=ct(e).nextSibling;ct(r).insertBefore(e,i),e=t}}}return n},Z=(e,t,n=e)=>(e._$AI(t,n),e),ut={},dt=(e,t=ut)=>e._$AH=t,ft=e=>e._$AH,pt=e=>{e._$AR(),e._$AA.remove()},mt=(e,t,n)=>{
+let r=e._$AA.parentNode,i=t===void 0?e._$AB:t._$AA;if(n===void 0)n=new ot(r.insertBefore(ct(),i),r.insertBefore(ct(),i),e,e.options);else{let t=n._$AB.nextSibling,a=n._$AM,o=a!==e;if(o){let t;n._$AQ?.(e),n._$AM=e,n._$AP!==void 0&&(t=e._$AU)!==a._$AU&&n._$AP(t)}if(t!==i||o){let e=n._$AA;for(;e!==t;){let t=st(e).nextSibling;st(r).insertBefore(e,i),e=t}}}return n},Q=(e,t,n=e)=>(e._$AI(t,n),e),lt={},ut=(e,t=lt)=>e._$AH=t,dt=e=>e._$AH,ft=e=>{e._$AR(),e._$AA.remove()},pt=(e,t,n)=>{
 /**
 * @license
 * Copyright 2017 Google LLC
 * SPDX-License-Identifier: BSD-3-Clause
 */
-let r=new Map;for(let i=t;i<=n;i++)r.set(e[i],i);return r},ht=at(class extends ot{constructor(e){if(super(e),e.type!==it.CHILD)throw Error(`repeat() can only be used in text expressions`)}dt(e,t,n){let r;n===void 0?n=t:t!==void 0&&(r=t);let i=[],a=[],o=0;for(let t of e)i[o]=r?r(t,o):o,a[o]=n(t,o),o++;return{values:a,keys:i}}render(e,t,n){return this.dt(e,t,n).values}update(e,[t,n,r]){let i=ft(e),{values:a,keys:o}=this.dt(t,n,r);if(!Array.isArray(i))return this.ut=o,a;let s=this.ut??=[],c=[],l,u,d=0,f=i.length-1,p=0,m=a.length-1;for(;d<=f&&p<=m;)if(i[d]===null)d++;else if(i[f]===null)f--;else if(s[d]===o[p])c[p]=Z(i[d],a[p]),d++,p++;else if(s[f]===o[m])c[m]=Z(i[f],a[m]),f--,m--;else if(s[d]===o[m])c[m]=Z(i[d],a[m]),X(e,c[m+1],i[d]),d++,m--;else if(s[f]===o[p])c[p]=Z(i[f],a[p]),X(e,i[d],i[f]),f--,p++;else if(l===void 0&&(l=mt(o,p,m),u=mt(s,d,f)),l.has(s[d])){if(l.has(s[f])){let t=u.get(o[p]),n=t===void 0?null:i[t];if(n===null){let t=X(e,i[d]);Z(t,a[p]),c[p]=t}else c[p]=Z(n,a[p]),X(e,i[d],n),i[t]=null;p++}else pt(i[f]),f--}else pt(i[d]),d++;for(;p<=m;){let t=X(e,c[m+1]);Z(t,a[p]),c[p++]=t}for(;d<=f;){let e=i[d++];e!==null&&pt(e)}return this.ut=o,dt(e,c),k}}),Q=40,gt=28,_t=Object.keys(U),vt=new Intl.NumberFormat(`en`,{notation:`compact`}),yt=e=>2*_t.indexOf(e.condition)-Number(qe(e)),bt=e=>e.toSorted((e,t)=>yt(e)-yt(t)),xt=e=>Math.max(1,Math.floor((e-68)/(e<500?32:36)));function St({nodes:e,groups:t},n){let r=Math.ceil(t.length/n.columns),i=Math.min(n.page,r-1),a=bt(t).slice(i*n.columns,(i+1)*n.columns);return D`<section aria-label="Groups">
+let r=new Map;for(let i=t;i<=n;i++)r.set(e[i],i);return r},mt=it(class extends at{constructor(e){if(super(e),e.type!==rt.CHILD)throw Error(`repeat() can only be used in text expressions`)}dt(e,t,n){let r;n===void 0?n=t:t!==void 0&&(r=t);let i=[],a=[],o=0;for(let t of e)i[o]=r?r(t,o):o,a[o]=n(t,o),o++;return{values:a,keys:i}}render(e,t,n){return this.dt(e,t,n).values}update(e,[t,n,r]){let i=dt(e),{values:a,keys:o}=this.dt(t,n,r);if(!Array.isArray(i))return this.ut=o,a;let s=this.ut??=[],c=[],l,u,d=0,f=i.length-1,p=0,m=a.length-1;for(;d<=f&&p<=m;)if(i[d]===null)d++;else if(i[f]===null)f--;else if(s[d]===o[p])c[p]=Q(i[d],a[p]),d++,p++;else if(s[f]===o[m])c[m]=Q(i[f],a[m]),f--,m--;else if(s[d]===o[m])c[m]=Q(i[d],a[m]),Z(e,c[m+1],i[d]),d++,m--;else if(s[f]===o[p])c[p]=Q(i[f],a[p]),Z(e,i[d],i[f]),f--,p++;else if(l===void 0&&(l=pt(o,p,m),u=pt(s,d,f)),l.has(s[d])){if(l.has(s[f])){let t=u.get(o[p]),n=t===void 0?null:i[t];if(n===null){let t=Z(e,i[d]);Q(t,a[p]),c[p]=t}else c[p]=Q(n,a[p]),Z(e,i[d],n),i[t]=null;p++}else ft(i[f]),f--}else ft(i[d]),d++;for(;p<=m;){let t=Z(e,c[m+1]);Q(t,a[p]),c[p++]=t}for(;d<=f;){let e=i[d++];e!==null&&ft(e)}return this.ut=o,ut(e,c),k}}),ht=44,gt=28,_t=Object.keys(U),vt=new Intl.NumberFormat(`en`,{notation:`compact`}),yt=e=>2*_t.indexOf(e.condition)-Number(qe(e)),$=e=>e.toSorted((e,t)=>yt(e)-yt(t)),bt=e=>Math.max(1,Math.floor((e-68)/(e<500?32:36)));function xt({nodes:e,groups:t},n){let r=Math.ceil(t.length/n.columns),i=Math.floor($(t).indexOf(n.selected)/n.columns),a=Math.min(n.page??i,r-1),o=$(t).slice(a*n.columns,(a+1)*n.columns);return D`<section aria-label="Groups">
     <div class="matrix">
-      <svg width="68" height=${gt+e.length*Q} aria-hidden="true">
+      <svg width="68" height=${gt+e.length*ht} aria-hidden="true">
         <text class="axis start" y="20">Group</text>
-        ${e.map(wt)}
+        ${e.map(Ct)}
       </svg>
-      ${ht(a,({id:e})=>e,t=>Tt(t,e,n))}
+      ${mt(o,({id:e})=>e,t=>wt(t,e,n))}
     </div>
     <div class="row muted">
-      <span id="tally">${Dt(t)}</span>
-      ${r>1?Ot(t,i,r,n):A}
+      <span id="tally">${Et(t)}</span>
+      ${r>1?Dt(t,a,r,n):A}
     </div>
-  </section>`}var Ct=e=>gt+(e+.5)*Q,wt=(e,t)=>O`<g transform="translate(0 ${Ct(t)})">
+  </section>`}var St=e=>gt+(e+.5)*ht,Ct=(e,t)=>O`<g transform="translate(0 ${St(t)})">
     <text class="start ${J(e)?`bad`:`strong`}" y="4">Node ${e.id}</text>
     ${J(e)?O`<g transform="translate(58 0)">${je(7)}</g>`:A}
-  </g>`;function Tt(e,t,{selected:n,select:r}){let i=q(e,e.leader)?.log,a=i?`; node ${e.leader??``} leads term ${i.term}`:``;return D`<button
+  </g>`;function wt(e,t,{selected:n,select:r}){let i=q(e,e.leader)?.log,a=i?`; node ${e.leader??``} leads term ${i.term}`:``;return D`<button
     title=${`${H(W(e))}: ${U[e.condition]}${a}`}
     aria-pressed=${e===n}
     @click=${()=>r(e.id)}
   >
-    <svg width="100%" height=${gt+t.length*Q} aria-hidden="true">
+    <svg width="100%" height=${gt+t.length*ht} aria-hidden="true">
       <text class=${Ke(e)?`axis`:`bad`} x="50%" y="20">${e.id}</text>
       ${Ke(e)?A:O`<rect class="badge" y="26" width="100%" height="2" />`}
-      ${t.map(({id:t},n)=>O`<svg x="50%" y=${Ct(n)}>${Et(e,t)}</svg>`)}
+      ${t.map(({id:t},n)=>O`<svg x="50%" y=${St(n)}>${Tt(e,t)}</svg>`)}
     </svg>
-  </button>`}function Et(e,t){let n=q(e,t),r=n?.lag?`−${vt.format(n.lag)}`:``;return e.arriving.includes(t)&&(r=`joins`),e.leaving.includes(t)&&(r=`goes`),O`${n?O`<g class=${G(n)}>${z(n.role,10)}</g>`:O`<circle class="none" r="1.5" />`}
-    <text class="note" y="23">${r}</text>`}function Dt(e){return H(Object.entries(U).flatMap(([t,n])=>{let r=e.filter(e=>e.condition===t),i=r.filter(({id:e})=>e!==`map`).length,a=[i>0&&V(i,`group`),i<r.length&&`the map`].filter(Boolean);return r.length?[`${a.join(` and `)} ${n}`]:[]}).join(` · `))}function Ot(e,t,n,{select:r,turn:i,columns:a}){return D`<div class="pager">
-    <input aria-label="Go to group" placeholder="Go to group" size="10" @change=${t=>{let n=t.target,o=n.value.trim(),s=bt(e).findIndex(({id:e})=>e===o);n.setCustomValidity(s<0&&o?`There is no such group. Type its number, or map.`:``),!n.reportValidity()||s<0||(r(o),i(Math.floor(s/a)))}} />
+  </button>`}function Tt(e,t){let n=q(e,t),r=n?.lag?`−${vt.format(n.lag)}`:``;return e.arriving.includes(t)&&(r=`joins`),e.leaving.includes(t)&&(r=`goes`),O`${n?O`<g class=${G(n)}>${z(n.role,10)}</g>`:O`<circle class="none" r="1.5" />`}
+    <text class="note" y="21">${r}</text>`}function Et(e){return H(Object.entries(U).flatMap(([t,n])=>{let r=e.filter(e=>e.condition===t),i=r.filter(({id:e})=>e!==`map`).length,a=[i>0&&V(i,`group`),i<r.length&&`the map`].filter(Boolean);return r.length?[`${a.join(` and `)} ${n}`]:[]}).join(` · `))}function Dt(e,t,n,{select:r,turn:i,columns:a}){return D`<div class="pager">
+    <input aria-label="Go to group" placeholder="Go to group" size="10" @change=${t=>{let n=t.target,o=n.value.trim(),s=$(e).findIndex(({id:e})=>e===o);n.setCustomValidity(s<0&&o?`There is no such group. Type its number, or map.`:``),!n.reportValidity()||s<0||(r(o),i(Math.floor(s/a)))}} />
     <button
       class="icon"
       aria-label="Previous groups"
@@ -152,20 +152,20 @@ let r=new Map;for(let i=t;i<=n;i++)r.set(e[i],i);return r},ht=at(class extends o
     <button class="icon" aria-label="Next groups" @click=${()=>i((t+1)%n)}>
       ›
     </button>
-  </div>`}function kt(e){let t=e.groups.filter(({id:e})=>e!==`map`),n=e.nodes.toSorted((e,t)=>Number(J(t))-Number(J(e)));return D`<section class="card list" id="nodes">
+  </div>`}function Ot(e){let t=e.groups.filter(({id:e})=>e!==`map`),n=e.nodes.toSorted((e,t)=>Number(J(t))-Number(J(e)));return D`<section class="card list" id="nodes">
     <h2>${V(n.length,`node`)}</h2>
     <ul>
-      ${n.map(e=>jt(e,t))}
+      ${n.map(e=>At(e,t))}
     </ul>
-  </section>`}var At=e=>e.filter(Boolean).join(` · `);function jt(e,t){let{id:n,disk:r,zone:i,role:a}=e,o=t.filter(e=>q(e,n)).length,s=t.filter(({leader:e})=>e===n).length,c=t.filter(({arriving:e})=>e.includes(n)).length,l=t.filter(({leaving:e})=>e.includes(n)).length,u=Object.entries(e.beliefs).map(([e,t])=>`${e} to ${t.length>4?V(t.length,`node`):Re(`node`,t)}`);return D`<li>
+  </section>`}var kt=e=>e.filter(Boolean).join(` · `);function At(e,t){let{id:n,disk:r,zone:i,role:a}=e,o=t.filter(e=>q(e,n)).length,s=t.filter(({leader:e})=>e===n).length,c=t.filter(({arriving:e})=>e.includes(n)).length,l=t.filter(({leaving:e})=>e.includes(n)).length,u=Object.entries(e.beliefs).map(([e,t])=>`${e} according to ${t.length>4?V(t.length,`node`):Re(`node`,t)}`);return D`<li>
     <div class="split">
       <span class=${J(e)?`harm`:``}><b>Node ${n}</b> ${ze[e.state]}</span>
       <span class="small muted"
-        >${At([a!==`active`&&a,i&&`zone ${i}`,e.address])}</span
+        >${kt([a!==`active`&&a,i&&`zone ${i}`,e.address])}</span
       >
     </div>
     <p class="small">
-      ${At([`Leads ${B(s)} of ${V(o,`group`)}`,c>0&&`gets ${B(c)}`,l>0&&`gives up ${B(l)}`,u.length>0&&`gossip: ${u.join(`; `)}`])}
+      ${kt([`Leads ${B(s)} of ${V(o,`group`)}`,c>0&&`gets ${B(c)}`,l>0&&`gives up ${B(l)}`,u.length>0&&`gossip: ${u.join(`; `)}`])}
     </p>
     ${r&&D`<p class="small split">
         Disk: ${e.stored_bytes?`${Ve(e.stored_bytes)} of replicas ·`:``}
@@ -180,25 +180,25 @@ let r=new Map;for(let i=t;i<=n;i++)r.set(e[i],i);return r},ht=at(class extends o
           />
         </svg>
       </p>`}
-  </li>`}function Mt(e){let t=e.replicas.length,n=t>3?22:30,r=e.replicas.map((e,n)=>{let r=2*Math.PI*n/t,i=t===3?25-105*Math.cos(r):-90*Math.cos(r);return{own:e,x:122*Math.sin(r),y:t===1?0:i}}),i=e.replicas.map(({node:e,role:t})=>`node ${e} is ${Be[t]}`);return D`<svg
+  </li>`}function jt(e){let t=e.replicas.length,n=t>3?22:30,r=e.replicas.map((e,n)=>{let r=2*Math.PI*n/t,i=t===3?25-105*Math.cos(r):-90*Math.cos(r);return{own:e,x:122*Math.sin(r),y:t===1?0:i}}),i=e.replicas.map(({node:e,role:t})=>`node ${e} is ${Be[t]}`);return D`<svg
     id="ring"
     viewBox="-190 -160 380 320"
     role="img"
     aria-label="${H(W(e))}: ${i.join(`, `)}"
   >
-    ${r.map((t,i)=>r.slice(i+1).map(r=>Nt(e,t,r,n+12)))}
-    ${r.map(t=>Pt(e,t,n))}
-  </svg>`}function Nt(e,t,n,r){let[i,a]=n.own.node===e.leader?[n.own,t.own]:[t.own,n.own],o=i.node===e.leader&&a.role!==`down`,s=r/Math.hypot(n.x-t.x,n.y-t.y),[c,l]=[(n.x-t.x)*s,(n.y-t.y)*s];return O`<path class=${o?`link ${a.flow??``} ${G(i)}`:`grid`}
-    d="M${t.x+c} ${t.y+l}L${n.x-c} ${n.y-l}" />`}function Pt(e,{own:t,x:n,y:r},i){let a=r<-1?-1:1,o=e=>5+a*(i+18+18*e);return O`<g class=${G(t)} transform="translate(${n} ${r})">
+    ${r.map((t,i)=>r.slice(i+1).map(r=>Mt(e,t,r,n+12)))}
+    ${r.map(t=>Nt(e,t,n))}
+  </svg>`}function Mt(e,t,n,r){let[i,a]=n.own.node===e.leader?[n.own,t.own]:[t.own,n.own],o=i.node===e.leader&&a.role!==`down`,s=r/Math.hypot(n.x-t.x,n.y-t.y),[c,l]=[(n.x-t.x)*s,(n.y-t.y)*s];return O`<path class=${o?`link ${a.flow??``} ${G(i)}`:`grid`}
+    d="M${t.x+c} ${t.y+l}L${n.x-c} ${n.y-l}" />`}function Nt(e,{own:t,x:n,y:r},i){let a=r<-1?-1:1,o=e=>5+a*(i+18+18*e);return O`<g class=${G(t)} transform="translate(${n} ${r})">
     ${z(t.role,i,t.node)}
     ${t.log?A:O`<g transform="translate(${i*.75} ${-i*.75})">${je(10)}</g>`}
     <text class="label ${t.log?`strong`:`bad`}" y=${o(0)}>
       ${Be[t.role]}${t.log&&O` · <tspan class="hue">term ${t.log.term}</tspan>`}
     </text>
-    <text class="note" y=${o(1)}>${Ft(e,t)}</text>
-  </g>`}function Ft(e,{node:t,flow:n,log:r}){return r&&n===`snapshot`?`receives a snapshot`:e.arriving.includes(t)?`joins the group`:e.leaving.includes(t)?`leaves the group`:r&&n===`probe`?`the leader probes its log`:``}var It=e=>D`<span class="harm">${H(e)}</span>`,Lt={no_majority:[`cannot serve`,`Without a majority, nothing there can be read or written.`],unknown:[`may not serve`,`Too few replicas can be reached from this node to tell.`],no_leader:[`must elect a leader`,`A majority is there. Requests wait for the election.`]};function Rt({nodes:e,groups:t,outages:n,findings:r},i,a){let o=e.filter(({state:e})=>e===`silent`).map(({id:e})=>e),s=H(Re(`node`,o)),c=o.length===1?`does not answer`:`do not answer`,[l]=n;if(l){let[e,t]=Lt[l.condition];return R(D`${It(l.groups)} ${e}.`,o.length?`${s} ${c}. ${t}`:t)}let u=t.filter(({id:e})=>e!==`map`).length,d=u===1?`The group serves`:`All ${V(u,`group`)} serve`;if(o.length){let e=Math.max(...o.map(e=>i.heard.get(e)??0)),t=e?`for ${He(a-e)}`:`since this page was opened`;return R(D`${It(s)} ${c}. ${d}.`,`There has been no answer ${t}. Every group still has a majority and a leader.`)}let f=r.filter(({remedy:e})=>e!==null),p=f.at(-1);if(p)return R(`${d}, but ${V(f.length,`finding needs`,`findings need`)} attention.`,K(`${p.place}: ${p.found}`));let m=r.find(({check:e})=>e===`moves`);return R(t.some(qe)?`${d} while replicas move.`:`${d}.`,D`Every node answers. ${m&&K(m.found)}`)}function zt(e,t){let n=It(t?`node ${t.node}`:`this node`);if(e.kind===`refused`)return R(D`${n} cannot show the cluster.`,K(e.message));let r=(t?.nodes??[]).flatMap(({id:e,state:n,address:r})=>e!==t?.node&&n!==`silent`&&r?[`${r}/ui`]:[]);return R(D`${n}, which serves this page, does not answer.`,D`${t&&`Below is what it last saw.`} The page keeps asking.
-    ${r.length?`The cluster may still serve: try ${r.slice(0,2).join(` or `)}.`:``}`)}var Bt=6e3;async function Vt(e){if(!/^[!-~]{0,1000}$/.test(e))return{kind:`locked`,message:"that is no token; a token is one word that begins with `norikv_`"};try{let t=await fetch(`ui/overview`,{headers:e?{authorization:`Bearer ${e}`}:{},signal:AbortSignal.timeout(Bt)});if(t.ok)return{kind:`overview`,overview:await t.json()};let{message:n=`status ${t.status}`}=await t.json();return{kind:t.status===401||t.status===403&&e!==``?`locked`:`refused`,message:n}}catch{return{kind:`silent`}}}function Ht(e,t){return D`<main class="alone">
-    ${R(`This cluster needs a token.`,K("use one with the scope admin, such as the file `token` that `norikv init` wrote. The page only reads, and forgets the token when you leave or reload it"))}
+    <text class="note" y=${o(1)}>${Pt(e,t)}</text>
+  </g>`}function Pt(e,{node:t,flow:n,log:r}){return r&&n===`snapshot`?`receives a snapshot`:e.arriving.includes(t)?`joins the group`:e.leaving.includes(t)?`leaves the group`:r&&n===`probe`?`the leader probes its log`:``}var Ft=e=>D`<span class="harm">${H(e)}</span>`,It={no_majority:[`cannot serve`,`Without a majority, nothing there can be read or written.`],unknown:[`may not serve`,`Too few replicas can be reached from this node to tell.`],no_leader:[`must elect a leader`,`A majority is there. Requests wait for the election.`]};function Lt({nodes:e,groups:t,outages:n,findings:r},i,a){let o=e.filter(({state:e})=>e===`silent`).map(({id:e})=>e),s=H(Re(`node`,o)),c=o.length===1?`does not answer`:`do not answer`,[l]=n;if(l){let[e,t]=It[l.condition];return R(D`${Ft(l.groups)} ${e}.`,o.length?`${s} ${c}. ${t}`:t)}let u=t.filter(({id:e})=>e!==`map`).length,d=u===1?`The group serves`:`All ${V(u,`group`)} serve`;if(o.length){let e=Math.max(...o.map(e=>i.heard.get(e)??0)),t=e?`for ${He(a-e)}`:`since this page was opened`;return R(D`${Ft(s)} ${c}. ${d}.`,`There has been no answer ${t}. Every group still has a majority and a leader.`)}let f=Ge(r),p=f.at(-1);if(p)return R(`${d}, but ${V(f.length,`finding needs`,`findings need`)} attention.`,K(`${p.place}: ${p.found}`));let m=r.find(({check:e})=>e===`moves`);return R(t.some(qe)?`${d} while replicas move.`:`${d}.`,D`Every node answers. ${m&&K(m.found)}`)}function Rt(e,t){let n=Ft(t?`node ${t.node}`:`this node`);if(e.kind===`refused`)return R(D`${n} cannot show the cluster.`,K(e.message));let r=(t?.nodes??[]).flatMap(({id:e,state:n,address:r})=>e!==t?.node&&n!==`silent`&&r?[`${r}/ui`]:[]);return R(D`${n}, which serves this page, does not answer.`,D`${t&&`Below is what it last saw.`} The page keeps asking.
+    ${r.length?`The cluster may still serve: try ${r.slice(0,2).join(` or `)}.`:``}`)}var zt=6e3;async function Bt(e){if(!/^(norikv_[!-~]{52})?$/.test(e))return{kind:`locked`,message:"that is no token; a token has 59 characters, and begins with `norikv_`"};try{let t=await fetch(`ui/overview`,{headers:e?{authorization:`Bearer ${e}`}:{},signal:AbortSignal.timeout(zt)});if(t.ok)return{kind:`overview`,overview:await t.json()};let{message:n=`status ${t.status}`}=await t.json();return{kind:t.status===401||t.status===403&&e!==``?`locked`:`refused`,message:n}}catch{return{kind:`silent`}}}function Vt(e,t){return D`<main class="alone">
+    ${R(`This cluster needs a token.`,K("use one with the scope monitor or admin, such as the file `token` that `norikv init` wrote. The page only reads, and forgets the token when you leave or reload it"))}
     <form class="row" @submit=${e=>{e.preventDefault();let n=e.target;t(n.querySelector(`input`)?.value.trim()??``),n.reset()}}>
       <input
         type="password"
@@ -211,25 +211,25 @@ let r=new Map;for(let i=t;i<=n;i++)r.set(e[i],i);return r},ht=at(class extends o
       <button class="main">Show the cluster</button>
     </form>
     <p class="harm" role="alert">${e&&K(e)}</p>
-  </main>`}var $=1e3,Ut=class extends L{#e=``;#t;#n;#r=new Je;#i;#a=0;#o=8;#s;createRenderRoot(){return this}firstUpdated(){let e=()=>this.requestUpdate();addEventListener(`resize`,e),addEventListener(`hashchange`,e),setInterval(e,$),this.#c()}updated(){let e=this.querySelector(`.matrix`)?.clientWidth;e&&xt(e)!==this.#o&&(this.#o=xt(e),this.requestUpdate())}async#c(){for(;;){let e=this.#e;document.hidden?this.#r.interrupt():this.#l(await Vt(e)),e===this.#e&&await new Promise(e=>{this.#t?.kind===`locked`?this.#s=e:setTimeout(e,$)})}}#l(e){if(this.#t=e,e.kind===`overview`){let{overview:t}=e;t.cluster!==this.#n?.overview.cluster&&(this.#r=new Je),this.#n={overview:t,at:performance.now()},this.#r.add(t,this.#n.at),this.#i??=bt(t.groups)[0]?.id}else this.#r.interrupt(),e.kind===`locked`&&(this.#n=void 0);this.requestUpdate()}render(){let e=this.#n,t=performance.now()-(e?.at??0);return D`<header>
+  </main>`}var Ht=1e3,Ut=class extends L{#e=``;#t;#n;#r=new Je;#i;#a;#o=8;#s;createRenderRoot(){return this}firstUpdated(){let e=()=>this.requestUpdate();addEventListener(`resize`,e),addEventListener(`hashchange`,()=>{this.#a=void 0,e()}),setInterval(e,Ht),this.#c()}updated(){let e=this.querySelector(`.matrix`)?.clientWidth;e&&bt(e)!==this.#o&&(this.#o=bt(e),this.requestUpdate())}async#c(){for(;;){let e=this.#e;document.hidden?this.#r.interrupt():this.#l(await Bt(e)),e===this.#e&&await new Promise(e=>{this.#t?.kind===`locked`?this.#s=e:setTimeout(e,Ht)})}}#l(e){if(this.#t=e,e.kind===`overview`){let{overview:t}=e;t.cluster!==this.#n?.overview.cluster&&(this.#r=new Je),this.#n={overview:t,at:performance.now()},this.#r.add(t,this.#n.at),this.#i??=$(t.groups)[0]?.id}else this.#r.interrupt(),e.kind===`locked`&&(this.#n=void 0);this.requestUpdate()}render(){let e=this.#n,t=performance.now()-(e?.at??0);return D`<header>
         ${Me}
         ${e&&D`<span class="wide muted">Cluster <code>${e.overview.cluster}</code></span>
             <span class="state muted"
               >as node ${e.overview.node}
-              ${t<3*$?`sees it now`:`saw it ${He(t)} ago`}</span
+              ${t<3*Ht?`sees it now`:`saw it ${He(t)} ago`}</span
             >`}
       </header>
-      ${this.#u()}`}#u(){let e=this.#t;if(e?.kind===`locked`)return Ht(this.#e&&e.message,e=>{this.#e=e,this.#t={kind:`locked`,message:``},this.#s?.()});if(!e||!this.#n)return D`<main class="alone">
-        ${e?zt(e):R(`Asking the nodes…`,``)}
+      ${this.#u()}`}#u(){let e=this.#t;if(e?.kind===`locked`)return Vt(this.#e&&e.message,e=>{this.#e=e,this.#t={kind:`locked`,message:``},this.#s?.()});if(!e||!this.#n)return D`<main class="alone">
+        ${e?Rt(e):R(`Asking the nodes…`,``)}
       </main>`;let{overview:t,at:n}=this.#n,r=new URLSearchParams(location.hash.slice(1)).get(`group`)??this.#i,i=t.groups.find(({id:e})=>e===r),a=i??t.groups[0],o=e.kind===`overview`;return D`<div class="view ${o?``:`stale`}">
       <main>
-        ${o?Rt(t,this.#r,n):zt(e,t)}
+        ${o?Lt(t,this.#r,n):Rt(e,t)}
         <div class="stage">
           ${i?``:D`<p role="alert">This cluster has no group “${r?.slice(0,20)}”.</p>`}
           ${a&&this.#d(t,a)}
         </div>
-        <aside>${We(t.findings)} ${kt(t)}</aside>
+        <aside>${We(t.findings)} ${Ot(t)}</aside>
       </main>
-      ${a&&$e(a,this.#r.of(a),n)}
-    </div>`}#d(e,t){return D`${St(e,{selected:t,select:e=>location.replace(`#group=${e}`),columns:this.#o,page:this.#a,turn:e=>{this.#a=e,this.requestUpdate()}})}
-      <div class="group">${Mt(t)} ${nt(t)}</div>`}};customElements.define(`nori-live`,Ut);
+      ${a&&Qe(a,this.#r.of(a),n)}
+    </div>`}#d(e,t){let n=e=>location.replace(`#group=${e}`),r=e=>{this.#a=e,this.requestUpdate()},i=this.#a??(location.hash===`#group=${t.id}`?void 0:0);return D`${xt(e,{selected:t,select:n,columns:this.#o,page:i,turn:r})}
+      <div class="group">${jt(t)} ${tt(t)}</div>`}};customElements.define(`nori-live`,Ut);
