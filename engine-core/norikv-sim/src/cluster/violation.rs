@@ -2,9 +2,17 @@
 
 mod name;
 
+use alloc::format;
 use alloc::string::String;
 
 use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId, Term, Version, WallMs};
+
+fn vote((term, vote): (Term, Option<NodeId>)) -> String {
+    match vote {
+        Some(node) => format!("a vote for {node} in term {term}"),
+        None => format!("no vote in term {term}"),
+    }
+}
 
 /// A violated invariant. A run stops at the first violation. Most variants are documented with the
 /// rule that was violated.
@@ -24,7 +32,7 @@ pub enum Violation {
         second: NodeId,
     },
     /// Terms only grow, and a node votes once in a term (Raft §5.2).
-    #[error("{node} stored another vote or an older term for {group}: {before:?}, then {after:?}")]
+    #[error("{node} stored another vote or an older term for {group}: {}, then {}", vote(*.before), vote(*.after))]
     HardStateWentBack {
         /// The node.
         node: NodeId,
@@ -140,7 +148,7 @@ pub enum Violation {
     },
     /// A read sees every write that was acknowledged before it began (Raft dissertation §6.4).
     #[error(
-        "key {key}: a read returned {read}, though {acknowledged} was acknowledged before it began"
+        "key {key}: a read returned version {read}, though version {acknowledged} was acknowledged before it began"
     )]
     StaleRead {
         /// The key's number.
@@ -151,7 +159,7 @@ pub enum Violation {
         acknowledged: Version,
     },
     /// A leader commits by counting replicas only for entries of its own term (Raft §5.4.2).
-    #[error("{node} leads {group} in term {term} and committed {committed} by counting")]
+    #[error("{node} leads {group} in term {term} and committed entry {committed} by counting")]
     CommittedOldTerm {
         /// The leader.
         node: NodeId,
@@ -259,7 +267,7 @@ pub enum Violation {
     },
     /// A leader commits an entry only if it is durable on a majority of its configuration (Raft
     /// §5.3, §6).
-    #[error("{node} committed {committed} of {group}, which no majority holds durably")]
+    #[error("{node} committed entry {committed} of {group}, which no majority holds durably")]
     CommittedByFew {
         /// The leader.
         node: NodeId,
