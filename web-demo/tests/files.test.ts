@@ -108,3 +108,14 @@ test("the address and the trace of a failing seed open at the event that broke",
     await warns(page, /does not match.*record \d+ of \d+/);
   });
 });
+
+test("the trace of a seed has a short address", (t) =>
+  withRun("#cluster?at=0", async (page) => {
+    const folder = mkdtempSync(join(tmpdir(), "norikv-trace-"));
+    t.after(() => rmSync(folder, { recursive: true }));
+    const path = join(folder, "seed.trace");
+    sim("--seed", "7", "--trace", path);
+    await choose(page, "seed.trace", readFileSync(path));
+    await warns(page, "The replay matches");
+    assert.match(page.url(), /run=swarm&seed=7/);
+  }));

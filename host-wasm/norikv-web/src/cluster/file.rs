@@ -1,7 +1,7 @@
 //! Turns a scenario or a trace into the query of an address.
 
-use norikv_sim::Recording;
 use norikv_sim::playback::Playback;
+use norikv_sim::{Recording, SimConfig};
 use serde::Serialize;
 use tsify::Tsify;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -29,6 +29,12 @@ pub fn cluster_read_file(bytes: Vec<u8>) -> Result<String, String> {
             query.push(("step", recording.steps().to_string()));
         }
         comparison = Some(compare(&recording));
+        // The plan of such a run fills hundreds of kilobytes, and its seed says the same.
+        let seed = recording.config().seed;
+        if *recording.config() == SimConfig::standard(seed) {
+            query.extend([("run", "swarm".into()), ("seed", seed.to_string())]);
+            return Ok(crate::json(&OpenedFile { query, comparison }));
+        }
         recording.scenario().into()
     } else {
         String::from_utf8(bytes)
