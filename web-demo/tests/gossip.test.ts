@@ -213,3 +213,10 @@ test("the hash equals that of a native run", async (context) => {
     assert.equal((await moment(page)).hash, native),
   );
 });
+
+test("a number that is no member kills nobody", () =>
+  withRun("at=500", async (page) => {
+    await page.getByLabel("Selected member").fill("99");
+    await click(page, "Kill it");
+    assert.doesNotMatch((await moment(page)).address, /kill/);
+  }));

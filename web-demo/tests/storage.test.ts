@@ -146,3 +146,11 @@ test("a mangled address gets a message", async () => {
     await withPage(`#storage?${query}`, (page) => page.getByText(message).waitFor());
   }
 });
+
+test("writes that stop for a damaged table name it, and the end of a run takes no action", () =>
+  withPage("#storage?seed=1&acts=15000.flip-table.76&at=599950", async (page) => {
+    await shows(page, "h1", "because table 76 is damaged");
+    await drag(page, 600_000);
+    await click(page, "Get a key");
+    await page.locator("[role=alert]", { hasText: "The run has ended" }).waitFor();
+  }));

@@ -46,7 +46,8 @@ export function grid(scene: Scene, layout: Layout, looks: readonly Look[], contr
         ${WORDS.map(([look, own, others]) => {
           const cells = looks.filter((each) => each === look).length;
           if (cells === 0) return nothing;
-          return html`<span class=${look}><b>${number(cells)}</b> ${about ? own : others}</span>`;
+          const verb = cells === 1 ? own.replace("say", "says") : own;
+          return html`<span class=${look}><b>${number(cells)}</b> ${about ? verb : others}</span>`;
         })}
       </p>
     </div>
@@ -76,6 +77,10 @@ function marks(scene: Scene, layout: Layout, { about, member }: Controls) {
     // The top row has no room above it.
     return tag(layout, x + (x > 120 ? -1 : 1) * (radius + 16 + words.length * 3.3), y, words, kind);
   };
+  const isBeside = (id: number) => {
+    const [[x, y], [ownX, ownY]] = [layout.centre(id), layout.centre(member)];
+    return Math.abs(x - ownX) < 2 * radius + 170 && Math.abs(y - ownY) < 24;
+  };
   const living = stalled.filter((id) => !scene.isDead(id));
   return svg`
     <circle class="selected" transform=${place(member)} r=${radius + 3} />
@@ -90,7 +95,7 @@ function marks(scene: Scene, layout: Layout, { about, member }: Controls) {
       <g transform="translate(${corner} ${-corner})">${cross(badge)}</g>
     </g>`,
     )}
-    ${member === about ? nothing : label(member, `member ${member}`, "")}
+    ${about && isBeside(about) ? nothing : label(member, `member ${member}`, "")}
     ${living.slice(0, 1).map((id) => label(id, "stalled", "t2"))}
     ${scene.isDead(about) ? label(about, `${about} is dead`, "harm") : nothing}
     ${about && !scene.isDead(about) ? label(about, `${about} is running`, "") : nothing}`;

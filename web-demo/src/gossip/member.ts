@@ -14,9 +14,10 @@ export function memberCard(scene: Scene, controls: Controls) {
     const field = event.target as HTMLInputElement;
     if (field.reportValidity()) controls.select(field.valueAsNumber);
   };
+  const isValid = ({ target }: Event) => (target as HTMLButtonElement).form?.reportValidity();
   return html`<section class="card" id="member">
     ${guard([scene, scene.beliefs.version, scene.now.truth, member], () => table(scene, member))}
-    <div class="row">
+    <form class="row" @submit=${(event: Event) => event.preventDefault()}>
       <input
         type="number"
         aria-label="Selected member"
@@ -26,13 +27,20 @@ export function memberCard(scene: Scene, controls: Controls) {
         .value=${String(member)}
         @change=${choose}
       />
-      <button class=${scene.isDead(member) ? "" : "harm"} @click=${() => controls.toggle(member)}>
+      <button
+        type="button"
+        class=${scene.isDead(member) ? "" : "harm"}
+        @click=${(event: Event) => isValid(event) && controls.toggle(member)}
+      >
         ${scene.isDead(member) ? "Restart it" : "Kill it"}
       </button>
-      <button @click=${() => controls.ask(about === member ? 0 : member)}>
+      <button
+        type="button"
+        @click=${(event: Event) => isValid(event) && controls.ask(about === member ? 0 : member)}
+      >
         ${about === member ? "Show all members" : "Who knows about it?"}
       </button>
-    </div>
+    </form>
   </section>`;
 }
 

@@ -183,7 +183,7 @@ export default class extends View {
   private renderEmpty(player: Player) {
     if (!this.failure)
       return html`<main>${caption("The members are starting.", replaying(player.progress))}</main>`;
-    const start = () => this.open(player, new URLSearchParams("members=200"));
+    const start = () => (location.hash = "gossip?members=200");
     return html`<main>
       ${caption("This run cannot be opened.", this.failure)}
       <div class="do"><button class="main" @click=${start}>Start a new run</button></div>

@@ -1,6 +1,7 @@
 /** What the parts of the view draw from, and what they can ask for. */
 
 import type { StoreChange, StoreEvent, StoreFrame } from "../../pkg/slim/norikv_web.js";
+import { count } from "../kit/format";
 
 export interface Moment {
   readonly frame: StoreFrame;
@@ -36,4 +37,4 @@ export function currentRead({ past, frame }: Moment) {
 }
 
 export const size = (bytes: number) =>
-  bytes < 1024 ? `${bytes} bytes` : `${Math.round(bytes / 1024)} KiB`;
+  bytes < 1024 ? count(bytes, "byte") : `${Math.round(bytes / 1024)} KiB`;

@@ -98,6 +98,8 @@ export class Player {
   /** Acts and pauses, or plays on to the event `until`. */
   act(action: string, until = "") {
     this.#move(async () => {
+      if (this.now === this.frame?.end)
+        throw new Error("The run has ended. Go back in time to act.");
       await this.#engine.act(action);
       await this.#seek(this.now, "", 0);
       this.#until = until || this.#awaited;
@@ -128,8 +130,9 @@ export class Player {
 
   async #seek(at: number, until = "", known = this.events.length) {
     const { frame, events, acts, reached } = await this.#engine.seek(at, until, known);
-    if (frame.skipped && frame.skipped !== this.frame?.skipped) this.listener.failed(frame.skipped);
+    const before = this.frame?.skipped;
     this.frame = frame;
+    if (frame.skipped && frame.skipped !== before) this.listener.failed(frame.skipped);
     this.acts = acts;
     this.events = [...this.events.slice(0, known), ...events];
     if (reached || frame.now === frame.end) this.playing = false;

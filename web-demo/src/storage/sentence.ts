@@ -79,7 +79,13 @@ export function news(moment: Moment): Sentence | undefined {
 
 /** What the store does by itself. */
 export function routine(moment: Moment): Sentence {
-  const { job, status } = moment.frame;
+  const { job, status, tables } = moment.frame;
+  const damaged = tables.find(({ flipped }) => flipped);
+  if (status === "stalled" && damaged && latest(moment, "failed"))
+    return [
+      `Writes have stopped, because table ${damaged.number} is damaged.`,
+      "No compaction can read it, so level 0 stays full. A store alone needs a backup now; a cluster has other replicas.",
+    ];
   if (status === "stalled")
     return [
       "Writes wait for the background work.",

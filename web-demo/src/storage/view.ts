@@ -131,7 +131,8 @@ export default class extends View {
   }
 
   #actions({ frame, keys, past, act }: Moment) {
-    const isDamaged = frame.status === "refused" || frame.lost + frame.unreadable > 0;
+    const isStuck = frame.status === "stalled" && frame.tables.some(({ flipped }) => flipped);
+    const isDamaged = isStuck || frame.status === "refused" || frame.lost + frame.unreadable > 0;
     // Each read offers a key from another part of the range.
     const reads = past.filter(({ what }) => what.kind === "read").length;
     const offered = keys[(199 + 157 * reads) % keys.length] ?? "";
