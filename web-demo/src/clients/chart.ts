@@ -7,7 +7,6 @@ import { deed, isFault, isHarm } from "../run/events";
 import type { ClientHistory, ClientOperation, RunEvent } from "../run/types";
 
 export function chart(history: ClientHistory, past: readonly RunEvent[], axis: Axis, now: number) {
-  const lane = history.clients > 3 ? 36 : 68;
   const end = ({ returned, refused, invoked }: ClientOperation) =>
     returned ?? (refused ? invoked : now);
   const visible = history.operations.filter((it) => axis.has(it.invoked, end(it)));
@@ -24,6 +23,7 @@ export function chart(history: ClientHistory, past: readonly RunEvent[], axis: A
       operations,
     }));
   }).flat();
+  const lane = Math.max(32, Math.min(68, 210 / rows.length));
   const bottom = 56 + rows.length * lane;
   const faults = past.filter((event) => isFault(event) && isHarm(event) && axis.has(event.at));
   const draw = (it: ClientOperation) => {

@@ -3,7 +3,7 @@
 import { capital, count, duration, named } from "../kit/format";
 import { deed, isFault, isGossip, isHarm } from "../run/events";
 import type { ClusterFrame, RunEvent } from "../run/types";
-import { cutOff, majority, situation } from "./situation";
+import { isCut, majority, situation } from "./situation";
 
 export type Sentence = readonly [title: string, why: string];
 
@@ -195,15 +195,20 @@ function ofRepair(event: RunEvent): Sentence | undefined {
 
 function calm(frame: ClusterFrame): Sentence {
   const { leader, voters } = situation(frame);
-  const apart = cutOff(frame);
+  const isApart = (id: number) =>
+    leader && (isCut(frame, leader.id, id) || isCut(frame, id, leader.id));
   const away = frame.nodes
     .filter(
-      ({ id, role, paused }) =>
-        voters.includes(id) && (role === "down" || paused || apart.includes(id)),
+      ({ id, role, paused }) => voters.includes(id) && (role === "down" || paused || isApart(id)),
     )
     .map(({ id }) => id);
   const rule = `A write is acknowledged once ${majority(voters)} of ${voters.length} nodes have it on disk.`;
   const subject = `Node ${leader?.id ?? ""} leads`;
+  if (frame.at > (frame.checks_at ?? Infinity))
+    return [
+      `${subject}, and the final checks run.`,
+      "They take no actions. Go back in time to act.",
+    ];
   return away.length > 0
     ? [`${subject} without ${named("node", away)}.`, rule]
     : [`${subject}. Try to lose a write.`, `Its messages restart the others’ timers. ${rule}`];

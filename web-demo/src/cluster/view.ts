@@ -120,6 +120,7 @@ export default class extends RunView {
               ${logs(frame, past)}
               <section class="card ${selection ? "selection" : ""}">
                 ${selection ?? this.#overview(frame)}
+                ${selection ? html`<button class="icon close" aria-label="Close the card" @click=${() => this.#select("")}>✕</button>` : nothing}
               </section>
             </aside>`
       }

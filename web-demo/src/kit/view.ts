@@ -1,6 +1,6 @@
 /** What the frame and a view know of each other. */
 
-import { LitElement } from "lit";
+import { LitElement, type PropertyValues } from "lit";
 
 import { reason } from "./format";
 
@@ -25,6 +25,16 @@ export abstract class View extends LitElement {
   protected override createRenderRoot() {
     this.classList.add("view");
     return this;
+  }
+
+  /** Keeps the focus nearby when its button goes away. */
+  protected override update(changed: PropertyValues) {
+    const focused = this.querySelector("button:focus");
+    const part = focused?.closest<HTMLElement>("aside, main, footer");
+    super.update(changed);
+    if (!part || focused?.isConnected) return;
+    part.tabIndex = -1;
+    part.focus({ preventScroll: true });
   }
 
   /** Shows `verdict` in the header. */

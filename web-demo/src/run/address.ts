@@ -10,7 +10,7 @@ import { fetchRun } from "./scenarios";
 /** The parameters that name a run, apart from its acts. */
 const SOURCE = ["run", "seed", "nodes", "scenario", "toml", "checks", "mutant"];
 /** The group that stores the cluster's map. */
-export const MAP_GROUP = NEVER;
+export const MAP_GROUP = 1024;
 
 export function natural(query: URLSearchParams, name: string): number | null {
   const text = query.get(name);
@@ -46,10 +46,18 @@ export async function open(player: Player, query: URLSearchParams): Promise<stri
   if (player.group >= frame.groups && player.group !== MAP_GROUP)
     throw new Error(`this run has no group ${player.group}`);
   const [hash, build] = [query.get("hash") ?? frame.hash, query.get("build") ?? BUILD];
-  if (hash === frame.hash) return undefined;
+  if (hash === frame.hash) return skipped(player.branch);
   const cause =
     build === BUILD ? "The address was changed" : "The address comes from another build";
   return `This is not the run that was shared: its hash here is ${frame.hash}, not ${hash}. ${cause}.`;
+}
+
+/** Names an act of an address that the engine refused. */
+function skipped({ events }: Branch) {
+  for (const { at, what } of events)
+    if (what.kind === "acted" && what.refusal !== null)
+      return `The action at ${Math.floor(at)} ms had no effect. ${what.refusal}`;
+  return undefined;
 }
 
 export function write(player: Player, opened: URLSearchParams): URLSearchParams {
@@ -59,7 +67,7 @@ export function write(player: Player, opened: URLSearchParams): URLSearchParams 
   const at = frame.at === branch.end && !player.isBusy ? player.at : frame.at;
   const values = {
     seed: frame.seed,
-    acts: branch.acts.join("_") || null,
+    acts: player.frameActs.join("_") || null,
     other: other?.acts.join("_"),
     other_at: other && Math.ceil(other.reached),
     group: group || null,

@@ -53,7 +53,7 @@ export function deed({ what, node }: RunEvent): readonly [string, string] {
     unplug: [`You pulled the plug of node ${one}`, "What it had not synced is lost or torn."],
     restart: [
       `You restarted node ${one}`,
-      "It reads its log from disk, and waits to hear from a leader.",
+      "It reads what its disk holds, and waits to hear from a leader.",
     ],
     pause: [`You paused node ${one}`, "For two seconds it handles nothing, and does not know it."],
     skew: [
@@ -87,7 +87,7 @@ export function deed({ what, node }: RunEvent): readonly [string, string] {
     double: ["You sent a message twice", "The second copy must do no harm."],
     cut: [
       `You cut the link from node ${one} to node ${two}`,
-      "The other direction works until the connection times out.",
+      "Messages that way are lost, and the connection will time out.",
     ],
     mend: [`You mended the link between nodes ${one} and ${two}`, "They connect again."],
     split: [

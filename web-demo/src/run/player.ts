@@ -14,6 +14,8 @@ export class Player {
   /** The future that the last fork left. */
   other: Branch | null = null;
   frame: ClusterFrame | null = null;
+  /** The acts of `frame`. After an act, those of `branch` are ahead until the engine answers. */
+  frameActs: readonly string[] = [];
   at = 0;
   /** Set while the playhead stands at a step between two milliseconds. */
   step: number | null = null;
@@ -53,7 +55,7 @@ export class Player {
     const fork = this.branch.fork(at, acts);
     if (
       this.branch.reached > at + LOOKAHEAD_SLICE_MS ||
-      acts.length === 0 ||
+      (acts.length === 0 && !this.other) ||
       fork.acts.length < this.branch.acts.length + acts.length
     )
       this.other = this.branch;
@@ -97,8 +99,9 @@ export class Player {
     try {
       while (this.#isStale) {
         this.#isStale = false;
-        const { frame, arrived } = await this.#slice(this.engine, this.branch, this.at, this.step);
-        this.#receive(frame, arrived);
+        const { branch } = this;
+        const { frame, arrived } = await this.#slice(this.engine, branch, this.at, this.step);
+        this.#receive(frame, branch, arrived);
         this.changed();
       }
       this.failure = null;
@@ -110,9 +113,9 @@ export class Player {
     this.changed();
   }
 
-  #receive(frame: ClusterFrame, arrived: boolean) {
+  #receive(frame: ClusterFrame, branch: Branch, arrived: boolean) {
     this.#isStale ||= !arrived;
-    if (arrived || !this.frame) this.frame = frame;
+    if (arrived || !this.frame) [this.frame, this.frameActs] = [frame, branch.acts];
     if (this.#isStale) return;
     // One past the end: at the end itself, the final checks may still have to speak.
     const end = Math.floor(this.branch.end ?? NEVER) + 1;

@@ -9,7 +9,7 @@ import { View, type Verdict } from "../kit/view";
 import * as address from "./address";
 import { Axis } from "./axis";
 import { AWAITED, isGossip, isTurningPoint } from "./events";
-import { NEVER, OPENS_AT_MS } from "./goal";
+import { NEVER, OPENS_AT_MS, timeOf } from "./goal";
 import "./menu";
 import { Player } from "./player";
 import { timeline } from "./timeline";
@@ -159,7 +159,7 @@ export abstract class RunView extends View {
     const value = (event: Event) => Number((event.target as HTMLInputElement).value);
     const last =
       player.branch.end === null
-        ? Math.max(player.branch.reached, frame.checks_at ?? 0)
+        ? Math.max(player.branch.reached, frame.checks_at ?? 0, ...player.branch.acts.map(timeOf))
         : player.branch.end + 1;
     return html`<footer>
       <div class="bar">

@@ -18,8 +18,8 @@ const VIEWS = new Map<string, { title: string; load: () => Promise<{ default: ne
   ["gossip", { title: "Gossip", load: () => import("../gossip/view") }],
   ["clients", { title: "Clients", load: () => import("../clients/view") }],
 ]);
-/** These views show one run, which goes along from one to the other. */
-const SAME_RUN = ["cluster", "clients"];
+/** The cluster view and the clients' view show one run. */
+const runOf = (view: string) => (view === "clients" ? "cluster" : view);
 const MARKS: Record<Verdict["kind"], readonly [string, string]> = {
   kept: ["✓", "good"],
   broken: ["✕", "harm"],
@@ -37,6 +37,8 @@ export class App extends LitElement {
   #hash = "";
   #lastMoment = "";
   #isCopied = false;
+  /** Where the visitor left each run. */
+  readonly #left = new Map<string, URLSearchParams>();
 
   protected override createRenderRoot() {
     return this;
@@ -53,6 +55,10 @@ export class App extends LitElement {
     on("warning", (text: string) => (this.#notice = text));
     on("reached", () => this.#tour && (this.#tour.isReached = true));
     on("file", (file?: File) => this.#openFile(file));
+    // A notice is about the last action, so the next one ends it.
+    const acted = ({ target }: Event) =>
+      (target as Element).closest(".view button") && this.#tell("");
+    this.addEventListener("click", acted, { capture: true });
     window.addEventListener("hashchange", () => void this.#open());
     window.addEventListener("keydown", (event) => this.#press(event));
     window.addEventListener("dragover", (event) => event.preventDefault());
@@ -92,7 +98,24 @@ export class App extends LitElement {
             </div>`
           : nothing
       }
+      ${this.#mutant()}
+      ${this.#verdict && this.#verdict.kind !== "kept" ? html`<p class="strip phone"><b class=${style ?? ""}>${mark} ${this.#verdict.title}</b> ${this.#verdict.detail}</p>` : nothing}
       ${this.#view} ${keyList}`;
+  }
+
+  /** The clients' view has a card that says the same. */
+  #mutant() {
+    const off = this.#view?.params.get("mutant");
+    if (!off || this.#name !== "cluster") return nothing;
+    const switchOn = () => {
+      const { view, query } = parse(this.#moment());
+      for (const name of ["mutant", "hash"]) query.delete(name);
+      location.hash = spell({ view, query });
+    };
+    return html`<div class="strip">
+      <p><b class="harm">A rule of the engine is off</b> in this run: ${off}.</p>
+      <button @click=${switchOn}>Switch it on</button>
+    </div>`;
   }
 
   async #open(notice = "") {
@@ -130,16 +153,14 @@ export class App extends LitElement {
   }
 
   #switch(event: Event, view: string) {
-    if (
-      !this.#view ||
-      view === this.#name ||
-      !SAME_RUN.includes(view) ||
-      !SAME_RUN.includes(this.#name)
-    )
-      return;
+    if (!this.#view || view === this.#name) return;
     event.preventDefault();
-    const query = this.#view.address();
-    if (this.querySelector("button[aria-label=Pause]")) query.set("play", "");
+    // The browser's Back returns here.
+    if (!this.#tour) this.#write(this.#moment());
+    const here = this.#view.address();
+    if (this.querySelector("button[aria-label=Pause]")) here.set("play", "");
+    this.#left.set(runOf(this.#name), here);
+    const query = this.#left.get(runOf(view)) ?? new URLSearchParams();
     location.hash = spell({ view, query });
   }
 
