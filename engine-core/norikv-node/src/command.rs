@@ -12,6 +12,9 @@
 //! idempotency key has a stamp at or above it. A group that has forgotten newer keys refuses the
 //! command. Until a leader stamps the command, the field holds the key's age in milliseconds.
 //!
+//! Format 4 has nine more bytes after `since`: whether `since` is set, and the tenant that owns the
+//! idempotency key.
+//!
 //! The time to live of a value counts from the stamp. A put with an absolute expiry time travels to
 //! the leader with that time in the stamp field and the top bit set ([`Command::until`]). The
 //! leader sets its own stamp and computes the time to live. No stamp in the log has the top bit
@@ -20,6 +23,7 @@
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
+use norikv_placement::Tenant;
 use norikv_protocol::{Expect, StepAnswer, Transaction};
 use norikv_types::{Version, WallMs};
 use serde::{Deserialize, Serialize};
@@ -36,6 +40,8 @@ pub struct Command {
     /// The client's idempotency key, at most 256 bytes: a repetition changes nothing and gets the
     /// answer of the first write.
     pub idempotency: Option<Bytes>,
+    /// The owner of the idempotency key; `None` in formats 2 and 3, where all clients share the keys.
+    pub tenant: Option<Tenant>,
 }
 
 /// What a [`Command`] does.
@@ -146,7 +152,7 @@ pub struct Decided {
 #[non_exhaustive]
 pub enum CommandError {
     /// The first byte names a format that this version does not know.
-    #[error("command of format {0}, this version reads formats {FORMAT} and {FORMAT_WITH_SINCE}")]
+    #[error("command of format {0}, this version reads formats {FORMAT} to {FORMAT_WITH_TENANT}")]
     UnknownFormat(u8),
     /// The bytes are truncated, have trailing data, or contain an invalid value.
     #[error("malformed command of {len} bytes")]
@@ -172,6 +178,7 @@ impl Command {
             stamp: WallMs(0),
             operation,
             idempotency,
+            tenant: None,
         }
     }
 
@@ -199,7 +206,7 @@ impl Command {
     /// The stamp of an encoded command; 0 for bytes that are not a command.
     pub(crate) fn stamp_of(encoded: &[u8]) -> WallMs {
         match encoded.split_first() {
-            Some((&(FORMAT | FORMAT_WITH_SINCE), rest)) => {
+            Some((&(FORMAT..=FORMAT_WITH_TENANT), rest)) => {
                 let stamp = rest.first_chunk().copied().unwrap_or_default();
                 WallMs(u64::from_le_bytes(stamp))
             }
@@ -207,18 +214,23 @@ impl Command {
         }
     }
 
-    /// The field `since` of format 3: a lower bound on the replicated time at which the idempotency
+    /// The field `since`: a lower bound on the replicated time at which the idempotency
     /// key was created. Before a leader stamps the command it is the key's age in milliseconds.
     pub(crate) fn since_of(encoded: &[u8]) -> Option<u64> {
         let since = encoded.get(SINCE_AT..)?.first_chunk()?;
-        (encoded.first() == Some(&FORMAT_WITH_SINCE)).then(|| u64::from_le_bytes(*since))
+        let is_set = match *encoded.first()? {
+            FORMAT_WITH_SINCE => true,
+            FORMAT_WITH_TENANT => *encoded.get(HAS_SINCE_AT)? != 0,
+            _ => false,
+        };
+        is_set.then(|| u64::from_le_bytes(*since))
     }
 
     /// The same encoded command with another `since`, if it has that field.
     pub(crate) fn with_since(encoded: Bytes, since: u64) -> Bytes {
-        match encoded.first() {
-            Some(&FORMAT_WITH_SINCE) => with_number(encoded, SINCE_AT, since),
-            _ => encoded,
+        match Self::since_of(&encoded) {
+            Some(_) => with_number(encoded, SINCE_AT, since),
+            None => encoded,
         }
     }
 
@@ -244,17 +256,22 @@ impl Command {
         self.encode_since(None)
     }
 
-    /// The same, with `since` in format 3 (see [`since_of`](Self::since_of)).
+    /// The same, with `since` (see [`since_of`](Self::since_of)).
     pub(crate) fn encode_since(&self, since: Option<u64>) -> Bytes {
-        let mut bytes = Vec::with_capacity(self.operation.bytes() + 64);
-        bytes.push(if since.is_some() {
-            FORMAT_WITH_SINCE
-        } else {
-            FORMAT
-        });
+        let mut bytes = Vec::with_capacity(self.operation.bytes() + 96);
+        let format = match (self.tenant, since) {
+            (Some(_), _) => FORMAT_WITH_TENANT,
+            (None, Some(_)) => FORMAT_WITH_SINCE,
+            (None, None) => FORMAT,
+        };
+        bytes.push(format);
         bytes.extend_from_slice(&self.stamp.0.to_le_bytes());
-        if let Some(since) = since {
-            bytes.extend_from_slice(&since.to_le_bytes());
+        if format != FORMAT {
+            bytes.extend_from_slice(&since.unwrap_or(0).to_le_bytes());
+        }
+        if let Some(tenant) = self.tenant {
+            bytes.push(u8::from(since.is_some()));
+            bytes.extend_from_slice(&tenant.to_bytes());
         }
         match postcard::to_extend(&(&self.operation, &self.idempotency), bytes) {
             Ok(bytes) => bytes.into(),
@@ -271,7 +288,7 @@ impl Command {
             len: bytes.len() as u64,
         };
         match bytes.first() {
-            Some(&(FORMAT | FORMAT_WITH_SINCE)) => {}
+            Some(&(FORMAT..=FORMAT_WITH_TENANT)) => {}
             Some(&format) => return Err(CommandError::UnknownFormat(format)),
             None => return Err(malformed),
         }
@@ -280,6 +297,7 @@ impl Command {
                 stamp: Self::stamp_of(bytes),
                 operation,
                 idempotency,
+                tenant: tenant_of(bytes),
             }),
             Ok(_) | Err(_) => Err(malformed),
         }
@@ -295,7 +313,7 @@ impl Command {
             return stamped;
         }
         match encoded.first() {
-            Some(&(FORMAT | FORMAT_WITH_SINCE)) => with_number(encoded, STAMP_AT, stamp.0),
+            Some(&(FORMAT..=FORMAT_WITH_TENANT)) => with_number(encoded, STAMP_AT, stamp.0),
             _ => encoded,
         }
     }
@@ -326,7 +344,7 @@ impl Command {
         Some(Self::fingerprint(&command.encode()))
     }
 
-    /// xxh3-64 of an encoded command without its times. An idempotency key that comes back with
+    /// xxh3-64 of an encoded command without its times and tenant. An idempotency key that comes back with
     /// another fingerprint was used for another request.
     #[must_use]
     pub fn fingerprint(encoded: &[u8]) -> u64 {
@@ -334,10 +352,16 @@ impl Command {
     }
 }
 
+fn tenant_of(encoded: &[u8]) -> Option<Tenant> {
+    let tenant = encoded.get(TENANT_AT..)?.first_chunk()?;
+    (encoded.first() == Some(&FORMAT_WITH_TENANT)).then(|| Tenant::from_bytes(*tenant))
+}
+
 /// The operation and the idempotency key of an encoded command.
 fn body_of(encoded: &[u8]) -> &[u8] {
     let at = match encoded.first() {
         Some(&FORMAT_WITH_SINCE) => SINCE_AT + 8,
+        Some(&FORMAT_WITH_TENANT) => TENANT_AT + 8,
         _ => SINCE_AT,
     };
     encoded.get(at..).unwrap_or_default()
@@ -384,12 +408,18 @@ impl Operation {
 const FORMAT: u8 = 2;
 /// Version of the layout with `since`.
 const FORMAT_WITH_SINCE: u8 = 3;
+/// Version of the layout with `since` and a tenant.
+const FORMAT_WITH_TENANT: u8 = 4;
 /// Marks a stamp that holds the time of expiry, until a leader stamps the command.
 pub(crate) const UNTIL: u64 = 1 << 63;
 /// Where the stamp is.
 const STAMP_AT: usize = 1;
 /// Where `since` is, or the operation in format 2.
 const SINCE_AT: usize = 9;
+/// Where format 4 says whether `since` is set.
+const HAS_SINCE_AT: usize = 17;
+/// Where the tenant is in format 4.
+const TENANT_AT: usize = 18;
 /// The tags (first bytes) of the operations whose encoding begins with their only key.
 const PUT: u8 = 0;
 const DELETE: u8 = 1;

@@ -22,7 +22,7 @@ mod view;
 
 pub(crate) use apply::{Executed, StateMachine};
 #[cfg(feature = "mutants")]
-pub(crate) use keys::slots_range;
+pub(crate) use keys::slot_ranges;
 pub(crate) use keys::{configuration_key, data_range, group_key, metadata_range, shard_in};
 pub(crate) use reads::reads_only_cached;
 pub(crate) use records::{

@@ -4,13 +4,17 @@
 //! operator can always administer it. Only the hash of a token's secret is stored, so the cluster
 //! map reveals no secret.
 
+mod narrow;
+
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
 use norikv_types::WallMs;
 use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh64::xxh64;
 
+pub use self::narrow::NarrowScope;
 use crate::Refusal;
 
 /// The access mode and the tokens of a cluster.
@@ -41,7 +45,7 @@ pub enum AccessMode {
 pub struct Token {
     /// Its id.
     pub id: TokenId,
-    /// A human-readable description of the token's purpose.
+    /// The application that uses it. Tokens with the same name are one [`Tenant`].
     pub name: String,
     /// What it allows.
     pub scope: Scope,
@@ -59,6 +63,34 @@ pub struct Token {
 /// Identifies a token. The client that creates the token chooses the id at random.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct TokenId(pub u32);
+
+/// The owner of idempotency keys: all tokens with one name. It is anonymous by default.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub struct Tenant(u64);
+
+impl Tenant {
+    /// All clients without a token.
+    pub const ANONYMOUS: Self = Self(0);
+
+    /// The tenant of the tokens with this name.
+    #[must_use]
+    pub fn named(name: &str) -> Self {
+        Self(xxh64(name.as_bytes(), 0))
+    }
+
+    /// The tenant with this stored form.
+    #[must_use]
+    pub const fn from_bytes(bytes: [u8; 8]) -> Self {
+        Self(u64::from_be_bytes(bytes))
+    }
+
+    /// Its stored form.
+    #[must_use]
+    pub const fn to_bytes(self) -> [u8; 8] {
+        self.0.to_be_bytes()
+    }
+}
 
 /// What a token allows. Each scope includes those before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -140,6 +172,8 @@ impl Token {
             })
         } else if self.scope == Scope::Admin && !self.prefixes.is_empty() {
             Err(Refusal::AdminPrefixes)
+        } else if self.prefixes.iter().any(Vec::is_empty) {
+            Err(Refusal::EmptyPrefix)
         } else {
             Ok(())
         }

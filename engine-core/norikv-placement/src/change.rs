@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use norikv_types::{GroupId, NodeId, WallMs};
 use serde::{Deserialize, Serialize};
 
-use crate::{AccessMode, ClusterMap, GroupPlan, NodeEntry, NodeRole, Token, TokenId};
+use crate::{AccessMode, ClusterMap, GroupPlan, NarrowScope, NodeEntry, NodeRole, Token, TokenId};
 
 /// A change of a map, made by an operator or by the leader of the map's group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -142,6 +142,17 @@ pub enum Refusal {
          `norikv token create NAME --scope admin`"
     )]
     NoAdminToken,
+    /// An empty prefix is most likely a variable that a script did not set.
+    #[error("an empty prefix allows every key; name a prefix, or leave all prefixes out")]
+    EmptyPrefix,
+    /// A member would not enforce the token's scope.
+    #[error("a member runs a release without the scope {}; upgrade all nodes first", .0.word())]
+    ScopeTooNew(NarrowScope),
+    /// The token belongs to an invitation that is not open.
+    #[error(
+        "this token belongs to an invitation of {0}, which has none; use `norikv cluster invite`"
+    )]
+    NotInvited(NodeId),
 }
 
 impl ClusterMap {
@@ -192,10 +203,11 @@ impl ClusterMap {
             MapChange::Place { group, add, remove } => next.place(*group, add, remove)?,
             MapChange::Lead { group, node } => next.lead(*group, *node)?,
             MapChange::GiveUp(node) => next.give_up(*node)?,
-            MapChange::CreateToken(token) => next.access.create(token)?,
+            MapChange::CreateToken(token) => next.create_token(token)?,
             MapChange::RevokeToken(id) => next.access.revoke(*id)?,
             MapChange::SetAccess(mode) => next.access.set_mode(*mode)?,
         }
+        next.revoke_ended_invitations();
         next = next.following(self);
         if matches!(change, MapChange::GiveUp(_)) && next.revision != self.revision {
             // The lost nodes may come back and change their own copy. This map must outrank it.
@@ -213,6 +225,7 @@ impl ClusterMap {
             NodeRole::Active | NodeRole::Draining | NodeRole::Leaving => true,
         });
         next.access.expire(now);
+        next.revoke_ended_invitations();
         next.following(self)
     }
 
@@ -238,6 +251,34 @@ impl ClusterMap {
             self.revision += 1;
         }
         self
+    }
+
+    fn create_token(&mut self, token: &Token) -> Result<(), Refusal> {
+        if let Some(scope) = token.narrow_scope()
+            && self.version < NarrowScope::CLUSTER_VERSION_MIN
+        {
+            return Err(Refusal::ScopeTooNew(scope));
+        }
+        match token.invited_node() {
+            Some(node) if !self.is_invited(node) => Err(Refusal::NotInvited(node)),
+            _ => self.access.create(token),
+        }
+    }
+
+    /// Revokes the tokens of invitations that were used or withdrawn, or have expired.
+    fn revoke_ended_invitations(&mut self) {
+        let mut tokens = core::mem::take(&mut self.access.tokens);
+        tokens.retain(|token| {
+            token
+                .invited_node()
+                .is_none_or(|node| self.is_invited(node))
+        });
+        self.access.tokens = tokens;
+    }
+
+    fn is_invited(&self, node: NodeId) -> bool {
+        let member = self.member(node);
+        member.is_some_and(|member| matches!(member.role, NodeRole::Invited { .. }))
     }
 
     fn introduce(&mut self, entry: &NodeEntry) -> Result<(), Refusal> {

@@ -22,7 +22,7 @@ mod plan;
 mod replan;
 mod shard;
 
-pub use access::{Access, AccessMode, Scope, Token, TokenId};
+pub use access::{Access, AccessMode, NarrowScope, Scope, Tenant, Token, TokenId};
 pub use change::{MapChange, Refusal};
 pub use error::Error;
 pub use map::{ClusterMap, GroupPlan, NodeEntry, NodeRole};

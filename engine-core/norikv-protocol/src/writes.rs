@@ -3,6 +3,7 @@
 use core::time::Duration;
 
 use bytes::Bytes;
+use norikv_placement::Tenant;
 use norikv_types::WallMs;
 
 use crate::{Expect, Transaction};
@@ -80,6 +81,8 @@ pub struct Idempotency {
     /// refused if the group may have executed it and forgotten the key since. Without an age it
     /// would be executed again. An age without a key is invalid.
     pub age_ms: Option<u64>,
+    /// The owner of the key. The server sets it from the client's token.
+    pub tenant: Tenant,
 }
 
 impl Put {
@@ -192,7 +195,11 @@ impl Idempotency {
     /// A key and its age.
     #[must_use]
     pub const fn new(key: Option<Bytes>, age_ms: Option<u64>) -> Self {
-        Self { key, age_ms }
+        Self {
+            key,
+            age_ms,
+            tenant: Tenant::ANONYMOUS,
+        }
     }
 
     /// Adds a wait to the age. An age of 0 means that there was no earlier attempt, which stays

@@ -268,7 +268,7 @@ impl Inner {
 fn sessions_max(groups: u64) -> u32 {
     u32::try_from(SESSIONS / groups)
         .unwrap_or(u32::MAX)
-        .clamp(256, 16_384)
+        .clamp(256, SESSIONS_OF_GROUP_MAX)
 }
 
 impl Storage for LsmStorage {
@@ -486,10 +486,11 @@ impl Storage for LsmStorage {
 }
 
 /// A batch is written once its changes reach this many bytes.
-const BATCH_BYTES: u64 = 2 << 20;
-/// The total number of idempotency keys remembered across all groups. Each group's share has a
+const BATCH_BYTES: u64 = 3 << 19;
+/// How many idempotency keys of one tenant all groups remember. Each group's share has a
 /// minimum and a maximum.
 const SESSIONS: u64 = 131_072;
+const SESSIONS_OF_GROUP_MAX: u32 = 16_384;
 /// Bytes of events that all groups keep for watchers.
 const HISTORY_BYTES: u64 = 16 << 20;
 /// The minimum size of each group's event history, in bytes.
@@ -498,7 +499,9 @@ const HISTORY_BYTES_MIN: u64 = 64 << 10;
 const _: () = {
     // The last entry of a batch adds the data of its command and its remembered answer.
     let entry = VALUE_BYTES_MAX + KEY_BYTES_MAX + ANSWER_BYTES_MAX + (64 << 10);
-    assert!(BATCH_BYTES + (entry as u64) < BATCH_BYTES_MAX as u64);
+    // It may also delete the slots of two rings of sessions.
+    let slots = 2 * SESSIONS_OF_GROUP_MAX * 34;
+    assert!(BATCH_BYTES + ((entry + slots) as u64) < BATCH_BYTES_MAX as u64);
     assert!(VALUE_BYTES_MAX + 64 < nori_lsm::VALUE_BYTES_MAX);
     assert!(KEY_BYTES_MAX + 64 < nori_lsm::KEY_BYTES_MAX);
     assert!(ANSWER_BYTES_MAX + (64 << 10) < nori_lsm::VALUE_BYTES_MAX);

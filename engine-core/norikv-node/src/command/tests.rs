@@ -241,3 +241,28 @@ fn the_documented_examples_are_what_is_written() {
         assert_eq!(written, documented);
     }
 }
+
+#[test]
+fn format_4_adds_the_tenant_and_keeps_the_fingerprint() {
+    let mut command = sample();
+    command.tenant = Some(Tenant::from_bytes([1, 2, 3, 4, 5, 6, 7, 8]));
+    let format_3 = sample().encode_since(Some(263));
+    let expected = [
+        &[4],
+        &format_3[1..17],
+        &[1, 1, 2, 3, 4, 5, 6, 7, 8],
+        &format_3[17..],
+    ]
+    .concat();
+    assert_eq!(command.encode_since(Some(263)), expected);
+    for since in [None, Some(0), Some(263)] {
+        let encoded = command.encode_since(since);
+        assert_eq!(Command::decode(&encoded).as_ref(), Ok(&command));
+        assert_eq!(Command::since_of(&encoded), since);
+        assert_eq!(
+            Command::fingerprint(&encoded),
+            Command::fingerprint(&format_3)
+        );
+        assert!((0..encoded.len()).all(|len| Command::decode(&encoded[..len]).is_err()));
+    }
+}

@@ -30,10 +30,13 @@ pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work)
 }
 
 fn write_of(cx: &Context, version: u16, write: Call) -> (GroupId, Work) {
-    // Older members cannot read commands that carry an age.
+    // Older members cannot read commands that carry an age or a tenant.
     let age_ms = write.idempotency().and_then(|own| own.age_ms);
     let age_ms = age_ms.filter(|_| version >= KEY_AGE_VERSION_MIN);
-    let command = command_of(cx, write);
+    let tenant = write.idempotency().map(|own| own.tenant);
+    let mut command = command_of(cx, write);
+    command.tenant =
+        tenant.filter(|_| command.idempotency.is_some() && version >= TENANT_VERSION_MIN);
     let Some(group) = command.operation.keys().next().map(|key| cx.group_of(key)) else {
         unreachable!("a checked write names a key");
     };
@@ -81,3 +84,5 @@ fn command_of_put(cx: &Context, put: Put) -> Command {
 
 /// The first cluster version in which every member can read commands of format 3.
 const KEY_AGE_VERSION_MIN: u16 = 2;
+/// The same for format 4.
+const TENANT_VERSION_MIN: u16 = 3;

@@ -38,7 +38,7 @@ use super::context::Context;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use super::replicas::LocalReplicas;
-use crate::config::{NodeConfig, VERSION};
+use crate::config::{MAP_VERSION_MIN, NodeConfig};
 use crate::io::Output;
 use crate::mismatch::Ids;
 use crate::wire::{Introduction, Item};
@@ -99,7 +99,7 @@ impl Founding {
 
     /// Whether a peer's release supports maps.
     pub(crate) fn understands_maps(&self, peer: NodeId) -> bool {
-        self.version_of(peer) >= VERSION
+        self.version_of(peer) >= MAP_VERSION_MIN
     }
 
     /// Whether a peer's introduction [is extended](Introduction::is_extended).
@@ -281,7 +281,7 @@ impl Founding {
         decided: &Directory,
     ) -> Option<Vec<(NodeId, DirectoryId)>> {
         let Directory { id, .. } = cx.config.directory;
-        if cx.config.version_max < VERSION || cx.config.directory.has_map() {
+        if cx.config.version_max < MAP_VERSION_MIN || cx.config.directory.has_map() {
             return None;
         }
         let own = (cx.config.id, id);
@@ -295,7 +295,7 @@ impl Founding {
             if directory.has_map() && !directory.map_founders.contains(&own) {
                 return Some(directory.map_founders.clone());
             }
-            if introduction.version_max >= VERSION {
+            if introduction.version_max >= MAP_VERSION_MIN {
                 answered.insert(*peer, directory.id);
             }
             if reported.is_empty() {

@@ -21,7 +21,7 @@ use super::map::MapCopy;
 use super::map_tasks::MapGoal;
 #[cfg(feature = "mutants")]
 use super::mutants;
-use crate::config::VERSION;
+use crate::config::MAP_VERSION_MIN;
 
 /// The planner's inputs besides the map.
 #[derive(Debug, Default)]
@@ -222,7 +222,7 @@ fn first_map(
     let Ok(mut map) = first else {
         unreachable!("the router was made of the same");
     };
-    map.version = VERSION.max(common_version(cx, founding, &map));
+    map.version = MAP_VERSION_MIN.max(common_version(cx, founding, &map));
     if let Some(beginning) = config.beginning {
         map.begin_at(beginning.at.index);
     }

@@ -16,7 +16,7 @@ use crate::PortError;
 use crate::command::{Command, Decided, Outcome};
 
 use super::changes::Changes;
-use super::records::{GroupRecord, encode_configuration, encode_group};
+use super::records::{GroupRecord, Session, encode_configuration, encode_group};
 use super::sessions::Sessions;
 use super::view::StateView;
 use super::{IDEMPOTENCY_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX, keys};
@@ -169,7 +169,12 @@ impl<'a, V: StateView> StateMachine<'a, V> {
         };
         let name = Sessions::name(name);
         let fingerprint = Command::fingerprint(encoded);
-        let session = self.session(name)?;
+        // A put with an absolute expiry time has a shorter time to live in each retry.
+        let is_same = |session: &Session| {
+            session.fingerprint == fingerprint
+                || command.fingerprint_at(session.stamp) == Some(session.fingerprint)
+        };
+        let session = self.session(command.tenant, name, is_same)?;
         #[cfg(feature = "mutants")]
         let session = session.filter(|_| !mutants::ignores_sessions());
         if let Some(session) = session {
@@ -177,9 +182,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
             if let Some(outcome) = mutants::new_answer(self.record.applied) {
                 return Ok(outcome);
             }
-            // A put with an absolute expiry time has a shorter time to live in each retry.
-            let same = session.fingerprint == fingerprint
-                || command.fingerprint_at(session.stamp) == Some(session.fingerprint);
+            let same = is_same(&session);
             #[cfg(feature = "mutants")]
             let same = same || mutants::ignores_fingerprint();
             return Ok(if same {
@@ -189,7 +192,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
             });
         }
         let expired = match Command::since_of(encoded) {
-            Some(since) => self.may_have_forgotten(WallMs(since))?,
+            Some(since) => self.may_have_forgotten(command.tenant, WallMs(since))?,
             None => false,
         };
         #[cfg(feature = "mutants")]
@@ -198,7 +201,7 @@ impl<'a, V: StateView> StateMachine<'a, V> {
             return Ok(Outcome::IdempotencyExpired);
         }
         let outcome = self.operate(command.operation)?;
-        self.remember(name, fingerprint, &outcome);
+        self.remember(command.tenant, name, fingerprint, &outcome);
         Ok(outcome)
     }
 }

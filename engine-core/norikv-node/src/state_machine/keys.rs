@@ -6,8 +6,10 @@
 //! | key | record |
 //! |---|---|
 //! | `01 ‖ group u32 ‖ 00` | the group's record: the applied (term, index), the replicated time |
-//! | `01 ‖ group u32 ‖ 01 ‖ slot u32` | a named write, one with an idempotency key, and its outcome |
+//! | `01 ‖ group u32 ‖ 01 ‖ slot u32` | a named write, one with an idempotency key, without a tenant |
 //! | `01 ‖ group u32 ‖ 02` | the newest configuration |
+//! | `01 ‖ group u32 ‖ 03 ‖ tenant u64 ‖ slot u32` | a named write of a tenant |
+//! | `01 ‖ group u32 ‖ 04` | the horizon: the newest named write of all tenants that were dropped |
 //! | `02 ‖ shard u16 ‖ key` | a client's key |
 //!
 //! Integers are big-endian, so that the order of bytes is the order of numbers.
@@ -17,6 +19,7 @@ use core::ops::Range;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use norikv_placement::Tenant;
 use norikv_types::{GroupId, ShardId};
 
 /// The group's record.
@@ -24,9 +27,29 @@ pub(crate) fn group_key(group: GroupId) -> Bytes {
     metadata(group, GROUP, &[])
 }
 
-/// The record of the named write in `slot`.
-pub(crate) fn slot_key(group: GroupId, slot: u32) -> Bytes {
-    metadata(group, SLOT, &slot.to_be_bytes())
+/// The record of the named write in `slot` of a tenant's ring, or of the shared one.
+pub(crate) fn slot_key(group: GroupId, tenant: Option<Tenant>, slot: u32) -> Bytes {
+    match tenant {
+        None => metadata(group, SLOT, &[&slot.to_be_bytes()]),
+        Some(tenant) => metadata(
+            group,
+            TENANT_SLOT,
+            &[&tenant.to_bytes(), &slot.to_be_bytes()],
+        ),
+    }
+}
+
+/// The tenant of a stored key that [`slot_key`] made.
+pub(crate) fn tenant_in(stored: &[u8]) -> Option<Tenant> {
+    let rest = stored
+        .get(METADATA_PREFIX_BYTES..)?
+        .strip_prefix(&[TENANT_SLOT])?;
+    rest.first_chunk().copied().map(Tenant::from_bytes)
+}
+
+/// The record of the group's horizon.
+pub(crate) fn horizon_key(group: GroupId) -> Bytes {
+    metadata(group, HORIZON, &[])
 }
 
 /// The record of the group's configuration.
@@ -35,8 +58,8 @@ pub(crate) fn configuration_key(group: GroupId) -> Bytes {
 }
 
 /// Every record of a named write.
-pub(crate) fn slots_range(group: GroupId) -> Range<Bytes> {
-    metadata(group, SLOT, &[])..metadata(group, SLOT + 1, &[])
+pub(crate) fn slot_ranges(group: GroupId) -> [Range<Bytes>; 2] {
+    [SLOT, TENANT_SLOT].map(|kind| metadata(group, kind, &[])..metadata(group, kind + 1, &[]))
 }
 
 /// The record of a client's key.
@@ -85,12 +108,13 @@ pub(crate) fn successor(prefix: &[u8]) -> Option<Vec<u8>> {
     Some(successor)
 }
 
-fn metadata(group: GroupId, kind: u8, rest: &[u8]) -> Bytes {
-    let mut bytes = Vec::with_capacity(METADATA_PREFIX_BYTES + 1 + rest.len());
+fn metadata(group: GroupId, kind: u8, rest: &[&[u8]]) -> Bytes {
+    let rest_bytes: usize = rest.iter().map(|part| part.len()).sum();
+    let mut bytes = Vec::with_capacity(METADATA_PREFIX_BYTES + 1 + rest_bytes);
     bytes.push(METADATA);
     bytes.extend_from_slice(&group.0.to_be_bytes());
     bytes.push(kind);
-    bytes.extend_from_slice(rest);
+    bytes.extend(rest.iter().copied().flatten());
     bytes.into()
 }
 
@@ -100,6 +124,8 @@ const DATA: u8 = 2;
 const GROUP: u8 = 0;
 const SLOT: u8 = 1;
 const CONFIGURATION: u8 = 2;
+const TENANT_SLOT: u8 = 3;
+const HORIZON: u8 = 4;
 
 const METADATA_PREFIX_BYTES: usize = 5;
 const DATA_PREFIX_BYTES: usize = 3;

@@ -10,6 +10,7 @@
 //! | a client's key that expires | 02 | term varint ‖ index varint ‖ when varint ‖ the value's bytes |
 //! | the group | 03 | term varint ‖ index varint ‖ replicated time varint |
 //! | the configuration | 05 | voters, outgoing voters, learners, learners to come, witnesses: each count varint ‖ as many node varints; leaves by itself: `00` or `01` |
+//! | the horizon | 06 | stamp varint |
 //! | a named write | 04 | number varint ‖ hash of the name, varint of 128 bits ‖ fingerprint varint ‖ stamp varint ‖ its outcome |
 //!
 //! Varints are postcard's: seven bits a byte, lowest first. The outcome is in postcard, too: the
@@ -41,7 +42,7 @@ pub(crate) struct GroupRecord {
 /// The record of a named write. Its *name* is its idempotency key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Session {
-    /// How many named writes there were before it.
+    /// How many named writes its ring had before it.
     pub(crate) number: u64,
     /// xxh3-128 of the name.
     pub(crate) name: u128,
@@ -158,6 +159,19 @@ pub(crate) fn decode_session(key: &[u8], stored: &Bytes) -> Result<Session, Port
     decode_exact(SESSION, key, stored)
 }
 
+/// The record of the group's horizon.
+pub(crate) fn encode_horizon(stamp: WallMs) -> Bytes {
+    encode(HORIZON, &stamp)
+}
+
+/// The horizon that is stored under `key`.
+///
+/// # Errors
+/// `Corrupt` when the bytes are not a valid record of this kind.
+pub(crate) fn decode_horizon(key: &[u8], stored: &Bytes) -> Result<WallMs, PortError> {
+    decode_exact(HORIZON, key, stored)
+}
+
 fn encode<T: Serialize>(kind: u8, content: &T) -> Bytes {
     let mut bytes = Vec::with_capacity(1 + 6 * VARINT_BYTES_MAX);
     bytes.push(kind);
@@ -218,6 +232,7 @@ const EXPIRING: u8 = 2;
 const GROUP: u8 = 3;
 const SESSION: u8 = 4;
 const CONFIGURATION: u8 = 5;
+const HORIZON: u8 = 6;
 /// Longest varint of 64 bits.
 const VARINT_BYTES_MAX: usize = 10;
 

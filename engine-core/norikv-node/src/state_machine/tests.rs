@@ -581,3 +581,4 @@ fn the_mutant_accepts_a_different_request_with_the_same_idempotency_key() {
 }
 
 mod model;
+mod tenants;

@@ -142,7 +142,7 @@ impl Cluster {
     /// A cluster that has a map.
     pub(crate) fn with_map(nodes: u64, seed: u64, change: impl Fn(&mut NodeConfig)) -> Self {
         Self::with(nodes, seed, |config| {
-            config.version_max = 2;
+            config.version_max = 3;
             change(config);
         })
     }

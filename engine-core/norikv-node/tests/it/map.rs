@@ -109,7 +109,7 @@ fn a_new_cluster_has_a_map_that_every_node_knows() {
         let map = map(&cluster, NodeId(2));
         assert_eq!(
             (map.version, map.members.len(), map.groups.len()),
-            (2, 3, 9)
+            (3, 3, 9)
         );
         assert!(map.groups.iter().all(|plan| !plan.pinned));
         assert!(cluster.status(NodeId(1)).map.is_some());
@@ -164,7 +164,7 @@ fn an_older_release_is_refused_once_there_is_a_map() {
         Event::PeerRefused(why) => {
             let setting = Setting::Version {
                 theirs: 1,
-                cluster: 2,
+                cluster: 3,
             };
             *at == NodeId(1) && why.peer == NodeId(3) && why.setting == setting
         }

@@ -129,3 +129,59 @@ fn token_limits_keep_the_map_within_the_value_size_limit() {
         "{bytes} bytes; a value has at most 1 MiB"
     );
 }
+
+fn narrow(scope: NarrowScope) -> Token {
+    let prefixes = vec![scope.prefix()];
+    Token {
+        prefixes,
+        ..token(1, Scope::Read)
+    }
+}
+
+#[test]
+fn empty_prefix_is_refused() {
+    let mut token = token(1, Scope::Write);
+    token.prefixes = vec![b"cart:".to_vec(), Vec::new()];
+    assert_eq!(create(&founded(), token), Err(Refusal::EmptyPrefix));
+}
+
+#[test]
+fn narrow_scope_waits_for_the_cluster_version() {
+    let (mut map, scope) = (founded(), NarrowScope::Monitor);
+    map.version = 2;
+    assert_eq!(
+        create(&map, narrow(scope)),
+        Err(Refusal::ScopeTooNew(scope))
+    );
+    map.version = 3;
+    let map = create(&map, narrow(scope)).unwrap();
+    assert_eq!(map.access.tokens[0].narrow_scope(), Some(scope));
+}
+
+#[test]
+fn token_of_an_invitation_ends_with_it() {
+    let (node, until) = (NodeId(2), WallMs(10));
+    let mut older = token(1, Scope::Admin);
+    (older.name, older.expires) = ("invitation of node 2".to_string(), Some(WallMs(20)));
+    for token in [narrow(NarrowScope::Join(node)), older] {
+        let mut map = founded();
+        map.version = 3;
+        assert_eq!(create(&map, token.clone()), Err(Refusal::NotInvited(node)));
+        let invited = map.change(&MapChange::Invite { until }).unwrap();
+        let invited = create(&invited, token).unwrap();
+        assert_eq!(invited.expire(WallMs(9)).access.tokens.len(), 1);
+        let used = MapChange::Introduce(crate::NodeEntry::new(node));
+        for end in [used, MapChange::Remove(node), MapChange::GiveUp(node)] {
+            assert_eq!(invited.change(&end).unwrap().access.tokens, []);
+        }
+        assert_eq!(invited.expire(until).access.tokens, []);
+    }
+}
+
+#[test]
+fn tenant_is_the_xxh64_of_the_name() {
+    assert_eq!(
+        Tenant::named("abc").to_bytes(),
+        0x44bc_2cf5_ad77_0999_u64.to_be_bytes()
+    );
+}

@@ -17,6 +17,7 @@ use bytes::Bytes;
 use norikv_node::RequestId;
 use norikv_node::io::Input;
 use norikv_node::node::Node;
+use norikv_placement::Tenant;
 use norikv_protocol::{Answer, Call, Consistency, Expect, Failure, Put};
 use norikv_testkit::{OperationId, ValueId};
 use norikv_types::{GroupId, Mono, Prng, Version, WallMs};
@@ -552,6 +553,9 @@ impl Simulation {
         let writes = written.map(|key| self.group_of(key));
         if let Some(idempotency) = call.idempotency_mut().filter(|_| has_idempotency_key) {
             idempotency.age_ms = Some(u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
+            if client % 4 == 3 {
+                idempotency.tenant = Tenant::named("other");
+            }
         }
         let host = self.clients.clients[client]
             .visits

@@ -12,7 +12,7 @@ use norikv_types::{GroupId, LogIndex, Mutant, breaks};
 
 use super::lsm_view::LsmCursor;
 use crate::PortError;
-use crate::state_machine::{Cursor as _, GroupRecord, slots_range};
+use crate::state_machine::{Cursor as _, GroupRecord, slot_ranges};
 
 /// Lets a watch continue across a snapshot, although the events in between are missing.
 pub(super) fn watches_over_snapshot() -> bool {
@@ -51,7 +51,7 @@ pub(super) fn skip_sessions(
 ) -> Result<Option<(Bytes, Bytes)>, PortError> {
     while breaks(Mutant::SnapshotWithoutSessions)
         && let Some((key, _)) = &item
-        && slots_range(group).contains(key)
+        && slot_ranges(group).iter().any(|slots| slots.contains(key))
     {
         item = metadata.next()?;
     }

@@ -9,8 +9,8 @@ fn metadata_ranges_are_disjoint_and_cover_their_groups_keys() {
     for group in groups {
         let own = [
             group_key(group),
-            slot_key(group, 0),
-            slot_key(group, u32::MAX),
+            slot_key(group, None, 0),
+            slot_key(group, None, u32::MAX),
         ];
         assert!(own.is_sorted(), "{group}");
         for key in own {
@@ -37,7 +37,7 @@ fn data_key_lies_only_in_the_range_of_its_shard() {
 
 #[test]
 fn metadata_keys_belong_to_no_shard() {
-    for stored in [group_key(GroupId(2)), slot_key(GroupId(0), 9)] {
+    for stored in [group_key(GroupId(2)), slot_key(GroupId(0), None, 9)] {
         assert_eq!(shard_in(&stored), None);
     }
     assert_eq!(shard_in(&[2, 1]), None);
@@ -46,10 +46,10 @@ fn metadata_keys_belong_to_no_shard() {
 #[test]
 fn the_layout_is_as_written() {
     assert_eq!(group_key(GroupId(7)), [1, 0, 0, 0, 7, 0].as_slice());
-    let slot = slot_key(GroupId(0x0102_0304), 0x102);
+    let slot = slot_key(GroupId(0x0102_0304), None, 0x102);
     assert_eq!(slot, [1, 1, 2, 3, 4, 1, 0, 0, 1, 2].as_slice());
-    assert!(slots_range(GroupId(0x0102_0304)).contains(&slot));
-    assert!(!slots_range(GroupId(0x0102_0304)).contains(&group_key(GroupId(0x0102_0304))));
+    assert!(slot_ranges(GroupId(0x0102_0304))[0].contains(&slot));
+    assert!(!slot_ranges(GroupId(0x0102_0304))[0].contains(&group_key(GroupId(0x0102_0304))));
     let data = data_key(ShardId(0x102), b"k");
     assert_eq!(data, [2, 1, 2, b'k'].as_slice());
 }
