@@ -77,7 +77,7 @@ fn without_prefix(prefix: &[u8], key: &Bytes) -> Result<Bytes> {
     if key.len() <= prefix.len() {
         bail!(
             "nothing is left of the key {} without the prefix; export without --strip-prefix",
-            String::from_utf8_lossy(key)
+            crate::output::text(key)
         );
     }
     Ok(key.slice(prefix.len()..))

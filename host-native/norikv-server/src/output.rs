@@ -1,4 +1,7 @@
 //! Prints results, for people or for programs.
+//!
+//! **Invariant: no line and no note can control a terminal.** Only values and JSON are printed as
+//! they are.
 
 use std::ffi::OsStr;
 use std::io::{self, IsTerminal, Write};
@@ -34,7 +37,7 @@ pub(crate) fn json(value: &impl Serialize) -> anyhow::Result<()> {
 
 /// Prints `line` and a line feed.
 pub(crate) fn line(line: impl AsRef<str>) -> anyhow::Result<()> {
-    raw(format!("{}\n", line.as_ref()).as_bytes())
+    raw(format!("{}\n", printable(line.as_ref())).as_bytes())
 }
 
 /// Formats an error and its causes as one sentence. A cause is skipped if the text so far already
@@ -60,7 +63,20 @@ pub(crate) fn counted(count: u64, what: &str) -> String {
 /// Prints a diagnostic `line` to standard error.
 pub(crate) fn note(line: impl AsRef<str>) {
     // Standard error may be closed; only the results matter.
-    let _gone = writeln!(io::stderr().lock(), "{}", line.as_ref());
+    let _gone = writeln!(io::stderr().lock(), "{}", printable(line.as_ref()));
+}
+
+/// Escapes all control characters but the line feeds and tabs that lay out a message.
+fn printable(message: &str) -> String {
+    let mut text = String::with_capacity(message.len());
+    for letter in message.chars() {
+        if letter.is_control() && !matches!(letter, '\n' | '\t') {
+            text.extend(letter.escape_default());
+        } else {
+            text.push(letter);
+        }
+    }
+    text
 }
 
 /// Whether to use colours on standard error. It must be a terminal, and `NO_COLOR` must not disable

@@ -139,7 +139,9 @@ fn show(preview: Preview, output: Output) -> Result<ExitCode> {
     for (line, record) in preview.records {
         match (output, record) {
             (Output::Json, record) => output::json(&Shown::of(line, record))?,
-            (Output::Table, Err(why)) => output::note(format!("line {line}: {why}")),
+            (Output::Table, Err(why)) => {
+                output::note(format!("line {line}: {}", output::text(why.as_bytes())))
+            }
             (Output::Table, Ok(record)) => {
                 let ends = record.expires_at_ms.map(|at| at.to_string());
                 table.add_row([
@@ -194,6 +196,8 @@ struct Bar(ProgressBar);
 impl Bar {
     /// Prints above the bar, or to standard error if there is no terminal.
     fn print_line(&self, line: &str) {
+        // The line may quote the file.
+        let line = output::text(line.as_bytes());
         if self.0.is_hidden() {
             // The import continues even if standard error is closed.
             output::note(line);

@@ -7,6 +7,7 @@ use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::Record;
+use crate::output;
 
 pub(super) fn read(text: &[u8], name: &str) -> Result<Record, String> {
     let text = text.trim_ascii();
@@ -23,8 +24,8 @@ pub(super) fn write(
     prefix: &str,
     out: &mut Vec<u8>,
 ) -> Result<(), String> {
-    let shown = String::from_utf8_lossy(&record.key);
     let Ok(field) = key_of(&record.value, name) else {
+        let shown = output::text(&record.key);
         return Err(format!(
             "the value of {shown} is no JSON object with a field {name}; \
              export without --key, or as tsv"
@@ -32,6 +33,8 @@ pub(super) fn write(
     };
     let unprefixed = record.key.strip_prefix(prefix.as_bytes());
     if record.key != field.as_bytes() && unprefixed != Some(field.as_bytes()) {
+        let shown = output::text(&record.key);
+        let field = output::text(field.as_bytes());
         return Err(match shown.strip_suffix(&field) {
             Some(before) => format!(
                 "field {name} of the value of {shown} is {field}; \

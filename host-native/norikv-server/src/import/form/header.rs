@@ -6,6 +6,7 @@ use std::io::Cursor;
 use super::guess::SEPARATORS;
 use super::{Columns, Sample};
 use crate::import::frame::{Frame, Frames, Framing, Position, Rows};
+use crate::output;
 use crate::records::{Cell, Table, cells};
 
 /// The header of a table.
@@ -143,6 +144,7 @@ fn distinct(names: &[Cell], number: bool) -> Result<Vec<String>, String> {
             continue;
         }
         if !number {
+            let name = output::text(name.as_bytes());
             return Err(format!(
                 "two columns are named {name}, the second is column {}; \
                  with --number-duplicates it is called {name}_2",
@@ -179,5 +181,5 @@ fn shortened(names: &[Cell]) -> String {
     const SHOWN: usize = 12;
     let shown: Vec<&str> = names.iter().take(SHOWN).map(|name| name.trim()).collect();
     let more = if names.len() > SHOWN { ", …" } else { "" };
-    format!("{}{more}", shown.join(", "))
+    format!("{}{more}", output::text(shown.join(", ").as_bytes()))
 }
